@@ -20,7 +20,7 @@ import { formatId } from '../../trace/line-content.ts';
 import { shorten } from '../../trace/printable.ts';
 import { MAX_NUMBER_LEAP } from '../../trouble/plausibility.ts';
 import { digestOf } from '../../wire/digest.ts';
-import { isSameJson, knownChain, votesIn } from './knowledge.ts';
+import { findDenial, isSameJson, knownChain, votesIn } from './knowledge.ts';
 import { Mistake } from './mistake.ts';
 import { type Entry, inInstance, received, sent, TESTED, type Transcript } from './transcript.ts';
 
@@ -69,7 +69,7 @@ function checkAnswer(transcript: Transcript, answer: Promised | Accepted): Mista
   if (cause === undefined) {
     if (isOwnProposal) return null;
     const why =
-      `An answer repeats the id and the instance of its question: ` +
+      `An answer repeats the id and the instance of its question:\n` +
       `no server has sent ${questionType} ${formatId(proposalId)} in #${instanceNumber}.`;
     return new Mistake('roles', why, received(transcript, questionType).slice(-2));
   }
@@ -103,7 +103,7 @@ function checkReport(transcript: Transcript, promise: Promised): Mistake | null 
   const vote = withHighestId(sent(instance, 'accepted').filter(hasIdBelow(proposalId)));
   const rule = 'A promise reports the last proposal that was accepted in its instance';
   if (vote !== undefined && isBelow(lastAcceptedId, vote.message.proposalId)) {
-    const why = `${rule}: here that is ${formatId(vote.message.proposalId)}.`;
+    const why = `${rule}:\nhere that is ${formatId(vote.message.proposalId)}.`;
     const wasKilled = wasKilledAfter(transcript, vote);
     return new Mistake(wasKilled ? 'save' : 'highest-id', why, [vote, question]);
   }
@@ -115,7 +115,7 @@ function checkReport(transcript: Transcript, promise: Promised): Mistake | null 
   const isKnownId = lastAcceptedId === null || proposal !== undefined;
   const link = proposal?.message.proposalValue ?? null;
   if (isKnownId && isSameJson(lastAcceptedValue, link)) return null;
-  const why = `${rule}, with its id and link unchanged: no accept has carried this id and link.`;
+  const why = `${rule}:\nno accept has carried this id with this link.`;
   return new Mistake('highest-id', why, [vote, question]);
 }
 
@@ -130,9 +130,7 @@ function checkVote(transcript: Transcript, vote: Accepted): Mistake | null {
     const why = describeDifference('proposalValue', accept.message.proposalValue, proposalValue);
     return new Mistake('roles', `An acceptor passes the link on unchanged.\n${why}`, [accept]);
   }
-  const denial = sent(instance, 'promise').find(({ message }) => {
-    return isBelow(proposalId, message.proposalId) && isBelow(message.lastAcceptedId, proposalId);
-  });
+  const denial = findDenial(instance, proposalId);
   return denial === undefined ? null : brokenPromise(transcript, proposalId, denial, accept);
 }
 
@@ -174,7 +172,7 @@ function checkPromises(transcript: Transcript, accept: Accept, quorum: number): 
   const count = promises.length + 1;
   if (count < quorum) {
     const why =
-      `A proposer needs promises for this id from ${quorum} different servers: ` +
+      `A proposer needs promises for this id from ${quorum} different servers:\n` +
       `${formatId(proposalId)} has ${count}, including that of ${TESTED}.`;
     return new Mistake('quorum', why, received(transcript, 'promise').slice(-MAX_EVIDENCE));
   }
@@ -240,7 +238,7 @@ function checkChain(
   if (chain === null) {
     const why =
       `A link is chosen when ${quorum} different servers have accepted it under one id in one ` +
-      `instance: ${TESTED} cannot know that #${previous} is closed.`;
+      `instance:\n${TESTED} cannot know that #${previous} is closed.`;
     const claims = inInstance(transcript, message.instanceNumber).slice(0, 1);
     return new Mistake('quorum', why, [...votes, ...claims]);
   }

@@ -2,7 +2,7 @@
 import { applyLink, type ChainState, chainOf, EMPTY_CHAIN, type Link } from '../../chain.ts';
 import { compareProposalIds, type ProposalId, type Uid } from '../../composable-paxos.ts';
 import { isRecord } from '../../wire/shapes.ts';
-import { inInstance, received, sent, TESTED, type Transcript } from './transcript.ts';
+import { type EntryOf, inInstance, received, sent, TESTED, type Transcript } from './transcript.ts';
 
 /** A proposal that `voter` has accepted, or may have accepted. */
 export interface Vote {
@@ -29,9 +29,23 @@ export function votesIn(instance: Transcript): Vote[] {
   return [...announced, ...reported];
 }
 
-/** Returns the link that a quorum has accepted under one id, or null if the server cannot tell. */
+/** Returns a promise in which the server has stated that it has no vote for this id, if any. */
+export function findDenial(instance: Transcript, id: ProposalId): EntryOf<'promise'> | undefined {
+  return sent(instance, 'promise').find(({ message }) => {
+    const isLater = compareProposalIds(id, message.proposalId) < 0;
+    return isLater && compareProposalIds(message.lastAcceptedId, id) < 0;
+  });
+}
+
+/**
+ * Returns the link that a quorum has accepted under one id, or null if the server cannot tell. The
+ * server's own vote may be an assumption, so the highest such id counts: if any link is chosen,
+ * all proposals with higher ids carry it.
+ */
 export function chosenLink(instance: Transcript, quorum: number): Link | null {
-  const votes = votesIn(instance);
+  const votes = votesIn(instance)
+    .filter(({ voter, id }) => voter !== TESTED || findDenial(instance, id) === undefined)
+    .sort((a, b) => compareProposalIds(b.id, a.id));
   const chosen = votes.find(({ id }) => {
     const sameId = votes.filter((vote) => compareProposalIds(vote.id, id) === 0);
     return new Set(sameId.map(({ voter }) => voter)).size >= quorum;

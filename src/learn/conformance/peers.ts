@@ -5,10 +5,12 @@
  * prepare after that message, as a barrier: once the promise arrives, the server has read both.
  */
 import { type ChainState, chainOf, EMPTY_CHAIN, isUpdate, type Link } from '../../chain.ts';
-import { compareProposalIds, type ProposalId, type Uid } from '../../composable-paxos.ts';
+import { compareProposalIds, type ProposalId, quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Accept, PeerMessage, Question } from '../../messages.ts';
+import { shorten } from '../../trace/printable.ts';
 import { digestOf } from '../../wire/digest.ts';
 import { withHighestId } from './judge.ts';
+import { chosenLink } from './knowledge.ts';
 import type { Session } from './session.ts';
 import { CLIENT, inInstance, received, sent, TESTED, type Transcript } from './transcript.ts';
 
@@ -31,7 +33,9 @@ export class Peers {
   onQuestion: (peer: Uid, question: Question) => void = () => {};
   /** The chain before `instanceNumber`. */
   #chain: ChainState = EMPTY_CHAIN;
-  #highestNumber = 0;
+  /** The highest proposal numbers so far, of the peers and of the server under test. */
+  #highestPeerNumber = 0;
+  #highestTestedNumber = 0;
 
   constructor(session: Session) {
     this.session = session;
@@ -40,7 +44,7 @@ export class Peers {
 
   #receive(peer: Uid, message: PeerMessage): void {
     if (message.type === 'prepare' || message.type === 'accept') {
-      this.#highestNumber = Math.max(this.#highestNumber, message.proposalId.number);
+      this.#highestTestedNumber = Math.max(this.#highestTestedNumber, message.proposalId.number);
       this.onQuestion(peer, message);
     } else if (message.type === 'sync_request' && message.instanceNumber < this.instanceNumber) {
       this.catchUp(peer);
@@ -49,8 +53,9 @@ export class Peers {
 
   /** Returns an id above all so far, including those of the server, which may propose any time. */
   nextId(uid: Uid): ProposalId {
-    this.#highestNumber += NUMBER_STEP;
-    return { number: this.#highestNumber, uid };
+    const highest = Math.max(this.#highestPeerNumber, this.#highestTestedNumber);
+    this.#highestPeerNumber = highest + NUMBER_STEP;
+    return { number: this.#highestPeerNumber, uid };
   }
 
   /** Moves the peers to a later instance, without telling the server. */
@@ -133,7 +138,7 @@ export class Peers {
       rule: 'roles',
       ask: () => {
         before();
-        id = this.nextId(uid);
+        id = this.#unbeatenId(uid, id);
         this.prepare(id);
       },
       find: (recent) => this.#findAnswer(recent, 'promise', id),
@@ -153,7 +158,7 @@ export class Peers {
       description: `an accepted to ${uid} in #${this.instanceNumber}, in answer to its accept`,
       rule: 'roles',
       ask: () => {
-        id = this.nextId(uid);
+        id = this.#unbeatenId(uid, id);
         attempts += 1;
         // An acceptor that votes only for the id that it has promised is also correct.
         if (!options.skipsPrepare || attempts > MAX_BARE_ACCEPTS) this.prepare(id);
@@ -210,19 +215,27 @@ export class Peers {
     return proposalOf(message);
   }
 
-  /** Waits until B has accepted this value from the server, and the server has learned that. */
+  /** Waits until a value of the client is chosen, and the server has learned that. */
   async expectChosen(value: string): Promise<void> {
+    const { transcript, uids } = this.session;
     const { message } = await this.session.expect({
-      description: 'prepare and accept, again and again until the value of each client is chosen',
+      description: `one round after the other, until "${shorten(value, 20)}" is chosen`,
       rule: 'queue',
       find: () => {
-        return received(this.session.transcript, 'accepted').find(({ peer, message }) => {
-          const link = message.proposalValue;
-          return peer === 'B' && isUpdate(link) && link.update === value;
+        return received(transcript, 'accepted').find(({ message }) => {
+          const instance = inInstance(transcript, message.instanceNumber);
+          const link = chosenLink(instance, quorumOf(uids.length));
+          return link !== null && isUpdate(link) && link.update === value;
         });
       },
     });
     await this.expectInstance(message.instanceNumber + 1);
+  }
+
+  /** Returns the id for another attempt: the previous one, unless a higher one has appeared. */
+  #unbeatenId(uid: Uid, previous: ProposalId | null): ProposalId {
+    const isLatest = previous?.number === this.#highestPeerNumber;
+    return isLatest && previous.number > this.#highestTestedNumber ? previous : this.nextId(uid);
   }
 
   #findAnswer(

@@ -136,12 +136,12 @@ export class Session {
     if (result !== undefined) return result;
     // If the server has exited, the last datagrams are the likely cause. Otherwise the first are.
     const evidence = failure?.isRunning
-      ? this.#transcript.slice(Math.max(0, start - 2)).slice(0, MAX_EVIDENCE)
-      : this.#transcript.slice(-MAX_EVIDENCE);
+      ? withoutRepeats(this.#transcript.slice(Math.max(0, start - 2))).slice(0, MAX_EVIDENCE)
+      : withoutRepeats(this.#transcript).slice(-MAX_EVIDENCE);
     const hasSpoken = this.#transcript.some(({ kind }) => kind === 'sent');
     const why = `${failure?.why}\nExpected: ${expectation.description}.`;
     const rule = failure?.isRunning && hasSpoken ? expectation.rule : 'program';
-    throw new Mistake(rule, why, hasSpoken ? evidence : evidence.slice(0, 1));
+    throw new Mistake(rule, why, evidence);
   }
 
   /** Gives the server a moment to meet the expectation. It may also stay silent, or exit. */
@@ -185,6 +185,12 @@ export class Session {
     this.#transcript.push(entry);
     this.#onEntry(entry);
   }
+}
+
+/** Keeps only the first of several equal entries. */
+function withoutRepeats(entries: Transcript): Transcript {
+  const texts = entries.map((entry) => JSON.stringify(entry));
+  return entries.filter((_, index) => texts.indexOf(texts[index] ?? '') === index);
 }
 
 /** Returns the storage id claim of a peer that has a state, and has recorded no other server. */

@@ -61,7 +61,7 @@ export async function saveBeforeAnswering(peers: Peers): Promise<void> {
 function sendLowerIds(peers: Peers, { number }: ProposalId): Promise<void> {
   return peers.provoke(() => {
     peers.prepare({ number: number - 1, uid: 'A' });
-    peers.accept({ id: { number: number - 1, uid: 'B' }, link: FIG });
+    peers.accept({ id: { number: number - 1, uid: 'A' }, link: FIG });
     peers.prepare({ number, uid: 'A' });
     peers.accept({ id: { number, uid: 'A' }, link: FIG });
   });

@@ -53,7 +53,7 @@ export async function jumpForward(peers: Peers): Promise<void> {
   await peers.choose(proposal);
 }
 
-/** The server learns from a catch-up that its value is chosen, and that the client table is full. */
+/** A catch-up tells the server that its value is chosen. The client table is almost full. */
 export async function continueChain(peers: Peers): Promise<void> {
   await peers.getPromise('A');
   peers.onQuestion = (peer, question) => {
@@ -61,15 +61,16 @@ export async function continueChain(peers: Peers): Promise<void> {
   };
   peers.propose('kiwi');
   const { link } = await peers.expectAccept();
-  peers.advance(300, withFullClientTable(applyLink(EMPTY_CHAIN, link, 1)));
+  peers.advance(300, withManyClients(applyLink(EMPTY_CHAIN, link, 1)));
   await expectSyncRequest(peers, 'sync_request', () => peers.sync('A', 'current'));
   await peers.expectInstance(300);
 
   const links: readonly Link[] = [
     // This client may be one that the chain has forgotten, so its request takes no effect.
     { update: 'plum', id: 'A-0000000a-101', request: `${clientId(501)}-100-1` },
-    // This request is younger than all that is forgotten. It evicts the oldest client.
-    { update: 'pear 🍐', id: 'B-0000000b-1', request: `${clientId(502)}-101-1` },
+    // These are younger than all that is forgotten. The second one evicts the oldest client.
+    { update: 'date', id: 'B-0000000b-1', request: `${clientId(502)}-101-1` },
+    { update: 'pear 🍐', id: 'B-0000000b-2', request: `${clientId(503)}-101-1` },
   ];
   for (const link of links) await peers.choose({ id: peers.nextId('A'), link });
   peers.answerAs('B');
@@ -79,8 +80,8 @@ export async function continueChain(peers: Peers): Promise<void> {
   await peers.provoke(() => peers.prepare(peers.nextId('B'), 400));
 }
 
-function withFullClientTable(chain: ChainState): ChainState {
-  const requests = Array.from({ length: MAX_REMEMBERED_CLIENTS }, (_, index) => {
+function withManyClients(chain: ChainState): ChainState {
+  const requests = Array.from({ length: MAX_REMEMBERED_CLIENTS - 1 }, (_, index) => {
     return { client: clientId(index + 1), number: 1, instanceNumber: 150 + index };
   });
   const latestUpdateIds = { ...chain.latestUpdateIds, A: 'A-0000000a-100' };
@@ -109,6 +110,8 @@ export async function ignoreStrayDatagrams(peers: Peers): Promise<void> {
     peers.sync('B', 'behind');
   });
   // The longest value: two bytes for each letter, and two for the quotes.
-  const longest = { update: 'é'.repeat(MAX_VALUE_BYTES / 2 - 1), id: PLUM.id };
-  await peers.choose(await peers.getVote('A', longest));
+  const longest = 'é'.repeat(MAX_VALUE_BYTES / 2 - 1);
+  peers.answerAs('B');
+  peers.propose(longest);
+  await peers.expectChosen(longest);
 }

@@ -50,8 +50,8 @@ export async function countPromises(peers: Peers): Promise<void> {
   let hasPromised = false;
   peers.onQuestion = (peer, question) => {
     if (refuseBelow(peers, promisedId, peer, question) || peer !== 'B') return;
-    peers.promise('B', question);
     peers.promise('D', first);
+    peers.promise('B', question);
     hasPromised = true;
   };
   await peers.session.expect({
@@ -59,7 +59,6 @@ export async function countPromises(peers: Peers): Promise<void> {
     rule: 'retry',
     find: () => hasPromised || undefined,
   });
-  await peers.getPromise('E');
 
   // Now B and D promise, but only B accepts.
   const lastId = await peers.getPromise('E');
@@ -146,8 +145,6 @@ export async function chooseEachValueOnce(peers: Peers): Promise<void> {
   const overtaken = await peers.expectPrepare('B');
   await peers.getVote('A', PLUM);
   peers.answer('B', overtaken);
-  await peers.provoke(() => peers.sync('B', 'behind'));
-
   peers.answerAs('B');
   await peers.expectChosen('kiwi');
   await peers.expectChosen('lime');

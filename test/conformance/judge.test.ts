@@ -1,0 +1,96 @@
+/** The judge, on transcripts whose order of messages real processes rarely produce. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { applyLink, EMPTY_CHAIN, type Link } from '../../src/chain.ts';
+import type { ProposalId } from '../../src/composable-paxos.ts';
+import { judge } from '../../src/learn/conformance/judge.ts';
+import { CLIENT, type Entry, formatEntry } from '../../src/learn/conformance/transcript.ts';
+import type { Message, PeerMessage } from '../../src/messages.ts';
+
+const PLUM = { update: 'plum', id: 'A-0000000a-1' };
+const KIWI = { update: 'kiwi', id: 'C-0000000c-1' };
+
+function parseId(text: string): ProposalId {
+  const [number, uid = ''] = text.split('.');
+  return { number: Number(number), uid };
+}
+const head = (id: string) => ({ instanceNumber: 1, proposalId: parseId(id) });
+const prepare = (id: string): PeerMessage => ({ type: 'prepare', ...head(id) });
+const accept = (id: string, proposalValue: Link): PeerMessage => {
+  return { type: 'accept', ...head(id), proposalValue };
+};
+const accepted = (id: string, proposalValue: Link): PeerMessage => {
+  return { type: 'accepted', ...head(id), proposalValue };
+};
+function promise(id: string, acceptedId?: string, link: Link | null = null): PeerMessage {
+  const lastAcceptedId = acceptedId === undefined ? null : parseId(acceptedId);
+  return { type: 'promise', ...head(id), lastAcceptedId, lastAcceptedValue: link };
+}
+const catchUpAfter = (link: Link): PeerMessage => {
+  return { type: 'catchup', instanceNumber: 2, ...applyLink(EMPTY_CHAIN, link, 1) };
+};
+const from = (peer: string, message: Message): Entry => ({ kind: 'received', peer, message });
+const to = (peer: string, message: Message): Entry => ({ kind: 'sent', peer, message });
+const PROPOSE_KIWI = from(CLIENT, { type: 'propose', value: 'kiwi' });
+const brokenRule = (transcript: readonly Entry[], message: PeerMessage) => {
+  return judge(transcript, message, 2)?.rule ?? null;
+};
+
+test('judge allows a lower promise only if it was asked for before the higher one arrived', () => {
+  const [low, high] = [from('A', prepare('9.A')), from('B', prepare('10.B'))];
+  const answer = to('B', promise('10.B'));
+  assert.equal(brokenRule([low, high, answer], promise('9.A')), null);
+  assert.equal(brokenRule([high, answer, low], promise('9.A')), 'promise');
+});
+
+test('judge rejects a vote that a higher promise has denied, in either order of arrival', () => {
+  const questions = [from('A', accept('9.A', PLUM)), from('B', prepare('10.B'))];
+  const [vote, denial] = [accepted('9.A', PLUM), promise('10.B')];
+  assert.equal(brokenRule([...questions, to('B', denial)], vote), 'promise');
+  assert.equal(brokenRule([...questions, to('A', vote)], denial), 'highest-id');
+  assert.equal(brokenRule([...questions, to('B', promise('10.B', '9.A', PLUM))], vote), null);
+});
+
+test('judge lets a proposer use any quorum of the promises that it was sent', () => {
+  const bound = [PROPOSE_KIWI, from('A', promise('5.C', '2.A', PLUM))];
+  const either = [...bound, from('B', promise('5.C'))];
+  assert.equal(brokenRule(bound, accept('5.C', KIWI)), 'highest-id');
+  assert.equal(brokenRule(either, accept('5.C', KIWI)), null);
+  assert.equal(brokenRule(either, accept('5.C', PLUM)), null);
+});
+
+test('judge does not count the vote of a server for its own overtaken proposal', () => {
+  const overtaken = [
+    PROPOSE_KIWI,
+    from('A', prepare('20.A')),
+    to('A', promise('20.A')),
+    from('B', promise('11.C')),
+    to('B', accept('11.C', KIWI)),
+    from('B', accepted('11.C', KIWI)),
+  ];
+  assert.equal(brokenRule(overtaken, catchUpAfter(KIWI)), 'quorum');
+  const finished = [
+    ...overtaken,
+    from('A', accept('20.A', PLUM)),
+    from('A', accepted('20.A', PLUM)),
+  ];
+  assert.equal(brokenRule(finished, catchUpAfter(PLUM)), null);
+  assert.equal(brokenRule(finished, catchUpAfter(KIWI)), 'chain');
+});
+
+test('judge rejects a foreign id, a timestamp as number, and a value that no client sent', () => {
+  assert.equal(brokenRule([], prepare('2.A')), 'unique-id');
+  assert.equal(brokenRule([], prepare('1800000000000.C')), 'datagrams');
+  assert.equal(brokenRule([from('A', promise('2.C'))], accept('2.C', KIWI)), 'queue');
+});
+
+test('judge checks the digest of a sync request', () => {
+  const request = { type: 'sync_request', instanceNumber: 1 } as const;
+  assert.equal(brokenRule([], { ...request, digest: '5645545f' }), null);
+  assert.equal(brokenRule([], { ...request, digest: '00000000' }), 'digest');
+});
+
+test('formatEntry escapes control characters in a value', () => {
+  const line = formatEntry(to('A', accepted('2.C', { ...KIWI, update: '\x1b[2J' })));
+  assert.equal(line, 'C →A  accepted 2.C  #1   I accepted "\\x1b[2J"');
+});

@@ -1,0 +1,148 @@
+/** The stages accept correct servers, and name the bugs that are seeded into the one-file server. */
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import type { Rule } from '../../src/learn/conformance/mistake.ts';
+import { STAGES } from '../../src/learn/conformance/stages.ts';
+import { formatResult } from '../../src/programs/conform/report.ts';
+import { plainPaint } from '../../src/trace/line.ts';
+import { LISTINGS } from '../support/book.ts';
+import { skipOnWindows } from '../support/platform.ts';
+import {
+  client,
+  nodeArgumentsFor,
+  prepareCluster,
+  startProgram,
+  temporaryDirectory,
+} from '../support/processes.ts';
+import { PROJECT } from '../support/project.ts';
+import { buildServer, type Edit, ONE_FILE_SERVER, runStageNumber, STARTER } from './servers.ts';
+
+async function assertPasses(words: readonly string[], numbers: readonly number[]): Promise<void> {
+  for (const number of numbers) {
+    const result = await runStageNumber(number, words);
+    assert.ok(result.mistake === null, formatResult(result, plainPaint, PROJECT).join('\n'));
+  }
+}
+
+const ALL_STAGES = STAGES.map(({ number }) => number);
+const IS_BELOW_PROMISE = 'compare(proposalId, state.promisedId) < 0';
+const LOAD = "state = JSON.parse(fs.readFileSync(stateFile, 'utf8'))";
+
+/** Each bug, the stage that finds it, the rule that the stage names, and the edit that seeds it. */
+const BUGS: readonly (readonly [string, number, Rule, Edit])[] = [
+  [
+    'an accept ignores the promise',
+    2,
+    'promise',
+    [IS_BELOW_PROMISE, `!link && ${IS_BELOW_PROMISE}`],
+  ],
+  ['ids are compared by number only', 2, 'promise', [/ \|\| servers.indexOf\(a.uid\).*/, ';']],
+  ['a vote is no promise', 3, 'promise', ['promisedId: proposalId, vote:', 'vote:']],
+  [
+    'a promise erases the vote',
+    4,
+    'highest-id',
+    ['save({ promisedId: proposalId })', 'save({ promisedId: proposalId, vote: NO_VOTE })'],
+  ],
+  ['the promise is not restored', 5, 'save', [LOAD, `{ ${LOAD}; state.promisedId = null; }`]],
+  ['the vote is not restored', 5, 'save', [LOAD, `{ ${LOAD}; state.vote = NO_VOTE; }`]],
+  ['votes are counted by link', 7, 'quorum', [/const key = .*/, 'const key = link.id;']],
+  ['a vote is counted twice', 7, 'quorum', ['.add(from)', '.add(Math.random())']],
+  ['votes survive their instance', 8, 'quorum', ['voters.clear();', '']],
+  ['a promise is counted twice', 11, 'quorum', ['.set(from, vote)', '.set(Math.random(), vote)']],
+  ['a stale promise counts', 11, 'quorum', [' || compare(proposalId, round.id) !== 0', '']],
+  ['the own link always wins', 12, 'highest-id', ['highest?.lastAcceptedValue ?? ', '']],
+  ['the last promise wins', 12, 'highest-id', [/votes\.sort\(.*/, 'votes.reverse();']],
+  ['a late promise changes the link', 13, 'unique-id', [/round = null; \/\/.*/, '']],
+  ['a chosen value stays in the queue', 14, 'queue', ['queue.shift();', '{}']],
+  ['a repeated request takes effect', 15, 'chain', ['<= latest.number', '< latest.number']],
+  [
+    'a catch-up for the open instance erases the vote',
+    17,
+    'highest-id',
+    [
+      'if (instanceNumber > state.instanceNumber)',
+      "if (instanceNumber + Number(type === 'catchup') > state.instanceNumber)",
+    ],
+  ],
+  ['no client is evicted', 18, 'datagrams', ['length > 100', 'length > 200']],
+  ['any port may speak for A', 19, 'quorum', [/(?<=const from = peers.find.*);/, " ?? 'A';"]],
+];
+
+/** Correct servers that behave differently, and the stages to which the difference matters. */
+const VARIANTS: readonly (readonly [string, readonly number[], Edit])[] = [
+  ['sends no nacks', [2, 5], [/send\(\[from\], \{ type: 'nack'.*/, '']],
+  ['says nothing when it starts', [1, 5, 13], ['  requestChain(peers);\n', '']],
+  [
+    'accepts only the id that it has promised',
+    [3],
+    [IS_BELOW_PROMISE, `(link ? compare(proposalId, state.promisedId) : ${IS_BELOW_PROMISE})`],
+  ],
+  ['sends everything twice', [11, 14], ['of recipients', 'of [...recipients, ...recipients]']],
+];
+
+suite('the stages', { concurrency: 3 }, () => {
+  test('server.ts passes every stage', async () => {
+    await assertPasses([process.execPath, ...nodeArgumentsFor('server.ts')], ALL_STAGES);
+  });
+
+  test('the one-file server passes every stage', async (t) => {
+    await assertPasses(buildServer(temporaryDirectory(t), ONE_FILE_SERVER), ALL_STAGES);
+  });
+
+  for (const [behaviour, numbers, edit] of VARIANTS) {
+    test(`a server that ${behaviour} passes`, async (t) => {
+      await assertPasses(buildServer(temporaryDirectory(t), ONE_FILE_SERVER, edit), numbers);
+    });
+  }
+
+  for (const [bug, number, rule, edit] of BUGS) {
+    test(`stage ${number} names the rule "${rule}" if ${bug}`, async (t) => {
+      const words = buildServer(temporaryDirectory(t), ONE_FILE_SERVER, edit);
+      const { mistake } = await runStageNumber(number, words);
+      assert.equal(mistake?.rule, rule, mistake?.message);
+    });
+  }
+
+  const needsRename = skipOnWindows('Windows may refuse to move the state directory');
+  test('stage 6 names the rule "save" if a failed save is ignored', needsRename, async (t) => {
+    const edit: Edit = [
+      'state = { ...state, ...changes };',
+      'state = { ...state, ...changes }; if (!fs.existsSync(stateFile) && hasSaved) return;' +
+        'hasSaved = true;',
+    ];
+    const declaration: Edit = ['const RETRY_MS', 'let hasSaved = false; const RETRY_MS'];
+    const words = buildServer(temporaryDirectory(t), ONE_FILE_SERVER, edit, declaration);
+    assert.equal((await runStageNumber(6, words)).mistake?.rule, 'save');
+  });
+});
+
+test('the starter with the code of the chapter passes stage 1 and fails stage 2', async (t) => {
+  const listing = (name: string) => LISTINGS.find(({ title }) => title === name)?.text ?? '';
+  const edit: Edit = [/^function receive[\s\S]*?^}/m, listing('Stage 1')];
+  const words = buildServer(temporaryDirectory(t), STARTER, edit);
+  const results = [await runStageNumber(1, words), await runStageNumber(2, words)];
+  const output = results.flatMap((result) => formatResult(result, plainPaint, PROJECT)).join('\n');
+  // The answer to the lower prepare or to the lower accept may arrive first.
+  const normalize = (text: string) => text.replaceAll(/^ +C .A .*\n/gm, '').replaceAll('\\', '/');
+  assert.equal(normalize(output), normalize(listing('Stage 2 fails')));
+});
+
+test('the one-file server votes beside the real A and B, and in place of B', async (t) => {
+  const cluster = await prepareCluster(t);
+  const [, file = ''] = buildServer(temporaryDirectory(t), ONE_FILE_SERVER);
+  const flags = ['--cluster', cluster.clusterFile, '--state-dir', cluster.stateDirectory];
+  await Promise.all([cluster.server('A').start(), cluster.server('B').start()]);
+  assert.equal((await client(cluster, 'A', 'before C', '--wait')).code, 0);
+
+  const serverC = startProgram(t, file, ['C', ...flags]);
+  await serverC.waitForOutput(/the value is "before C"/);
+  await cluster.server('B').kill();
+  assert.equal((await client(cluster, 'A', 'from A', '--wait')).code, 0);
+  await cluster.propose('C', 'from C');
+  await cluster.waitFor('the value of C at A', () => {
+    return cluster.server('A').state?.currentValue === 'from C';
+  });
+  serverC.signal('SIGKILL');
+  await serverC.end();
+});
