@@ -8,7 +8,7 @@ import {
   FORWARDING_SCHEMAS,
 } from '../../src/client/messages.ts';
 import { RULE_LINKS } from '../../src/learn/conformance/mistake.ts';
-import { STAGES } from '../../src/learn/conformance/stages.ts';
+import { REQUIRED_STAGES, STAGES } from '../../src/learn/conformance/stages.ts';
 import { CLIENT_SCHEMAS, PEER_SCHEMAS } from '../../src/messages.ts';
 import { REJOIN_SCHEMAS } from '../../src/trouble/rejoin-strategy.ts';
 import { decodeDatagram } from '../../src/wire/datagrams.ts';
@@ -101,7 +101,7 @@ test('the table in the chapter gives every stage its topic', () => {
     topics,
     STAGES.map(({ topic }) => topic),
   );
-  assert.ok(readBookFile(CHAPTER).includes(`in ${STAGES.length} stages`));
+  assert.ok(readBookFile(CHAPTER).includes(`in ${REQUIRED_STAGES.length} stages`));
 });
 
 test('the one-file server and the starter import only Node modules', () => {

@@ -1,4 +1,4 @@
-/** The stages accept correct servers, and name the bugs that are seeded into the one-file server. */
+/** The stages accept correct servers, and name the bugs seeded into the one-file server. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import type { Rule } from '../../src/learn/conformance/mistake.ts';
@@ -66,6 +66,8 @@ const BUGS: readonly (readonly [string, number, Rule, Edit])[] = [
     ],
   ],
   ['no client is evicted', 18, 'datagrams', ['length > 100', 'length > 200']],
+  ['a new server is told that it has voted', 19, 'binary', ['of(5, 0)', 'of(5, 1)']],
+  ['any value is queued', 20, 'datagrams', [' && isValidValue(message.value)', '']],
   ['any port may speak for A', 19, 'quorum', [/(?<=const from = peers.find.*);/, " ?? 'A';"]],
 ];
 

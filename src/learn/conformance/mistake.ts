@@ -15,6 +15,7 @@ export const RULE_LINKS = {
   chain: 'src/docs/wire-protocol.adoc#chain',
   digest: 'src/docs/wire-protocol.adoc#digest',
   datagrams: 'src/docs/wire-protocol.adoc#datagrams',
+  binary: 'src/docs/wire-protocol.adoc#binary',
   program: 'src/learn/conformance/README.adoc#program',
 } as const;
 

@@ -63,6 +63,8 @@ export class Session {
   readonly #testbed: Testbed;
   readonly #onEntry: (entry: Entry) => void;
   readonly #transcript: Entry[] = [];
+  /** The peers that have sent a storage id query, as a server without a state does. */
+  readonly #newPeers = new Set<Uid>();
   #mistake: Mistake | null = null;
   #datagramCount = 0;
 
@@ -94,9 +96,10 @@ export class Session {
     this.#testbed.send(from, encodeDatagram(this.#transcript.length, message, cluster, claim));
   }
 
-  /** Sends a datagram that is not JSON. */
-  sendBytes(from: Uid, datagram: Uint8Array): void {
-    this.#record({ kind: 'bytes', text: `not JSON, from ${from}: ${datagram.join(' ')}` });
+  /** Sends a datagram that is not a valid message. The transcript shows its description. */
+  sendBytes(from: Uid, datagram: Uint8Array, description: string): void {
+    this.#record({ kind: 'bytes', text: `from ${from}: ${description}` });
+    if (datagram[0] === CONTROL_BYTES.storageQuery) this.#newPeers.add(from);
     this.#testbed.send(from, datagram);
   }
 
@@ -114,6 +117,7 @@ export class Session {
     if (firstByte === CONTROL_BYTES.storageQuery) {
       this.#testbed.send(to, Uint8Array.of(CONTROL_BYTES.storageReply, 0));
     }
+    if (firstByte === CONTROL_BYTES.storageReply) this.#checkStorageReply(to, datagram);
     if (firstByte >= CONTROL_BYTES.first && firstByte <= CONTROL_BYTES.last) return;
 
     const decoded = decodeDatagram(datagram, this.uids, clusterName(this.uids, false));
@@ -129,7 +133,7 @@ export class Session {
     else this.fail(new Mistake(mistake.rule, mistake.message, [...mistake.evidence, entry]));
   }
 
-  /** Waits until the expectation is met. Throws a `Mistake` if it is not, or if a rule is broken. */
+  /** Waits until the expectation is met. Throws a `Mistake` if it is not or a rule is broken. */
   async expect<Result>(expectation: Expectation<Result>): Promise<Result> {
     const start = this.#transcript.length;
     const { result, failure } = await this.#wait(expectation, false);
@@ -173,6 +177,16 @@ export class Session {
     const failure = await this.#testbed.wait({ description, isOver, ask, isOptional });
     if (this.#mistake !== null) throw this.#mistake;
     return { result, failure };
+  }
+
+  /** Checks that a reply has a query, and says no: only peers that never voted send a query. */
+  #checkStorageReply(to: Uid, reply: Uint8Array): void {
+    if (this.#newPeers.has(to) && reply[1] === 0) return;
+    const why =
+      `${TESTED} has sent ${to} the bytes ${reply.subarray(0, 2).join(' ')}. Answer only the byte ` +
+      '4, and with the bytes 5 0: any other answer keeps a new server from starting.';
+    const evidence = withoutRepeats(this.#transcript.filter(({ kind }) => kind === 'bytes'));
+    this.fail(new Mistake('binary', why, evidence));
   }
 
   #reject(datagram: Uint8Array, reason: string): void {

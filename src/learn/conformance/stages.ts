@@ -46,15 +46,20 @@ const TABLE: readonly (readonly [string, string, Stage['play'], (readonly Uid[])
   ['catch-up', 'Catch up, and never go back', catchUp.jumpForward],
   ['catch-up', 'Continue from a catch-up', catchUp.continueChain],
   ['network', 'Ignore what is not for you', catchUp.ignoreStrayDatagrams],
+  ['optional', 'Reject invalid values', catchUp.rejectInvalidValues],
 ];
 
 export const STAGES: readonly Stage[] = TABLE.map(([topic, title, play, uids = THREE], index) => {
   return { number: index + 1, topic, title, uids, play };
 });
 
+/** The stages that run by default. A server that trusts its clients is still a correct one. */
+export const REQUIRED_STAGES = STAGES.filter(({ topic }) => topic !== 'optional');
+
 /** What a server can get wrong and still pass every stage. */
 export const BLIND_SPOTS: readonly string[] = [
   'a missing fsync, or a save that is not atomic: kill -9 is not a power cut',
   'whether it polls its peers, or finishes the round of a dead proposer, by itself',
   'a race between threads, or any order of messages that no stage provokes',
+  'a leak that shows only under a long load',
 ];

@@ -41,7 +41,7 @@ async function testServer(options: TestOptions): Promise<boolean> {
   }
   const hasPassed = results.every(({ mistake }) => mistake === null);
   if (isJson) console.log(JSON.stringify(toJson(stages, results), null, 2));
-  else if (hasPassed) console.log(formatSuccess(stages.length).join('\n'));
+  else if (hasPassed) console.log(formatSuccess(stages).join('\n'));
   return hasPassed;
 }
 

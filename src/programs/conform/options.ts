@@ -1,6 +1,6 @@
 /** The command line of `npm run conform`. */
 import { Command } from 'commander';
-import { STAGES, type Stage } from '../../learn/conformance/stages.ts';
+import { REQUIRED_STAGES, STAGES, type Stage } from '../../learn/conformance/stages.ts';
 import { parseArguments, parseWholeNumber } from '../../shell/program.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
 import { commandLine } from '../../shell/runtime/invocation.ts';
@@ -75,7 +75,7 @@ export function readOptions(args: readonly string[]): Options {
   return {
     action: 'test',
     words,
-    stages: stage === undefined ? STAGES : selectStages(stage),
+    stages: stage === undefined ? REQUIRED_STAGES : selectStages(stage),
     timeoutMs: 1_000 * parseWholeNumber('--timeout', timeout, 1, MAX_TIMEOUT_SECONDS),
     isJson: json,
     isVerbose: verbose,

@@ -1,7 +1,12 @@
 /** The results of `npm run conform`, as text for people and as JSON for graders. */
 import { join, relative } from 'node:path';
 import { RULE_LINKS, type Rule } from '../../learn/conformance/mistake.ts';
-import { BLIND_SPOTS, STAGES, type Stage } from '../../learn/conformance/stages.ts';
+import {
+  BLIND_SPOTS,
+  REQUIRED_STAGES,
+  STAGES,
+  type Stage,
+} from '../../learn/conformance/stages.ts';
 import { formatEntry } from '../../learn/conformance/transcript.ts';
 import type { Paint } from '../../trace/line.ts';
 import { printable, shorten } from '../../trace/printable.ts';
@@ -32,11 +37,15 @@ export function formatResult(result: StageResult, paint: Paint, directory: strin
 }
 
 /** Formats the closing lines of a run in which all selected stages have passed. */
-export function formatSuccess(count: number): string[] {
-  if (count < STAGES.length) return [`Passed ${count} of ${count} selected stages.`];
+export function formatSuccess(stages: readonly Stage[]): string[] {
+  const count = stages.length;
+  const isComplete = REQUIRED_STAGES.every((stage) => stages.includes(stage));
+  if (!isComplete) return [`Passed ${count} of ${count} selected stages.`];
+  const optional = STAGES.filter((stage) => !stages.includes(stage));
   return [
     `Passed all ${count} stages. That is not a proof. This test cannot see:`,
     ...BLIND_SPOTS.map((text) => `  - ${text}`),
+    ...optional.map(({ number, title }) => `Optional: --stage ${number} (${title})`),
   ];
 }
 

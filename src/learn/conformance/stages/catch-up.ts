@@ -101,9 +101,13 @@ export async function ignoreStrayDatagrams(peers: Peers): Promise<void> {
   const { session } = peers;
   const requestId = `${clientId(1)}-1-1`;
   await peers.getPromise('A');
+  session.sendBytes(
+    'B',
+    Uint8Array.of(CONTROL_BYTES.storageQuery),
+    'the byte 4, which is not JSON',
+  );
   await peers.provoke(() => {
-    session.sendBytes('A', Uint8Array.of(CONTROL_BYTES.storageQuery));
-    session.sendBytes('B', Uint8Array.of(2, 0, 0, 0, 0, 0, 0, 0, 0)); // a fragmentation probe
+    session.sendBytes('A', Uint8Array.of(2, 0, 0, 0, 0, 0, 0, 0, 0), 'a probe, which is not JSON');
     session.send(CLIENT, { type: 'reach', requestId });
     session.send('B', { type: 'rejoin_request', instanceNumber: 1, question: PEAR.id });
     session.send(CLIENT, { type: 'catchup', instanceNumber: 50, ...EMPTY_CHAIN });
@@ -114,4 +118,21 @@ export async function ignoreStrayDatagrams(peers: Peers): Promise<void> {
   peers.answerAs('B');
   peers.propose(longest);
   await peers.expectChosen(longest);
+}
+
+/** Peers reject a link with an invalid value, so a server that queues one is stuck for good. */
+export async function rejectInvalidValues(peers: Peers): Promise<void> {
+  const invalidValues = {
+    'a number': 42,
+    'a lone surrogate': '\ud800',
+    'one byte too many': 'x'.repeat(MAX_VALUE_BYTES - 1),
+  };
+  await peers.getPromise('A');
+  peers.answerAs('B');
+  for (const [description, value] of Object.entries(invalidValues)) {
+    const datagram = new TextEncoder().encode(JSON.stringify({ type: 'propose', value }));
+    peers.session.sendBytes(CLIENT, datagram, `a propose with ${description}`);
+  }
+  peers.propose('kiwi');
+  await peers.expectChosen('kiwi');
 }
