@@ -183,8 +183,8 @@ export class Session {
   #checkStorageReply(to: Uid, reply: Uint8Array): void {
     if (this.#newPeers.has(to) && reply[1] === 0) return;
     const why =
-      `${TESTED} has sent ${to} the bytes ${reply.subarray(0, 2).join(' ')}. Answer only the byte ` +
-      '4, and with the bytes 5 0: any other answer keeps a new server from starting.';
+      `${TESTED} has sent ${to} the bytes ${reply.subarray(0, 2).join(' ')}. Answer only ` +
+      'the byte 4, and with the bytes 5 0: any other answer keeps a new server from starting.';
     const evidence = withoutRepeats(this.#transcript.filter(({ kind }) => kind === 'bytes'));
     this.fail(new Mistake('binary', why, evidence));
   }
