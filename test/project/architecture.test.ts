@@ -73,7 +73,8 @@ const TIERS: readonly (readonly string[])[] = [
   ['src/beyond/trace'],
   ['src/learn/checker'],
   ['src/learn/simulation', 'src/learn/diagram', 'src/shell', 'src/beyond/shell', 'src/beyond/http'],
-  ['src/learn/invent', 'src/learn/playground', 'src/learn/strategies', 'src/exports'],
+  ['src/learn/strategies', 'src/learn/conformance'],
+  ['src/learn/invent', 'src/learn/playground', 'src/exports'],
   ['src/learn/app'],
   ['src/programs'],
 ];
