@@ -27,6 +27,37 @@ test('the verdict on a story shows output that differs from the recorded one', (
   ]);
 });
 
+test('the verdict on a story accepts the layer names that version 1.2 recorded', () => {
+  const start = [
+    'start A',
+    '----',
+    '00:00.000 A ·   start         #1   with a new state: nothing promised yet',
+  ];
+  const leaderless = [
+    'cluster A B C without a leader',
+    ...start,
+    '          LockExpiry(Status(Reads(Store(ClientAnswers(Batches(Commands(Laggards(',
+    '            Forgetting(Pursuit(Leaderless(Instances(ReplicatedValue))))))))))))',
+  ].join('\n');
+  const members = [
+    'cluster A B C with members A B C',
+    ...start,
+    '          MemberChanges(Members(Levels(ClientAnswers(UpdateQueue(',
+    '            BackoffResolution(CatchUp(ReplicatedValue)))))))',
+  ].join('\n');
+  assert.deepEqual(formatVerdict(tellStory(leaderless)), []);
+  assert.deepEqual(formatVerdict(tellStory(members)), []);
+  const rewrapped = members.replace('Levels(', 'Levels(\n            ');
+  assert.deepEqual(formatVerdict(tellStory(rewrapped)), []);
+  assert.notDeepEqual(formatVerdict(tellStory(members.replace('Levels', 'Pursuit'))), []);
+});
+
+test('the verdict on a story does not rename layers inside a value', () => {
+  const { text } = tellStory(HEALTHY.replace(' x', ' Recovery(x)'));
+  const edited = text.replace('B #2 "Recovery(x)"', 'B #2 "Pursuit(x)"');
+  assert.notDeepEqual(formatVerdict(tellStory(edited)), []);
+});
+
 test('story prints a violation on stderr, and keeps its stdout and exit code', async (t) => {
   const path = join(temporaryDirectory(t), 'broken.txt');
   writeFileSync(path, BROKEN);

@@ -13,6 +13,14 @@ const MAX_REASON_COLUMNS = 400;
 const MAX_OUTPUT_COLUMNS = 94;
 /** How many removed lines, and how many added ones, are shown for a step. */
 const MAX_CHANGED_LINES = 3;
+/** The current name of each layer that stories of version 1.2 record under another name. */
+const RENAMED_LAYERS = new Map([
+  ['Pursuit', 'Recovery'],
+  ['Forgetting', 'Compaction'],
+  ['Levels', 'PeerProgress'],
+]);
+/** Matches the indented lines below a start line, which list the layers: `Outer(Inner(Base))`. */
+const LAYER_LIST = /^ +\w+\([\w()]*(?:\n +[\w()]+)*$/gm;
 
 /** Returns the lines of the verdict, or none if the run is correct and matches the story. */
 export function formatVerdict({ steps }: StoryResult): readonly string[] {
@@ -29,7 +37,7 @@ export function formatVerdict({ steps }: StoryResult): readonly string[] {
 /** Shows the first step whose output has changed, for the cause, and the last, for the effect. */
 function describeChanges(steps: readonly StoryStepResult[]): readonly string[] {
   const changed = steps.filter(({ recorded, printed }) => {
-    return recorded !== null && recorded.join('\n') !== printed.join('\n');
+    return recorded !== null && normalizeOutput(recorded) !== normalizeOutput(printed);
   });
   if (changed.length === 0) return [];
   const count = `${changed.length} of ${steps.length} steps`;
@@ -41,6 +49,15 @@ function describeChanges(steps: readonly StoryStepResult[]): readonly string[] {
       ...formatDiff(step.recorded ?? [], step.printed),
     ]),
   ];
+}
+
+/** Returns output in a form for comparing: each list of layers is one line, with current names. */
+function normalizeOutput(lines: readonly string[]): string {
+  return lines.join('\n').replaceAll(LAYER_LIST, (list) => {
+    // A name of another length can move the line breaks.
+    const unwrapped = list.replaceAll(/\n +/g, '');
+    return unwrapped.replaceAll(/\w+/g, (name) => RENAMED_LAYERS.get(name) ?? name);
+  });
 }
 
 function formatLocation(step: StoryStepResult, steps: readonly StoryStepResult[]): string {
