@@ -1,0 +1,13 @@
+/**
+ * Compatibility entry point: `trace/fold.ts` with its names of version 1.2. It also registers the
+ * link kinds of part II, so that a program that imports nothing else can fold a store's trace.
+ */
+import '../../beyond/store/links.ts';
+
+export * from '../../trace/fold.ts';
+export {
+  /** @deprecated Use `findResumedStates`. */
+  findResumedStates as resumedIn,
+  /** @deprecated Use `ResumeTracker`. */
+  ResumeTracker as Beginning,
+} from '../../trace/fold.ts';
