@@ -1,6 +1,8 @@
 /**
  * Automatic play. Each message in flight is delivered after a pseudo-random delay, and timers fire
  * in between. The output is ordinary story commands, the same that a user would have given.
+ *
+ * A `Stage` is a snapshot of the simulated cluster, and a `Flight` is a message in flight.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -74,5 +76,6 @@ export function findStopEvent(
 function stopConditionFor(event: TraceEvent): StopCondition | null {
   if (event.event === 'chosen') return 'chosen';
   if (event.event === 'refused') return 'nack';
+  // `ours`: the server has won the lease.
   return event.event === 'lease' && event.what === 'ours' ? 'master' : null;
 }

@@ -1,4 +1,9 @@
-/** Finds the values that are chosen in a run, for the strip at the top of the stage. */
+/**
+ * Finds the values that are chosen in a run, for the strip at the top of the stage.
+ *
+ * The stage is the picture of the cluster, with one card per server. The strip has one slot per
+ * instance. A link is an entry of the replicated chain.
+ */
 
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -17,6 +22,7 @@ export function findChosenSlots(events: readonly TraceEvent[], stage: Stage): Ch
   const slots = [...findChosenLinks(events, stage)]
     .map(([number, links]) => ({ number, values: links.map(formatChosenLink) }))
     .sort((a, b) => a.number - b.number);
+  // Only leaderless servers have a list of `unfinished` instances.
   const isLeaderless = stage.cards.some(({ unfinished }) => unfinished !== undefined);
   const next = (slots.at(-1)?.number ?? 0) + 1;
   const isNextOpen = !isLeaderless && stage.cards.some((card) => card.instanceNumber >= next);
@@ -39,6 +45,7 @@ function findChosenLinks(
     if (!links.some(({ id }) => id === link.id)) chosen.set(instanceNumber, [...links, link]);
   };
   const accept = (uid: Uid, instanceNumber: number, id: ProposalId | null, link: Link | null) => {
+    // `hasMembers`: the membership can change.
     if (hasMembers || id === null || link === null) return;
     const proposal = `${instanceNumber} ${formatId(id)} ${link.id}`;
     const acceptors = (acceptorsByProposal.get(proposal) ?? new Set<Uid>()).add(uid);
@@ -60,5 +67,6 @@ function findChosenLinks(
 }
 
 function formatChosenLink(link: Link): string {
+  // `placed` is the command of a leaderless link, or null for a no-op.
   return formatUnquotedValue(isEpaxosLink(link) ? (link.placed ?? link) : link);
 }

@@ -1,4 +1,8 @@
-/** Decides which slots of the strip of chosen values fit on the stage. */
+/**
+ * Decides which slots of the strip of chosen values fit on the stage.
+ *
+ * The strip is the row above the picture of the cluster (the stage), with one slot per instance.
+ */
 import type { ChosenSlot } from './scene.ts';
 
 /** Estimated widths, in units of the strip's font size. */
@@ -6,6 +10,7 @@ const CAPTION_EM = 6.3;
 const SLOT_FRAME_EM = 5.1;
 const CHARACTER_EM = 0.68;
 
+/** Returns true if several values were chosen in one instance, which violates agreement. */
 export function isCollision({ values }: ChosenSlot): boolean {
   return values.length > 1;
 }

@@ -1,13 +1,20 @@
-/** The cluster configuration of a story, including any rule that is broken on purpose. */
+/**
+ * The cluster configuration of a story, including any rule that is broken on purpose.
+ *
+ * A story is a script of simulator commands. A `Break` is a variant of the server with one rule
+ * disabled.
+ */
 import { findBreak } from '../simulation/broken/all.ts';
 import type { Break } from '../simulation/broken/layers.ts';
 import type { Item } from './script.ts';
 
 export interface ClusterSettings {
   readonly servers: number;
+  /** Whether the servers are key-value stores. */
   readonly store: boolean;
   /** Whether the servers are leaderless stores (EPaxos). */
   readonly leaderless: boolean;
+  /** Whether the servers elect a master, which holds a lease. */
   readonly leases: boolean;
   /**
    * Whether the membership can change. If true, `servers` is the initial number of voters, and a
@@ -25,6 +32,7 @@ export function parseClusterSettings(script: readonly Item[]): ClusterSettings |
   const commands = script.flatMap(({ kind, text }) => (kind === 'command' ? [text] : []));
   const cluster = commands.find((text) => text.startsWith('cluster '));
   if (cluster === undefined) return null;
+  // In `cluster A B C D with members A B C`, the uids are A to D, and the founders A to C.
   const [, uids = ''] = /^cluster ((?:[A-Z]\d* ?)+)/.exec(cluster) ?? [];
   const [, founders = null] = / with members((?: [A-Z]\d*)+)/.exec(cluster) ?? [];
   const breakName = commands.findLast((text) => text.startsWith('break '))?.slice('break '.length);
@@ -47,6 +55,7 @@ const SERVER_NAMES = 'ABCDEFGHI';
 /** Returns the commands that create and start a fresh cluster with this configuration. */
 export function clusterSetupCommands(settings: ClusterSettings): readonly string[] {
   const { broken, seed } = settings;
+  // A broken rule comes with the kind of cluster that exposes it.
   const kind = broken ?? settings;
   const founders = [...SERVER_NAMES].slice(0, kind.servers);
   const uids = [...SERVER_NAMES].slice(

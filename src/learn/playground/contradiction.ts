@@ -1,4 +1,8 @@
-/** Finds the two events that contradict each other in a violation, to show them side by side. */
+/**
+ * Finds the two events that contradict each other in a violation, to show them side by side.
+ *
+ * A violation is a broken invariant. A turn is a server's handling of one message or timer.
+ */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Link } from '../../chain.ts';
@@ -17,6 +21,7 @@ function chainLinkOf(event: TraceEvent): Link | null {
 function instanceOf(event: TraceEvent): number | null {
   if (event.event === 'send' && event.message.type === 'accept')
     return event.message.instanceNumber;
+  // An `advance` event names the instance that it opens. Its link belongs to the one before.
   if (event.event === 'advance') return event.instanceNumber - 1;
   return 'instanceNumber' in event ? event.instanceNumber : null;
 }
@@ -38,24 +43,34 @@ const isSameProposal: EventPairTest = (earlier, later) =>
 
 const isSameServer: EventPairTest = (earlier, later) => earlier.server === later.server;
 
+/** Tests whether another server won the lease (`ours`) in the earlier event. */
 const isOtherServersLease: EventPairTest = (earlier, later) =>
   earlier.event === 'lease' && earlier.what === 'ours' && !isSameServer(earlier, later);
 
 /** By invariant number: the test for the earlier event. The latest event that passes is used. */
 const EARLIER_EVENT_TESTS: Readonly<Record<number, EventPairTest>> = {
+  // Agreement and stability: another value was accepted in the same instance.
   1: (earlier, later) => earlier.event === 'accept' && hasConflictingLink(earlier, later),
   2: (earlier, later) => earlier.event === 'accept' && hasConflictingLink(earlier, later),
+  // One value per proposal id.
   4: (earlier, later) => isSameProposal(earlier, later) && hasConflictingLink(earlier, later),
+  // Promises only grow.
   5: (earlier, later) =>
     isSameServer(earlier, later) && ['promise', 'accept'].includes(earlier.event),
+  // State is saved before it is sent.
   6: (earlier, later) => isSameServer(earlier, later) && earlier.event === 'save',
+  // The chain only grows.
   7: (earlier, later) => isSameServer(earlier, later) && earlier.event === 'advance',
+  // At most one master.
   8: isOtherServersLease,
+  // Servers at the same instance have the same state.
   11: (earlier, later) =>
     earlier.event === 'advance' &&
     !isSameServer(earlier, later) &&
     instanceOf(earlier) === instanceOf(later),
+  // A proposer is bound to the value that its promises report.
   12: hasConflictingLink,
+  // Replies to clients are true.
   9: (earlier, later) =>
     earlier.event === 'reply' && later.event === 'reply' && earlier.message.type === 'chosen',
 };

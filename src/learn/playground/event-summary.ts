@@ -1,4 +1,9 @@
-/** Summarises a move, or the events that it caused, in one plain sentence. */
+/**
+ * Summarises a move, or the events that it caused, in one plain sentence.
+ *
+ * A move is one action of the user, and consists of one or more simulator commands. The events are
+ * the servers' trace events.
+ */
 
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
@@ -14,6 +19,7 @@ type Formatter<Event> = (event: Event, events: readonly TraceEvent[]) => string 
 type EventFormatters = { readonly [Kind in TraceEvent['event']]?: Formatter<EventOf<Kind>> };
 
 function formatValue(link: Link): string {
+  // `placed` is the command of a leaderless link.
   if (isEpaxosLink(link) && link.placed === null) return 'a no-op';
   return withCurlyQuotes(formatShortValue(link)).replace(/^lease for/, 'a lease for');
 }
@@ -21,10 +27,12 @@ function formatValue(link: Link): string {
 /** The sentence for each kind of event, most important kind first. */
 const EVENT_FORMATTERS: EventFormatters = {
   chosen: ({ server, value }) => `${server} learns that ${formatValue(value)} is chosen.`,
+  // Leaderless: a commit message has arrived.
   told: ({ server, from, value }) =>
     `${from} tells ${server} that ${formatValue(value)} is chosen.`,
   crash: ({ server }) => `${server} has crashed. Its card shows what is on its disk.`,
   start: ({ server }) => `${server} runs again, with what is on its disk.`,
+  // The server sends a nack (`refuse`), or receives one (`refused`).
   refuse: ({ server, to, promisedId }) =>
     server === to
       ? `${server} gives up its own round: it has promised ${formatId(promisedId)} meanwhile.`
@@ -42,10 +50,12 @@ const EVENT_FORMATTERS: EventFormatters = {
     server === to
       ? `${server} starts round ${formatId(proposalId)}, and asks the others for a promise.`
       : `${server} promises ${to} to ignore all ids below ${formatId(proposalId)}.`,
+  // Leaderless: the server answers a pre-accept. `after` lists the command's dependencies.
   seen: ({ server, from, instanceNumber, after }) =>
     server === from
       ? `${server} asks the others what must come before #${instanceNumber}.`
       : `${server} answers that #${instanceNumber} comes after ${formatInstances(after)}.`,
+  // Leaderless: the owner of the instance counts the answers to its pre-accept.
   heard: ({ server, instanceNumber, count, servers }) =>
     count > 1 ? `${server} has answers for #${instanceNumber} from ${count} of ${servers}.` : null,
   count: describeCount,
@@ -57,8 +67,9 @@ function formatInstances(numbers: readonly number[]): string {
   return numbers.map((number) => `#${number}`).join(', ') || 'nothing';
 }
 
+/** Describes the end of the first phase: the server has promises from a quorum. */
 function describeLead(lead: EventOf<'lead'>, events: readonly TraceEvent[]): string | null {
-  const { server, bound, count } = lead;
+  const { server, bound: reportedValue, count } = lead;
   const isLeaderless = events.some(
     (event) => event.event === 'accept' && isEpaxosLink(event.value),
   );
@@ -66,10 +77,11 @@ function describeLead(lead: EventOf<'lead'>, events: readonly TraceEvent[]): str
   if (count === 0 || isLeaderless) return null;
   const start =
     count === 1 ? `${server} needs only its own promise` : `${server} has ${count} promises`;
-  if (bound === null) return `${start}, so it may propose.`;
-  return `${start}. One reports ${formatValue(bound)}, so it must propose that value.`;
+  if (reportedValue === null) return `${start}, so it may propose.`;
+  return `${start}. One reports ${formatValue(reportedValue)}, so it must propose that value.`;
 }
 
+/** Describes a vote that did not complete a quorum. `of` is the kind of vote. */
 function describeCount({ server, count, servers, of }: EventOf<'count'>): string {
   const quorum = quorumOf(servers);
   if (of === 'accepted') return `${server} knows of ${count} of the ${quorum} acceptances needed.`;
@@ -104,6 +116,7 @@ export function summarizeEvents(events: readonly TraceEvent[]): string {
 /** Sentences for commands after which no server has anything to report. */
 const COMMAND_SUMMARIES: readonly (readonly [RegExp, string])[] = [
   [/^cut (\w+)\|(\w+)$/, 'The connection between $1 and $2 is cut.'],
+  // `mend AB->AB` restores both directions between A and B.
   [/^mend ([A-Z]\d*)([A-Z]\d*)->.*$/, '$1 and $2 are connected again.'],
   [/^drop (\w+)->(\w+) .*$/, 'The message from $1 to $2 is lost.'],
   [/^deliver \w+->(\w+) .*$/, 'The message does not reach $1.'],

@@ -6,6 +6,10 @@
  * command can express are removed from the schedule first. Others can be expressed only roughly (a
  * crash at the third of several crash points), so the story may end differently from the
  * simulation. In that case the result has a seed but no story.
+ *
+ * A story is a script of simulator commands. A schedule is the list of client actions and faults
+ * that a seed generates. A `Break` is a variant of the server with one rule disabled. A turn is a
+ * server's handling of one message or timer.
  */
 
 import type { MembersChange } from '../../beyond/store/messages.ts';
@@ -71,6 +75,7 @@ function truncateAfterViolation(story: string, invariants: readonly number[]): s
   const teller = new StoryTeller();
   const items = readScript(story);
   for (const [index, { text }] of items.entries()) {
+    // Executes the command.
     teller.obey(text);
     if (teller.violations.some(({ invariant }) => invariants.includes(invariant))) {
       return writeScript(items.slice(0, index + 1));
@@ -81,6 +86,7 @@ function truncateAfterViolation(story: string, invariants: readonly number[]): s
 
 /** Removes the faults that a story cannot express: those that impair a server permanently. */
 function withoutPermanentFaults(schedule: Schedule): Schedule {
+  // `spoil` is the action that gives a server a permanent fault.
   const actions = schedule.actions.filter((action) => action.do !== 'spoil');
   return { ...schedule, actions };
 }
@@ -110,6 +116,7 @@ const SHORTLY_AFTER_MS = 0.001;
 
 type Crash = EventOf<'crash'>;
 
+/** Formats a crash as a command. `where` is the crash point, and `lost` says what data was lost. */
 function formatCrash({ server, where, lost }: Crash): string {
   const at = where === 'now' ? '' : ` at ${where}`;
   if (lost === 'disk') return `lose disk ${server}${at}`;
@@ -264,6 +271,7 @@ class StoryWriter {
 
   /** Returns the story's name (`c1` to `c9`) for the client that sent this request. */
   #alias(requestId: string): string {
+    // A request id starts with the id of its client.
     const session = requestId.split('-')[0] ?? '';
     const clientName = this.#clients.get(session) ?? `c${(this.#clients.size % 9) + 1}`;
     this.#clients.set(session, clientName);
@@ -299,6 +307,7 @@ function formatChange({ remove, vote, join, follow, isForced }: MembersChange): 
     const uids = Object.keys(addresses);
     if (uids.length > 0) clauses.push(`${role} ${uids.join(' ')}`);
   }
+  // This clause forces the change even if a new voter has not caught up.
   if (isForced) clauses.push('level or not');
   return clauses.join(', ');
 }

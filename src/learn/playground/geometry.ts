@@ -1,6 +1,8 @@
 /**
  * The geometry of the stage, in pixels. Server cards lie on an ellipse. Each label goes beside the
  * connection between two servers, where it covers nothing else.
+ *
+ * The stage is the picture of the cluster. A card is the box that shows one server's state.
  */
 import type { Uid } from '../../composable-paxos.ts';
 
@@ -36,7 +38,10 @@ const COMPACT_HEIGHT_PX = 320;
 /** The size class of a card, which decides how much it shows. */
 export type CardSizeClass = 'wide' | 'large' | 'medium' | 'small' | 'narrow';
 
-/** Returns the size of a server's card, given the number of servers and the size of the stage. */
+/**
+ * Returns the size of a server's card, given the number of servers and the size of the stage.
+ * `form` is its size class.
+ */
 export function cardSize(
   servers: number,
   { width, height }: Size,
@@ -175,6 +180,7 @@ function connectionFor(
   const a = cards.get(from) ?? centre;
   const b = cards.get(to) ?? centre;
   const length = Math.hypot(b.x - a.x, b.y - a.y) || 1;
+  // The unit vector at a right angle to the connection.
   const nx = -(b.y - a.y) / length;
   const ny = (b.x - a.x) / length;
   // Offset towards the receiver and to one side, so that the two directions do not collide.

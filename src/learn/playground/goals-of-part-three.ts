@@ -1,4 +1,8 @@
-/** The goals of part III, set in leaderless (EPaxos) clusters. */
+/**
+ * The goals of part III, set in leaderless (EPaxos) clusters.
+ *
+ * A goal is an exercise that the playground checks: see `goal.ts` for its fields.
+ */
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
 import { commands, eventsOfKind, type Goal } from './goal.ts';
 
@@ -28,6 +32,7 @@ export const PART_THREE_GOALS: readonly Goal[] = [
       'deliver B->A accept; deliver A->B accepted',
     ),
     isReached: (run) => {
+      // `after` lists the instances on which a chosen command depends.
       const dependencies = new Map(
         eventsOfKind(run, 'chosen').flatMap(({ instanceNumber, value }) =>
           isEpaxosLink(value) ? [[instanceNumber, value.after] as const] : [],

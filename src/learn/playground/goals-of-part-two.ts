@@ -1,4 +1,9 @@
-/** The goals of part II, set in key-value stores and in clusters whose membership changes. */
+/**
+ * The goals of part II, set in key-value stores and in clusters whose membership changes.
+ *
+ * A goal is an exercise that the playground checks: see `goal.ts` for its fields. A link is an
+ * entry of the replicated chain, and its id starts with the name of the server that created it.
+ */
 
 import { isBatch } from '../../beyond/store/links.ts';
 import { isMembersLink, type Roster } from '../../beyond/store/members-link.ts';
@@ -101,6 +106,7 @@ function isUpdateAfter(
   { link, instanceNumber }: EventOf<'advance'>,
   earlierInstance: number,
 ): boolean {
+  // An `advance` event names the instance that it opens. Its link belongs to the one before.
   return (
     link !== null && ('update' in link || isBatch(link)) && instanceNumber - 1 > earlierInstance
   );
@@ -241,6 +247,7 @@ export const PART_TWO_GOALS: readonly Goal[] = [
       'then may its holder go.',
     story: CLUSTER_WITH_MASTER,
     isReached: (run) => {
+      // `ours`: the server has won the lease.
       const leaseGrants = eventsOfKind(run, 'lease').filter(({ what }) => what === 'ours');
       const [first] = leaseGrants;
       const removal = eventsOfKind(run, 'members').find(

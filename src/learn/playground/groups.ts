@@ -2,6 +2,8 @@
  * Groups the servers that have promised or accepted the same proposal, so that the stage can show
  * quorums. Only the last two groups of the latest instance are kept: a server in their overlap
  * knows about both proposals.
+ *
+ * The stage is the picture of the cluster. A turn is a server's handling of one message or timer.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -14,6 +16,7 @@ import type { Group } from './scene.ts';
 /** More groups would be hard to tell apart on the stage. */
 const MAX_GROUPS = 2;
 
+/** One server's promise or acceptance. */
 interface Answer extends Pick<Group, 'kind' | 'owner' | 'label'> {
   readonly instanceNumber: number;
   readonly uid: Uid;
@@ -24,6 +27,7 @@ interface Answer extends Pick<Group, 'kind' | 'owner' | 'label'> {
 /** A group that is still being collected, with the id of its latest answer. */
 type PendingGroup = Omit<Group, 'isQuorum'> & Pick<Answer, 'id'>;
 
+/** Returns the groups to draw. `uids` are all servers of the cluster. */
 export function findVoteGroups(
   events: readonly TraceEvent[],
   uids: readonly Uid[],
@@ -75,7 +79,8 @@ function largestAgreement(answers: readonly Answer[], label: string): number {
 /**
  * Returns the promises and acceptances of the latest active instance. Answers given in the turn of
  * the last `chosen` event do not make an instance the latest, so a chosen instance stays visible
- * until something else happens. In a leaderless cluster, returns all `seen` answers instead.
+ * until something else happens. In a leaderless cluster, returns all answers to pre-accepts (`seen`
+ * events) instead.
  */
 function latestAnswers(events: readonly TraceEvent[]): readonly Answer[] {
   const chosen = events.findLast(({ event }) => event === 'chosen');
@@ -99,7 +104,8 @@ function toAnswer(event: TraceEvent): Answer | null {
   }
   if (event.event === 'accept') {
     const { instanceNumber, proposalId, value } = event;
-    const owner = askerOf(value); // a value keeps its colour, whichever server proposes it
+    // A value has the colour of the server that it was submitted to, whichever server proposes it.
+    const owner = askerOf(value);
     const label = withCurlyQuotes(`accepted ${formatShortValue(value)}`);
     return { instanceNumber, kind: 'accepted', uid, owner, id: proposalId, label };
   }

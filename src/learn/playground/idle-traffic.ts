@@ -1,6 +1,9 @@
 /**
  * Detects idle traffic: the sync requests that servers keep exchanging when all are caught up. A
  * user should not have to step through them.
+ *
+ * A sync request asks a peer whether it is ahead. A `Stage` is a snapshot of the cluster, with one
+ * card per server, and a `Flight` is a message in flight.
  */
 import type { Flight, Stage } from './stage.ts';
 
@@ -33,6 +36,7 @@ export function oldestRelevantFlight(stage: Stage): Flight | null {
 export function isIdle({ cards, flights, hasLeases }: Stage): boolean {
   const running = cards.filter(({ condition }) => condition === 'running');
   const instances = new Set(running.map(({ instanceNumber }) => instanceNumber));
+  // `round` is the id of the server's own round, and `waiting` the length of its queue.
   const hasOpenInstance = running.some(
     ({ round, waiting, promisedId }) => round !== null || waiting > 0 || promisedId !== null,
   );

@@ -1,4 +1,9 @@
-/** Finds the points in a long run that the user can jump to. */
+/**
+ * Finds the points in a long run that the user can jump to.
+ *
+ * These landmarks are the first choice of a value in an instance, the start of an instance, and the
+ * violation of an invariant. A moment is a snapshot of the run, and a `Place` is its position.
+ */
 import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Place, StorySession } from './story-session.ts';
 
@@ -11,6 +16,7 @@ export type Landmark = 'chosen' | 'instance' | 'violation';
 export function landmarkAfter(session: StorySession, landmark: Landmark): Place | null {
   const { allEvents, moment } = session;
   const indices = landmarkIndices(session, landmark, allEvents);
+  // `moment.events` is the number of events up to the moment that is shown.
   const next = indices.find((index) => index >= moment.events) ?? indices[0];
   return next === undefined ? null : session.placeOf(next);
 }

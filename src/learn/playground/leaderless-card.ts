@@ -1,4 +1,10 @@
-/** The content of a server's card in a leaderless cluster: its latest commands, and its votes. */
+/**
+ * The content of a server's card in a leaderless cluster: its latest commands, and its votes.
+ *
+ * A card is the box that shows one server's state. `unfinished` lists the instances that the server
+ * does not know to be chosen. It traces `seen` when it answers a pre-accept, and `done` when it
+ * executes a command.
+ */
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
@@ -19,6 +25,7 @@ export function leaderlessChain(
   for (const event of serverEvents) {
     if (event.event !== 'seen' && event.event !== 'done') continue;
     const { instanceNumber: number, value } = event;
+    // `placed` is the command of a leaderless link, or null for a no-op.
     const command = value !== null && 'placed' in value ? value.placed : value;
     const text = command === null ? '' : formatUnquotedValue(command);
     instances.set(number, { number, isChosen: !unfinished.includes(number), value: text, id: '' });

@@ -1,4 +1,11 @@
-/** Interprets a lesson's commands: the button label, the next message, and the owners of values. */
+/**
+ * Interprets a lesson's commands: the button label, the next message, and the owners of values.
+ *
+ * A lesson is a story (a script of simulator commands) that is played one button press at a time.
+ * Commands look like `crash A`, `submit A apple`, `request A c1 apple` (from client c1), `deliver
+ * A->B prepare`, `cut A|B`, and `mend AB->AB`, which undoes that cut. A value's owner is the server
+ * to which it was submitted.
+ */
 
 import type { Uid } from '../../composable-paxos.ts';
 import { formatMessageType } from './message-labels.ts';

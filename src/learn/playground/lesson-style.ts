@@ -1,4 +1,10 @@
-/** The CSS of the lessons: an uncluttered layout with one text, one stage and one main button. */
+/**
+ * The CSS of the lessons: an uncluttered layout with one text, one stage and one main button.
+ *
+ * The stage is the picture of the cluster, and `#lesson-time` is the space-time diagram beside it.
+ * `.pips` and `.steps` are the progress dots of all lessons and of the open one. Lengths in `PX`
+ * are not converted to `rem`.
+ */
 import { pxToRem } from './px-to-rem.ts';
 
 export const LESSON_STYLE = pxToRem(`

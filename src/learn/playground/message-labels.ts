@@ -1,4 +1,9 @@
-/** Converts a message in flight into what the stage shows: its name, its text and its proposer. */
+/**
+ * Converts a message in flight into what the stage shows: its name, its text and its proposer.
+ *
+ * The stage is the picture of the cluster. It shows a message's text in the first person (`says`),
+ * or, if there is little room, only its payload (`carries`).
+ */
 
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
 import type { Link } from '../../chain.ts';
@@ -46,6 +51,7 @@ function describeMessage(message: Message): readonly [says: string, carries: str
     case 'pre_accept':
       return [`before ${formatShortValue(message.link)}?`, ''];
     case 'pre_accepted': {
+      // `after` lists the instances on which the command depends.
       const after = message.after.map((number) => `#${number}`).join(' ');
       return [`it comes after ${after || 'nothing'}`, ''];
     }

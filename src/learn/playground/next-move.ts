@@ -1,4 +1,9 @@
-/** Decides which move keeps a simulated cluster going, so that the main button is never useless. */
+/**
+ * Decides which move keeps a simulated cluster going, so that the main button is never useless.
+ *
+ * The main button of an exercise always offers a next move. A `Stage` is a snapshot of the cluster,
+ * with one `Card` per server, and a `Flight` is a message in flight.
+ */
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import { isPointlessSyncRequest } from './idle-traffic.ts';
 import type { Card, Flight, Stage } from './stage.ts';
@@ -19,6 +24,8 @@ export function serversWithWork(stage: Stage): readonly Card[] {
   const running = runningCards(stage);
   const latestInstance = Math.max(...running.map(({ instanceNumber }) => instanceNumber));
   const needsMaster = stage.hasLeases && !running.some(({ isMaster }) => isMaster);
+  // `round` is the id of the server's own round, and `waiting` the length of its queue. Only
+  // leaderless servers have a list of `unfinished` instances.
   return running.filter(({ round, waiting, acceptedId, instanceNumber, unfinished }) => {
     if (unfinished !== undefined) return unfinished.length > 0 || waiting > 0;
     const hasOpenValue = round !== null || waiting > 0 || acceptedId !== null;
@@ -46,6 +53,7 @@ export function repairCommand(stage: Stage): string | null {
   return stopped === undefined ? null : reviveCommand(stopped);
 }
 
+/** Returns the command that restores both directions of the connection between two servers. */
 export function reconnectCommand(a: Uid, b: Uid): string {
   return `mend ${a}${b}->${a}${b}`;
 }

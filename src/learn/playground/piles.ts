@@ -3,6 +3,8 @@
  * beside the connection, oldest first. The more messages there are, the less detail each shows.
  * Messages that do not fit are only counted, and listed in a menu. A message never covers another
  * message or a server's card, because the cards show the state that the user needs to see.
+ *
+ * The stage is the picture of the cluster, and a card is the box of one server.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { measureText } from '../diagram/text.ts';

@@ -13,6 +13,8 @@
  *
  * `-` is a wrong answer, `+` the right one, and the text after `=>` explains it. `!` is what a
  * server prints in the next step: the proof that the answer is right.
+ *
+ * A story is a script of simulator commands, narrated by its comments.
  */
 
 export interface Answer {
@@ -37,7 +39,9 @@ export interface Paragraph {
 
 /** The newest story format. A story that does not declare its format has format 1. */
 export const NEWEST_FORMAT = 2;
+/** Matches `# story format 2`, after an optional byte order mark. */
 const FORMAT_DECLARATION = /^\uFEFF?# *story format ([0-9]+)$/i;
+/** Matches a line that starts an entry of a question, and captures its mark and its text. */
 const QUESTION_ENTRY = /^# ([?+!-]) (.+)$/;
 const MAX_COLUMNS = 98;
 

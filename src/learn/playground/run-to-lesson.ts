@@ -1,4 +1,9 @@
-/** Turns a user's run into a lesson, with one press per move and a heading on the move's effect. */
+/**
+ * Turns a user's run into a lesson, with one press per move and a heading on the move's effect.
+ *
+ * A lesson is a story (a script of paragraphs and simulator commands, its items) that advances with
+ * each press of a button. Users share runs that violate an invariant in this form.
+ */
 import { INVARIANTS } from '../checker/invariants/all.ts';
 import { summarizeMove } from './event-summary.ts';
 import { type Item, writeScript } from './script.ts';
@@ -15,6 +20,7 @@ export function runToLesson(
 ): string {
   const { steps, violations } = session;
   const heading = (text: string): Item => ({ kind: 'paragraph', text, isHeading: true });
+  // One violation often causes others. The lowest invariant number is the most informative.
   const [worst] = violations.toSorted((a, b) => a.invariant - b.invariant);
   const invariant = INVARIANTS.find(({ number }) => number === worst?.invariant);
   const narratedMoves = moveStarts.flatMap((start, index) => {

@@ -2,6 +2,9 @@
  * Lays out a scene in one of two densities. A `calm` stage has large cards, shows the next message
  * to arrive in full (the "letter"), and shows each other message as a small mark. A `full` stage
  * shows every message, so that the user can select any of them.
+ *
+ * The stage is the picture of the cluster, and a scene is its data. A card is the box of one
+ * server. The alarm is a banner that reports a violation.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import {
@@ -59,13 +62,17 @@ export interface Mark extends Point {
 /** The positions of everything on the stage. */
 export interface SceneLayout {
   readonly cards: ReadonlyMap<Uid, Box>;
+  /** The size class of the cards. */
   readonly form: CardSizeClass;
   /** On a calm stage, the message that arrives next. Null if there is none. */
   readonly letter: (Box & { readonly message: MessageOnStage }) | null;
+  /** On a calm stage: the other messages. */
   readonly marks: readonly Mark[];
   /** On a full stage: every message. */
   readonly piles: readonly Pile[];
+  /** Whether the messages in the piles omit their payloads. */
   readonly isBrief: boolean;
+  /** The messages whose piles did not fit, and the position of their counter, or null. */
   readonly others: Piles['others'];
   /** The positions of the "cut" labels, keyed by the two uids in sorted order. */
   readonly cuts: ReadonlyMap<string, Point>;

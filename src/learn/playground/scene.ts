@@ -1,7 +1,8 @@
 /**
- * A scene is the view model of the stage: what it shows at one moment, as plain data.
- * `page/stage-view.ts` draws it. Lessons, exercises and free play build their scenes from a
- * simulation, with `buildScene` in `scene-of-run.ts`. A page without a simulation builds its own:
+ * A scene is the view model of the stage (the picture of the cluster): what it shows at one moment,
+ * as plain data. `page/stage-view.ts` draws it. Lessons, exercises and free play build their scenes
+ * from a simulation, with `buildScene` in `scene-of-run.ts`. A page without a simulation builds its
+ * own:
  *
  *     const chain = [{ number: 1, isChosen: false, value: 'plum', id: '2.A' }];
  *     const servers = [{ ...IDLE_SERVER, uid: 'A', headline: 'wants “plum”', chain }];
@@ -25,18 +26,21 @@ export interface Instance {
 export interface Votes {
   /** A caption, such as `promised by`. */
   readonly label: string;
+  /** The servers that have voted. */
   readonly by: readonly Uid[];
+  /** The size of the cluster. */
   readonly servers: number;
   /** The number of votes still needed for a quorum. */
   readonly missing: number;
 }
 
+/** The content of one server's card. */
 export interface ServerOnStage {
   readonly uid: Uid;
   readonly condition: Card['condition'];
   /** What the server is doing, in a few words. */
   readonly headline: string;
-  /** `busy`: the server is running a round of its own. */
+  /** `busy`: the server is running a round of its own. `calm`: it is not. */
   readonly role: 'calm' | 'busy' | 'master';
   readonly membership: Membership;
   /** The instances to show, in order. Open instances come last. */

@@ -1,6 +1,10 @@
 /**
  * Parses and writes the script of a story: its paragraphs and commands, without the output of the
  * commands.
+ *
+ * A story is a text file with simulator commands. Its `#` comments are paragraphs of narration, and
+ * a command may be followed by `----` and its recorded output. Format 2 adds headings and
+ * questions.
  */
 import { escapeStoryComment, escapeStoryLine } from '../simulation/story/escaping.ts';
 import {

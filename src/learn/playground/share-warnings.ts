@@ -2,6 +2,7 @@
 
 /** The longest URL, in characters, that other programs can be expected not to truncate. */
 const MAX_SAFE_URL_LENGTH = 8_000;
+/** Matches `localhost` and its subdomains, 127.x.x.x, 0.0.0.0, `[::1]` and `[::]`. */
 const LOOPBACK_HOST = /^(?:(?:.+\.)?localhost|127(?:\.\d+){3}|0\.0\.0\.0|\[::1?\])$/;
 /** Private IPv4 and IPv6 ranges, names without a domain, and multicast DNS names. */
 const PRIVATE_HOSTS = [

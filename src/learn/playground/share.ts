@@ -11,6 +11,9 @@
  * - `#lie=…`: a user's run that violates an invariant, presented as a lesson.
  * - `#play`: an idle cluster on the stage of the lessons.
  * - `#invent=…`: a protocol of "Invent it", given by its four answers, or a step of its tour.
+ *
+ * A story is a script of paragraphs and simulator commands (its items). A goal is an exercise that
+ * the page checks. The expert view has all controls, and the stage of the lessons only a few.
  */
 import { compressText, decompressText } from './compression.ts';
 import { MAX_STORY_COMMANDS } from './script.ts';
@@ -62,6 +65,7 @@ export async function parseFragment(rawFragment: string): Promise<PlaygroundRout
     /^(story|lie|break|goal|exercise|at|lesson)=(.*)$/s.exec(fragment) ?? [];
   if (kind === 'story' || kind === 'lie') return { kind, text: await decompressStory(value) };
   if (kind === 'at' || kind === 'lesson') {
+    // A name, optionally followed by a colon and a number, such as `orphan:3`.
     const [, name, count] = /^([\w-]{1,80})(?::([0-9]{1,5}))?$/.exec(value) ?? [];
     const item = count === undefined ? null : Number(count);
     if (name !== undefined && kind === 'at') return { kind, name, item };

@@ -1,4 +1,11 @@
-/** The CSS of the stage, shared by lessons, exercises and free play. */
+/**
+ * The CSS of the stage, shared by lessons, exercises and free play.
+ *
+ * The stage is the picture of the cluster. Among its classes, `.link` is a network connection,
+ * `.way` and `.tip` are the arrow of the next message, `.letter` is that message, `.chip` and
+ * `.mark` are smaller forms of a message, and `.wanted` is a client's value. `--hue` is a server's
+ * colour. Lengths in `PX` are not converted to `rem`.
+ */
 import { pxToRem } from './px-to-rem.ts';
 
 export const STAGE_STYLE = pxToRem(`

@@ -21,10 +21,17 @@ export interface OnDisk {
   readonly acceptedValue: Link | null;
 }
 
+/** The state of one server. */
 export interface Card {
   readonly uid: Uid;
+  /**
+   * `absent`: never started. `paused`: its process is stopped. `asleep`: its machine is suspended.
+   */
   readonly condition: 'absent' | 'down' | 'paused' | 'asleep' | 'running';
-  /** The crash point at which the server will be killed in its next turn, or null. */
+  /**
+   * The crash point at which the server will be killed when it next handles a message or timer, or
+   * null.
+   */
   readonly dies: string | null;
   readonly instanceNumber: number;
   readonly promisedId: ProposalId | null;
@@ -73,6 +80,7 @@ export interface Flight {
   readonly name: string;
 }
 
+/** The snapshot of the whole cluster. */
 export interface Stage {
   readonly uids: readonly Uid[];
   /** Whether the servers are key-value stores, whose values are commands. */

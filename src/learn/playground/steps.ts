@@ -1,6 +1,10 @@
 /**
  * Single-stepping through a session. A step plays the next moment of the story if there is one.
  * Otherwise it delivers the oldest message, or else waits for a timer.
+ *
+ * A session plays a story: a script whose items are paragraphs and simulator commands. Each
+ * executed item (`session.known`) has one or more snapshots, called moments. A place is an item and
+ * a moment within it.
  */
 
 import { isIdle, isIdleSyncRequest, oldestRelevantFlight } from './idle-traffic.ts';
@@ -13,7 +17,9 @@ import type { Place, StorySession } from './story-session.ts';
 /** The notice for a step that has nothing to do. */
 const IDLE_NOTICE = 'no message is in flight: give a value to a server, or crash one';
 
-/** Returns a short description of the next step, and the message that it delivers, if any. */
+/**
+ * Returns a short description of the next step (`words`), and the message that it delivers, if any.
+ */
 export function describeNextStep(session: StorySession): {
   readonly words: string;
   readonly flight: Flight | null;
@@ -82,6 +88,7 @@ export function firstViolation(
   const moments = steps.flatMap(({ moments }, index) =>
     moments.map((moment, place) => ({ moment, place: { item: index + 1, moment: place } })),
   );
+  // A moment has the numbers of events and of violations so far.
   const knownViolations =
     moments.findLast(({ moment }) => moment.events <= eventsBefore)?.moment.violations ?? 0;
   return moments.find(({ moment }) => moment.violations > knownViolations)?.place ?? null;

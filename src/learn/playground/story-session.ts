@@ -15,6 +15,9 @@
  * such as single deliveries or a shorter `wait`. Some commands (`resume`) cannot be split, because
  * no command does half of their work. The session then moves to a later moment at which the user
  * can act.
+ *
+ * A story is a script of simulator commands, which a `StoryTeller` executes. A turn is a server's
+ * handling of one message or timer. The stage is a snapshot of the cluster.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -80,6 +83,7 @@ interface Fork {
 }
 
 const EMPTY_MOMENT: Moment = { stage: null, events: 0, violations: 0, parts: 0, lines: 0 };
+/** A moment index that stands for the end of an item. */
 const END = Number.POSITIVE_INFINITY;
 /** The maximum number of abandoned runs that are cached, so that returning needs no replay. */
 const MAX_CACHED_RUNS = 3;
@@ -491,6 +495,7 @@ function itemsUntil({ item, moments, parts }: Step, momentIndex: number, startMs
 
 /** Returns true if the run has ended at `moment`: with as many events, and the same messages. */
 function endsAt({ teller, steps }: Run, moment: Moment): boolean {
+  // The messages that are in flight, and those that are held back (`kept`).
   const names = (stage: Stage | null | undefined) =>
     [...(stage?.flights ?? []), ...(stage?.kept ?? [])].map(({ name }) => name).join();
   const hasAllEvents = teller.events.length === moment.events;
@@ -501,6 +506,7 @@ function endsAt({ teller, steps }: Run, moment: Moment): boolean {
 class Run {
   readonly steps: Step[] = [];
   readonly teller: StoryTeller;
+  /** Each server's state, as derived from its trace events. */
   readonly #standings = new Map<Uid, ServerView>();
   /**
    * The number of events applied to `#standings`. `#eventsInSteps` counts the events assigned to
@@ -536,6 +542,7 @@ class Run {
   execute(item: Item, known?: Step): Step {
     this.#isReplayingKnownSteps = this.#isReplayingKnownSteps && known?.item === item;
     this.#moments = [];
+    // `obey` executes a command, and returns the lines that it printed.
     const lines = item.kind === 'command' ? this.teller.obey(item.text) : [];
     return this.#isReplayingKnownSteps && known !== undefined
       ? this.#reuse(known)
@@ -568,13 +575,14 @@ class Run {
   }
 
   #snapshot(): Moment {
-    const { world, kept, events, violations, parts, lineCount } = this.teller;
+    const { world, kept: heldBack, events, violations, parts, lineCount } = this.teller;
     for (; this.#eventsApplied < events.length; this.#eventsApplied += 1) {
       const event = events[this.#eventsApplied] as TraceEvent;
       const before = this.#standings.get(event.server) ?? NOT_STARTED_VIEW;
       this.#standings.set(event.server, viewAfterEvent(before, event));
     }
-    const stage = world === null ? null : snapshotStage(world, kept, this.#standings, this.teller);
+    const stage =
+      world === null ? null : snapshotStage(world, heldBack, this.#standings, this.teller);
     return {
       stage,
       events: events.length,

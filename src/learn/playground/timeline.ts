@@ -1,4 +1,9 @@
-/** The data of the timeline: all moments of a session, and each server's state in them. */
+/**
+ * The data of the timeline: all moments of a session, and each server's state in them.
+ *
+ * A session is a playback of a simulated run. A moment is a snapshot of it, and a `Place` is the
+ * position of a moment. A `Card` is one server's state in a snapshot.
+ */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Card } from './stage.ts';
 import type { Place, StorySession } from './story-session.ts';
@@ -6,7 +11,9 @@ import type { Place, StorySession } from './story-session.ts';
 /** A range of moments during which a server stays in the same state. */
 export interface Strip {
   readonly uid: Uid;
+  /** The index of the server's row in the timeline. */
   readonly lane: number;
+  /** The indices of the first and the last moment. */
   readonly from: number;
   readonly to: number;
   /** `calm`: running without a round. `candidate`: running a round of its own. */
@@ -21,6 +28,9 @@ export interface Timeline {
   readonly strips: readonly Strip[];
 }
 
+/**
+ * Builds the timeline. `known` has all steps executed so far, and `place` is the current position.
+ */
 export function buildTimeline({ known, place }: Pick<StorySession, 'known' | 'place'>): Timeline {
   const places: Place[] = [{ item: 0, moment: 0 }];
   const strips: { -readonly [Key in keyof Strip]: Strip[Key] }[] = [];

@@ -1,5 +1,10 @@
 /// <reference lib="dom" />
-/** Renders a server's card: its status, its view of the chain, and the votes it has collected. */
+/**
+ * Renders a server's card: its status, its view of the chain, and the votes it has collected.
+ *
+ * A card is one server's box in the picture of the cluster, and a `Scene` is the data of that
+ * picture. `h` and `s` create HTML and SVG elements.
+ */
 import type { Instance, Scene, ServerOnStage, Votes } from '../scene.ts';
 import type { SceneLayout } from '../scene-layout.ts';
 import { valueView } from './coloured.ts';
@@ -12,10 +17,14 @@ const MAX_INSTANCES_BY_SIZE = { wide: 2, large: 2, medium: 2, small: 2, narrow: 
 /** A lower card would show only the upper half of its notes. */
 const MIN_HEIGHT_FOR_NOTES_PX = 64;
 
+/**
+ * Renders a card. `isShared` highlights a server that is in both groups of voters that the scene
+ * shows. With `handlers`, the card is a button.
+ */
 export function cardView(
   scene: Scene,
   server: ServerOnStage,
-  { cards, form }: SceneLayout,
+  { cards, form: sizeClass }: SceneLayout,
   isShared: boolean,
   handlers: Props | undefined,
 ): HTMLElement | null {
@@ -43,7 +52,7 @@ export function cardView(
       : h(
           'span.chain',
           ...chain
-            .slice(-MAX_INSTANCES_BY_SIZE[form])
+            .slice(-MAX_INSTANCES_BY_SIZE[sizeClass])
             .map((instance) => instanceView(scene, instance)),
         ),
     votes === null ? null : votesView(scene, votes),
@@ -73,13 +82,14 @@ function instanceView(scene: Scene, { number, isChosen, value, id }: Instance): 
   );
 }
 
+/** Renders one slot per server, filled with the servers that have voted. */
 function votesView(
-  { servers, enough }: Scene,
-  { label, by, servers: count, missing }: Votes,
+  { servers, enough: quorumTerm }: Scene,
+  { label, by: voters, servers: count, missing }: Votes,
 ): HTMLElement {
   const slots = Array.from({ length: count }, (_, index) => {
-    const uid = by[index];
-    const isNeeded = uid === undefined && index < by.length + missing;
+    const uid = voters[index];
+    const isNeeded = uid === undefined && index < voters.length + missing;
     const emptyClass = isNeeded ? 'slot needed' : 'slot';
     const className = uid === undefined ? emptyClass : 'slot full';
     return h(
@@ -89,7 +99,7 @@ function votesView(
     );
   });
   const missingText = missing === 1 ? 'one' : missing;
-  const title = missing === 0 ? enough : `needs ${missingText} more`;
+  const title = missing === 0 ? quorumTerm : `needs ${missingText} more`;
   return h('span.votes', h('small', label), h('span.slots', { title }, ...slots));
 }
 

@@ -3,6 +3,9 @@
  * Renders the strip of chosen values. Its states differ in shape, and not only in text and colour:
  * an open slot is dashed, a chosen value has a check mark, and two values crash into each other on
  * a striped background.
+ *
+ * The strip is the row above the picture of the cluster, with one slot per instance. `h` and `s`
+ * create HTML and SVG elements.
  */
 import { fitSlots, isCollision } from '../chosen-strip.ts';
 import type { Size } from '../geometry.ts';

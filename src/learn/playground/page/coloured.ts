@@ -21,6 +21,7 @@ export function coloured(scene: ValueColours, text: string): HTMLElement {
   return h('span', ...parts);
 }
 
+/** Renders a value in the colour of its owner, the server that it was submitted to. */
 export function valueView(
   { owners, servers }: ValueColours,
   value: string,

@@ -1,5 +1,11 @@
 /// <reference lib="dom" />
-/** Renders the SVG layer behind the cards: groups of servers, connections, and message arrows. */
+/**
+ * Renders the SVG layer behind the cards: groups of servers, connections, and message arrows.
+ *
+ * A card is the box of one server. A group is the set of servers that promised or accepted one
+ * proposal. The next message to arrive gets an arrow, and each other one a small triangle (a mark).
+ * `s` creates an SVG element.
+ */
 import type { Uid } from '../../../composable-paxos.ts';
 import type { Box, Point, Size } from '../geometry.ts';
 import { formatStageMessage, type Group, type MessageOnStage, type Scene } from '../scene.ts';
@@ -96,6 +102,7 @@ function shapeView({ servers }: Scene, { uids, owner, kind }: Group, { cards }: 
   );
 }
 
+/** Returns the style that colours a message like the server whose proposal it is about. */
 export function ownerHueStyle({ servers }: Scene, { owner }: MessageOnStage): string {
   return `--hue:${owner === null ? 'var(--quiet)' : hueOf(servers, owner)}`;
 }

@@ -58,6 +58,7 @@ function buildElement<T extends Element>(
   const hasProps = typeof first === 'object' && first !== null && !(first instanceof Node);
   for (const [name, value] of Object.entries(hasProps ? first : {})) {
     if (typeof value === 'function') {
+      // `onclick` listens to `click`.
       element.addEventListener(name.slice(2), value as unknown as EventListener);
     } else if (value !== null && value !== false) {
       element.setAttribute(name, value === true ? '' : String(value));

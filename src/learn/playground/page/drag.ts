@@ -1,5 +1,10 @@
 /// <reference lib="dom" />
-/** Drag and drop, by mouse or touch: dropping a message on its receiver delivers it. */
+/**
+ * Drag and drop, by mouse or touch: dropping a message on its receiver delivers it.
+ *
+ * The stage is the picture of the cluster. A chip is the element of one message in flight, and its
+ * `data-flight` attribute is that message's name.
+ */
 
 /** A pointer movement below this distance is a click, not a drag. */
 const DRAG_THRESHOLD_PX = 6;

@@ -1,5 +1,10 @@
 /// <reference lib="dom" />
-/** The page of an exercise, or of free play without a goal, on the stage of the lessons. */
+/**
+ * The page of an exercise, or of free play without a goal, on the stage of the lessons.
+ *
+ * The stage is the picture of the cluster. A `calm` stage shows only the next message in full, and
+ * a `full` one shows all. The main button always offers a next move.
+ */
 
 import { Exercise } from '../exercise.ts';
 import { GOALS } from '../goals.ts';
@@ -50,6 +55,7 @@ export class ExercisePage {
   openGoal(name: string): void {
     const goal = GOALS.find((candidate) => candidate.name === name);
     if (goal === undefined) throw new Error(`there is no exercise named "${name}"`);
+    // Makes the exercise's lesson the current one, so that "Next lesson" continues from there.
     this.lessons.finish(lessonIndexForGoal(goal.name));
     this.#show(Exercise.of(goal));
   }
@@ -61,6 +67,7 @@ export class ExercisePage {
 
   /** Restores a saved run, keeping the current goal. */
   resume(story: string): void {
+    // `given` is the number of script items that set up the exercise.
     const { goal, given } = this.exercise;
     this.#show(new Exercise(goal, readScript(story), given));
   }
@@ -85,6 +92,7 @@ export class ExercisePage {
     const handlers = this.#stageHandlers;
     const isCalm = isSmall(sizeOf(this.#stage)) && scene.servers.length <= MAX_CALM_SERVERS;
     drawStage(this.#stage, scene, isCalm ? 'calm' : 'full', handlers);
+    // A chip is the element of one message.
     const shown = this.#stage.querySelectorAll('.chip').length;
     if (shown === scene.messages.length || this.exercise.progress === 'reached') return null;
     return messageListView(scene, {
@@ -132,15 +140,17 @@ export class ExercisePage {
     return { label: 'Next lesson', fragment: `lesson=${lessonSlug(nextLesson.name)}:0` };
   }
 
+  /** Navigates to what follows the solved exercise. */
   goOn(): void {
     location.hash = this.sequel.fragment;
   }
 
   /** Shows a URL: of a run that violates an invariant, of the exercise, or of free play so far. */
   async share(): Promise<void> {
-    const { session, given, moveStarts, goal, story } = this.exercise;
+    const { session, given: setupLength, moveStarts, goal, story } = this.exercise;
     if (session.violations.length > 0 && moveStarts.length > 0) {
-      const fragment = `lie=${await compressText(runToLesson(session, given, moveStarts))}`;
+      // A `lie=` URL replays a run with a violation as a lesson.
+      const fragment = `lie=${await compressText(runToLesson(session, setupLength, moveStarts))}`;
       openShareDialog(urlWithFragment(fragment), 'This URL replays your moves.');
     } else if (goal !== null) {
       openShareDialog(urlWithFragment(`exercise=${goal.name}`), 'This URL opens the exercise.');
@@ -155,13 +165,14 @@ export class ExercisePage {
     const direction = navigationDirection(event);
     if (direction === 'on') this.press();
     else if (direction === 'back') this.act((exercise) => exercise.back());
+    // `lose` drops the next message.
     else if (event.key === 'x') this.act((exercise) => exercise.lose());
     else return false;
     return true;
   }
 
   #show(exercise: Exercise): void {
-    this.lessons.stay();
+    this.lessons.stay(); // cancels any animation of a lesson's step
     this.#isAnimating = false;
     this.act(() => {
       this.exercise = exercise;

@@ -1,5 +1,10 @@
 /// <reference lib="dom" />
-/** Renders the text and the buttons of an exercise. */
+/**
+ * Renders the text and the buttons of an exercise.
+ *
+ * An exercise has a goal, which the page checks. Without a goal, it is free play. `h` creates an
+ * HTML element.
+ */
 
 import type { Exercise } from '../exercise.ts';
 import type { Goal } from '../goal.ts';
@@ -13,7 +18,9 @@ interface ExercisePageApi {
   readonly exercise: Exercise;
   /** What follows once the exercise is solved. */
   readonly sequel: { readonly label: string };
+  /** Applies an action to the exercise, and renders the result. */
   readonly act: (action: (exercise: Exercise) => void) => void;
+  /** Handles the main button. */
   readonly press: () => void;
   readonly share: () => Promise<void>;
 }
@@ -48,6 +55,7 @@ function categoryLabel(goal: Goal | null): string {
   return goal.story.includes('\nbreak ') ? 'Exercise: one rule is disabled' : 'Exercise';
 }
 
+/** Renders why the goal can no longer be reached. */
 function unreachableView({ exercise }: ExercisePageApi): HTMLElement {
   const text = `✗ ${exercise.whyLost ?? ''} The goal cannot be reached from here: go back.`;
   return h('p.verdict.wrong', { role: 'status' }, text);
@@ -81,6 +89,7 @@ function hintsView(page: ExercisePageApi): HTMLElement | null {
   );
 }
 
+/** Renders the buttons: undo, the main button, drop the next message, wait, and submit a value. */
 export function exerciseStepsView(page: ExercisePageApi): (Node | null)[] {
   const { exercise } = page;
   const { progress, next, moves, value, session } = exercise;

@@ -1,5 +1,11 @@
 /// <reference lib="dom" />
-/** The page of the expert view: composes its views and handles its keyboard shortcuts. */
+/**
+ * The page of the expert view: composes its views and handles its keyboard shortcuts.
+ *
+ * The expert view is the playground's page with all controls. Its stage is the picture of the
+ * cluster, with one card per server and one chip per message. `app` is the page's state. `app.act`
+ * executes a simulator command, and `app.changed` requests a render.
+ */
 
 import { formatServerStatus } from '../labels.ts';
 import { buildScene } from '../scene-of-run.ts';
@@ -86,14 +92,14 @@ export class ExpertPage {
 
   render(): void {
     const app = this.app;
-    const { choice, stops, story, goal, isPlaying, speed, linesOf } = app;
+    const { choice: settings, stops, story, goal, isPlaying, speed, linesOf: linesFilter } = app;
     // Rebuild controls only when their content changes, so that an open drop-down list stays open.
     replaceContentIfChanged(elementById('time'), [isPlaying], () => playbackButtonsView(app));
     const step = elementById('time').querySelector<HTMLElement>('[data-key=step]');
     if (step !== null) step.title = `${app.nextStep.words} (right arrow)`;
     replaceContentIfChanged(elementById('pace'), [speed], () => speedControlsView(app));
     replaceContentIfChanged(elementById('whole'), [], () => pageButtonsView(app));
-    replaceContentIfChanged(elementById('choices'), [choice], () => clusterSettingsView(app));
+    replaceContentIfChanged(elementById('choices'), [settings], () => clusterSettingsView(app));
     replaceContentIfChanged(elementById('stops'), [...stops], () => stopsView(app));
     replaceContentIfChanged(elementById('pick'), [story?.name, goal?.name], () =>
       scenarioPickerView(app),
@@ -107,7 +113,7 @@ export class ExpertPage {
       optionsView(app),
     );
     this.#renderRun();
-    replaceContentIfChanged(elementById('tabs'), [uids.join(), linesOf], () => tabsView(app));
+    replaceContentIfChanged(elementById('tabs'), [uids.join(), linesFilter], () => tabsView(app));
     this.#renderDialog();
   }
 
@@ -169,6 +175,7 @@ export class ExpertPage {
     if (this.#value.value !== app.value) this.#value.value = app.value;
     const running = (app.stage?.cards ?? []).filter(({ condition }) => condition === 'running');
     const heldBack = app.stage?.kept ?? [];
+    // `app.wanted` is the value to submit. `actAsTyped` executes the input as a command instead.
     replaceContent(
       elementById('askers'),
       ...(running.length === 0 ? [] : [h('span', { 'aria-hidden': 'true' }, 'give the value to')]),
@@ -195,6 +202,8 @@ export class ExpertPage {
     const { events } = app.session;
     const widthPx = Math.floor(sizeOf(this.#diagram).width) - 2;
     const latest = events.at(-1) ?? null;
+    // The diagram also depends on its filter (`hidden`), on the events of the latest violation
+    // (`violated`), and on whether the user has asked for more rows (`isDrawnFar`).
     replaceContentIfChanged(
       this.#diagram,
       [events.length, latest, widthPx, app.hidden, app.violated, app.isDrawnFar],
@@ -243,6 +252,7 @@ export class ExpertPage {
     '?': () => this.app.show({ dialog: 'keys' }),
   };
 
+  /** Handles a keyboard shortcut. */
   press(event: KeyboardEvent): void {
     const app = this.app;
     if (event.ctrlKey || event.altKey || event.metaKey || app.dialog !== null) return;

@@ -1,5 +1,12 @@
 /// <reference lib="dom" />
-/** The state of the expert view, and all actions that the user can take in it. */
+/**
+ * The state of the expert view, and all actions that the user can take in it.
+ *
+ * The expert view is the playground's page with all controls. Every action is a command in a story
+ * (a script for the simulator), which a `StorySession` plays. A moment is a snapshot of the run,
+ * and a place is its position. A branch is a run that the user has left. A goal is an exercise that
+ * the page checks.
+ */
 
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
 import type { DiagramFilter } from '../../diagram/filter.ts';
@@ -59,6 +66,7 @@ export const SPEEDS = [0.5, 1, 2, 5] as const;
 const REAL_MS_PER_SIMULATED_MS = 8;
 /** The longest real pause between two steps, at speed 1. */
 const MAX_WAIT_MS = 900;
+/** A moment index that stands for the end of a paragraph or command. */
 const END = Number.POSITIVE_INFINITY;
 /** The default input for plain servers and for stores. */
 const DEFAULT_VALUE = 'hello';
@@ -86,6 +94,7 @@ export class ExpertState {
   menu: Menu | null = null;
   dialog: 'share' | 'paste' | 'copy' | 'keys' | null = null;
   dialogText = '';
+  /** The status or error message that is shown. */
   notice = '';
   isPlaying = false;
   speed: number = 1;
@@ -93,6 +102,7 @@ export class ExpertState {
   stops = new Set<StopCondition>(['violation']);
   /** The server whose terminal lines are shown, or null for all servers. */
   linesOf: string | null = null;
+  /** The text in the input field for values and commands. */
   value: string = DEFAULT_VALUE;
   #autopilot = new Autopilot(DEFAULT_SEED);
   /** The kinds of message and the servers that the diagram hides. */
@@ -189,6 +199,7 @@ export class ExpertState {
   /** Executes a command. If it fails, shows the error and changes nothing. */
   act(command: string, whenDone = () => {}): void {
     this.menu = null;
+    // After going back in time, the earlier commands must be replayed first.
     this.#replays.whenPrepared(this.session, null, () => {
       const eventsBefore = this.session.moment.events;
       this.session.do(command);
@@ -233,8 +244,9 @@ export class ExpertState {
     return describeNextStep(this.session);
   }
 
+  /** Goes back by one moment. */
   back(): void {
-    this.#replays.giveUp();
+    this.#replays.giveUp(); // cancels a replay in progress
     this.menu = null;
     this.pause();
     const { item, moment } = this.session.place;
@@ -255,6 +267,7 @@ export class ExpertState {
   undo(): void {
     this.menu = null;
     this.pause();
+    // `undone` is the branch to which the undo returns, if any.
     this.#replays.whenPrepared(this.session, this.session.undone, () => {
       if (!this.session.undo()) this.notice = 'there is nothing to undo';
     });
@@ -283,6 +296,7 @@ export class ExpertState {
     this.nextParagraph();
     const { session } = this;
     const next = () => session.script[session.place.item];
+    // Matches the commands that set up a cluster.
     while (/^(?:cluster|break|start) |^deliver all$/.test(next()?.text ?? '')) session.next();
   }
 
@@ -324,14 +338,17 @@ export class ExpertState {
     this.#attempt(() => this.session.goTo(place));
   }
 
-  /** Jumps to the next landmark of this kind, wrapping around at the end. */
+  /** Jumps to the next chosen value, instance or violation, wrapping around at the end. */
   jump(landmark: Landmark): void {
     const place = landmarkAfter(this.session, landmark);
     if (place !== null) return this.goTo(place);
     this.say(`no ${landmark === 'chosen' ? 'chosen value' : landmark} to go to`);
   }
 
-  /** Jumps to the end of a turn, given by its `data-turn` key. */
+  /**
+   * Jumps to the end of a turn (a server's handling of one message or timer), given by its
+   * `data-turn` key.
+   */
   goToTurn(turn: string): void {
     const last = this.session.allEvents.findLastIndex((event) => turnKey(event) === turn);
     const place = last < 0 ? null : this.session.placeOf(last);
@@ -364,7 +381,7 @@ export class ExpertState {
 
   /** Opens the dialog that shows a URL for this run. */
   async share(): Promise<void> {
-    const story = writeScript(this.session.done());
+    const story = writeScript(this.session.done()); // `done`: the items executed so far
     readScript(story); // throws if the story could not be opened again
     const fragment = await encodeStoryFragment(story);
     this.dialog = 'share';

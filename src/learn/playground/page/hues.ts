@@ -19,6 +19,7 @@ function hueIndex(servers: ServerList, uid: string): number {
   return index < MAX_HUES ? index : -1;
 }
 
+/** Returns a server's CSS colour. Servers beyond the first few share a neutral one. */
 export function hueOf(servers: ServerList, uid: string): string {
   return PAINTS.hue(hueIndex(servers, uid));
 }

@@ -1,5 +1,11 @@
 /// <reference lib="dom" />
-/** Renders the simplified space-time diagram beside the stage of a lesson. Time runs downwards. */
+/**
+ * Renders the simplified space-time diagram beside the stage of a lesson. Time runs downwards.
+ *
+ * The stage is the picture of the cluster. In the diagram, each server has a vertical lane. A row
+ * is one thing that a server did, and its `words` are its caption. `h` and `s` create HTML and SVG
+ * elements.
+ */
 import { measureText } from '../../diagram/text.ts';
 import type { Point, Size } from '../geometry.ts';
 import { buildSketch, type SketchLine, type SketchRow } from '../sketch.ts';
@@ -82,6 +88,7 @@ function arrowView(
     ? [x1 + IN_FLIGHT_FRACTION * (xOf(to) - x1), bottomY]
     : [xOf(to), yOf(toRow)];
   const hue = owner === null ? 'var(--quiet)' : hueOf(stage.cards, owner);
+  // The class `asks` makes the arrows of the first phase dashed.
   const kind = FIRST_PHASE_TYPES.includes(type) ? 'arrow asks' : 'arrow';
   // Curve an arrow that crosses a lane, so that it does not seem to end there.
   const crossesLane = Math.abs(stage.uids.indexOf(from) - stage.uids.indexOf(to)) > 1;

@@ -29,6 +29,7 @@ export function lessonHeaderView(
     if (value === 'invent') location.hash = value;
     else app.open(Number(value));
   };
+  // "Invent it" is the page on which the user designs a protocol step by step.
   const inventOption = h('option', { value: 'invent' }, 'Invent it');
   return [
     h('h1', 'Paxos playground'),
@@ -39,6 +40,7 @@ export function lessonHeaderView(
         { 'data-key': 'lesson', 'aria-label': 'lesson', onchange: onSelect },
         inventOption,
         ...options,
+        // `isOwn` is false if the page shows a run that a user has shared.
         app.isOwn ? null : h('option', { selected: true, disabled: true }, 'A shared run'),
       ),
       h('span.pips', { 'aria-hidden': 'true' }, ...progressDots),

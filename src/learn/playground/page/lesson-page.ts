@@ -1,5 +1,11 @@
 /// <reference lib="dom" />
-/** The page of the lessons: a text, a stage, and a main button that names the next step. */
+/**
+ * The page of the lessons: a text, a stage, and a main button that names the next step.
+ *
+ * The stage is the picture of the cluster. `app` is the state of the lessons. It shows one of the
+ * project's lessons (`isOwn`), or a run that a user has shared. Its `address` names the lesson and
+ * the step, such as `orphan:3`.
+ */
 
 import { formatStepLabel } from '../lesson-commands.ts';
 import { button, navigationDirection, stepsView } from './controls.ts';
@@ -14,6 +20,7 @@ import { MessageAnimator } from './message-animator.ts';
 import { openShareDialog } from './share-dialog.ts';
 import { drawStage } from './stage-view.ts';
 
+/** The number of the servers' latest terminal lines that are shown. */
 const MAX_LINES = 200;
 
 /** The callbacks from a lesson to the rest of the page. */
@@ -67,6 +74,7 @@ export class LessonPage {
     const { scene } = app;
     if (scene !== null) {
       const buttonProps = { 'data-key': 'letter', tabindex: -1, title: 'deliver it' };
+      // A `calm` stage shows only the next message in full. A click on it delivers it.
       drawStage(this.#stage, scene, 'calm', {
         message: () => ({ ...buttonProps, onclick: () => app.press() }),
       });
@@ -82,6 +90,7 @@ export class LessonPage {
     const fragment = `#lesson=${this.app.address}`;
     const withoutStep = (hash: string) => hash.split(':')[0];
     // Replace a URL that the user opened directly, or the Back button would lead to it again.
+    // The pattern matches the URLs of an exercise, of a shared run, and of free play.
     const wasNavigatedInPage =
       location.hash === this.#fragment || /^#(?:exer|lie|play)/.test(location.hash);
     const isNewLesson = wasNavigatedInPage && withoutStep(location.hash) !== withoutStep(fragment);
@@ -116,6 +125,7 @@ export class LessonPage {
     const isLast = lesson.isOver && !app.hasNextLesson;
     const nextLesson = app.isOwn ? 'Next lesson' : 'Learn how it works';
     const next = isLast ? 'Free play' : nextLesson;
+    // `asked` is the question on this page.
     const isSkipped = lesson.page.asked !== null && lesson.answer === null;
     const step = isSkipped ? 'Show me' : formatStepLabel(lesson.nextCommands);
     const label = lesson.isOver ? next : step;

@@ -1,5 +1,9 @@
 /// <reference lib="dom" />
-/** Renders the text of a lesson: its paragraphs, its question, and the follow-up exercise. */
+/**
+ * Renders the text of a lesson: its paragraphs, its question, and the follow-up exercise.
+ *
+ * `app` is the state of the lessons, and `h` creates an HTML element.
+ */
 
 import { GOALS } from '../goals.ts';
 import type { PageQuestion, Verdict } from '../lesson.ts';
@@ -62,6 +66,7 @@ function questionView(app: Lessons, { text, answers }: PageQuestion): HTMLElemen
 function quorumsView(app: Lessons): HTMLElement | null {
   const quorums = quorumAttempts(app.scene ?? EMPTY_SCENE, app.lesson.session.events);
   if (quorums.length === 0) return null;
+  // `isNow` marks the quorum that has promised in the current round.
   return h(
     'ul.quorums',
     { 'aria-label': 'every quorum' },

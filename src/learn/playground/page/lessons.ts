@@ -1,5 +1,11 @@
 /// <reference lib="dom" />
-/** The state of the lessons, and all actions that the user can take in them. */
+/**
+ * The state of the lessons, and all actions that the user can take in them.
+ *
+ * A lesson is a story (a script for the simulator) that advances by one step with each press of the
+ * main button. The stage is the picture of the cluster, a `Scene` is its data, and a `Flight` is a
+ * message in flight.
+ */
 
 import { type Arrival, Lesson } from '../lesson.ts';
 import { firstDeliveredFlight } from '../lesson-commands.ts';
@@ -27,6 +33,7 @@ export class Lessons {
   lesson: Lesson;
   /** The index of the open lesson in `stories`. */
   index = 0;
+  /** Whether the servers' terminal lines are shown. */
   areLinesShown = false;
   notice = '';
   readonly #onChange: () => void;
@@ -66,7 +73,7 @@ export class Lessons {
   /** The scene on the stage, or null if there is no cluster yet. */
   get scene(): Scene | null {
     const scene = buildScene(this.lesson.session, this.next);
-    // Hide the word "quorum" until the first lesson has introduced it.
+    // Hide the word "quorum" (the scene's field `enough`) until the first lesson has introduced it.
     const hidesQuorum = this.index === 0 && !this.lesson.hasTold('quorum');
     return hidesQuorum && scene !== null ? { ...scene, enough: '' } : scene;
   }
@@ -167,6 +174,7 @@ export class Lessons {
     this.#queuedPresses = 0;
   }
 
+  /** Shows the open lesson after `pressed` presses, and stores that position. */
   goTo(pressed: number): void {
     this.notice = '';
     this.lesson.goTo(pressed);

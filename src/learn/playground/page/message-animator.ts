@@ -1,5 +1,9 @@
 /// <reference lib="dom" />
-/** Animates messages on the stage: out of their sender, and into their receiver. */
+/**
+ * Animates messages on the stage: out of their sender, and into their receiver.
+ *
+ * The stage is the picture of the cluster.
+ */
 
 const APPEARANCE_MS = 180;
 
@@ -55,6 +59,7 @@ export class MessageAnimator {
   }
 
   get #nextMessage(): HTMLElement | null {
+    // The next message is drawn either large (`.letter`), or as one small chip among others.
     return this.#stage.querySelector<HTMLElement>('.letter, .chip.next');
   }
 

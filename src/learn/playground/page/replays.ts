@@ -1,5 +1,11 @@
 /// <reference lib="dom" />
-/** Replays long runs in time slices, so that the page stays responsive and the user can cancel. */
+/**
+ * Replays long runs in time slices, so that the page stays responsive and the user can cancel.
+ *
+ * A run is a list of simulator commands, which a `StorySession` plays. To act at an earlier point,
+ * or to switch to a run that the user has left (a `Branch`), the session must execute the commands
+ * again from the start.
+ */
 import type { Branch, StorySession } from '../story-session.ts';
 
 const SLICE_MS = 40;

@@ -1,5 +1,11 @@
 /// <reference lib="dom" />
-/** Renders the run so far: the space-time diagram and the servers' terminal lines. */
+/**
+ * Renders the run so far: the space-time diagram and the servers' terminal lines.
+ *
+ * A turn is a server's handling of one message or timer. It has one row in the diagram, and
+ * elements with the same `data-turn` are highlighted together. `app` is the page's state, and
+ * `app.violated` has the events of the latest violation. `h` and `s` create HTML and SVG elements.
+ */
 
 import { buildDiagram } from '../../diagram/diagram.ts';
 import { ARROW_KINDS, filterDiagram } from '../../diagram/filter.ts';
@@ -54,14 +60,18 @@ export function diagramView(app: ExpertState, availableWidthPx: number): Node[] 
   const { uids } = stage;
   const options = {
     uids,
+    // The servers whose events are available.
     traced: uids,
     violations: visibleViolations,
+    // Whether each server considered itself master after each turn.
     beliefs,
+    // The servers that get a colour of their own.
     hued: colouredServers(stage.uids),
   };
   const unfiltered = buildDiagram(events, options);
   const diagram = filterDiagram(unfiltered, app.hidden);
   const to = diagram.rows.length;
+  // `isDrawnFar`: the user has asked for more rows.
   const maxRows = app.isDrawnFar ? MAX_ROWS : DEFAULT_MAX_ROWS;
   const layout = layOut(diagram, { from: Math.max(1, to - maxRows + 1), to }, availableWidthPx);
   const width = Math.ceil(layout.width);
@@ -94,6 +104,7 @@ function rowTargetsView(app: ExpertState, { rows }: Layout, width: number): SVGE
   const targets = rows.map(({ row, top, bottom }, index) => {
     const turn = rowTurns[index] ?? '';
     const isCurrent = turn === currentTurn;
+    // `late` describes a message that arrived too late to matter.
     const tooltip = row.late === null ? null : s('title', row.late);
     return s(
       'rect',
@@ -141,6 +152,7 @@ function scrollToRow(diagram: Element, element: Element): void {
 
 /** Renders the tabs that filter the terminal lines by server. */
 export function tabsView(app: ExpertState): Node[] {
+  // `linesOf` is the server whose lines are shown, or null for all.
   const tab = (label: string, uid: string | null) =>
     button(label, `lines ${label}`, () => app.show({ linesOf: uid }), {
       'aria-pressed': app.linesOf === uid ? 'true' : 'false',
@@ -154,6 +166,7 @@ export function linesView(app: ExpertState): Node[] {
   const violatingTurns = app.violated.map(turnKey);
   const isShown = (server: string | undefined) =>
     app.linesOf === null || server === undefined || server === app.linesOf;
+  // A line's `stamp` names the server and the turn that printed it.
   const lines = app.session.lines.filter(({ stamp }) => isShown(stamp?.server)).slice(-MAX_LINES);
   return lines.map(({ text, stamp }, index) => {
     const turn = stamp === null ? '' : turnKey(stamp);

@@ -2,6 +2,10 @@
 /**
  * Searches for an invariant violation in a Web Worker, so that the page stays responsive and the
  * user can cancel the search.
+ *
+ * The search simulates one random seed after another, with one rule of the protocol disabled. It
+ * tries to return the failing run as a story: a script of simulator commands that the page can
+ * replay.
  */
 import { findBreak } from '../../simulation/broken/all.ts';
 import { type FoundViolation, trySeed } from '../find-violation.ts';

@@ -2,6 +2,9 @@
 /**
  * Controls the search for a run that exposes a broken rule: tracks its progress, and plays the
  * result.
+ *
+ * The search simulates random seeds with one rule of the protocol disabled, until a run violates an
+ * invariant. The result is a story: a script of simulator commands.
  */
 import type { ClusterSettings } from '../cluster-settings.ts';
 import { firstViolation } from '../steps.ts';
@@ -10,10 +13,12 @@ import { type SearchProgress, startViolationSearch } from './search-worker.ts';
 
 /** What the search needs from the page. */
 interface Page {
+  /** The settings of the current cluster, including its broken rule. */
   readonly choice: ClusterSettings;
   readonly session: StorySession;
   /** Shows an error or a message as a notice. */
   readonly say: (error: unknown) => void;
+  /** Requests a render. */
   readonly changed: () => void;
   /** Plays a story to its end. Resolves to true on success. */
   readonly paste: (story: string) => Promise<boolean>;
@@ -54,6 +59,7 @@ export class ViolationSearch {
 
   #onProgress(progress: SearchProgress): void {
     if ('seed' in progress) {
+      // `fell`: the seed has violated an invariant.
       this.now = { seed: progress.seed, hasFallen: progress.kind === 'fell' };
       return this.#app.changed();
     }

@@ -2,6 +2,11 @@
 /**
  * Renders a scene (see `scene.ts`) on the stage. The caller makes servers, connections and messages
  * interactive by supplying attributes and listeners for their elements.
+ *
+ * The stage is the picture of the cluster, and a scene is its data. Each server is a card. A `calm`
+ * stage shows the next message large (the layout's `letter`), and the others as marks. A `full`
+ * stage shows each message as a small chip, in one pile per sender and receiver. The alarm is a
+ * banner that reports a violation. `h` creates an HTML element.
  */
 import type { Uid } from '../../../composable-paxos.ts';
 import type { Size } from '../geometry.ts';
@@ -71,6 +76,7 @@ function stageView(
       ...layout.piles.map((pile) => pileView(scene, pile, layout.isBrief, handlers)),
       overflowCounterView(layout, handlers),
     ),
+    // `isBelow`: on a small stage, the alarm takes the place of the legend.
     area.isBelow ? null : legendView(scene, shared, layout.marks.length > 0),
   ];
 }
@@ -87,7 +93,7 @@ function nextMessageView(
   { message, ...box }: NonNullable<SceneLayout['letter']>,
   handlers: StageHandlers,
 ): HTMLElement {
-  const { type, id, instance, says, from, to } = message;
+  const { type, id, instance, says: text, from, to } = message;
   return buttonOrDiv(
     handlers.message?.(message),
     {
@@ -97,7 +103,7 @@ function nextMessageView(
       style: `${positionStyle(box)};${ownerHueStyle(scene, message)}`,
     },
     h('b', `${formatMessageRoute(message)}  ${type} ${id}`),
-    h('span', instance === '' ? null : `${instance}: `, coloured(scene, says)),
+    h('span', instance === '' ? null : `${instance}: `, coloured(scene, text)),
   );
 }
 
@@ -135,7 +141,7 @@ function chipView(
   isBrief: boolean,
   handlers: StageHandlers,
 ) {
-  const { name, type, id, instance, carries, to } = message;
+  const { name, type, id, instance, carries: payload, to } = message;
   const isNext = scene.next === name;
   return buttonOrDiv(
     handlers.message?.(message),
@@ -149,7 +155,7 @@ function chipView(
     h('span.to', `${formatMessageRoute(message)} `),
     `${type} `,
     id === '' ? null : h('b', `${id} `),
-    isBrief ? null : `${instance} ${carries}`.trim(),
+    isBrief ? null : `${instance} ${payload}`.trim(),
   );
 }
 
@@ -165,16 +171,19 @@ function overflowCounterView({ others }: SceneLayout, handlers: StageHandlers): 
   );
 }
 
-/** Renders the legend: what each group's shape means, and which servers are in both groups. */
+/**
+ * Renders the legend: what the shape around each group of voters means, and which servers are in
+ * both groups.
+ */
 function legendView(scene: Scene, shared: readonly Uid[], hasMarks: boolean): HTMLElement {
-  const { groups, servers, enough } = scene;
+  const { groups, servers, enough: quorumTerm } = scene;
   const items = groups.map(({ uids, owner, label, isQuorum, kind }) =>
     h(
       'span',
       { class: `group ${kind}`, style: `--hue:${hueOf(servers, owner)}` },
       h('i'),
       coloured(scene, label),
-      `: ${uids.toSorted().join(' ')}${isQuorum && enough !== '' ? `, ${enough}` : ''}`,
+      `: ${uids.toSorted().join(' ')}${isQuorum && quorumTerm !== '' ? `, ${quorumTerm}` : ''}`,
     ),
   );
   const both = shared.toSorted().join(' and ');

@@ -1,6 +1,9 @@
 /// <reference lib="dom" />
 /**
  * Renders the timeline: all moments from left to right, a lane per server, and a slider.
+ *
+ * A moment is a snapshot of the simulated run, and a place is its position. A strip is a range of
+ * moments in which one server stays in the same state. `h` and `s` create HTML and SVG elements.
  */
 
 import { formatClockTime } from '../labels.ts';
@@ -30,6 +33,7 @@ export class TimelineView {
 
   render(): void {
     const { session, stage } = this.#app;
+    // `known` has all steps executed so far, including those after the current moment.
     const lastStep = session.known.at(-1);
     if (lastStep !== this.#lastStep) this.#timeline = buildTimeline(session);
     this.#lastStep = lastStep;
@@ -71,6 +75,7 @@ export class TimelineView {
       width: to - from,
       height: height - 4,
       fill: isGrey ? 'var(--down)' : hueOf(stage.cards, uid),
+      // `calm`: the server is idle. `candidate`: it runs a round of its own.
       opacity: { down: 0.6, calm: 0.25, candidate: 0.6, master: 1 }[kind],
     });
   }

@@ -1,5 +1,11 @@
 /// <reference lib="dom" />
-/** Renders the expert view's toolbar: the playback controls and the cluster settings. */
+/**
+ * Renders the expert view's toolbar: the playback controls and the cluster settings.
+ *
+ * The expert view is the playground's page with all controls, and `app` is its state. `app.choice`
+ * has the settings of the current cluster, and `app.begin` starts a fresh one. A "break" is a rule
+ * of the protocol that is disabled on purpose.
+ */
 
 import { ALL_BREAKS, findBreak } from '../../simulation/broken/all.ts';
 import { STOP_CONDITIONS, type StopCondition } from '../autopilot.ts';
