@@ -38,6 +38,7 @@ export interface ForwardingServer {
   master(): Uid | null;
   isMaster(): boolean;
   newLinkId(): LinkId;
+  /** Returns the instance in which the request was chosen, or else a status such as `new`. */
   standingOf(request: RequestId): RequestStatus;
   /** Passes a request to the master. */
   send(master: Uid, request: RequestId, value: string): void;
@@ -106,7 +107,8 @@ export class Forwarder {
     else if (status !== 'new') this.#removeHead('abandoned', 'the chain has forgotten its request');
     if (this.waiting === 0) return;
     const master = this.#server.master();
-    // In a turn of its own: this server may be the master, and is still applying a link.
+    // Send from a timer, not from this call: this server may be the master, and is still applying a
+    // link.
     if (master !== null && master !== this.#inFlight?.master) this.#scheduleSend(0);
     else if (status !== 'new') this.#scheduleSend(FORWARD_RETRY_MS);
   }
@@ -192,6 +194,8 @@ export class Forwarder {
 
   /** Each run of a server is a client of its own, named after the uid and the run in a link id. */
   #newRequestId(): RequestId {
+    // A link id is `UID-RUN-NUMBER`, and a request id is `CLIENT-INSTANCE-NUMBER`, where the client
+    // is 16 hexadecimal digits.
     const [uid = '', run, number] = this.#server.newLinkId().split('-');
     const client = Number.parseInt(uid, 36).toString(16).padStart(8, '0') + run;
     return `${client}-${this.#server.instanceNumber()}-${number}`;

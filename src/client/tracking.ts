@@ -38,10 +38,15 @@ export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base
       this.#term = this.#newTerm(null);
     }
 
+    /**
+     * Called when a new instance opens, after `link` or (if null) a catch-up. Starts a new term
+     * unless the previous one continues.
+     */
     protected override advanced(link: Link | null): void {
       const { lease } = this.chain;
       const isSameHolder = lease?.holder === this.#term?.holder;
-      // The layer below still has the previous lease here.
+      // `binding` is the holder of the unexpired lease, or null. Before `super.advanced`, it still
+      // refers to the previous lease.
       const isRenewedInTime = this.binding !== null;
       const termContinues =
         isSameHolder && (link === null ? lease?.id === this.#leaseId : isRenewedInTime);
@@ -59,6 +64,7 @@ export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base
       return holder === null ? null : { holder, since, atMs: this.environment.clock.now() };
     }
 
+    /** Sends a reply to a client. A status report gets the term, in its field `reign`. */
     protected override reply(client: ClientAddress, message: Reply): void {
       const isStatus = message.type === 'status_report';
       super.reply(client, isStatus ? { ...message, reign: this.reign } : message);

@@ -42,7 +42,7 @@ export class PlausibilityCheck {
 
   /**
    * Returns why a message is implausible, or null if it is plausible. `openInstance` is our open
-   * instance.
+   * instance, and `highestNumber` the highest proposal number seen in it.
    *
    * Each rejected proposal number raises the limit by one leap. Forged messages may have pushed a
    * peer's number far above ours. That peer keeps sending requests and nacks, so the limit

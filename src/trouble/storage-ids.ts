@@ -63,6 +63,7 @@ export interface IdRecord {
   readonly predatesId: boolean;
   /** The peers that were heard without a claim. They may know this state without its id. */
   readonly olderPeers: readonly Uid[];
+  /** The id that is recorded for each peer. */
   readonly peers: StorageIds;
 }
 
@@ -85,9 +86,12 @@ export interface IdStorage {
 /** What the check needs to know of a replica. */
 export interface Voter {
   readonly uid: Uid;
+  /** The voting servers. */
   readonly uids: readonly Uid[];
   readonly quorum: number;
+  /** Whether the server may vote now. */
   readonly votes: boolean;
+  /** The first instance in which it may vote: 1 unless it has rejoined, and null while unknown. */
   readonly votesFrom: number | null;
 }
 
@@ -108,6 +112,7 @@ export class WrongStorageError extends FatalStateError {
   }
 }
 
+/** Applies the four rules above for one server, and keeps its `IdRecord`. */
 export class StorageIdCheck {
   readonly #voter: Voter;
   readonly #storage: IdStorage;
