@@ -29,8 +29,9 @@ export { digestOf } from '../wire/digest.ts';
  */
 export type Link = ReadableAsUpdate<AnyLink>;
 
-// An index signature, because a required `update` would not accept a `PlacedLink`, and an optional
+// An index signature, because a required `update` would not accept an `EpaxosLink`, and an optional
 // one would add `undefined` to the type of `link.update`.
+// Only that leaderless kind of link has the field `placed`, which holds its command.
 type ReadableAsUpdate<L> = L extends { readonly placed: unknown }
   ? L & { readonly [field: `update${string}`]: never }
   : L;

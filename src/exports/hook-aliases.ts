@@ -8,6 +8,8 @@
  *
  * A newer layer may use an old name for a member of its own. That member is left alone. It counts
  * as a hook only if it calls `super` under the same name, or if `old-hooks.ts` is imported.
+ *
+ * A layer is a mixin class of the server, and a hook is a method or getter that layers override.
  */
 import { Hooks } from '../hooks.ts';
 import { ReplicatedValue } from '../replicated-value.ts';
@@ -62,6 +64,7 @@ function hasUnrelatedMember(prototype: object, oldName: string, name: string): b
   if (member === undefined) return false;
   const code: unknown = GETTERS.has(name) ? member.get : member.value;
   if (typeof code !== 'function') return true;
+  // A member whose source calls `super` under the old name overrides the hook.
   if (new RegExp(`\\bsuper\\.${oldName}\\b`).test(String(code))) return false;
   return !areOldNamesReserved || Object.hasOwn(prototype, name);
 }

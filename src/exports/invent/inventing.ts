@@ -1,5 +1,10 @@
 /// <reference lib="dom" />
-/** Compatibility entry point: the state of "Invent it" when the page had no guided tour. */
+/**
+ * Compatibility entry point: the state of "Invent it" when the page had no guided tour.
+ *
+ * On that page, the user answers design questions, and the resulting protocol runs through trials.
+ * A `Fault` is a run in which it fails, and its moments are the steps of the replay.
+ */
 import { explainWrongAnswer } from '../../learn/invent/blame.ts';
 import { answerOf, type Decision, formatChoice, PAXOS } from '../../learn/invent/choices.ts';
 import { buildMoments, type Moment } from '../../learn/invent/moments.ts';
@@ -18,6 +23,7 @@ export class Inventing extends InventState {
     return this.panel.outcomes.at(-1)?.fault ?? null;
   }
 
+  /** Whether the protocol has passed all trials. */
   get holds(): boolean {
     return this.panel.outcomes.length === TRIALS.length && this.fault === null;
   }
@@ -30,18 +36,22 @@ export class Inventing extends InventState {
     return this.moments[Math.min(this.panel.index, this.moments.length - 1)] ?? null;
   }
 
+  /** Whether the replay shows its last step. */
   get isOver(): boolean {
     return this.panel.index >= this.moments.length - 1;
   }
 
+  /** The design questions whose answers caused the failure. */
   get blamed(): readonly Decision[] {
     return this.panel.blamed;
   }
 
+  /** The explanation of why those answers are wrong. */
   get objection(): string {
     return this.blamed.map((decision) => explainWrongAnswer(this.panel.choice, decision)).join(' ');
   }
 
+  /** A suggestion of the right answer; empty while a hint is still available. */
   get advice(): string {
     const [decision] = this.blamed;
     if (decision === undefined || this.hasHint) return '';
@@ -61,6 +71,7 @@ export class Inventing extends InventState {
     this.open(formatChoice({ ...this.panel.choice, [decision]: key }));
   }
 
+  /** Shows the step of the replay with this index. */
   goTo(pressed: number): void {
     this.#showScreen(Math.max(0, Math.min(pressed, this.moments.length - 1)));
   }

@@ -2,6 +2,8 @@
  * Compatibility entry point: three layers of part III, as programs for earlier releases compose
  * them. There, `Forgetting` (compaction) also helped lagging servers catch up, `Commands` was a
  * complete store, and `Reads` was below `Commands`.
+ *
+ * Part III is the leaderless protocol (EPaxos), and a layer is a mixin class of the server.
  */
 
 import { Laggards } from '../../beyond/leaderless/catch-up.ts';
@@ -18,14 +20,17 @@ import type { Constructor } from '../../replicated-value.ts';
 import { CallbackReads, StoreSize } from './removed-hooks.ts';
 
 export type Forgetting = Laggards;
+/** Adds compaction, and catch-up for lagging servers (`Laggards`). */
 export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
   return Laggards(CompactionOnly(Base));
 }
 
+/** Adds quorum reads that end in a callback. */
 export function Reads<TBase extends Constructor<Leaderless>>(Base: TBase) {
   return CallbackReads(Base);
 }
 
+/** Adds a complete key-value store, with batches, client requests, reads and status reports. */
 export function Commands<TBase extends Constructor<Forgetting & Recovery>>(Base: TBase) {
   const WithStore = Store(ClientAnswers(Batches(CommandQueue(Base) as never)));
   const WithReads = CurrentReads(

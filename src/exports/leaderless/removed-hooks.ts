@@ -1,4 +1,10 @@
-/** Two compatibility layers that restore hooks which were removed from part III. */
+/**
+ * Two compatibility layers that restore hooks which were removed from part III.
+ *
+ * Part III is the leaderless protocol (EPaxos). A layer is a mixin class of the server, and a hook
+ * is a method that layers call or override. A "place" is a key or a lock. A read asks a quorum
+ * which instances write to its place, and waits until those have been executed.
+ */
 import type { Leaderless } from '../../beyond/leaderless/leaderless.ts';
 import type { WritersRequest } from '../../beyond/leaderless/messages.ts';
 import type { Store } from '../../beyond/store/store.ts';
@@ -42,7 +48,9 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
         existing.askedAtMs = askedAtMs;
         return this.sendToPeers(existing.request);
       }
+      // `latest` has the highest known instance of each server.
       const instanceNumber = Math.max(1, ...this.latest);
+      // A unique id, which matches the replies to this request.
       const question = this.newLinkId();
       const request = { type: 'writers_request', instanceNumber, question, place } as const;
       this.#reads.set(requestId, {
@@ -67,18 +75,23 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
         (pending) => pending.request.question === message.question,
       );
       if (read === undefined) return super.receive(from, message);
+      // Makes this server learn the outcomes of those instances.
       this.hearOf(message.after);
       for (const number of message.after) read.after.add(number);
       read.responders.add(from);
       this.#answerFinishedReads();
     }
 
+    /** Called whenever the server may be able to make progress. */
     protected override pursue(): void {
       this.#answerFinishedReads();
       super.pursue();
     }
 
-    /** Retransmits unanswered requests, and drops reads that their caller has stopped repeating. */
+    /**
+     * Called periodically. Retransmits unanswered requests, and drops reads that their caller has
+     * stopped repeating.
+     */
     protected override sayHowFar(): void {
       super.sayHowFar();
       const expiredBeforeMs = this.environment.clock.now() - REQUEST_EXPIRY_MS;
@@ -112,6 +125,7 @@ export function StoreSize<TBase extends Constructor<Store>>(Base: TBase) {
      * @deprecated Use the query `size`.
      */
     protected get size(): string {
+      // Answers the query from memory, through `reply` below. The request id is a placeholder.
       this.tellNewest(SIZE_CLIENT, '0000000000000000-1-1', 'size');
       return `${this.#keyCount} ${this.#keyCount === '1' ? 'key' : 'keys'}`;
     }

@@ -37,7 +37,9 @@ interface PeerPoll {
   askedAtMs: number | null;
   /** The time until the first response: an answer, or a report that the port is closed. */
   responseMs: number | null;
+  /** Whether the peer has answered that it has not seen this server vote. */
   hasDenied: boolean;
+  /** The probe that detects whether the peer's port is closed; null until it is started. */
   knock: Knock | null;
 }
 

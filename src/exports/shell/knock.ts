@@ -23,8 +23,11 @@ export function isKnock(bytes: Uint8Array): boolean {
 /** A server on the same machine answers sooner, unless the machine is very busy. */
 const LOOPBACK_TIMEOUT_MS = 200;
 
+/** A running port probe. */
 export interface Knock {
+  /** Sends the probe again. */
   again(): void;
+  /** Stops probing, and closes the socket. */
   end(): void;
 }
 

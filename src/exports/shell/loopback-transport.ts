@@ -34,6 +34,7 @@ export class LocalPost extends UdpTransport {
       envelope: NO_AUTHENTICATION,
       isLoopbackOnly: true,
       after: (delayMs, callback) => new Alarm(delayMs, callback).unref(),
+      // Discards the transport's notices.
       tell: () => {},
       receive: (bytes, source) => listener.receive(bytes, source),
       failed: (reason) => {

@@ -1,4 +1,9 @@
-/** The two messengers of version 1.2, with the methods that they had then. */
+/**
+ * The two messengers of version 1.2, with the methods that they had then.
+ *
+ * A messenger sends and receives a server's messages. A `Witness` is that version's check for a
+ * lost state: it records which peers have had a state.
+ */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Cluster } from '../../shell/config/cluster.ts';
 import { type MessengerOptions, UdpMessenger } from '../../shell/net/udp-messenger.ts';
@@ -38,18 +43,24 @@ for (const [oldName, name] of Object.entries(RENAMED_MEMBERS)) {
 }
 
 UdpMessenger.prototype.isSought = function (uid) {
+  // `book` is the transport's table of peer addresses.
   return this['transport'].book.isSought(uid);
 };
 
+// Connects the witness to this messenger. If this server has no state, also polls the peers, and
+// resolves to one that has seen it vote, or to null.
 UdpMessenger.prototype.callWitness = async function (witness, peers) {
   this.checkPeersWith({
+    // A trailing space in a datagram says that its sender has a state.
     suffix: () => (witness.hasState ? ' ' : ''),
     receiveControl: (from, datagram) => {
+      // `take` handles the poll's questions and answers, and returns null for other datagrams.
       const result = witness.take(from, datagram);
       if (result?.answer) this.sendDatagram(from, result.answer);
       return result !== null;
     },
     admit: (from, datagram, message) => {
+      // `see` records that the peer has a state.
       if (senderHasState(datagram, message)) witness.see(from);
       return null;
     },

@@ -1,4 +1,9 @@
-/** Compatibility entry point: `Alarm`, `Throttle` and `Witness` with their API of version 1.1. */
+/**
+ * Compatibility entry point: `Alarm`, `Throttle` and `Witness` with their API of version 1.1.
+ *
+ * A `Throttle` limits the rate of reports. A `Witness` detects a lost state, by asking the peers
+ * whether they have seen this server vote.
+ */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
 import type { PeerMessage } from '../../messages.ts';
@@ -33,6 +38,7 @@ export class Throttle<Report extends { readonly why: string }> extends ThrottleT
   }
 }
 
+/** The message types that count as votes. */
 const VOTES: readonly string[] = ['promise', 'nack', 'accepted', 'pre_accepted'];
 const QUERY_INTERVAL_MS = 100;
 /** The peers' addresses are unknown, so the poll uses its shortest timeout. */

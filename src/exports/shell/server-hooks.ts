@@ -1,4 +1,8 @@
-/** The hooks of `PlainServer` under their names of version 1.2. */
+/**
+ * The hooks of `PlainServer` under their names of version 1.2.
+ *
+ * A hook is a method or getter that a subclass may override.
+ */
 import type { Messenger } from '../../environment.ts';
 import type { Constructor } from '../../replicated-value.ts';
 import type { Address } from '../../shell/config/cluster.ts';

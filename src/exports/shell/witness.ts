@@ -1,7 +1,7 @@
 /**
  * The bootstrap check of versions 1.1 and 1.2, which detects a lost state. Each server records in
- * its marker file which peers have had a state. Before a server without a state starts, it asks its
- * peers whether they have such a record of it.
+ * its marker file (`A.mark` for server A, next to its state) which peers have had a state. Before a
+ * server without a state starts, it asks its peers whether they have such a record of it.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -67,6 +67,7 @@ export class Witness {
   take(from: Uid, datagram: Uint8Array): ReassemblyResult | null {
     const [kind, hasVoted] = datagram;
     if (kind === ANSWER) this.#poll?.hear(from, hasVoted === 1);
+    // `whole` is a message for the replica, of which there is none here. `answer` is sent back.
     if (kind !== QUESTION) return kind === ANSWER ? { whole: null, answer: null } : null;
     this.#poll?.hear(from, null);
     return { whole: null, answer: Uint8Array.of(ANSWER, Number(this.#voters.has(from))) };

@@ -1,4 +1,9 @@
-/** Compatibility entry point: the story classes of version 1.1, with a method per request type. */
+/**
+ * Compatibility entry point: the story classes of version 1.1, with a method per request type.
+ *
+ * A story is a script of simulator commands. Each method sends one request from a simulated client
+ * to the server `uid`.
+ */
 import type { Uid } from '../../composable-paxos.ts';
 import { StoryActions as CurrentStoryActions } from '../../learn/simulation/story/actions.ts';
 import { unescapeStoryValue } from '../../learn/simulation/story/escaping.ts';
@@ -14,6 +19,7 @@ function WithRequestMethods<TBase extends Constructor<CurrentStoryActions>>(Base
       this.ask(uid, client, { type: 'request', value: unescapeStoryValue(text) });
     }
 
+    /** Sends a read. It is local, and so may be stale, unless `locally` is empty. */
     read(uid: Uid, client: string, locally: string): void {
       this.ask(uid, client, { type: 'read', isLocal: locally !== '' });
     }

@@ -24,6 +24,7 @@ export class Locks extends CurrentLocks {
 
   /** Releases an expired lock, unless it has since been renewed or acquired again. */
   expire({ name, since }: Expiry): string {
+    // `whyNotOver` returns the failure result in that case, and otherwise null. `end` releases.
     return this.whyNotOver(name, since) ?? this.end(name);
   }
 }

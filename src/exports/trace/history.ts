@@ -5,6 +5,7 @@ import type { Operation } from '../../learn/checker/register-history.ts';
 
 export * from '../../learn/checker/history.ts';
 
+/** A client's write or read. */
 export type Asked = Extract<SessionRequest, { type: 'request' | 'read' }>;
 
 /**
@@ -18,6 +19,7 @@ export function operationOf(
   outcome: Outcome,
 ): Operation {
   const normalized = request.type === 'read' ? { ...request, isLocal: false } : request;
+  // `ask` records the start of the request, and returns a function that records its end.
   return new HistoryRecorder(false).ask(client, normalized, startMs)(endMs, outcome) as Operation;
 }
 
