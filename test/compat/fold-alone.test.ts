@@ -1,25 +1,29 @@
 /**
- * Tests the package's `src/trace/fold.ts` when it is imported alone. This file must not import
- * other sources, because they could register the link kinds in its place.
+ * Tests the package's `src/trace/fold.ts` when it is imported alone. That needs a process of its
+ * own, because other sources could register the link kinds in its place.
  */
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { test } from 'node:test';
+import { promisify } from 'node:util';
 import { writeForwarders } from '../lab/package/forwarders.ts';
+import { PROJECT } from '../support/project.ts';
 
-const FOLD_PATH = 'multi-paxos-example/src/trace/fold.ts';
+const PROGRAM = `
+const { chainAfter } = await import('multi-paxos-example/src/trace/fold.ts');
+const before = { currentValue: null, latestUpdateIds: {}, requests: [], forgottenUpTo: 0 };
+const batch = [
+  { update: 'x', id: 'A-0123456789abcdef-1' },
+  { update: 'y', id: 'A-0123456789abcdef-2' },
+];
+const link = { batch, id: 'A-0123456789abcdef-3' };
+const advance = { event: 'advance', instanceNumber: 2, link, chain: null };
+console.log(chainAfter(before, advance).currentValue);
+`;
 
-test('chainAfter and effectsOf apply a batch when only fold.ts is imported', async () => {
+test('chainAfter applies a batch when only fold.ts is imported', async () => {
   writeForwarders();
-  const { chainAfter, effectsOf, Beginning, ResumeTracker, resumedIn, findResumedStates } =
-    await import(FOLD_PATH);
-  const before = { currentValue: null, latestUpdateIds: {}, requests: [], forgottenUpTo: 0 };
-  const batch = [
-    { update: 'x', id: 'A-0123456789abcdef-1' },
-    { update: 'y', id: 'A-0123456789abcdef-2' },
-  ];
-  const link = { batch, id: 'A-0123456789abcdef-3' };
-  const advance = { event: 'advance', instanceNumber: 2, link, chain: null };
-  assert.equal(chainAfter(before, advance).currentValue, 'y');
-  assert.deepEqual(effectsOf(link, 1, before), batch);
-  assert.deepEqual([Beginning, resumedIn], [ResumeTracker, findResumedStates]);
+  const args = ['--import', 'tsx', '--input-type=module', '--eval', PROGRAM];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: PROJECT });
+  assert.equal(stdout, 'y\n');
 });

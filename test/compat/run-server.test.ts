@@ -102,7 +102,11 @@ test("a mistake in a reader's own protocol is not blamed on the state file", asy
   const args = ['A', '--cluster', cluster.clusterFile, '--state-dir', join(directory, 'state')];
   const { code, stderr } = await run(file, ...args);
   assert.equal(code, 1);
-  assert.equal(stderr, 'error: server A stops: quorum returns 0, not a number from 1 to 1\n');
+  assert.equal(
+    stderr,
+    'error: server A stops: quorum returns 0, not a number from 1 to 1, ' +
+      'when called as quorum(1, 1)\n',
+  );
 });
 
 suite('A server with the example layer of the book', { concurrency: 2 }, () => {

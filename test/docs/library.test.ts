@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { register } from 'tsx/esm/api';
 import { LISTINGS, readBookFile } from '../support/book.ts';
 import { PROJECT, projectUrl } from '../support/project.ts';
 
@@ -15,7 +16,8 @@ test('the library example prints the output on its page, and exits', async () =>
   assert.equal(stdout.trimEnd(), output?.text);
 });
 
-test('each module on the library page exports the names listed for it', async () => {
+test('each module on the library page exports the names listed for it', async (t) => {
+  t.after(register());
   const [, table = ''] = /^\[#modules\]$.*?^\|===$(.*?)^\|===$/ms.exec(readBookFile(PAGE)) ?? [];
   const rows = [...table.matchAll(/^\| `([a-z-]+)` \|([^|]*)\|/gm)];
   assert.notEqual(rows.length, 0, 'the page has no table of modules');
