@@ -29,6 +29,15 @@ const CASES: readonly VerdictCase[] = [
     /A →BCDE accept/,
   ],
   [
+    'finds that comparing only two promises is unsafe, if the third arrives between them',
+    {
+      propose: `const first = accepted[0], last = accepted.at(-1);
+        return first === undefined ? own : (last.id > first.id ? last : first).value;`,
+    },
+    /^✗ five servers: "pear" is chosen, and then "plum"/m,
+    /"plum" under 2\.A\n.*"pear" under 3\.B\n.*"plum" under 2\.A\n/,
+  ],
+  [
     'recognises Flexible Paxos, and shows its quorums',
     { quorum: 'const few = Math.min(2, servers); return phase === 2 ? few : servers - few + 1;' },
     /no violation found.*This is Flexible Paxos/s,

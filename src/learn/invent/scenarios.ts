@@ -7,6 +7,7 @@ import {
   type Memory,
   type Protocol,
   type State,
+  type Step,
   search,
   World,
   type WorldOptions,
@@ -45,13 +46,44 @@ export const LARGER_SCENARIOS: readonly Scenario[] = [
   { name: 'five servers', proposers: 'ABC', isOneDown: false, servers: serverNames(5) },
 ];
 
+/**
+ * A model in which the promises of a quorum arrive in every order. A search that ignores the names
+ * of the servers needs this, because `World` delivers promises in the order of those names.
+ */
+class AnyOrderWorld extends World {
+  override steps(state: State): Step[] {
+    const reportOf = (uid: Uid) => JSON.stringify(state.memories[uid]?.accepted);
+    return super.steps(state).flatMap((step): Step[] => {
+      if (!('asked' in step)) return [step];
+      // `propose` sees only the promises that report a value, so only their order matters.
+      const silent = step.asked.filter((uid) => state.memories[uid]?.accepted === null);
+      const reporting = step.asked.filter((uid) => !silent.includes(uid));
+      const orders = distinctOrders(reporting, reportOf);
+      if (orders.length === 1) return [step];
+      return orders.map((order) => ({ ...step, asked: [...order, ...silent] }));
+    });
+  }
+}
+
+/** Returns every order of `servers`, treating servers with the same key as interchangeable. */
+function distinctOrders(servers: readonly Uid[], keyOf: (uid: Uid) => string): Uid[][] {
+  if (servers.length === 0) return [[]];
+  const keys = servers.map(keyOf);
+  return servers.flatMap((first, index) => {
+    if (keys.indexOf(keyOf(first)) < index) return [];
+    return distinctOrders(servers.toSpliced(index, 1), keyOf).map((rest) => [first, ...rest]);
+  });
+}
+
 /** Searches one scenario for a shortest counterexample. */
 export function runScenario(protocol: Protocol, scenario: Scenario): ScenarioOutcome {
-  const world = new World(protocol, scenario.proposers, scenario);
+  const isLargerCluster = scenario.servers !== undefined;
+  const Model = isLargerCluster ? AnyOrderWorld : World;
+  const world = new Model(protocol, scenario.proposers, scenario);
   const hasTwoChosen = (state: State) => world.chosen(state).length > 1;
   const isViolation = (state: State) =>
     hasTwoChosen(state) || (scenario.isOneDown && world.missed(state) !== null);
-  const keyOf = createStateKey(world, scenario.servers !== undefined);
+  const keyOf = createStateKey(world, isLargerCluster);
   const { states, schedule } = search(world, isViolation, { keyOf, maxStates: MAX_STATES });
   const isComplete = states < MAX_STATES;
   if (schedule === null) return { states, isComplete, fault: null };

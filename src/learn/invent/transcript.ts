@@ -75,7 +75,7 @@ export function stepTranscript(
   const id = formatId(proposalId);
   const value = after.rounds[step.round]?.value;
   if ('asked' in step) {
-    const others = step.asked.filter((server) => server !== uid);
+    const others = step.asked.filter((server) => server !== uid).sort();
     return [
       { uid, direction: formatRecipients(others), verb: 'prepare', id, words: 'may I propose?' },
       ...step.asked.map((server) => promiseLine(world, before, server, uid, id)),
