@@ -61,3 +61,21 @@ test('npm run invent checks again when an imported file changes, under a separat
   assert.equal(code, 0);
   assert.match(stdout, /\n\n── check \d+: sizes\.ts has changed ─+\n✗ two rounds/);
 });
+
+for (const type of ['module', 'commonjs']) {
+  test(`npm run invent finds hidden state in an imported file of type ${type}`, async (t) => {
+    const directory = temporaryDirectory(t);
+    const file = join(directory, 'mine.ts');
+    const helper = 'let first; export const isFirst = (value) => value === (first ??= value);';
+    const text = paxosWith({
+      top: 'import { isFirst } from "./helper.ts";',
+      accept: 'return isFirst(value) ? { ...memory, accepted: { id, value } } : null;',
+    });
+    writeFileSync(join(directory, 'package.json'), JSON.stringify({ type }));
+    writeFileSync(join(directory, 'helper.ts'), helper);
+    writeFileSync(file, text);
+    const { code, stdout } = await run(INVENT, '--once', file);
+    assert.match(stdout, /^mine\.ts:3: accept keeps hidden state/m);
+    assert.equal(code, 1);
+  });
+}

@@ -1,7 +1,7 @@
 /** Loads the user's protocol, checks its purity, and collects its console output. */
-import { realpathSync } from 'node:fs';
 import nodeModule from 'node:module';
 import { pathToFileURL } from 'node:url';
+import { tsImport } from 'tsx/esm/api';
 import type { Protocol } from '../../learn/invent/checker.ts';
 import { DECISIONS, type DecisionName, ownProtocol } from '../../learn/invent/own-protocol.ts';
 import {
@@ -118,13 +118,15 @@ export interface Modules {
   readonly second: Module;
 }
 
-/** Evaluates the file twice. Calls `onFirstLoaded` in between. Its own imports are shared. */
+/** Evaluates the file twice, along with the files that it imports. Calls back in between. */
 export async function importTwice(path: string, onFirstLoaded: () => void): Promise<Modules> {
   const url = pathToFileURL(path).href;
-  const realPath = realpathSync(path);
+  const { cache } = nodeModule.createRequire(url);
+  const loadedBefore = new Set(Object.keys(cache));
   const first = await import(url);
   onFirstLoaded();
-  // A file outside this project may be loaded as CommonJS, whose cache ignores the query.
-  delete nodeModule.createRequire(url).cache[realPath];
-  return { first, second: await import(`${url}?second`) };
+  // A file outside this project may be loaded as CommonJS, which has a cache of its own.
+  for (const file of Object.keys(cache)) if (!loadedBefore.has(file)) delete cache[file];
+  // Unlike `import`, `tsImport` bypasses the cache of ES modules, also for the file's imports.
+  return { first, second: await tsImport(url, import.meta.url) };
 }
