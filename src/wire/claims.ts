@@ -5,14 +5,17 @@
  * fields. Every JSON parser skips white space after the closing brace, so a server that knows
  * nothing of storage ids needs no code to ignore them.
  *
- * The claim is first written as text, such as `A,1a2b3c4d,pC,B=5e6f7a8b,C=r7`: the sender's name,
- * its id, a `p` if it predates that id followed by its older peers, and the ids of its peers. Each
- * character then becomes six bits, with a space for 0 and a tab for 1. One more bit follows: a
- * space if the sender has a state.
+ * A *storage id* is a random id of a server's saved state, by which peers notice a lost disk.
  *
- * A *storage id* is a random id of a server's saved state, by which peers notice a lost disk. A
- * state *predates* its id if it voted before it had one, and *older peers* are those that were
- * heard without an id.
+ * The claim is first written as text, such as `A,1a2b3c4d,pC,B=5e6f7a8b,C=r7`. Its fields are:
+ *
+ *   - the sender's name, and its storage id;
+ *   - `p` if the sender voted before it had an id (it *predates* the id), followed by the peers
+ *     that it has heard without an id (its *older peers*);
+ *   - `NAME=ID` for each peer whose id it knows.
+ *
+ * Each character then becomes six bits, with a space for 0 and a tab for 1. One more bit follows: a
+ * space if the sender has a state.
  */
 import { type Claim, UNKNOWN_ID } from '../trouble/storage-ids.ts';
 

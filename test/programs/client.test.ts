@@ -202,10 +202,10 @@ suite('The command line of the client', () => {
       [['A', '--status', '--bar'], /unknown option '--bar'; see --help$/],
       [['A', '--hold', 'x', '--fro', '5', '--', 'ls', '-l'], /unknown option '--fro'/],
       [['A', '--hold', 'x', '--timout', '5', '--', 'ls'], /A --hold x --timeout 5 -- ls$/],
-      [['A', '--read', '--wait'], /--wait waits for a value: leave it out/],
+      [['A', '--read', '--wait'], /--wait applies only when setting a value: leave out/],
       [['A', '--transfer', 'B', '--read'], /--transfer cannot be combined with --read/],
       [['A', 'x', '--transfer', 'B'], /a value cannot be combined with another action/],
-      [['A', '--transfer', 'B', '--wait'], /--wait waits for a value/],
+      [['A', '--transfer', 'B', '--wait'], /--wait applies only when setting a value/],
       [['X02', '--read'], /a server name must be like D or D2, not "X02"/],
       [['A', '--wait', 'x'.repeat(MAX_VALUE_BYTES)], /the limit is 32768 bytes/],
     ];

@@ -40,7 +40,7 @@ export function findBlame(choice: Choice, fault: Fault): Blame {
     const step = firstDivergence(choice, decisions, fault);
     if (step !== null) return { decisions, step };
   }
-  throw new Error(`no decision explains the failure of the protocol ${JSON.stringify(choice)}`);
+  throw new Error(`no design choice explains the failure of ${JSON.stringify(choice)}`);
 }
 
 /**

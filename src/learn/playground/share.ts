@@ -6,14 +6,14 @@
  * - `#break=…`, `#goal=…`: a cluster with a broken rule, or a goal, in the expert view.
  * - `#at=02-duel`: one of the project's stories. `#at=02-duel:12` opens it after 12 items.
  * - `#free`: an idle cluster in the expert view.
- * - `#lesson=orphan:3`: a lesson, after three presses.
- * - `#exercise=…`: a goal, on the stage of the lessons.
+ * - `#lesson=orphan:3`: a lesson, advanced by three steps.
+ * - `#exercise=…`: a goal, in the lesson view.
  * - `#lie=…`: a user's run that violates an invariant, presented as a lesson.
- * - `#play`: an idle cluster on the stage of the lessons.
- * - `#invent=…`: a protocol of "Invent it", given by its four answers, or a step of its tour.
+ * - `#play`: an idle cluster in the lesson view.
+ * - `#invent=…`: four design choices for a protocol on the page "Invent it", or a step of its tour.
  *
  * A story is a script of paragraphs and simulator commands (its items). A goal is an exercise that
- * the page checks. The expert view has all controls, and the stage of the lessons only a few.
+ * the page checks. The expert view has all controls, and the lesson view only a few.
  */
 import { compressText, decompressText } from './compression.ts';
 import { MAX_STORY_COMMANDS } from './script.ts';

@@ -66,7 +66,8 @@ export const SCENARIOS: readonly Scenario[] = [
   {
     name: 'catch up after a restart',
     setUp(world) {
-      world.machine('C').crash('now', false);
+      const isPowerCut = false;
+      world.machine('C').crash('now', isPowerCut);
       chooseValue(world);
       world.machine('C').start();
     },
@@ -91,7 +92,10 @@ export const SCENARIOS: readonly Scenario[] = [
   },
 ];
 
-/** Returns the mean duration and the mean number of messages over the seeds 1 to `runs`. */
+/**
+ * Returns the mean duration and the mean number of messages over the seeds 1 to `runs`.
+ * `ActiveReplica` is the base class with the strategies to measure, as in `server.ts`.
+ */
 export function meanCost(
   scenario: Scenario,
   ActiveReplica: Constructor<Resolution>,

@@ -32,7 +32,7 @@ export class ImpureDecisionError extends Error {
       `  first gave     ${first}`,
       `  and then gave  ${second}`,
       'There is no verdict, because an answer must depend only on the arguments. All servers and',
-      'all schedules share the variables of your file. Keep state in a field of the memory.',
+      'all schedules share the variables of your file. Keep state in the argument `memory`.',
     ];
     super(lines.join('\n'));
     this.decision = decision;
@@ -43,7 +43,7 @@ export class UserFile {
   /** The protocol to check. */
   readonly protocol: RecordedProtocol;
   readonly #globals: UserGlobals;
-  readonly #direct: Protocol;
+  readonly #original: Protocol;
   /** A second instance of the module, whose variables have not seen the checker's calls. */
   readonly #copy: Protocol;
   /** Receives the console output of each call while a schedule is replayed. */
@@ -61,9 +61,9 @@ export class UserFile {
       return answer;
     };
     this.#globals = globals;
-    this.#direct = ownProtocol(modules.first, wrapCall);
+    this.#original = ownProtocol(modules.first, wrapCall);
     this.#copy = ownProtocol(modules.second, wrapCall);
-    this.protocol = new RecordedProtocol(this.#direct);
+    this.protocol = new RecordedProtocol(this.#original);
   }
 
   /**
@@ -75,7 +75,7 @@ export class UserFile {
     const calls = this.protocol.takeNewCalls();
     const repetitions = [
       [this.#copy, LOW_INPUTS],
-      [this.#direct, HIGH_INPUTS],
+      [this.#original, HIGH_INPUTS],
     ] as const;
     try {
       for (const [protocol, inputs] of repetitions) {
@@ -103,9 +103,9 @@ export class UserFile {
       output.push(...lines.map((line) => `  ${label}: ${line}`));
     };
     // Quorum sizes belong to no step. Recording them shows their output only once.
-    const recorded = new RecordedProtocol(this.#direct);
+    const recorded = new RecordedProtocol(this.#original);
     const quorum: Protocol['quorum'] = (...args) => recorded.quorum(...args);
-    for (const _ of replay({ ...this.#direct, quorum })) step += 1;
+    for (const _ of replay({ ...this.#original, quorum })) step += 1;
     this.#onOutput = null;
     return output;
   }
