@@ -1,6 +1,6 @@
 /** Tests the book's generator and server on a small project. `site.long.ts` uses a browser. */
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { diffLines } from '../../src/programs/book/line-diff.ts';
@@ -10,7 +10,9 @@ import { search } from '../../src/programs/book/page/search.ts';
 import { ProjectFiles } from '../../src/programs/book/project-files.ts';
 import { locateChange, locateQuotation } from '../../src/programs/book/quotation.ts';
 import { readNavigation } from '../../src/programs/book/render/navigation.ts';
+import { createBookServer } from '../../src/programs/book/serve.ts';
 import { Site } from '../../src/programs/book/site.ts';
+import { startHttpServer } from '../../src/programs/common/page-server.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
 const README = `= Small book
@@ -115,13 +117,36 @@ test('LiveSite serves a page with a problem, warns, and notices its correction',
 });
 
 test("LiveSite serves only the project's pages and sources, as escaped text", async (t) => {
-  const secrets = { 'state/A.json': '{}', 'cluster.json': '{}', 'src/.secret.txt': 'key' };
-  const site = new LiveSite(createProject(t, secrets), assert.fail);
+  const secrets = {
+    'state/A.json': '{}',
+    'cluster.json': '{}',
+    'src/.secret.txt': 'key',
+    'src/key.txt': 'key',
+    'test/state/A.json': '{}',
+  };
+  const page = { 'src/docs/notes.adoc': '= Notes\n\nlink:../notes.txt[Notes]\n' };
+  const site = new LiveSite(createProject(t, { ...secrets, ...page }), assert.fail);
   assert.match(String(await site.read('data/source/src/notes.txt.js')), /&lt;b&gt;two/);
   for (const path of [...Object.keys(secrets), 'src/../cluster.json']) {
     assert.equal(await site.read(path), null);
     assert.equal(await site.read(`data/source/${path}.js`), null);
   }
+});
+
+test('the server decodes a path, and answers 404 if its encoding is invalid', async (t) => {
+  const root = createProject(t, { 'test/stories/my größe.txt': '' });
+  const server = createBookServer(root, { port: 0 }, assert.fail);
+  const url = await startHttpServer('the book', server, { port: 0 });
+  t.after(() => server.close().closeAllConnections());
+  assert.equal((await fetch(`${url}data/story/%zz`)).status, 404);
+  assert.equal((await fetch(`${url}data/source/test/stories/my größe.txt.js`)).status, 200);
+});
+
+test('LiveSite names a deleted README, which every page needs', async (t) => {
+  const root = createProject(t);
+  const site = new LiveSite(root, assert.fail);
+  rmSync(join(root, 'README.adoc'));
+  await assert.rejects(site.read('src/README.html'), /^\w+: README.adoc cannot be read: no such/);
 });
 
 test('writeOutputDirectory replaces the files of an earlier build, and no others', (t) => {

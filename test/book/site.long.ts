@@ -3,12 +3,14 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { get } from 'node:http';
+import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, suite, type TestContext, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import type { Page } from 'playwright-core';
 import { closeBrowser, openBrowser, openPage, skip } from '../support/browser.ts';
+import { NEEDS_SIGNALS } from '../support/platform.ts';
 import { findAccessibilityViolations } from '../support/playground-page.ts';
 import { Program, temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
@@ -30,6 +32,7 @@ const PHONE = { width: 390, height: 844 };
 const root = fs.realpathSync.native(fs.mkdtempSync(join(tmpdir(), 'paxos-book-')));
 const output = join(root, 'site');
 const fileUrl = (path: string) => `${pathToFileURL(output).href}/${path}`;
+const writeCore = (lines: string[]) => fs.writeFileSync(join(root, CORE), lines.join('\n'));
 
 /** Runs the book of the project at `cwd`. The absolute path selects its source, not a bundle. */
 function startBook(cwd: string, ...args: readonly string[]): Program {
@@ -208,7 +211,6 @@ suite('The served book', () => {
   });
 
   test('an edit shows its lines and the verdict, and the page stays put', { skip }, async (t) => {
-    const writeCore = (lines: string[]) => fs.writeFileSync(join(root, CORE), lines.join('\n'));
     t.after(() => writeCore(CORE_LINES));
     const page = await open(t, `${url}${SAMPLE_PAGE}#exercise`);
     await waitForMarkedLine(page, GUARD);
@@ -231,6 +233,17 @@ suite('The served book', () => {
     assert.equal(await page.evaluate('scrollY'), scrollY);
   });
 
+  test('during a "Break it" edit, the playground says what is wrong and what to do', async (t) => {
+    t.after(() => writeCore(CORE_LINES));
+    writeCore(CORE_LINES.map((line) => line.replace('(servers / 2) + 1', '(servers / 2)')));
+    const text = await (await fetch(`${url}playground.html`)).text();
+    assert.match(text, /^the playground cannot be built: 01-first-round: .*\n.*git checkout/);
+    writeCore([...CORE_LINES, 'if (']);
+    const syntaxError = await (await fetch(`${url}playground.html`)).text();
+    assert.match(syntaxError, /composable-paxos.ts:\d+/);
+    assert.doesNotMatch(syntaxError, /^ +at /m);
+  });
+
   test('the server refuses other Host headers, other methods and other files', async () => {
     const [response] = await once(get(url, { headers: { host: 'other.test' } }), 'response');
     assert.equal(response.resume().statusCode, 403);
@@ -238,6 +251,31 @@ suite('The served book', () => {
     assert.equal((await fetch(`${url}node_modules/tsx/package.json`)).status, 404);
   });
 });
+
+for (const signal of ['SIGINT', 'SIGTERM'] as const) {
+  test(`${signal} ends the book and a playground build that loops`, NEEDS_SIGNALS, async (t) => {
+    // The build connects to this server. The connection closes when the build's process ends.
+    const observer = createServer().listen(0, '127.0.0.1');
+    t.after(() => observer.close());
+    await once(observer, 'listening');
+    const { port } = observer.address() as AddressInfo;
+    t.after(() => writeCore(CORE_LINES));
+    writeCore([
+      ...CORE_LINES,
+      `const socket = (await import('node:net')).connect(${port}, '127.0.0.1');`,
+      `await new Promise((resolve) => socket.on('connect', resolve));`,
+      'while (true);',
+    ]);
+    const book = startBook(root, '--port', '0');
+    const [url] = await book.waitForOutput(/http:\S+/);
+    const request = assert.rejects(fetch(`${url}playground.html`));
+    const [connection] = await once(observer, 'connection');
+    const buildEnded = once(connection.resume(), 'close');
+    book.signal(signal);
+    assert.equal((await book.end()).code, 0);
+    await Promise.all([request, buildEnded]);
+  });
+}
 
 test('--output fails on a stale quotation, and writes nothing', async (t) => {
   const page = join(root, 'src/stale.adoc');

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { build } from 'esbuild';
-import { describeError, Failure } from '../../shell/runtime/failure.ts';
+import { describeError, FailureWithAdvice } from '../../shell/runtime/failure.ts';
 
 /** The oldest supported browsers. */
 const TARGETS = ['chrome120', 'firefox121', 'safari17'];
@@ -37,9 +37,18 @@ export async function buildSitePlayground(root: string, picture?: string): Promi
   const program = join(import.meta.dirname, 'print-playground.ts');
   const args = ['--import', 'tsx', program, ...(picture === undefined ? [] : [picture])];
   const options = { cwd: root, timeout: PLAYGROUND_TIMEOUT_MS, maxBuffer: MAX_PLAYGROUND_BYTES };
+  const run = promisify(execFile)(process.execPath, args, options);
+  // After an edit the build may loop forever, so it must not outlive this process.
+  const kill = () => run.child.kill('SIGKILL');
+  process.once('exit', kill);
   try {
-    return (await promisify(execFile)(process.execPath, args, options)).stdout;
+    return (await run).stdout;
   } catch (error) {
-    throw new Failure(`the playground cannot be built: ${describeError(error)}`);
+    const reason = (error as { stderr?: string }).stderr?.trim() || describeError(error);
+    throw new FailureWithAdvice(`the playground cannot be built: ${reason}`, [
+      'Its lessons need a correct protocol: undo any "Break it" edit with git checkout.',
+    ]);
+  } finally {
+    process.off('exit', kill);
   }
 }

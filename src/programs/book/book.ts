@@ -76,10 +76,8 @@ async function serve(command: Command): Promise<void> {
     console.error(printable(`warning: ${problem}`));
   });
   const url = await startHttpServer('the book', server, listenOptions);
-  process.once('SIGINT', () => {
-    server.close();
-    server.closeAllConnections();
-  });
+  // There is nothing to save, so this does not wait for a build or a story that is running.
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(0));
   console.log(`the book is at ${url} (Ctrl-C ends it)`);
   openBrowser(url, command);
 }

@@ -17,7 +17,8 @@ import {
   scriptPathOf,
 } from './site-data.ts';
 
-type Content = string | Buffer;
+/** The content of a file, or null if the site does not have it. */
+type Content = string | Buffer | null;
 
 export class LiveSite {
   readonly #files: ProjectFiles;
@@ -44,7 +45,7 @@ export class LiveSite {
   }
 
   /** Returns the content at a site path, or null if the site has no such file. */
-  async read(sitePath: string): Promise<Content | null> {
+  async read(sitePath: string): Promise<Content> {
     this.#refresh();
     const render = this.#findRenderer(sitePath);
     if (render === null) return null;
@@ -78,13 +79,18 @@ export class LiveSite {
       if (isPage(path) && sitePath === sitePathOf(path)) return () => this.#renderPage(path);
       if (isImage(path) && sitePath === sitePathOf(path)) return async () => files.readBytes(path);
       if (files.isSource(path) && sitePath === scriptPathOf(SOURCE_SCRIPTS, path)) {
-        return async () => dataScript(await readSourceData(files, path));
+        return () => this.#renderSource(path);
       }
       if (isStory(path) && sitePath === scriptPathOf(STORY_SCRIPTS, path)) {
         return async () => dataScript((await readStoryData(files, [path])).get(path));
       }
     }
     return null;
+  }
+
+  async #renderSource(path: string): Promise<Content> {
+    if (!(await this.#site.hasSource(path))) return null;
+    return dataScript(await readSourceData(this.#files, path));
   }
 
   async #renderPage(path: string): Promise<string> {

@@ -3,6 +3,13 @@
  * the protocol, which the reader may have broken. The optional argument is a preview image's URL.
  */
 import { SAME_SITE } from '../../learn/playground/site-paths.ts';
-import { buildPlayground } from '../play/build.ts';
+import { describeError } from '../../shell/runtime/failure.ts';
 
-process.stdout.write(await buildPlayground(process.argv[2] ?? null, SAME_SITE));
+try {
+  // A static import would report a syntax error with a stack trace.
+  const { buildPlayground } = await import('../play/build.ts');
+  process.stdout.write(await buildPlayground(process.argv[2] ?? null, SAME_SITE));
+} catch (error) {
+  console.error(describeError(error));
+  process.exitCode = 1;
+}

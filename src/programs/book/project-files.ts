@@ -1,11 +1,12 @@
 /**
  * The project files that the book may show: pages, sources, stories and images. Nothing else is
- * served or published, so state files, keys and the reader's own files stay private.
+ * served or published, and `Site.hasSource` narrows the sources further.
  */
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { describeError, FailureWithAdvice } from '../../shell/runtime/failure.ts';
 
 const ROOT_FILE =
   /^(?:\w+\.adoc|(?:server|client|config)\.ts|LICENSE|(?:package|tsconfig|biome)\.json)$/;
@@ -44,7 +45,13 @@ export class ProjectFiles {
   }
 
   readBytes(path: string): Buffer {
-    return readFileSync(join(this.root, path));
+    try {
+      return readFileSync(join(this.root, path));
+    } catch (error) {
+      throw new FailureWithAdvice(`${path} cannot be read: ${describeError(error)}`, [
+        `To restore it, run: git checkout ${path}`,
+      ]);
+    }
   }
 
   readText(path: string): string {

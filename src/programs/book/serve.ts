@@ -1,7 +1,8 @@
 /** The HTTP server of the book. */
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { posix } from 'node:path';
-import { describeError } from '../../shell/runtime/failure.ts';
+import { unescape as unescapeUrl } from 'node:querystring';
+import { adviceOf, describeError } from '../../shell/runtime/failure.ts';
 import { isOwnHost, type ListenOptions } from '../common/page-server.ts';
 import { LiveSite } from './live-site.ts';
 import { CHANGES_ROUTE } from './site-data.ts';
@@ -37,7 +38,8 @@ export function createBookServer(
   const site = new LiveSite(root, onProblem);
   return createServer(async (request, response) => {
     const reply = await answer(request, site, listenOptions).catch((error): Reply => {
-      return { status: 500, body: `${describeError(error)}\nCorrect this, then reload the page.` };
+      const lines = [describeError(error), ...adviceOf(error), 'Once this is corrected, reload.'];
+      return { status: 500, body: lines.join('\n') };
     });
     response.writeHead(reply.status, { ...HEADERS, 'content-type': reply.type ?? PLAIN_TEXT });
     response.end(reply.body);
@@ -63,7 +65,7 @@ async function answer(
     const changes = site.changesSince(Number(new URLSearchParams(query).get('since')));
     return { status: 200, body: JSON.stringify(changes), type: 'application/json' };
   }
-  const sitePath = path === '' ? 'index.html' : path;
+  const sitePath = path === '' ? 'index.html' : unescapeUrl(path);
   const body = await site.read(sitePath);
   if (body === null) return { status: 404, body: 'the book has no such page; it begins at /' };
   return { status: 200, body, type: CONTENT_TYPES[posix.extname(sitePath)] };

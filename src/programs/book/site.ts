@@ -1,5 +1,5 @@
 /** The content of the site, rendered on demand. The server and the static build share it. */
-import { isPage, type ProjectFiles } from './project-files.ts';
+import { isPage, isStory, type ProjectFiles } from './project-files.ts';
 import { type FrameOptions, renderFrame } from './render/frame.ts';
 import { textOf } from './render/html.ts';
 import { README, readNavigation } from './render/navigation.ts';
@@ -58,6 +58,14 @@ export class Site {
     const pages = await this.allPages();
     const mentioned = new Set(pages.flatMap(({ context }) => [...context.sources]));
     return this.#files.paths.filter((path) => ALWAYS_LISTED.test(path) || mentioned.has(path));
+  }
+
+  /**
+   * Whether a served page may show this file: code, a story, or a file that a page mentions. Other
+   * files may be the reader's keys or state files.
+   */
+  async hasSource(path: string): Promise<boolean> {
+    return path.endsWith('.ts') || isStory(path) || (await this.listSources()).includes(path);
   }
 
   async searchIndex(): Promise<SearchEntry[]> {
