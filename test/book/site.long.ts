@@ -196,6 +196,21 @@ suite('The static site, opened from file://', { skip }, () => {
     await page.getByRole('link', { name: 'Book', exact: true }).click();
     await page.waitForURL(fileUrl('index.html'));
   });
+
+  test('on a phone, every view of the playground shows its link to the book', async (t) => {
+    const page = await open(t, fileUrl('playground.html#invent'), PHONE);
+    await page.click('#invent-steps .main');
+    for (const [fragment, mode] of [
+      [null, 'invent'],
+      ['lessons', 'lessons'],
+      ['free', 'free'],
+    ]) {
+      if (fragment !== null) await page.goto(fileUrl(`playground.html#${fragment}`));
+      await page.waitForSelector(`body[data-mode=${mode}]`);
+      const box = await page.getByRole('link', { name: 'Book', exact: true }).boundingBox();
+      assert.ok(box !== null && box.x + box.width <= PHONE.width, `the view ${mode}`);
+    }
+  });
 });
 
 suite('The served book', () => {

@@ -189,6 +189,17 @@ const RESPONSIVE_STYLE = `
   .paxos h2 { margin: 10px 0 4px; }
   .paxos .quiet { font-size: 12px; margin-bottom: 6px; }
 }
+@media (max-width: 440px) {
+  #invent-top:has(a) .buttons { gap: 3px; font-size: 13px; }
+  #invent #invent-top:has(a) button { padding: 5px; font-size: inherit; }
+  #invent-top:has(a) .fixes i { width: 10px; }
+}
+@media (max-width: 380px) {
+  #invent-top:has(a) h1 { position: absolute; clip-path: inset(50%); }
+}
+@media (max-width: 340px) {
+  #invent-top:has(a) .fixes { position: absolute; clip-path: inset(50%); }
+}
 @media (max-width: 760px) and (min-height: 501px), (max-width: 1100px) and (orientation: portrait) {
   #invent { grid-template: 48px minmax(0, 12fr) minmax(0, 8fr) 64px / minmax(0, 1fr); }
   #invent[data-picture=solved] { grid-template-rows: 48px minmax(0, 1fr) fit-content(30%) 64px; }

@@ -124,6 +124,10 @@ dialog .warning { border-left: 4px solid var(--quiet); padding: 6px 10px;
   #lessons #lesson-steps .strong { flex: 1 1 232px; min-width: 0; padding: 11px 4px;
     font-size: 15px; white-space: nowrap; }
 }
+@media (max-width: 440px) {
+  #lesson-top:has(a) .buttons { gap: 3px; font-size: 13px; }
+  #lessons #lesson-top:has(a) button { padding: 7px 5px; font-size: inherit; }
+}
 @media (max-height: 500px) {
   #lessons { grid-template: 44px minmax(0, 1fr) auto auto / 300px minmax(0, 1fr); }
   #lesson-top { min-height: 0; }

@@ -17,14 +17,10 @@ export function bookReferenceView({
   return h('p.quiet', 'Read on in the book: ', reference);
 }
 
-/**
- * Renders a link to the book's first page, for a header. Returns null if the URL is unknown, or if
- * the window is so narrow that the header has no room for it.
- */
+/** Renders a link to the book's first page, for a header. Returns null if the URL is unknown. */
 export function bookLinkView(): HTMLElement | null {
-  if (matchMedia('(max-width: 900px)').matches) return null;
   const href = bookUrlOf('README.adoc');
-  const style = 'align-self: center; padding: 0.25rem 0.5rem; color: inherit';
+  const style = 'align-self: center; padding: 0.25rem; color: inherit';
   return href === null ? null : h('a', { href, style }, 'Book');
 }
 

@@ -9,6 +9,7 @@
 
 import { ALL_BREAKS, findBreak } from '../../simulation/broken/all.ts';
 import { STOP_CONDITIONS, type StopCondition } from '../autopilot.ts';
+import { bookLinkView } from './book.ts';
 import { button, checkbox, select, toggleTheme } from './controls.ts';
 import { h } from './dom.ts';
 import { type ExpertState, SPEEDS } from './expert-state.ts';
@@ -37,7 +38,7 @@ export function speedControlsView(app: ExpertState): Node[] {
   ];
 }
 
-/** Renders the buttons for the page as a whole: lessons, sharing, keys and theme. */
+/** Renders the buttons for the page as a whole: lessons, sharing, keys, book and theme. */
 export function pageButtonsView(app: ExpertState): Node[] {
   const backToLessons = () => {
     location.hash = 'lessons';
@@ -46,8 +47,9 @@ export function pageButtonsView(app: ExpertState): Node[] {
     button('Lessons', 'lessons', backToLessons),
     button('Share', 'share', () => void app.share().catch((error: unknown) => app.say(error))),
     button('Keys', 'keys', () => app.show({ dialog: 'keys' }), { title: '?' }),
+    bookLinkView(),
     button('◐', 'theme', toggleTheme, { 'aria-label': 'light or dark' }),
-  ];
+  ].filter((node) => node !== null);
 }
 
 /** Creates a drop-down list that renders the page again after each change. */
