@@ -27,10 +27,24 @@ export function indexSource(files: ProjectFiles, path: string): SearchEntry {
 }
 
 /** Returns a file's header comment as one line: its first doc comment, or a story's first line. */
-export function readHeader(files: ProjectFiles, path: string): string {
+function readHeader(files: ProjectFiles, path: string): string {
+  return collapseSpaces(readHeaderLines(files, path));
+}
+
+/** Returns the first sentence of a file's header, without a list or example that follows it. */
+export function readSummary(files: ProjectFiles, path: string): string {
+  const [paragraph = ''] = readHeaderLines(files, path)
+    .trim()
+    .split(/\n *\n/);
+  const [sentence = ''] = collapseSpaces(paragraph).split(/(?<=[.?]) (?=[A-Z])/);
+  return sentence.replace(/:$/, '.');
+}
+
+function readHeaderLines(files: ProjectFiles, path: string): string {
   const text = files.readText(path);
   const comment = /^(?:(?:#!|\/\/).*\n)*\/\*\*([\s\S]*?)\*\//.exec(text) ?? /^#+ (.*)/.exec(text);
-  return collapseSpaces((comment?.[1] ?? '').replaceAll(/^ *\*|\*\*|`/gm, ''));
+  const withoutMarkup = (comment?.[1] ?? '').replaceAll(/^ *\*|\*\*|`/gm, '');
+  return withoutMarkup.replaceAll(/(?<= )\*(\w[\w ]*)\*/g, '$1');
 }
 
 /** Returns the text of a section without its subsections. */

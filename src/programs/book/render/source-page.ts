@@ -3,7 +3,7 @@ import { posix } from 'node:path';
 import type { ProjectFiles } from '../project-files.ts';
 import { SOURCE_PAGE } from '../site-data.ts';
 import { escapeHtml } from './html.ts';
-import { readHeader } from './search-index.ts';
+import { readSummary } from './search-index.ts';
 
 export const SOURCE_PAGE_TITLE = 'Source files';
 
@@ -12,7 +12,7 @@ export function renderSourceList(files: ProjectFiles, paths: readonly string[]):
   const sections = folders.map((folder) => {
     const rows = paths
       .filter((path) => posix.dirname(path) === folder)
-      .map((path) => renderRow(path, readHeader(files, path)));
+      .map((path) => renderRow(path, readSummary(files, path)));
     const id = escapeHtml(`${folder}/`);
     const heading = `<h2 id="${id}">${folder === '.' ? 'Project root' : id}</h2>`;
     return `<section>${heading}<dl class="files">${rows.join('\n')}</dl></section>`;
@@ -21,9 +21,8 @@ export function renderSourceList(files: ProjectFiles, paths: readonly string[]):
   return [`<h1>${SOURCE_PAGE_TITLE}</h1>`, introduction, ...sections].join('\n');
 }
 
-function renderRow(path: string, header: string): string {
+function renderRow(path: string, summary: string): string {
   const id = escapeHtml(path);
   const link = `<a href="${SOURCE_PAGE}#${id}">${escapeHtml(posix.basename(path))}</a>`;
-  const [summary = ''] = header.split(/(?<=[.?]) (?=[A-Z])/);
   return `<dt id="${id}">${link}</dt><dd>${escapeHtml(summary)}</dd>`;
 }
