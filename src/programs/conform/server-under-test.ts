@@ -3,6 +3,7 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describeError, errorCodeOf, UsageError } from '../../shell/runtime/failure.ts';
+import { killProcessTree } from './process-tree.ts';
 
 const IS_WINDOWS = process.platform === 'win32';
 const MAX_STDERR_CHARACTERS = 8_192;
@@ -75,14 +76,7 @@ export class ServerUnderTest {
     const { pid } = this.#child;
     if (pid === undefined || this.#isKilled) return;
     this.#isKilled = true;
-    if (IS_WINDOWS) {
-      if (this.ending === null) spawnSync('taskkill', ['/pid', String(pid), '/t', '/f']);
-      return;
-    }
-    try {
-      process.kill(-pid, 'SIGKILL');
-    } catch {
-      // All processes of the group have ended already.
-    }
+    if (!IS_WINDOWS) killProcessTree(pid);
+    else if (this.ending === null) spawnSync('taskkill', ['/pid', String(pid), '/t', '/f']);
   }
 }
