@@ -23,6 +23,7 @@ type Body =
 type Message = Body & { instanceNumber: number };
 
 const RETRY_MS = 200;
+const MAX_RETRY_MS = 2_000;
 const POLL_MS = 10_000;
 const EMPTY_CHAIN = {
   currentValue: null as string | null,
@@ -106,6 +107,7 @@ const queue: Link[] = [];
 /** The round for which we collect promises; null if there is none. */
 let round: { id: Id; ownLink: Link; promises: Map<string, Vote> } | null = null;
 let highestRefusal = 0;
+let retryMs = RETRY_MS;
 let retryTimer: NodeJS.Timeout | undefined;
 
 /** Starts a round if a value waits, and another one after a random time, which ends duels. */
@@ -113,7 +115,8 @@ function startRound(): void {
   clearTimeout(retryTimer);
   const [ownLink] = queue;
   if (ownLink === undefined) return;
-  retryTimer = setTimeout(startRound, RETRY_MS * (1 + Math.random()));
+  retryTimer = setTimeout(startRound, retryMs * (1 + Math.random()));
+  retryMs = Math.min(2 * retryMs, MAX_RETRY_MS); // on a slow network, promises need more time
   // Our own promise is saved before the prepare leaves, so no id is used again after a crash.
   const number = Math.max(highestRefusal, state.promisedId?.number ?? 1) + 1;
   round = { id: { number, uid: me }, ownLink, promises: new Map() };
@@ -160,6 +163,7 @@ function openInstance(instanceNumber: number, chain: Chain): void {
   voters.clear();
   round = null;
   highestRefusal = 0;
+  retryMs = RETRY_MS;
   if (chain.latestUpdateIds[me] === queue[0]?.id) queue.shift();
   startRound();
 }
