@@ -46,6 +46,13 @@ suite('conform with a program that misbehaves', { concurrency: 3 }, () => {
     );
   });
 
+  test('a server that stops answering is told about --timeout', async (t) => {
+    const { code, stdout } = await run(CONFORM, '--timeout', '1', ...starterThat(t, ''));
+    assert.equal(code, 1);
+    // On a slow machine, the timeout for the start may expire first.
+    assert.match(stdout, /within 1 s\. If it is meant .* raise --timeout\.|has sent nothing/);
+  });
+
   test('a flood ends the stage', async (t) => {
     const message = "{ type: 'sync_request', instanceNumber: 1, digest: '5645545f' }";
     const code = `setInterval(() => { for (let n = 0; n < 20; n++) send(peers, ${message}); }, 1);`;

@@ -186,7 +186,12 @@ export class UdpTestbed implements Testbed {
 
 function describeTimeout(limitMs: number, isStarting: boolean): string {
   const seconds = limitMs / 1_000;
-  if (!isStarting) return `${TESTED} did not send the expected message within ${seconds} s.`;
+  if (!isStarting) {
+    return (
+      `${TESTED} did not send the expected message within ${seconds} s. ` +
+      'If it is meant to wait that long, raise --timeout.'
+    );
+  }
   return (
     `${TESTED} has sent nothing in the ${seconds} s since its start. ` +
     'Does it listen on its address in the cluster file?'
