@@ -6,7 +6,7 @@ import { STAGES } from '../../src/learn/conformance/stages.ts';
 import { formatResult } from '../../src/programs/conform/report.ts';
 import { plainPaint } from '../../src/trace/line.ts';
 import { LISTINGS } from '../support/book.ts';
-import { skipOnWindows } from '../support/platform.ts';
+import { NEEDS_SH, skipOnWindows } from '../support/platform.ts';
 import {
   client,
   nodeArgumentsFor,
@@ -49,12 +49,29 @@ const BUGS: readonly (readonly [string, number, Rule, Edit])[] = [
   ['votes are counted by link', 7, 'quorum', [/const key = .*/, 'const key = link.id;']],
   ['a vote is counted twice', 7, 'quorum', ['.add(from)', '.add(Math.random())']],
   ['votes survive their instance', 8, 'quorum', ['voters.clear();', '']],
+  [
+    'a vote is saved after it has closed the instance',
+    8,
+    'highest-id',
+    [
+      /save\(\{ promisedId: proposalId, vote:.*\n.*/,
+      "send([...peers, me], { type: 'accepted', proposalId, proposalValue: link });" +
+        'save({ promisedId: proposalId, ' +
+        'vote: { lastAcceptedId: proposalId, lastAcceptedValue: link } });',
+    ],
+  ],
   ['a promise is counted twice', 11, 'quorum', ['.set(from, vote)', '.set(Math.random(), vote)']],
   ['a stale promise counts', 11, 'quorum', [' || compare(proposalId, round.id) !== 0', '']],
   ['the own link always wins', 12, 'highest-id', ['highest?.lastAcceptedValue ?? ', '']],
   ['the last promise wins', 12, 'highest-id', [/votes\.sort\(.*/, 'votes.reverse();']],
   ['a late promise changes the link', 13, 'unique-id', [/round = null; \/\/.*/, '']],
   ['a chosen value stays in the queue', 14, 'queue', ['queue.shift();', '{}']],
+  [
+    'a promise of a closed instance counts',
+    14,
+    'quorum',
+    ['(instanceNumber < state', "(type !== 'promise' && instanceNumber < state"],
+  ],
   ['a repeated request takes effect', 15, 'chain', ['<= latest.number', '< latest.number']],
   [
     'a catch-up for the open instance erases the vote',
@@ -72,7 +89,7 @@ const BUGS: readonly (readonly [string, number, Rule, Edit])[] = [
 ];
 
 /** Correct servers that behave differently, and the stages to which the difference matters. */
-const VARIANTS: readonly (readonly [string, readonly number[], Edit])[] = [
+const VARIANTS: readonly (readonly [string, readonly number[], ...Edit[]])[] = [
   ['sends no nacks', [2, 5], [/send\(\[from\], \{ type: 'nack'.*/, '']],
   ['says nothing when it starts', [1, 5, 13], ['  requestChain(peers);\n', '']],
   [
@@ -81,6 +98,12 @@ const VARIANTS: readonly (readonly [string, readonly number[], Edit])[] = [
     [IS_BELOW_PROMISE, `(link ? compare(proposalId, state.promisedId) : ${IS_BELOW_PROMISE})`],
   ],
   ['sends everything twice', [11, 14], ['of recipients', 'of [...recipients, ...recipients]']],
+  [
+    'asks for the chain only when a peer polls it',
+    [17],
+    ['requestChain([from]);', "type === 'sync_request' && requestChain([from]);"],
+    [/setInterval\(.*/, ''],
+  ],
 ];
 
 suite('the stages', { concurrency: 3 }, () => {
@@ -92,9 +115,14 @@ suite('the stages', { concurrency: 3 }, () => {
     await assertPasses(buildServer(temporaryDirectory(t), ONE_FILE_SERVER), ALL_STAGES);
   });
 
-  for (const [behaviour, numbers, edit] of VARIANTS) {
+  test('the one-file server gets a value chosen if answers take half a second', async (t) => {
+    const edit: Edit = [' receive(from, message);', ' setTimeout(receive, 500, from, message);'];
+    await assertPasses(buildServer(temporaryDirectory(t), ONE_FILE_SERVER, edit), [9]);
+  });
+
+  for (const [behaviour, numbers, ...edits] of VARIANTS) {
     test(`a server that ${behaviour} passes`, async (t) => {
-      await assertPasses(buildServer(temporaryDirectory(t), ONE_FILE_SERVER, edit), numbers);
+      await assertPasses(buildServer(temporaryDirectory(t), ONE_FILE_SERVER, ...edits), numbers);
     });
   }
 
@@ -105,6 +133,17 @@ suite('the stages', { concurrency: 3 }, () => {
       assert.equal(mistake?.rule, rule, mistake?.message);
     });
   }
+
+  test('stage 5 kills a server that has its own process group', NEEDS_SH, async (t) => {
+    // A server that escaped the kill would remember its promise, although it loads no state.
+    const lifetime: Edit = ['socket.bind(', 'setTimeout(process.exit, 120_000); socket.bind('];
+    const words = buildServer(temporaryDirectory(t), ONE_FILE_SERVER, [LOAD, '{}'], lifetime);
+    const wrapper =
+      'const [program, ...args] = process.argv.slice(1);' +
+      "child_process.spawn(program, args, { detached: true, stdio: 'inherit' });";
+    const { mistake } = await runStageNumber(5, [process.execPath, '-e', wrapper, ...words]);
+    assert.equal(mistake?.rule, 'save', mistake?.message);
+  });
 
   const needsRename = skipOnWindows('Windows may refuse to move the state directory');
   test('stage 6 names the rule "save" if a failed save is ignored', needsRename, async (t) => {

@@ -40,6 +40,13 @@ export async function openNextInstance(peers: Peers): Promise<void> {
   await peers.session.restart();
   await peers.getPromise('A');
   await peers.choose(second);
+  // A's vote overtakes its accept, so the server's own vote may close the instance. That vote must
+  // not end up in the next one.
+  const third = { id: await peers.getPromise('A'), link: PEAR };
+  peers.accepted('A', third);
+  peers.accept(third);
+  await peers.choose(third);
+  await peers.getPromise('B');
 }
 
 export async function applyLinks(peers: Peers): Promise<void> {

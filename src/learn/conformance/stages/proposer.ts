@@ -3,7 +3,7 @@ import type { Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId, type Uid } from '../../../composable-paxos.ts';
 import type { Question } from '../../../messages.ts';
 import type { Peers, Proposal } from '../peers.ts';
-import { inInstance, sent, TESTED } from '../transcript.ts';
+import { inInstance, received, sent, TESTED } from '../transcript.ts';
 import { PEAR, PLUM } from './links.ts';
 
 /** A is down, so the server needs its own promise and its own vote, and B needs that vote too. */
@@ -148,7 +148,15 @@ export async function chooseEachValueOnce(peers: Peers): Promise<void> {
   peers.answerAs('B');
   await peers.expectChosen('kiwi');
   await peers.expectChosen('lime');
-  // A server that still has one of them in its queue would propose it before this one.
+  // The next prepare gets only a duplicate of B's last promise. That belongs to a closed instance,
+  // but it may have the same id.
+  const duplicate = received(peers.session.transcript, 'promise').at(-1);
+  peers.onQuestion = (peer) => {
+    if (peer !== 'B') return;
+    if (duplicate !== undefined) peers.session.send('B', duplicate.message);
+    peers.answerAs('B');
+  };
+  // A server that still has one of the values in its queue would propose it before this one.
   peers.propose('date');
   await peers.expectChosen('date');
 }
