@@ -8,7 +8,12 @@ import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import { clusterName, type Message, type PeerMessage } from '../../messages.ts';
 import { shorten } from '../../trace/printable.ts';
 import { encodeClaim } from '../../wire/claims.ts';
-import { decodeDatagram, encodeDatagram, isPeerMessage } from '../../wire/datagrams.ts';
+import {
+  decodeDatagram,
+  encodeDatagram,
+  isPeerMessage,
+  UPGRADE_HINT,
+} from '../../wire/datagrams.ts';
 import { judge } from './judge.ts';
 import { Mistake, type Rule } from './mistake.ts';
 import { CLIENT, type Entry, type MessageEntry, TESTED, type Transcript } from './transcript.ts';
@@ -121,7 +126,10 @@ export class Session {
     if (firstByte >= CONTROL_BYTES.first && firstByte <= CONTROL_BYTES.last) return;
 
     const decoded = decodeDatagram(datagram, this.uids, clusterName(this.uids, false));
-    if ('rejected' in decoded) return this.#reject(datagram, decoded.rejected);
+    if ('rejected' in decoded) {
+      // The hint is meant for operators, and would mislead a learner who has left out `cluster`.
+      return this.#reject(datagram, decoded.rejected.replace(`; ${UPGRADE_HINT}`, ''));
+    }
     const { message } = decoded;
     if (!isPeerMessage(message)) {
       return this.#reject(datagram, `${message.type} is not a message between servers`);

@@ -62,4 +62,5 @@ export const BLIND_SPOTS: readonly string[] = [
   'whether it polls its peers, or finishes the round of a dead proposer, by itself',
   'a race between threads, or any order of messages that no stage provokes',
   'a leak that shows only under a long load',
+  'whether it ignores messages of another cluster, or answers a rejoin_request',
 ];

@@ -113,7 +113,11 @@ export async function ignoreStrayDatagrams(peers: Peers): Promise<void> {
     'the byte 4, which is not JSON',
   );
   await peers.provoke(() => {
-    session.sendBytes('A', Uint8Array.of(2, 0, 0, 0, 0, 0, 0, 0, 0), 'a probe, which is not JSON');
+    session.sendBytes(
+      'A',
+      Uint8Array.of(2, 0, 0, 0, 0, 0, 0, 0, 0),
+      'the byte 2 and eight zeros, which are not JSON',
+    );
     session.send(CLIENT, { type: 'reach', requestId });
     session.send('B', { type: 'rejoin_request', instanceNumber: 1, question: PEAR.id });
     session.send(CLIENT, { type: 'catchup', instanceNumber: 50, ...EMPTY_CHAIN });
