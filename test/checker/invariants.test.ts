@@ -579,7 +579,7 @@ suite('A trace that begins in the middle', () => {
     }
   });
 
-  test('is checked from its beginning on', () => {
+  test('is still checked for violations from its first event on', () => {
     const run = longRun();
     const from = run.events.length;
     run.request('B', X).round(id(1, 'B'), update('w', 'B', 7));

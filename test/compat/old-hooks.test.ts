@@ -218,7 +218,7 @@ test('a getter under an old hook name is not hidden by a layer that overrides th
   assert.equal((replica as unknown as Counting).refused, 7);
 });
 
-test('a subclass of WithOldHooks has a hook under both names', () => {
+test('a subclass of WithOldHooks has a hook under its old and its current name', () => {
   class CustomLayer extends WithOldHooks {
     get listeners(): readonly string[] {
       return ['A'];

@@ -87,7 +87,7 @@ function writeServerWithLayer(t: TestContext): Promise<string> {
   );
 }
 
-test("a mistake in a reader's own protocol is not blamed on the state file", async (t) => {
+test('an error in a user-defined protocol is not blamed on the state file', async (t) => {
   const brokenProtocol = '{ ...buildProtocol(PAXOS), quorum: () => 0 }';
   const { directory, ...cluster } = await prepareCluster(t, { uids: ['A'] });
   const file = await writeServerWith(

@@ -61,7 +61,7 @@ function crosses(from: Point, to: Point, line: PlacedLine, { side }: Lane, sizeP
 }
 
 suite('A diagram', () => {
-  test('shows the role that a replica assumes, if known, even when that is wrong', () => {
+  test('can show a server as master while it acts as one after its lease expired', () => {
     const { events, beliefs, violations } = tellStory(TWO_MASTERS);
     assert.ok(violations.some(({ invariant }) => invariant === 8));
     const fromTrace = buildDiagram(events, { violations });
@@ -176,7 +176,7 @@ suite('A diagram', () => {
     );
   });
 
-  test('shows round, promises, queue and lease on its cards', () => {
+  test('shows the round, promises, queue and lease in the status panel of a server', () => {
     const page = renderDiagramPage(
       buildDiagram(eventsOfStory('11-lease-granted-renewed-handed-back')),
     );

@@ -103,7 +103,7 @@ test('History keeps the links that a server has seen', () => {
   assert.deepEqual([null, 'three'], historyOf('C').slice(-2));
 });
 
-test('Silent is safe if a server still answers itself', async (t) => {
+test('the example layer Silent is safe if the silent server still answers itself', async (t) => {
   const violationWith = (layer: Layer, seed: number) => {
     // The silent server already uses up the one failure that three servers tolerate.
     const { faults } = generateSchedule(seed, 3, 30, null);

@@ -61,7 +61,7 @@ function refresh({ chapter, title, text }: Listing, part: string): boolean {
   return true;
 }
 
-test('refreshed finds the new text of a listing after its source has changed', () => {
+test('refreshListingPart finds the new text of a listing after its source has changed', () => {
   const text = 'a\nb {\n  c\n  d\n}\n\nx {\n}\n';
   assert.equal(refreshListingPart('b {\n  c\n  old\n}', text), 'b {\n  c\n  d\n}');
   assert.equal(refreshListingPart('old {\n  c\n  d\n}', text), 'b {\n  c\n  d\n}');
@@ -170,7 +170,7 @@ test('the files and names in the book exist', () => {
   );
 });
 
-test('the pages of parts II and III name all of their files', () => {
+test('the store and leaderless pages each name every source file of their folder', () => {
   for (const folder of ['src/beyond/store', 'src/beyond/leaderless']) {
     const names = readdirSync(join(PROJECT, folder)).filter((name) => name.endsWith('.ts'));
     const page = readBookFile(`${folder}/README.adoc`);

@@ -78,7 +78,7 @@ suite('An EPaxos server that cannot reach a quorum', () => {
     assert.match(cluster.answers.at(-1) ?? '', /^token /);
   });
 
-  test('answers all waiting queries of all keys with two instances once a quorum is back', () => {
+  test('answers all waiting whole-store queries with two instances once a quorum is back', () => {
     const cluster = new Cluster();
     cluster.isolate(['A']);
     for (let count = 0; count < 100; count += 1) cluster.ask('A', 'query', 'size');
@@ -160,7 +160,7 @@ test('an EPaxos server waits twice as long after each refused recovery, up to 8 
   assert.deepEqual(waitSeconds, [1, 2, 4, 8, 8]);
 });
 
-test('the window of recoveries grows with success, halves once per late round, and resets', () => {
+test('RecoveryWindow grows on success, halves once per late recovery, and resets when idle', () => {
   const recoveries = new RecoveryWindow();
   for (let number = 1; number <= 14; number += 1) {
     recoveries.begin(number);
@@ -178,7 +178,7 @@ test('the window of recoveries grows with success, halves once per late round, a
   assert.equal(recoveries.room, 2);
 });
 
-test('a query of all keys sees a confirmed write even if an older barrier is still open', () => {
+test('a whole-store EPaxos query sees a confirmed write even if an older barrier is open', () => {
   const cluster = new Cluster();
   // B and C answer A's barrier, but A hears nothing. Then B confirms a write after that barrier.
   cluster.ask('A', 'query', 'size');

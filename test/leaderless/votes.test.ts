@@ -105,7 +105,7 @@ suite('An EPaxos server that receives a snapshot', () => {
     assert.equal(server.replica.digest, digest);
   });
 
-  test('asks the third server to keep the instances after the snapshot', () => {
+  test('asks the peer that is not its source to keep the instances after the snapshot', () => {
     const server = startDownloadFromB();
     server.wait(300);
     assert.equal(server.sent.at(-1)?.type, 'snapshot_request');

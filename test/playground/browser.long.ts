@@ -198,7 +198,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.ok(Number(await page.evaluate('document.documentElement.scrollWidth')) <= PHONE.width);
   });
 
-  test('highlights the log line, diagram row and server of a turn on hover', async (t) => {
+  test('highlights the log line, diagram row and server of an event on hover', async (t) => {
     const { page } = await openPlayground(t);
     await page.click(key('ask A'));
     await page.hover('.line.now >> nth=-1');
@@ -213,7 +213,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.notEqual(await page.innerText('output'), position);
   });
 
-  test('highlights a turn selected with the keyboard, and jumps to it on Enter', async (t) => {
+  test('highlights a row selected with the keyboard, and jumps to it on Enter', async (t) => {
     const { page } = await openPlayground(t, { hash: '#at=02-duel:30' });
     await page.focus(key('rows'));
     const position = await page.innerText('output');
@@ -232,7 +232,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.equal(await count(page, '.row.lit'), 1);
   });
 
-  test('handles letter shortcuts wherever the focus is, except in a text field', async (t) => {
+  test('handles single-key shortcuts with any focus, except in a text field', async (t) => {
     const { page } = await openPlayground(t, { hash: '#at=02-duel:30' });
     const names =
       (await page.evaluate(`[...document.querySelectorAll('input, select, .line, button')]

@@ -141,7 +141,7 @@ suite('The main button of an exercise', () => {
     }
   });
 
-  test('starts by giving a value to a server, and never offers a pointless sync request', () => {
+  test('first gives a value to a server, and never offers a needless sync request', () => {
     const labels = pressUntilSolved(startExercise('first-value'));
     assert.equal(labels[0], 'Give “apple” to A');
     assert.doesNotMatch(labels.join(), /sync request|time pass/);
@@ -205,7 +205,7 @@ suite('The text of an exercise', () => {
   });
 });
 
-test('an exercise that ends in a violation replays as a lesson, one move per press', () => {
+test('an exercise that ends in a violation replays as a lesson, one move per step', () => {
   const exercise = startExercise('broken-word');
   play(exercise, SOLUTIONS['broken-word'] ?? '');
   const story = runToLesson(exercise.session, exercise.given, exercise.moveStarts);

@@ -54,7 +54,7 @@ suite('The lessons in a browser', { skip }, () => {
     assert.equal(await page.locator('.pips .done, .pips .here').count(), LESSON_COUNT);
   });
 
-  test('accept an answer from the keyboard, and show the solution next', async (t) => {
+  test('accept a quiz answer from the keyboard, and then show the solution', async (t) => {
     const { page } = await openPlayground(t, { hash: '#lesson=orphan:4', reducedMotion: 'reduce' });
     await page.keyboard.press('1');
     assert.equal(await page.getAttribute(key('answer 1'), 'aria-pressed'), 'true');
@@ -78,7 +78,7 @@ suite('The lessons in a browser', { skip }, () => {
     assert.match(await page.innerText('#lesson-stage'), /accepted “hello”: A B, a quorum$/m);
   });
 
-  test('fit a phone: stage above the text, with the button in view', async (t) => {
+  test('fit a phone: cluster view above the text, with the button visible', async (t) => {
     const { page } = await openPlayground(t, { ...PHONE, hash: '#lesson=orphan:4' });
     const topOf = async (selector: string) => (await page.locator(selector).boundingBox())?.y ?? 0;
     const top = await topOf('#lesson-stage');
@@ -177,7 +177,7 @@ suite('The lessons in a browser', { skip }, () => {
     assert.equal(await readHeading(page), 'A is dead. What becomes of its value?');
   });
 
-  test('animate the remaining messages; a second press skips that', async (t) => {
+  test('animate the remaining messages, unless the user clicks again', async (t) => {
     const hash = '#lesson=first-round:4';
     const { page } = await openPlayground(t, { hash, reducedMotion: 'no-preference' });
     await recordAnimations(page, 'this.textContent');
@@ -231,7 +231,7 @@ suite('The exercises in a browser', { skip }, () => {
   before(openBrowser);
   after(closeBrowser);
 
-  test('can be solved by clicking on the stage, and survive a reload', async (t) => {
+  test('can be solved by clicking in the cluster view, and survive a reload', async (t) => {
     const hash = '#exercise=broken-word';
     const { page } = await openPlayground(t, { hash, reducedMotion: 'reduce' });
     const deliver = async (name: string) => {

@@ -74,7 +74,7 @@ suite('Each lesson', () => {
       assert.deepEqual(readScript(writeScript(readScript(story))), readScript(story));
     });
 
-    test(`${name} shows something new after every press, and names the next step`, () => {
+    test(`${name} has a new heading at every step, and a button label for the next`, () => {
       const lesson = new Lesson(story);
       const headings = new Set<string>();
       for (let pressed = 0; pressed <= lesson.presses; pressed += 1) {
@@ -109,7 +109,7 @@ suite('Each lesson', () => {
     assert.deepEqual(listed, Object.keys(LESSON_FOLLOW_UPS));
   });
 
-  test('has a follow-up entry, in the same order as the lesson files', () => {
+  test('has an entry in LESSON_FOLLOW_UPS, in the same order as the lesson files', () => {
     assert.deepEqual(
       LESSONS.map(({ name }) => lessonSlug(name)),
       Object.keys(LESSON_FOLLOW_UPS),
@@ -118,7 +118,7 @@ suite('Each lesson', () => {
 });
 
 suite('The lesson "orphan"', () => {
-  test('takes an answer before the step, and shows the solution after it', () => {
+  test('takes a quiz answer before the step it asks about, and shows the solution after', () => {
     const lesson = loadLesson('orphan');
     lesson.goTo(4);
     const { asked } = lesson.page;
@@ -203,7 +203,7 @@ const CLAIMS: readonly (readonly [
 /** The minimum number of matches, so that the test fails if the patterns go stale. */
 const MIN_CLAIMS = 30;
 
-test('every claim that a lesson makes about a server matches the stage', () => {
+test('every statement about a server in the text of a lesson matches its simulated state', () => {
   let claims = 0;
   for (const { name, story } of LESSONS) {
     const lesson = new Lesson(story);
@@ -229,7 +229,7 @@ test('every claim that a lesson makes about a server matches the stage', () => {
   assert.ok(claims >= MIN_CLAIMS, `${claims}`);
 });
 
-suite('The strip of chosen values', () => {
+suite('The list of chosen values in a lesson', () => {
   /** Formats the strip as `pear | apple | `. A collision is `apple banana`. */
   function stripAt(name: string, pressed = Number.POSITIVE_INFINITY): string {
     const lesson = loadLesson(name);
@@ -249,7 +249,7 @@ suite('The strip of chosen values', () => {
     assert.equal(stripAt('a-server-that-was-away'), 'one | two | three | ');
   });
 
-  test('shows two values in one slot only if they differ', () => {
+  test('shows two values for one instance only if they differ', () => {
     assert.equal(stripAt('a-forgotten-promise', 5), 'apple banana');
     assert.equal(stripAt('orphan', 6), 'orphan');
   });
@@ -268,7 +268,7 @@ suite('The strip of chosen values', () => {
     }
   });
 
-  test('keeps a collision and the latest values if not all slots fit', () => {
+  test('keeps an instance with two values, and the latest values, if not all instances fit', () => {
     const slots = [['a', 'b'], ['c'], ['d'], ['e'], []].map((values, index) => ({
       number: index + 1,
       values,
@@ -278,7 +278,7 @@ suite('The strip of chosen values', () => {
   });
 });
 
-suite('The groups of servers on a lesson stage', () => {
+suite('The groups of servers that a lesson highlights', () => {
   /** Returns the groups, such as `accepted “hello”: A B`, then the servers that they share. */
   function groupsAt(name: string, pressed: number): readonly string[] {
     const lesson = loadLesson(name);
@@ -310,7 +310,7 @@ suite('The groups of servers on a lesson stage', () => {
     ]);
   });
 
-  test('do not give away what a quorum reports before it is tried', () => {
+  test('do not reveal what a quorum reports before a proposer has asked it', () => {
     const lesson = loadLesson('why-it-stays-chosen');
     const resultsAt = (pressed: number) => {
       lesson.goTo(pressed);

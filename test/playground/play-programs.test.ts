@@ -59,7 +59,7 @@ suite('a lesson in a terminal', () => {
     return printed;
   };
 
-  test('asks, shows the step, and then says whether the answer was right', async () => {
+  test('asks a question, plays the step, and says if the answer was right', async () => {
     const printed = await runLesson('2\n');
     const order = ['What will C propose?', '1 to 3? ', 'bound to "orphan"', 'You were right.'];
     const positions = order.map((text) => printed.indexOf(text));

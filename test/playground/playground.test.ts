@@ -32,7 +32,7 @@ function runAutopilot(autopilot: Autopilot, session: StorySession, steps: number
   }
 }
 
-test('the card of an EPaxos server lists the instances that it knows to be open', () => {
+test('the playground shows, for each EPaxos server, the instances that it knows to be open', () => {
   const session = sessionAfterCommands(
     'cluster A B C without a leader',
     'start A B C',

@@ -116,7 +116,7 @@ function assertNoOverlap(
   }
 }
 
-suite('The stage layout', () => {
+suite('The layout of the cluster view in the playground', () => {
   for (const servers of SERVER_COUNTS) {
     test(`has no overlaps and omits no message with ${servers} servers`, () => {
       for (const stage of STAGES) {
@@ -164,7 +164,7 @@ suite('The stage layout', () => {
     assert.ok(Math.hypot(pile.x - middle.x, pile.y - middle.y) < 120);
   });
 
-  test('keeps a menu inside the stage, and clear of servers if possible', () => {
+  test('keeps a menu inside the view, and clear of servers if possible', () => {
     const menu = { width: 246, height: 122 };
     for (const stage of STAGES) {
       const { cards, piles } = layOutRandomStage(stage, 5, 6, 4);
@@ -207,7 +207,7 @@ const LESSON_STAGES = {
   'a small phone, 360×640': { width: 360, height: 290 },
 };
 
-suite('The stage of each lesson', () => {
+suite('The cluster view of each lesson', () => {
   const directory = projectUrl('test/stories/lessons/');
   /** The scene after each step of each lesson. */
   const scenes = readdirSync(directory).flatMap((file) => {
@@ -235,7 +235,7 @@ suite('The stage of each lesson', () => {
   }
 });
 
-suite('Membership on the stage', () => {
+suite('Membership in the cluster view of the playground', () => {
   function startCluster(): StorySession {
     return sessionAfterCommands(
       'cluster A B C D with members A B C',

@@ -199,7 +199,7 @@ suite('StorySession', () => {
     assert.deepEqual(visibleSessionState(playAll(session)), end);
   });
 
-  test('passes branches made by the reader to the next session, but not given stories', () => {
+  test('passes branches made by the user to the next session, but not built-in stories', () => {
     const given = readScript(readStoryFile('02-duel.txt'));
     const first = new StorySession(given, true);
     first.goTo({ item: 8, moment: END });
@@ -240,7 +240,7 @@ suite('StorySession', () => {
     assert.deepEqual(session.branches, []);
   });
 
-  test('can show every moment within a command, and continue from it', () => {
+  test('can seek to every intermediate state of a command, and continue from it', () => {
     const session = doAll(quietCluster(), 'submit A hello', 'deliver all');
     const { item } = session.place;
     const momentCount = session.steps.at(-1)?.moments.length ?? 0;
@@ -259,7 +259,7 @@ suite('StorySession', () => {
     assert.ok(flights.length > 0 && session.script.length === item + 3);
   });
 
-  test('keeps stage, lines, events and story consistent in the middle of a command', () => {
+  test('keeps output lines, events and story consistent in the middle of a command', () => {
     const session = doAll(quietCluster(), 'submit A hello', 'deliver all');
     const { item } = session.place;
     const allLines = session.lines;
@@ -351,7 +351,7 @@ suite('StorySession', () => {
     assert.equal(quietCluster('A', '').waitForTimer(), null);
   });
 
-  test('keeps only the first thousand moments of a very long command, and its last', () => {
+  test('keeps only the first thousand states of a very long command, and its last', () => {
     const session = quietCluster('A B C', ' with leases');
     const step = session.do('wait 3600000');
     assert.equal(step.moments.length, 1_001);
@@ -374,7 +374,7 @@ suite('StorySession', () => {
     assert.deepEqual(session.place, { item, moment });
   });
 
-  test('can replay up to the current place incrementally before an action', () => {
+  test('can replay up to the current position incrementally before a new command', () => {
     const session = playAll(StorySession.ofStory(readStoryFile('02-duel.txt')));
     assert.deepEqual([...session.prepare()], []);
     session.goTo({ item: 8, moment: END });
@@ -404,7 +404,7 @@ suite('StorySession', () => {
     assert.equal(landmarkAfter(session, 'violation'), null);
   });
 
-  test('turns a moment in the middle of a wait into a shorter wait', () => {
+  test('shortens a wait command if a new command is given in the middle of it', () => {
     const session = quietCluster('A B C', ' with leases');
     session.do('wait 2000');
     const { item } = session.place;

@@ -95,7 +95,7 @@ suite('A message that a server rejects', () => {
     ['nothing at all', '', /not JSON/],
   ];
 
-  test('changes nothing, and causes a line and an event', async (t) => {
+  test('changes nothing, and is reported in the output and in the trace', async (t) => {
     const cluster = await startCluster(t, { uids: ['A'] });
     const server = cluster.server('A');
     for (const [, bytes] of invalidDatagrams) await sendBytes(server.port, bytes);

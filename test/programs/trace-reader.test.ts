@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { ConditionWaiter } from '../../src/programs/common/trace-reader.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
-test('Bell.watch passes the canonical path of a directory to fs.watch', (t) => {
+test('ConditionWaiter.watch passes the canonical path of a directory to fs.watch', (t) => {
   const directory = temporaryDirectory(t);
   const watch = t.mock.method(fs, 'watch');
   syncBuiltinESMExports();

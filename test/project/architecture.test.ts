@@ -269,7 +269,7 @@ function byFolder(paths: readonly string[]): string[] {
 }
 
 for (const [program, list] of Object.entries(READING_LISTS)) {
-  test(`the imports of ${program} are the reading list`, () => {
+  test(`${program} imports exactly the files listed for a reader to study`, () => {
     const lines = list.trim().split(/\n(?! {6})/);
     const listed = lines.map((line) => line.trim().replaceAll(/\s+/g, ' '));
     const loaded = listStaticImports(program);
@@ -316,7 +316,7 @@ test('lines have at most 100 columns', () => {
   assertNoLine(ALL, (line) => Array.from(line).length > 100, 'too long');
 });
 
-test('no work is left for later, and no test is skipped', () => {
+test('no source line has a to-do marker, and no test is skipped unconditionally', () => {
   // Split up, so that this file does not match itself.
   const later = new RegExp(['\\bTO', 'DO\\b|\\bFIX', 'ME\\b|\\bX', 'XX\\b'].join(''));
   const skipCall = new RegExp(['\\.(?:sk', 'ip|on', 'ly|to', 'do)\\('].join(''));

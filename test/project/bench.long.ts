@@ -76,7 +76,7 @@ for (const [description, flags, lines] of MODES) {
   });
 }
 
-test('the benchmark measures the event-loop turns of a small store', async (t) => {
+test('the benchmark measures how long a small store blocks the event loop', async (t) => {
   const { stdout } = await runBenchmark(t, '--turns --keys 1000 --value-length 10');
   assert.match(stdout, /^B catches up by 1000 links$/m);
   assert.match(stdout, /^C reads a snapshot, while A and B serve$/m);

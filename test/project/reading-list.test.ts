@@ -24,7 +24,7 @@ suite('A server with only the files that server.ts loads at startup', () => {
     return { directory, port, start: () => new Program(join(directory, 'server.ts'), ['A']) };
   }
 
-  test('keeps running after a message that only parts II and III understand', async (t) => {
+  test('keeps running after a message for a feature that it has not loaded', async (t) => {
     const { port, start } = await copy(t);
     const server = start();
     await server.waitForOutput(/with a new state/);
@@ -36,7 +36,7 @@ suite('A server with only the files that server.ts loads at startup', () => {
     await server.exited;
   });
 
-  test('refuses a request of part II as final, and names the missing flag', async (t) => {
+  test('gives a store query a final refusal that names the missing flag', async (t) => {
     const { port, start } = await copy(t);
     const server = start();
     t.after(async () => {

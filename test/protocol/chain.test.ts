@@ -30,7 +30,7 @@ test('a request does not take effect if a later one of its client is already cho
   assert.equal(applyRequest(chain, 2, requestId(1, 2, 3)).currentValue, 'value 2');
 });
 
-test('a request does not take effect a second time after its client is forgotten', () => {
+test('a request has no second effect after its client is evicted from the chain state', () => {
   let chain = EMPTY_CHAIN;
   for (let instance = 1; instance <= MAX_REMEMBERED_CLIENTS + 1; instance += 1) {
     chain = applyRequest(chain, instance, requestId(instance, instance));

@@ -163,7 +163,7 @@ suite('A read', () => {
     assert.equal(server.read('1').waiting, 1, 'a copy that comes after the answer waits again');
   });
 
-  test('that is retried does not let other reads share its already proposed link', () => {
+  test('that is retried after its link was proposed does not let new reads join that link', () => {
     const server = new Harness().read('1').promise().read('1').read('2');
     assert.equal(server.waiting, 2);
     server.accept();
@@ -180,7 +180,7 @@ suite('A read', () => {
     assert.deepEqual(server.repliesByClient.slice(2), [valueReplyTo('4', 4, 'fired')]);
   });
 
-  test('stays queued only while some client that shares its link keeps retrying', () => {
+  test('stays queued only while the client of some read batched with it keeps retrying', () => {
     const server = new Harness()
       .read('1')
       .read('2')
@@ -199,7 +199,7 @@ suite('A read', () => {
     );
   });
 
-  test('is refused when too many reads already share its link', () => {
+  test('is refused when too many reads are already batched into one link', () => {
     const server = new Harness();
     for (let n = 1; n <= MAX_WAITING; n += 1) server.read(n.toString(16));
     assert.deepEqual([server.waiting, server.repliesByClient], [1, []]);
@@ -280,7 +280,7 @@ suite('A master', () => {
   });
 });
 
-test('A server answers a reach message immediately with its instance number', () => {
+test('A server answers a `reach` query immediately with its instance number', () => {
   const requestId = `${CLIENT}-1-1`;
   const server = restoredServer().ask('c1', { type: 'reach', requestId });
   assert.deepEqual(server.replies, [{ type: 'reached', requestId, instanceNumber: 3 }]);
@@ -316,7 +316,7 @@ test('A refusal with an unknown outcome is not final, since the request may be c
   assert.match(JSON.stringify(server.replies), /is no longer known.*"isFinal":false/);
 });
 
-test('A read can still be shared while the value before it in the queue is proposed', () => {
+test('A new read is batched with a queued read while an earlier write is being proposed', () => {
   const server = new Harness()
     .ask('1', { type: 'propose', value: 'x' })
     .read('2')

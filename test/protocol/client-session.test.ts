@@ -102,7 +102,7 @@ const refused = (master: Uid | null, why = 'not me'): Reply => {
 };
 
 suite('ClientSession', () => {
-  test('skips the reach query if it already knows a recent instance number', () => {
+  test('does not ask for the current instance number if it already knows a recent one', () => {
     const client = new Harness().ask(SET, { reached: 40 });
     const requestId = `${CLIENT}-40-1`;
     assert.deepEqual(client.messages, [{ type: 'request', value: 'x', requestId }]);
@@ -118,7 +118,7 @@ suite('ClientSession', () => {
     assert.equal(client.outcomes.length, 1, 'no timeout is reported');
   });
 
-  test('sends a reach query before a membership change, too', () => {
+  test('asks for the current instance number before a membership change, as for a write', () => {
     const emptyChange = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
     const client = new Harness().ask({ type: 'change', ...emptyChange });
     assert.deepEqual(client.messages[0], { type: 'reach', requestId: FIRST_ID });
@@ -135,7 +135,7 @@ suite('ClientSession', () => {
     assert.equal(client.session.receive('A', reachedReply(FIRST_ID, 99)), false, 'too late');
   });
 
-  test('falls back to a local read if a server ignores the reach query', () => {
+  test('falls back to a local read if a server ignores the query for its instance number', () => {
     const client = new Harness().ask(SET, { mayMove: false }).wait(FIRST_RETRY_DELAY_MS);
     const read = { type: 'read', isLocal: true, requestId: FIRST_ID };
     assert.deepEqual(client.messages, [{ type: 'reach', requestId: FIRST_ID }, read]);
@@ -143,14 +143,14 @@ suite('ClientSession', () => {
     assert.equal(client.latestId, writeId(1));
   });
 
-  test('uses the reach replies that it has if no quorum replies in time', () => {
+  test('uses the instance numbers reported so far if no quorum replies in time', () => {
     const client = new Harness().ask(SET);
     client.session.receive('B', reachedReply(FIRST_ID, REACHED));
     client.wait(FIRST_RETRY_DELAY_MS);
     assert.deepEqual([client.serverOrder, client.latestId], ['ABCA', writeId(1)]);
   });
 
-  test('ignores reach replies with the wrong sender, id or type', () => {
+  test('ignores an instance number in a reply with the wrong sender, id or type', () => {
     const client = new Harness().ask(SET, { mayMove: false });
     assert.equal(client.session.receive('B', reachedReply(FIRST_ID, 99)), false);
     assert.equal(client.session.receive('A', reachedReply(writeId(1), 99)), false);
@@ -162,7 +162,7 @@ suite('ClientSession', () => {
     assert.equal(client.latestId, writeId(1));
   });
 
-  test('reports that its request was not sent if no server answers the reach query', () => {
+  test('reports that its request was not sent if no server reports its instance number', () => {
     const client = new Harness().ask(SET, { timeoutMs: 1_000 }).wait(1_000);
     assert.equal(client.serverOrder, 'ABC'.repeat(3));
     assert.deepEqual(
@@ -328,7 +328,7 @@ suite('ClientSession ignores', () => {
     });
   }
 
-  test('no value if the read is local: a possibly stale one is accepted, too', () => {
+  test('no reply to a local read: even a possibly stale value is accepted', () => {
     for (const isCurrent of [true, false]) {
       const client = new Harness().ask(LOCAL_READ);
       assert.equal(client.session.receive('A', valueReply(isCurrent)), true);

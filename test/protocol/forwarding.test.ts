@@ -85,7 +85,7 @@ test('a value that is forwarded to a dead master is chosen under the next one', 
   assert.deepEqual(chosen(), ['x']);
 });
 
-test('a server that has missed the choice of its value catches up at its next attempt', () => {
+test('a server that missed that its forwarded value was chosen catches up when it retries', () => {
   const { world, fire: submitAtFollower, wait, chosen, follower } = startCluster();
   world.network.cut(UIDS.map((uid) => [uid, follower.uid]));
   submitAtFollower('x');
@@ -120,7 +120,7 @@ test('a value that the master refuses is reported, and does not delay the next o
   assert.deepEqual([refused?.value, refused?.why], ['HELLO', 'no need to shout']);
 });
 
-test('a server gives up on a master that does not know the message, and says so', () => {
+test('a server stops forwarding to a master that ignores `forward`, and reports it', () => {
   class OlderReplica extends MasterReplica {
     override receive(from: Uid, message: PeerMessage): void {
       if (message.type !== 'forward') super.receive(from, message);

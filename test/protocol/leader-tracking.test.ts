@@ -66,7 +66,7 @@ for (const replicaClass of [TrackingReplica, TrackingStore]) {
       }
     });
 
-    test('is reset by a new master, or by the same one after a gap', () => {
+    test('is reset by a new master, or by the same one after a time without a master', () => {
       for (const isSameMaster of [false, true]) {
         const { world, leases, reignAt: termAt } = startCluster(2, replicaClass);
         world.runUntil(MINUTE_MS);

@@ -184,7 +184,7 @@ test('a lease that is chosen just before its window ends makes a master', () => 
   );
 });
 
-test('a candidate that has only sent a prepare can retire at once', () => {
+test('a candidate for master that has only sent a prepare can shut down immediately', () => {
   const server = new ReplicaHarness(MasterReplica, UIDS);
   server.replica.start();
   server.wait(0);
@@ -252,7 +252,7 @@ test('a master asked for two lease transfers performs only the first', () => {
   assert.deepEqual(others, []);
 });
 
-test('a retired master does not run for master again', () => {
+test('a master that has begun to shut down does not run for master again', () => {
   const server = startAsMaster();
   server.wait(LEASE_WINDOW_MS / 2 - 1); // just before it would renew the lease
   server.replica.retire(() => {});

@@ -46,7 +46,7 @@ suite('A server that has lost its votes', () => {
     assert.equal(deliverAnswers(server, nonceOf(server), 9, 9), 6, 'later answers change nothing');
   });
 
-  test('counts only answers to its own question, and each server once', () => {
+  test('counts only answers to its own rejoin request, and each server once', () => {
     const server = startWithLostState();
     assert.equal(deliverAnswers(server, 'A-00000009-1', 9, 9), null);
     const question = nonceOf(server);
@@ -79,7 +79,7 @@ suite('A server that has lost its votes', () => {
   const rejoinSteps = (server: ReplicaHarness) =>
     server.decisions.flatMap((decision) => (decision.event === 'rejoin' ? [decision.what] : []));
 
-  test('can vote at once if it is already past the safe instance', () => {
+  test('can vote immediately if it is already past the instances it may have voted in', () => {
     const server = startWithLostState();
     server.replica.receive('B', { type: 'catchup', instanceNumber: 9, ...EMPTY_CHAIN });
     assert.equal(deliverAnswers(server, nonceOf(server), 2, 2), 4);

@@ -78,7 +78,7 @@ test('long round trips raise the maximum backoff', () => {
   assert.deepEqual(waits, [3_800, 5_700, 9_500, 9_500, 9_500]);
 });
 
-test('long round trips lengthen the silence before a takeover', () => {
+test('long round trips lengthen the timeout before a server takes over a stalled round', () => {
   const server = startServer();
   server.replica.submit('hello');
   server.wait(1_900);
@@ -162,7 +162,7 @@ const HIGHER_ACCEPT = {
   proposalValue: LINK,
 } as const;
 
-test('after an empty round, a prepare causes no takeover until the next instance', () => {
+test('after a round that finds no value, a prepare causes no takeover in that instance', () => {
   const server = startServer();
   assert.ok(takeOver(server));
   promiseNothing(server);
@@ -172,7 +172,7 @@ test('after an empty round, a prepare causes no takeover until the next instance
 });
 
 for (const when of ['during', 'after']) {
-  test(`a server that accepts a value ${when} its empty round takes over again`, () => {
+  test(`a server that accepts a value ${when} a round that finds none takes over again`, () => {
     // Two acceptances are no quorum.
     const server = new ReplicaHarness(PlainReplica, [...UIDS, 'D']);
     server.replica.start();

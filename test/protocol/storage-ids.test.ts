@@ -74,7 +74,7 @@ function rejoined(uid: Uid, votesFrom: number): Server {
 }
 
 suite('StorageIdCheck', () => {
-  test('drops a known peer under another id, also after a restart', () => {
+  test('drops messages from a known peer with a new storage id, also after a restart', () => {
     const a = new Server('A');
     const b = new Server('B');
     assert.equal(a.receive(b), 'counts');
@@ -128,7 +128,7 @@ suite('StorageIdCheck', () => {
     assert.equal(a.check.claim(), a.check.claim());
   });
 
-  test('records the id of a server without a state from any message except a poll', () => {
+  test('records the id of a peer with no state, except from sync_request or progress', () => {
     const a = new Server('A');
     const b = new Server('B', { hasState: false });
     a.receive(new Server('B', { hasState: false }), 'sync_request');
@@ -140,7 +140,7 @@ suite('StorageIdCheck', () => {
     assert.equal(b.receive(a), 'counts', 'its id survives a restart without a state');
   });
 
-  test('draws a new id if the state is gone and the record is left', () => {
+  test('generates a new storage id if the state is lost but the old id is still on disk', () => {
     const a = new Server('A');
     const b = new Server('B');
     a.receive(b);
@@ -214,7 +214,7 @@ suite('StorageIdCheck', () => {
     assert.deepEqual([upgraded.receive(b), b.receive(upgraded)], ['counts', 'counts']);
   });
 
-  test('never counts an empty disk together with a server that knew the old one', () => {
+  test('never lets a wiped server vote with a server that knew its old storage id', () => {
     const step = fc.tuple(
       fc.nat(4),
       fc.nat(4),
@@ -253,14 +253,14 @@ suite('StorageIdCheck', () => {
   });
 });
 
-suite('A claim in a datagram', () => {
+suite('The storage id data in a datagram', () => {
   const message = {
     type: 'prepare',
     instanceNumber: 1,
     proposalId: { number: 2, uid: 'A' },
   } as const;
 
-  test('is decoded as it was encoded, and changes nothing for a reader of the JSON', () => {
+  test('is decoded as it was encoded, and does not affect decoding of the JSON message', () => {
     const longest = Object.fromEntries([...'ABCDEFGHI'].map((uid) => [`${uid}9999`, 'ffffffff']));
     for (const peers of [{}, { B: 'r7', C2: UNKNOWN_ID }, longest]) {
       for (const [id, hasState] of [
@@ -319,7 +319,7 @@ suite('StorageIdExchange', () => {
     assert.doesNotThrow(() => exchange.receiveControl('C', Uint8Array.of(5, 1)));
   });
 
-  test('ignores the "yes" of an older server once this server has saved a state', async () => {
+  test('ignores the "I know you" of an older peer once this server has saved a state', async () => {
     const b = new Server('B', { hasState: false });
     const { exchange } = exchangeOf(b);
     const started = exchange.queryPeers(['A']);

@@ -80,7 +80,7 @@ suite('UpdateQueue accepts', () => {
   });
 });
 
-suite('UpdateQueue retires', () => {
+suite('UpdateQueue shuts down', () => {
   test('permanently: the retire callback cannot submit a value', () => {
     const server = new Harness();
     server.replica.retire(() => server.submit('late'));
@@ -113,7 +113,7 @@ suite('UpdateQueue retires', () => {
     ]);
   });
 
-  test('as the last step of a turn, so that its callback can safely stop the server', () => {
+  test('last in its event handler, so that its callback can safely stop the server', () => {
     const round = { instanceNumber: 1, proposalId: { number: 2, uid: 'A' } };
     const nothingAccepted = { lastAcceptedId: null, lastAcceptedValue: null };
     const laterRound = { ...round, instanceNumber: 2, proposalId: { number: 2, uid: 'B' } };

@@ -105,7 +105,7 @@ suite('A mistyped flag', () => {
     );
   });
 
-  test('of another part is recognised by a server of part I', async () => {
+  test('for an optional feature is recognised by the basic server', async () => {
     await assert.rejects(readPlainOptions(['A', 'store']), /try: .* A --store$/);
     const known = [...Object.values(PLAIN_FLAGS).flat(), ...OTHER_FLAGS].map(([flags]) => flags);
     const entries = fullServerCommand().options.map(({ flags }) => flags);
@@ -182,7 +182,7 @@ suite('A flag that npm consumed because -- was missing', () => {
     });
   }
 
-  test('is recognised by a server of part I if it belongs to another part', async (t) => {
+  test('is recognised by the basic server if it is for an optional feature', async (t) => {
     startByNpm(t, { store: 'true' });
     await assert.rejects(readPlainOptions(['A']), /npm run x -- A --store$/);
   });

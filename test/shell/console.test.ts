@@ -236,7 +236,7 @@ const refusal = (master: Uid | null, why: string): Reply => {
   return { type: 'refused', requestId, master, why, isFinal: false };
 };
 
-test('a list of recipients that includes a later member stays separated from the verb', () => {
+test('a terminal line has a space between recipients and message type after a member joins', () => {
   const line = shortLines(send(['B', 'C', 'D'], { type: 'prepare', ...round }))[0] ?? '';
   assert.match(line, /^→BCD prepare +2\.A +#3 /);
 });
@@ -277,7 +277,7 @@ for (const [description, events, lines] of VERBOSE_ONLY_CASES) {
   });
 }
 
-test('a start shows the restored state, and below it the layers', () => {
+test('the terminal shows the restored state at startup, and below it the layers', () => {
   const layers = ['PlainReplica', 'UpdateQueue', 'CatchUp', 'ReplicatedValue'];
   const restored = { ...state, promisedId: id(3, 'A') };
   const accepted = { ...restored, acceptedId: id(2, 'B'), acceptedValue: hello };
@@ -300,7 +300,7 @@ test('a start shows the restored state, and below it the layers', () => {
   }
 });
 
-test('a buffered line is printed at the end of its turn at the latest', () => {
+test('a buffered terminal line is printed before any event of the next handler', () => {
   const lines: string[] = [];
   const write = (line: string) => lines.push(line);
   const console = new ConsoleLines({ uids: ['A', 'B'], verbose: false, paint: plainPaint, write });
@@ -463,14 +463,14 @@ test('errors are shown completely, on as many lines as that takes', () => {
   ]);
 });
 
-test('a lost catch-up always has a line', () => {
+test('a lost catch-up message is always printed, even without --verbose', () => {
   const lost = (seq: number): EventBody => ({ event: 'lost', to: ['B'], seq, why: 'too large' });
   const lines = shortLines(send(['B'], catchUp), lost(6));
   assert.equal(lines.at(-1), '✗B  catch-up      #9   lost: too large');
   assert.deepEqual(shortLines(send(['B'], sync), lost(6)), []);
 });
 
-test('a full time shows date and time of day, and the rest of the line stays the same', () => {
+test('the "full" time format shows date and time, and leaves the rest of a line unchanged', () => {
   const events = Object.values(eventsOfEveryKind('hello', 4)).flat();
   const full = renderLines(events, { time: 'full', verbose: true });
   const short = renderLines(events, { verbose: true });

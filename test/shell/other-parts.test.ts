@@ -13,6 +13,6 @@ test('the short help describes each kind of server as the full help does', () =>
   }
 });
 
-test('a part I server refuses requests of part II with the reasons that part II gives', () => {
+test('the basic server refuses requests for optional features as the full server does', () => {
   assert.deepEqual(Object.fromEntries(OTHER_REQUEST_REFUSALS), UNSUPPORTED_REQUEST_MESSAGES);
 });

@@ -49,7 +49,7 @@ for (const kind of [{}, { leases: true }, { leaderless: true }]) {
   });
 }
 
-test('two servers of five both stay quiet, and only the other three are named', () => {
+test('two running servers of five report the three missing ones, and then print nothing', () => {
   const { wait } = simulateCluster({}, 'ABCDE', 'AB');
   assert.match(wait(2_000), /no answer from C, D and E/);
   wait(20_000); // B takes over, and finds that it has no quorum either

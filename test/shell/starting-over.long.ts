@@ -69,7 +69,7 @@ function removeState(cluster: Cluster, uid: Uid, ...extensions: string[]): void 
   for (const extension of extensions) rmSync(join(cluster.stateDirectory, `${uid}.${extension}`));
 }
 
-test('a server that has lost its files rejoins by following the advice', async (t) => {
+test('a server that lost its files rejoins with the commands that it prints', async (t) => {
   const cluster = await startClusterWithData(t);
   await cluster.server('B').kill();
   removeState(cluster, 'B', 'json', 'mark');
@@ -85,7 +85,7 @@ test('a server that has lost its files rejoins by following the advice', async (
   assert.match(await set(cluster, 'B', 'three'), /instance 6/);
 });
 
-test('a member that has lost its state is replaced by following the advice', async (t) => {
+test('a member that lost its state is replaced with the commands it prints', async (t) => {
   const cluster = await startClusterWithData(t, '--members');
   await cluster.server('B').kill();
   removeState(cluster, 'B', 'json');

@@ -35,7 +35,7 @@ suite('SteadyWallClock', () => {
     );
   });
 
-  test('follows at once after a suspend, or if the wall clock is set forward', () => {
+  test('catches up with the wall clock immediately after a suspend or a jump forward', () => {
     const { time, advance } = createClock();
     advance(1);
     time.wallMs += HOUR_MS;

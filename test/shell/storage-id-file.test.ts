@@ -29,7 +29,7 @@ suite('StorageIdFile', () => {
     assert.throws(() => file.load(), /newer version/);
   });
 
-  test('reads the peers that an earlier release has noted in the marker', (t) => {
+  test('reads the peers that an earlier release has recorded in the marker file', (t) => {
     const directory = temporaryDirectory(t);
     const file = new StorageIdFile(directory, 'A');
     assert.equal(file.hasState, false);
@@ -39,7 +39,7 @@ suite('StorageIdFile', () => {
   });
 });
 
-test('StorageIdExchange stops a new server whose query is answered after its start', async (t) => {
+test('StorageIdExchange stops a new server if a peer says late that it knew it', async (t) => {
   const storage = new StorageIdFile(temporaryDirectory(t), 'B');
   const voter = { uid: 'B', uids: ['A', 'B'], quorum: 2, votes: true, votesFrom: 1 };
   const check = new StorageIdCheck(voter, storage, Math.random);

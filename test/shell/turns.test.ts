@@ -6,7 +6,7 @@ import { suite, test } from 'node:test';
 import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import { Turns } from '../../src/shell/runtime/turns.ts';
 
-suite('Turns', () => {
+suite('Turns (the event handlers of a server, run one at a time)', () => {
   test('stamp each event with the turn number, the server and the time', () => {
     const { turns, events } = createRecordedTurns();
     const before = Date.now();

@@ -112,7 +112,7 @@ test('a saved state survives an I/O error, kill or power cut in any system call'
   );
 });
 
-test('a torn or unsynced journal line never causes the loss of a revealed state', () => {
+test('a torn or unsynced journal line never loses a state that others may have seen', () => {
   let holes = 0;
   for (const fault of ['it fails', 'the power is cut'] as const) {
     for (let seed = 1; seed <= 120; seed += 1) {

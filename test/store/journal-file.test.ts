@@ -207,7 +207,7 @@ suite('A journal file', () => {
   });
 });
 
-suite('A state directory of the other format', () => {
+suite('A state directory in the other file format (JSON or journal)', () => {
   /** Returns a directory in which server A has saved its state as a JSON file. */
   function withJson(t: TestContext): string {
     const directory = temporaryDirectory(t);

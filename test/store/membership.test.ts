@@ -288,7 +288,7 @@ test('a removed server polls voters before leaving, unless a later instance was 
   }
 });
 
-test('a server that skipped the outcome of a change gives no final refusal', () => {
+test('a server that caught up past a requested membership change gives no final refusal', () => {
   const member = (port: number) => ({ address: `127.0.0.1:${port}`, role: 'voting' }) as const;
   const server = new ReplicaHarness(MembersReplica, ['A', 'B', 'C', 'D']);
   server.replica.start();

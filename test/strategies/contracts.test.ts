@@ -103,7 +103,7 @@ function request(server: ReplicaHarness, value: string): void {
   server.replica.receiveFromClient('client', { type: 'request', requestId, value });
 }
 
-test('the layers above the queue answer a client with another queue below them', () => {
+test('the layers above the queue still answer a client if UpdateQueue is replaced', () => {
   const Queued = SingleLinkQueue(TakingTurns(Gossip(ReplicatedValue)));
   const replicas = [
     ClientAnswers(Rejoin(Queued)),
@@ -117,7 +117,7 @@ test('the layers above the queue answer a client with another queue below them',
   }
 });
 
-test('a layer above the queue overrides the protected hooks of either resolution strategy', () => {
+test('a layer above the queue can override the hooks of BackoffResolution and TakingTurns', () => {
   const replicas = [
     Pausable(UpdateQueue(BackoffResolution(ReplicatedValue))),
     Pausable(UpdateQueue(TakingTurns(ReplicatedValue))),
@@ -130,14 +130,14 @@ test('a layer above the queue overrides the protected hooks of either resolution
   }
 });
 
-test('the example layers of an earlier release work above the alternative strategies', () => {
+test('the example layers of an earlier release work above TakingTurns and Gossip', () => {
   const Queued = UpdateQueue(TakingTurns(Gossip(ReplicatedValue)));
   const server = startAlone(Tally(ClientAnswers(Rejoin(NoShouting(Queued)))));
   request(server, 'APPLE');
   assert.match(JSON.stringify(server.replies), /no need to shout/);
 });
 
-test('a missing contract or a missing member of one does not compile', () => {
+test('a layer stack does not compile if a required interface or member is missing', () => {
   // `tsc` fails if one of the lines below an expectation has no error.
   function Incomplete<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     // @ts-expect-error the members of the contract are missing

@@ -44,7 +44,7 @@ async function buildServer(t: TestContext, name: string): Promise<string> {
   return file;
 }
 
-test('server.ts passes the type check after each swap', (t) => {
+test('server.ts passes the type check with TakingTurns or Gossip swapped in', (t) => {
   const directory = temporaryDirectory(t);
   for (const folder of ['src', 'node_modules']) {
     symlinkSync(join(PROJECT, folder), join(directory, folder), 'junction');

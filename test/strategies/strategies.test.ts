@@ -30,21 +30,21 @@ function assertPreparesAfter(server: ReplicaHarness, delayMs: number): void {
   assert.equal(server.wait(1)[0]?.type, 'prepare');
 }
 
-test('TakingTurns starts a round at once in its own slot, and repeats a lost prepare', () => {
+test('TakingTurns starts a round immediately in its time slot, and repeats a lost prepare', () => {
   const server = startServer(TurnsReplica);
   server.replica.submit('apple');
   const prepare = server.lastSent('prepare');
   assert.deepEqual(server.wait(2_000), [prepare, prepare]);
 });
 
-test('TakingTurns waits for its slot, whatever the order of the cluster file', () => {
+test('TakingTurns waits for its time slot, whatever the order of the cluster file', () => {
   const server = startServer(TurnsReplica, ['C', 'A', 'B']);
   server.replica.submit('apple');
   assert.deepEqual(server.sent, []);
   assertPreparesAfter(server, 200);
 });
 
-test('TakingTurns doubles the slots when a round is overtaken', () => {
+test('TakingTurns doubles the length of its time slots when a higher round preempts it', () => {
   const server = startServer(TurnsReplica);
   server.replica.submit('apple');
   const { proposalId } = server.lastSent('prepare');
@@ -55,7 +55,7 @@ test('TakingTurns doubles the slots when a round is overtaken', () => {
   assertPreparesAfter(server, 3 * 200);
 });
 
-test('TakingTurns takes over in its first slot after three seconds of silence', () => {
+test('TakingTurns takes over a round in its first time slot after three seconds of silence', () => {
   const server = startServer(TurnsReplica, ['B', 'A', 'C']);
   const proposalId = { number: 2, uid: 'A' };
   server.replica.receive('A', { type: 'prepare', instanceNumber: 1, proposalId });
@@ -102,7 +102,7 @@ test('Gossip adopts a later chain, but neither an earlier nor an implausible one
   assert.deepEqual([replica.instanceNumber, replica.chain.currentValue], [5, 'later']);
 });
 
-test('both strategies cancel their timers when the server stops', () => {
+test('TakingTurns and Gossip cancel their timers when the server stops', () => {
   const server = startServer(UpdateQueue(TakingTurns(GossipReplica)), ['C', 'A', 'B']);
   server.replica.submit('apple');
   assert.equal(server.timers.size, 2);
@@ -110,7 +110,7 @@ test('both strategies cancel their timers when the server stops', () => {
   assert.equal(server.timers.size, 0);
 });
 
-test('a server with both strategies catches up with, and proposes to, default servers', () => {
+test('a server with TakingTurns and Gossip catches up and proposes among default servers', () => {
   const uids = ['A', 'B', 'C'];
   const wrong = (_invariant: number, why: string) => assert.fail(why);
   const world = new World({ uids, replicaClass: PlainReplica, seed: 1, trace: () => {}, wrong });
