@@ -53,9 +53,9 @@ suite('Invent it in a browser', { skip }, () => {
     assert.equal(await count(page, '#invent .bad, .ask, .options'), 0);
     await page.click(key('invent-press'));
     for (const [index, { question, solution }] of CHAPTERS.entries()) {
+      await playUntil(page, '.collision');
       await playUntil(page, '.options');
       assert.equal(await readTitle(page), question);
-      assert.equal(await count(page, '.collision'), 1);
       assert.equal(await count(page, '.fixes .done'), index);
       await page.click(key(`answer ${solution}`));
       await playUntil(page, '.server.turning');
@@ -72,7 +72,9 @@ suite('Invent it in a browser', { skip }, () => {
     await page.click(key('invent-press'));
     assert.deepEqual(
       await page.evaluate('[...document.querySelectorAll(".paxos a")].map(({ hash }) => hash)'),
-      ['#rule-quorum', '#rule-promise', '#rule-highest-id', '#rule-unique-id', '#rule-save'],
+      ['quorum', 'highest-id', 'promise', 'highest-id', 'promise', 'unique-id', 'save'].map(
+        (rule) => `#rule-${rule}`,
+      ),
     );
     await page.click(key('open-panel'));
     await page.waitForSelector('[data-view=panel] .rematches');
@@ -223,7 +225,12 @@ suite('Invent it in a browser', { skip }, () => {
       }).map((element) => element.textContent)`);
       assert.deepEqual(await findClippedElements(), []);
       assert.equal(await count(page, '#invent-stage .server'), 3);
-      for (const address of ['tour/promise', 'tour/promise/first:1', 'tour/highest:99']) {
+      for (const address of [
+        'tour/promise',
+        'tour/promise/first:1',
+        'tour/highest:5',
+        'tour/highest:99',
+      ]) {
         await goTo(page, address);
         assert.deepEqual(await findClippedElements(), [], address);
       }

@@ -9,7 +9,7 @@ import {
   PAXOS,
   QUESTIONS,
 } from '../../src/learn/invent/choices.ts';
-import { playRematches, rematchScreens } from '../../src/learn/invent/finale.ts';
+import { INVENTED_RULES, playRematches, rematchScreens } from '../../src/learn/invent/finale.ts';
 import { Panel, type StartTrials } from '../../src/learn/invent/panel.ts';
 import { play } from '../../src/learn/invent/playback.ts';
 import type { Screen, StagePicture } from '../../src/learn/invent/screens.ts';
@@ -210,6 +210,7 @@ test('the tour shows no prepare message, id or promise before the answer that ne
       return [
         screen.narration,
         screen.takeaway,
+        screen.note,
         ...servers.flatMap(({ notes, chain }) => [...notes, chain[0]?.id]),
         ...messages.flatMap(({ type, id }) => [type, id]),
       ];
@@ -224,6 +225,47 @@ test('the tour shows no prepare message, id or promise before the answer that ne
     assert.doesNotMatch(shownIn(`tour/${address}`), /promise|\d\.[ABC]/);
   }
   assert.match(shownIn('tour/promise/promise'), /promised 3\.B/);
+  assert.match(shownIn('tour/promise/questions'), /has an \*id\*/);
+  assert.doesNotMatch(shownIn('tour/promise/questions'), /promise/);
+  assert.doesNotMatch(shownIn('tour/promise/first'), /\byes\b/);
+});
+
+function screenAt(address: string): Screen {
+  const { screens, index } = openTour(address);
+  return screens[index] as Screen;
+}
+
+test('a question about an earlier moment shows the cards of that moment', () => {
+  const cardsAt = (address: string) =>
+    stageOf(screenAt(address)).scene.servers.map(({ chain: [slot] }) =>
+      `${slot?.value} ${slot?.id}`.trim(),
+    );
+  assert.deepEqual(cardsAt('tour/promise:5'), ['plum', 'pear', 'plum']);
+  assert.deepEqual(cardsAt('tour/highest:6'), ['plum 2.A', 'pear 3.B', 'pear 3.B']);
+  assert.deepEqual(cardsAt('tour/accept:7'), ['', 'pear 3.B', 'plum 2.A']);
+});
+
+test('the legend tells two proposals of the same value apart', () => {
+  const labelsAt = (address: string) =>
+    stageOf(screenAt(address)).scene.groups.map(({ label }) => label);
+  assert.deepEqual(labelsAt('tour/ask/adopt:2'), [
+    'A’s “plum” got votes from',
+    'B’s “plum” got votes from',
+  ]);
+  assert.deepEqual(labelsAt('tour/highest/highest:2'), [
+    '“pear” under 3.B got votes from',
+    '“pear” under 4.A got votes from',
+  ]);
+});
+
+test('a screen that shows a nack defines the term', () => {
+  for (const address of ['ask/keep:1', 'promise/first:1', 'promise/promise:1']) {
+    assert.match(screenAt(`tour/${address}`).note, /\*nack\*/, address);
+  }
+});
+
+test('the finale lists one rule for each chapter of the tour', () => {
+  assert.equal(INVENTED_RULES.length, CHAPTERS.length);
 });
 
 test('the finale shows Paxos choosing one value in all eight schedules of the tour', () => {

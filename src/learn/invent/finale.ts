@@ -68,16 +68,28 @@ export const INVENTED_RULES: readonly PaxosRule[] = [
     heading: 'Quorums and proposal ids',
   },
   {
+    name: 'Ask first',
+    explanation: 'A proposer asks a majority, and adopts a value that it finds.',
+    section: 'src/README.adoc#rule-highest-id',
+    heading: 'The proposer',
+  },
+  {
     name: 'Promises are kept',
-    explanation: 'After any yes to 3.B, a server refuses 2.A.',
+    explanation: 'After promising 3.B, a server refuses 2.A.',
     section: 'src/README.adoc#rule-promise',
     heading: 'The acceptor',
   },
   {
     name: 'The highest id wins',
-    explanation: 'A proposer asks first, and adopts the newest value it finds.',
+    explanation: 'Of several values, a proposer adopts the newest.',
     section: 'src/README.adoc#rule-highest-id',
     heading: 'The proposer',
+  },
+  {
+    name: 'A vote is also a promise',
+    explanation: 'After accepting a value under 3.B, a server refuses 2.A.',
+    section: 'src/README.adoc#rule-promise',
+    heading: 'The acceptor',
   },
 ];
 

@@ -1,4 +1,5 @@
 /** Describes the events of a playback in words, using only terms that the reader has met. */
+import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/line-content.ts';
 import { type Accepted, type Memory, OWN_VALUES, type Round, type World } from './checker.ts';
 import { isDecidingVote, type Playback, type PlaybackEvent } from './playback.ts';
@@ -8,9 +9,11 @@ import { formatNameList } from './transcript.ts';
 export interface Detail {
   readonly showsPrepare: boolean;
   readonly showsIds: boolean;
+  /** Whether a prepare message asks for a promise, or only for the accepted value. */
+  readonly showsPromises: boolean;
 }
 
-export const FULL_DETAIL: Detail = { showsPrepare: true, showsIds: true };
+export const FULL_DETAIL: Detail = { showsPrepare: true, showsIds: true, showsPromises: true };
 
 /** Returns the proposal id that a server's memory stores as `number`. */
 export function idOfNumber(world: World, number: number) {
@@ -44,7 +47,7 @@ export function describeEvent(world: World, event: PlaybackEvent, detail: Detail
     case 'accept':
       return event.isRefused ? describeRefusal(world, event) : describeVote(world, event);
     case 'blocked':
-      return `${server} needs a yes from ${world.quorum} servers, and cannot get that many.`;
+      return describeBlocked(world, server, detail);
     case 'crash':
       return event.before.rounds.every((round) => round === null)
         ? `${server} goes down.`
@@ -52,19 +55,27 @@ export function describeEvent(world: World, event: PlaybackEvent, detail: Detail
   }
 }
 
-function describePrepare(world: World, event: PlaybackEvent, { showsIds }: Detail): string {
+function describeBlocked(world: World, server: Uid, detail: Detail): string {
+  const reply = detail.showsPrepare && !detail.showsPromises ? 'an answer' : 'a yes';
+  return `${server} needs ${reply} from ${world.quorum} servers, and cannot get that many.`;
+}
+
+function describePrepare(world: World, event: PlaybackEvent, detail: Detail): string {
+  const { showsIds, showsPromises } = detail;
   const { round, server, isRefused, before } = event;
   const { promised, accepted } = before.memories[server] as Memory;
   const id = world.idOf(round);
   const isProposer = server === id.uid;
   if (isRefused) {
     const earlier = idOfNumber(world, promised);
-    const reason = `it has already said yes to ${showsIds ? formatId(earlier) : earlier.uid}`;
-    return `${server} ${isProposer ? 'cannot count itself' : 'says no'}: ${reason}.`;
+    const asker = showsIds ? formatId(earlier) : earlier.uid;
+    const reason = `it has already ${showsPromises ? 'said yes to' : 'answered'} ${asker}`;
+    const refusal = showsPromises ? 'says no' : 'refuses to answer';
+    return `${server} ${isProposer ? 'cannot count itself' : refusal}: ${reason}.`;
   }
   const report = accepted === null ? 'nothing' : formatAccepted(world, accepted, showsIds);
   if (isProposer) return accepted === null ? '' : `${server} itself has accepted ${report}.`;
-  if (!showsIds) return `${server} answers that it has accepted ${report}.`;
+  if (!showsPromises) return `${server} answers that it has accepted ${report}.`;
   return `${server} says yes to ${formatId(id)}, and has accepted ${report}.`;
 }
 

@@ -39,6 +39,7 @@ const LAYOUT_STYLE = `
 #invent .good { color: var(--good); }
 #invent-verdict code { white-space: nowrap; }
 #invent-verdict .why { font-weight: bold; }
+#invent-verdict .note { font-size: 14px; color: var(--label); }
 #invent-verdict .said { font-size: 14px; padding: 8px 12px; border-radius: 9px;
   background: var(--panel); }
 #invent-verdict .result { order: 1; align-self: center; width: 250px; margin-top: 20px; }
@@ -98,6 +99,8 @@ const STAGE_STYLE = `
   color: var(--trouble); }
 [data-ending=stuck] .server.running { border-color: var(--trouble); }
 #invent .legend .marks { color: var(--label); }
+/* There is only one instance, so its number would explain nothing. */
+#invent .chosen-strip li > i { display: none; }
 `;
 
 const DRAWING_STYLE = `

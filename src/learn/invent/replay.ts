@@ -32,14 +32,21 @@ function describeDifference(
     if (kind === 'propose') return `Before, ${server} did not get this far.`;
     return isDecidingVote(replay.world, event) ? 'Before, this vote never took place.' : null;
   }
-  if (old.isRefused !== isRefused) {
-    return `Before, ${server} ${old.isRefused ? 'refused' : 'said yes'} here.`;
-  }
   const oldValue = old.after.rounds[round]?.value;
+  if (old.isRefused !== isRefused) {
+    if (old.isRefused) return `Before, ${server} refused here.`;
+    if (kind === 'accept') return `Before, ${server} accepted “${oldValue}” here.`;
+    const proposer = replay.world.idOf(round).uid;
+    return server === proposer
+      ? `Before, ${server} counted its own answer here.`
+      : `Before, ${server} told ${proposer} what it had accepted.`;
+  }
   if (kind === 'propose' && oldValue !== event.after.rounds[round]?.value) {
     return `Before, ${server} proposed “${oldValue}” here.`;
   }
   const wasDeciding = isDecidingVote(original.world, old);
   if (wasDeciding === isDecidingVote(replay.world, event)) return null;
-  return wasDeciding ? `Before, this vote chose “${oldValue}”.` : 'Before, this was too few votes.';
+  return wasDeciding
+    ? `Before, “${oldValue}” already had enough votes at this point.`
+    : 'Before, this was too few votes.';
 }

@@ -46,7 +46,7 @@ export function buildPlaybackScene(
     servers: SERVERS.map((uid) => serverAt(point, uid)),
     messages: [...arriving, ...waiting],
     next: arriving[0]?.name ?? null,
-    groups: groupsAt(world, point.state),
+    groups: groupsAt(point),
     enough: 'enough',
     owners: VALUE_OWNERS,
   };
@@ -58,14 +58,15 @@ export function buildPlaybackScene(
  */
 export function withAnswerTo(
   { world }: Playback,
-  { showsIds }: Detail,
+  { showsIds, showsPromises }: Detail,
   scene: Scene,
   event: PlaybackEvent,
 ): Scene {
-  const messages = scene.messages.filter(({ type }) => type !== 'prepare');
-  if (!event.isRefused || !isDelivery(world, event)) return { ...scene, messages, next: null };
+  const paused = withoutNextMessage(scene);
+  if (!event.isRefused || !isDelivery(world, event)) return paused;
   const id = world.idOf(event.round);
   const value = event.before.rounds[event.round]?.value;
+  const prepareRefusal = showsPromises ? 'no, you may not' : 'I will not answer';
   const nack: MessageOnStage = {
     name: 'nack',
     from: event.server,
@@ -73,11 +74,17 @@ export function withAnswerTo(
     type: 'nack',
     id: showsIds ? formatId(id) : '',
     instance: '',
-    says: value === undefined ? 'no, you may not' : `no, I refuse “${value}”`,
+    says: value === undefined ? prepareRefusal : `no, I refuse “${value}”`,
     carries: '',
     owner: id.uid,
   };
-  return { ...scene, messages: [nack, ...messages], next: nack.name };
+  return { ...scene, messages: [nack, ...paused.messages], next: nack.name };
+}
+
+/** Returns the scene with no message about to arrive. Accept requests stay in flight. */
+export function withoutNextMessage(scene: Scene): Scene {
+  const messages = scene.messages.filter(({ type }) => type !== 'prepare');
+  return { ...scene, messages, next: null };
 }
 
 /** Returns whether the event answers a message from another server. */
@@ -90,7 +97,7 @@ function toMessage(
   { kind, round, server }: Pick<PlaybackEvent, 'kind' | 'round' | 'server'>,
 ): MessageOnStage {
   const id = playback.world.idOf(round);
-  const question = detail.showsIds ? 'may I propose?' : 'anything accepted?';
+  const question = detail.showsPromises ? 'may I propose?' : 'anything accepted?';
   return {
     name: `${kind} ${formatId(id)} ${server}`,
     from: id.uid,
@@ -130,8 +137,9 @@ function serverAt(point: Point, uid: Uid): ServerOnStage {
   const showsId = accepted !== null && detail.showsIds;
   const id = showsId ? formatId(idOfNumber(world, accepted.id)) : '';
   const promise = idOfNumber(world, promised);
-  const asker = promise.uid === uid ? 'itself' : promise.uid;
-  const note = detail.showsIds ? `promised ${formatId(promise)}` : `said yes to ${asker}`;
+  const askerName = promise.uid === uid ? 'itself' : promise.uid;
+  const asker = detail.showsIds ? formatId(promise) : askerName;
+  const note = `${detail.showsPromises ? 'promised' : 'answered'} ${asker}`;
   return {
     ...IDLE_SERVER,
     uid,
@@ -166,21 +174,25 @@ function votesIn({ playback, detail, past, state }: Point, round: number): Votes
   });
   const by = proposal?.acceptedBy ?? promises.map(({ server }) => server);
   const missing = Math.max(0, playback.world.quorum - by.length);
-  const label = proposal === null ? 'said yes' : 'accepted by';
+  const prepareLabel = detail.showsPromises ? 'said yes' : 'answered';
+  const label = proposal === null ? prepareLabel : 'accepted by';
   return { label, by, servers: SERVERS.length, missing };
 }
 
 /**
  * Groups the servers that have accepted the same proposal. Returns the last two groups, or the last
- * two quorums if there are that many.
+ * two quorums if there are that many. The labels are in the past tense, because a server may have
+ * replaced its vote since, and name the attempt, because two attempts may propose the same value.
  */
-function groupsAt(world: World, { rounds }: State): Group[] {
-  const groups = rounds.flatMap((proposal): Group[] => {
+function groupsAt({ playback: { world }, detail, state }: Point): Group[] {
+  const groups = state.rounds.flatMap((proposal, round): Group[] => {
     if (proposal === null || proposal.acceptedBy.length === 0) return [];
     const { value, acceptedBy: uids } = proposal;
     const owner = VALUE_OWNERS.get(value) as Uid;
     const isQuorum = uids.length >= world.quorum;
-    return [{ kind: 'accepted', uids, owner, label: `accepted “${value}”`, isQuorum }];
+    const id = world.idOf(round);
+    const name = detail.showsIds ? `“${value}” under ${formatId(id)}` : `${id.uid}’s “${value}”`;
+    return [{ kind: 'accepted', uids, owner, label: `${name} got votes from`, isQuorum }];
   });
   const chosen = groups.filter(({ isQuorum }) => isQuorum);
   return (chosen.length >= MAX_GROUPS ? chosen : groups).slice(-MAX_GROUPS);

@@ -12,7 +12,7 @@ import {
   type PlaybackEvent,
 } from './playback.ts';
 import { findTurningPoint } from './replay.ts';
-import { withAnswerTo } from './scenes.ts';
+import { withAnswerTo, withoutNextMessage } from './scenes.ts';
 import { formatNameList } from './transcript.ts';
 
 export type Tone = 'neutral' | 'good' | 'bad';
@@ -45,6 +45,8 @@ export interface Screen {
   readonly narration: string;
   /** The conclusion to draw. May be empty. */
   readonly takeaway: string;
+  /** Explains a term, or a part of the picture. May be empty. */
+  readonly note: string;
   readonly picture: StagePicture | Illustration;
   /** The answers to choose from, if the title is a question. */
   readonly answers: readonly AnswerOnScreen[];
@@ -76,7 +78,8 @@ export interface Captions {
   readonly next: string;
 }
 
-const NO_EXTRAS = { tone: 'neutral', takeaway: '', answers: [] } as const;
+const NO_EXTRAS = { tone: 'neutral', takeaway: '', note: '', answers: [] } as const;
+const NACK_NOTE = 'A refusal is called a *nack*, short for negative acknowledgement.';
 
 /** Returns one screen per press. The title reveals the ending only when the picture shows it. */
 export function playbackScreens(playback: Playback, detail: Detail, captions: Captions): Screen[] {
@@ -123,16 +126,14 @@ export function replayScreens(
     picture: stagePicture(before),
     next: before.next,
   };
+  const scene = withAnswerTo(replay, detail, after.scene, turningPoint.event);
   const turned: Screen = {
     title: 'Your rule makes the difference',
     tone: 'good',
     narration: after.told,
     takeaway: turningPoint.before,
-    picture: {
-      ...stagePicture(after),
-      scene: withAnswerTo(replay, detail, after.scene, turningPoint.event),
-      turningServer: turningPoint.event.server,
-    },
+    note: scene.messages.some(({ type }) => type === 'nack') ? NACK_NOTE : '',
+    picture: { ...stagePicture(after), scene, turningServer: turningPoint.event.server },
     answers: [],
     next: after === last ? 'See the result' : 'Play the rest',
   };
@@ -147,6 +148,12 @@ export function questionScreen(
 ): Screen {
   const { picture, takeaway: narration } = failure;
   return { ...NO_EXTRAS, title, narration, picture, answers, next: 'Show me the answer' };
+}
+
+/** Returns a copy of a question's screen that shows the picture of an earlier screen. */
+export function withEarlierPicture(question: Screen, { picture }: Screen): Screen {
+  if (picture.kind !== 'stage') return { ...question, picture };
+  return { ...question, picture: { ...picture, scene: withoutNextMessage(picture.scene) } };
 }
 
 export function illustratedScreen(

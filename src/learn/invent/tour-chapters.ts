@@ -1,13 +1,15 @@
 /**
  * The content of the guided tour from a plain vote to Paxos. Each chapter shows one failure and
  * asks one question about it. The schedules are fixed, so that each isolates one idea,
- * but what happens in them is computed by playing them under the reader's rules.
+ * but what happens in them is computed by playing them under the reader's rules. After changing a
+ * schedule, check the screen indexes in `texts` and `questionPicture`.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Protocol, Step } from './checker.ts';
 import { answerOf, buildProtocol, type Decision, PLAIN_VOTE } from './choices.ts';
 import { type Detail, FULL_DETAIL } from './narration.ts';
 import type { Schedule } from './playback.ts';
+import type { Screen } from './screens.ts';
 
 /** A schedule that breaks a protocol, with the texts around it. */
 export interface Failure extends Schedule {
@@ -15,6 +17,9 @@ export interface Failure extends Schedule {
   readonly opening: string;
   readonly takeaway: string;
 }
+
+/** Texts for single screens, by the index in their URL. They replace the computed texts. */
+export type ScreenTexts = Readonly<Record<number, Partial<Pick<Screen, 'narration' | 'note'>>>>;
 
 export interface TourAnswer {
   /** The answer's name in URLs. */
@@ -30,6 +35,7 @@ export interface TourAnswer {
   readonly takeaway: string;
   /** For a wrong answer that stops the chapter's failure: the failure that it causes instead. */
   readonly failure?: Failure;
+  readonly texts?: ScreenTexts;
 }
 
 export interface Chapter {
@@ -37,13 +43,17 @@ export interface Chapter {
   readonly key: string;
   readonly failure: Failure;
   readonly question: string;
+  /** The index of the screen whose picture the question is about. Defaults to the last one. */
+  readonly questionPicture?: number;
+  readonly texts?: ScreenTexts;
   readonly answers: readonly TourAnswer[];
   /** The key of the answer that leads to the next chapter. */
   readonly solution: string;
 }
 
-const VOTES_ONLY: Detail = { showsPrepare: false, showsIds: false };
-const WITHOUT_IDS: Detail = { showsPrepare: true, showsIds: false };
+const VOTES_ONLY: Detail = { showsPrepare: false, showsIds: false, showsPromises: false };
+const WITHOUT_IDS: Detail = { showsPrepare: true, showsIds: false, showsPromises: false };
+const WITHOUT_PROMISES: Detail = { showsPrepare: true, showsIds: true, showsPromises: false };
 
 const ask = (round: number, ...asked: Uid[]): Step => ({ round, asked });
 const accept = (round: number, acceptor: Uid): Step => ({ round, acceptor });
@@ -63,6 +73,8 @@ const SERVER_DOWN: Failure = {
 };
 
 const SCHEDULE_OPENING = 'An order of events is called a *schedule*.';
+const ID_OPENING =
+  'Each attempt now has an *id*: a number and its proposer. 3.B is newer than 2.A.';
 
 const QUORUM: Chapter = {
   key: 'quorum',
@@ -77,6 +89,14 @@ const QUORUM: Chapter = {
     takeaway: 'A and B each decided before hearing from the other.',
   },
   question: 'How many servers must accept a value before it is chosen?',
+  texts: {
+    1: {
+      note:
+        'To accept a value is to vote for it. The three boxes on A’s card collect the ' +
+        'votes for its proposal. The small triangles are its messages to B and C, still ' +
+        'in flight. The bar at the top shows what is chosen.',
+    },
+  },
   answers: [
     {
       key: 'majority',
@@ -85,6 +105,9 @@ const QUORUM: Chapter = {
       detail: VOTES_ONLY,
       opening: SCHEDULE_OPENING,
       takeaway: 'Two of three is a majority, and any two majorities share a server.',
+      texts: {
+        2: { narration: 'In the end “pear” is chosen, by B and C. “plum” has only A’s vote.' },
+      },
     },
     {
       key: 'all',
@@ -93,6 +116,13 @@ const QUORUM: Chapter = {
       detail: VOTES_ONLY,
       opening: SCHEDULE_OPENING,
       takeaway: 'No server can decide alone any more.',
+      texts: {
+        2: {
+          narration:
+            'In the end “pear” is chosen, by A, B and C. A voted for “plum” at first, and ' +
+            'then changed its vote.',
+        },
+      },
       failure: SERVER_DOWN,
     },
   ],
@@ -120,6 +150,11 @@ const ASK_FIRST: Chapter = {
       rules: rule('accept', 'first'),
       detail: VOTES_ONLY,
       takeaway: 'With one vote per server, only one value can get a majority.',
+      texts: {
+        7: {
+          narration: 'A tries again with “plum”, and has its own vote: 1 of the 2 votes needed.',
+        },
+      },
       failure: {
         name: 'A split vote',
         proposers: 'AB',
@@ -136,6 +171,13 @@ const ASK_FIRST: Chapter = {
       detail: WITHOUT_IDS,
       opening: 'A proposer now asks first, with a *prepare* message. Its own answer counts too.',
       takeaway: 'If a value is chosen, every majority includes a server that has accepted it.',
+      texts: {
+        2: {
+          narration:
+            'C accepts B’s proposal too. Both proposals got two votes, but both are for ' +
+            '“plum”.',
+        },
+      },
     },
   ],
   solution: 'adopt',
@@ -154,7 +196,15 @@ const PROMISE: Chapter = {
     opening: 'Proposers now ask first. But the network may delay a message for any length of time.',
     takeaway: 'C told B that it had accepted nothing. Then the late “plum” made that answer false.',
   },
-  question: 'How can C keep its answer to B true?',
+  question: 'Rewind: C told B it had no value, then accepted “plum”. How do you prevent that?',
+  questionPicture: 3,
+  texts: {
+    5: {
+      narration:
+        'B relied on C’s answer when it proposed “pear”. The late “plum” made that ' +
+        'answer false.',
+    },
+  },
   answers: [
     {
       key: 'first',
@@ -162,6 +212,9 @@ const PROMISE: Chapter = {
       rules: rule('prepare', 'first'),
       detail: WITHOUT_IDS,
       takeaway: 'The first proposer holds a lock, so nobody can interfere.',
+      texts: {
+        4: { note: 'A has not yet voted for its own value.' },
+      },
       failure: {
         name: 'The proposer crashes',
         proposers: 'AB',
@@ -173,21 +226,21 @@ const PROMISE: Chapter = {
     },
     {
       key: 'promise',
-      label: 'Number the attempts, and refuse values from older ones',
+      label: 'Number the attempts. After answering one, refuse older attempts’ values',
       rules: { ...rule('prepare', 'promise'), ...rule('accept', 'unless') },
       detail: FULL_DETAIL,
-      opening:
-        'Each attempt now has an *id*: a number and its proposer. 3.B is newer than 2.A. ' +
-        'A yes is a *promise* to refuse older ids.',
+      opening: `${ID_OPENING} By answering 3.B, C has made a *promise* to refuse older ids.`,
       takeaway: 'A promise shuts out older attempts, and still lets newer ones take over.',
     },
     {
       key: 'questions',
-      label: 'Number the attempts, and stop answering the questions of older ones',
+      label: 'Number the attempts. After answering one, ignore older attempts’ prepare messages',
       rules: rule('prepare', 'promise'),
-      detail: FULL_DETAIL,
+      detail: WITHOUT_PROMISES,
       takeaway:
-        'A’s attempt, 2.A, is older than 3.B, but had already asked. C must refuse its value.',
+        'A asked before B did, so C had no prepare message to ignore. C must refuse the ' +
+        'late value, “plum”, as well.',
+      texts: { 0: { narration: `${ID_OPENING} But the same schedule still fails.` } },
     },
   ],
   solution: 'promise',
@@ -205,16 +258,51 @@ const HIGHEST_ID: Chapter = {
     ],
     down: null,
     opening: 'Servers now keep their promises. This time A’s first attempt stalls, and A retries.',
-    takeaway: 'A found “plum” under 2.A and “pear” under 3.B, and adopted the wrong one.',
+    takeaway: '“pear” was already chosen. A found both values, and adopted the wrong one.',
   },
-  question: 'A finds two accepted values. Which one must it propose?',
+  question: 'Rewind: A finds “plum” 2.A and “pear” 3.B. Which one must it propose?',
+  questionPicture: 3,
+  texts: {
+    0: {
+      note:
+        'A prepare message now asks for a promise, so it reads: may I propose? A server ' +
+        'that says yes still reports what it has accepted.',
+    },
+    4: {
+      narration:
+        'A retries, and finds two values: its own “plum”, and “pear” at C. No rule says ' +
+        'which to adopt. A proposes “plum” again, and votes for it.',
+    },
+    6: {
+      narration:
+        'A is about to retry. It will ask itself and C, and cannot see that “pear” is ' + 'chosen.',
+    },
+  },
   answers: [
     {
       key: 'highest',
       label: 'The one with the highest id',
       rules: rule('propose', 'highest'),
       detail: FULL_DETAIL,
-      takeaway: 'Had “plum” been chosen, 3.B would have adopted it. So the newest value is safe.',
+      takeaway:
+        'B asked a majority first. If “plum” had been chosen, B would have found it and ' +
+        'proposed it. So A can drop “plum”, but must keep “pear”, which may already be chosen.',
+      texts: {
+        0: {
+          narration:
+            'Here is the schedule that just failed, paused before A retries. A has accepted ' +
+            '“plum” under 2.A, and C has accepted “pear” under 3.B.',
+        },
+        1: {
+          narration:
+            'C reports “pear”, which has the higher id. So A proposes “pear”, and votes for ' +
+            'it.',
+        },
+        2: {
+          narration:
+            'C accepts A’s proposal. Two proposals got enough votes, but both are for ' + '“pear”.',
+        },
+      },
     },
     {
       key: 'lowest',
@@ -250,16 +338,39 @@ const ACCEPT_PROMISES: Chapter = {
     ],
     down: null,
     opening: 'One gap is left. Watch C: nobody asks it at first, so it promises nothing.',
-    takeaway: 'C let the late 2.A overwrite “pear”, so A could not find the chosen value.',
+    takeaway: 'Earlier, C let the late “plum” overwrite “pear”, so A never found the chosen value.',
   },
-  question: 'C replaced a newer value with an older one. How do you prevent that?',
+  question: 'Rewind: C replaced “pear” 3.B with the older “plum” 2.A. How do you prevent that?',
+  questionPicture: 4,
+  texts: {
+    1: {
+      note:
+        'This time A is slow to vote for its own value. Any step can be delayed, even ' +
+        'that one.',
+    },
+    2: { note: 'A has now promised 3.B, so it can no longer vote for its own older proposal.' },
+    4: { note: 'C has promised nothing, so no rule makes it refuse the older id.' },
+    5: {
+      narration:
+        'A retries under 4.A. C reports only “plum”, so A proposes “plum”, and votes ' + 'for it.',
+    },
+    7: { narration: 'Nobody had asked C for a promise, so no rule made it refuse the older id.' },
+  },
   answers: [
     {
       key: 'promise',
-      label: 'Accepting a value is a promise too',
+      label: 'Accepting a value is also a promise to refuse older ids',
       rules: rule('accept', 'promise'),
       detail: FULL_DETAIL,
       takeaway: 'A server never goes back to an older id, whether it was asked first or not.',
+      texts: {
+        0: { note: 'By accepting “pear”, C has now also promised 3.B.' },
+        2: {
+          narration:
+            'A retries under 4.A, finds “pear” at C, and adopts it. Two proposals got ' +
+            'enough votes, but both are for “pear”.',
+        },
+      },
     },
     {
       key: 'all',
@@ -267,6 +378,12 @@ const ACCEPT_PROMISES: Chapter = {
       rules: rule('quorum', 'all'),
       detail: FULL_DETAIL,
       takeaway: 'Every server has now promised before it votes.',
+      texts: {
+        2: {
+          narration:
+            'A retries under 4.A, finds “pear”, and adopts it. All three servers accept it.',
+        },
+      },
       failure: SERVER_DOWN,
     },
   ],

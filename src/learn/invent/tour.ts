@@ -9,8 +9,15 @@ import {
   replayScreens,
   type Screen,
   type Walkthrough,
+  withEarlierPicture,
 } from './screens.ts';
-import { CHAPTERS, type Chapter, rulesAfter, type TourAnswer } from './tour-chapters.ts';
+import {
+  CHAPTERS,
+  type Chapter,
+  rulesAfter,
+  type ScreenTexts,
+  type TourAnswer,
+} from './tour-chapters.ts';
 
 const PROBLEM_SCREEN = illustratedScreen('problem', {
   title: 'Two customers, one seat',
@@ -111,21 +118,23 @@ export class Tour implements Walkthrough {
 
 /** Returns the screens that play a chapter's failure, followed by its question. */
 function failureScreens(chapterIndex: number, failedAnswers: ReadonlySet<TourAnswer>): Screen[] {
-  const { failure, question, answers } = CHAPTERS[chapterIndex] as Chapter;
+  const { failure, question, questionPicture, answers, texts } = CHAPTERS[chapterIndex] as Chapter;
   const { protocol, detail } = rulesAfter(chapterIndex);
   const captions = { ...failure, title: failure.name, next: 'Fix it' };
   const screens = playbackScreens(play(protocol, failure), detail, captions);
   const options = answers.map((answer) => {
     return { key: answer.key, label: answer.label, hasFailed: failedAnswers.has(answer) };
   });
-  return [...screens, questionScreen(screens.at(-1) as Screen, question, options)];
+  const asked = questionScreen(screens.at(-1) as Screen, question, options);
+  const earlier = questionPicture === undefined ? undefined : screens[questionPicture];
+  return withTexts([...screens, earlier ? withEarlierPicture(asked, earlier) : asked], texts);
 }
 
 /** Returns the screens that replay the failure with an answer, and then any failure it causes. */
 function answerScreens(chapterIndex: number, answer: TourAnswer): Screen[] {
   const chapter = CHAPTERS[chapterIndex] as Chapter;
   const { protocol } = rulesAfter(chapterIndex);
-  const { rules, detail, opening = '', takeaway, failure } = answer;
+  const { rules, detail, opening = '', takeaway, failure, texts } = answer;
   const changed = { ...protocol, ...rules };
   const retry = 'Try another answer';
   const survives = answer.key === chapter.solution || failure !== undefined;
@@ -135,7 +144,12 @@ function answerScreens(chapterIndex: number, answer: TourAnswer): Screen[] {
     detail,
     { opening, takeaway, next: survives ? 'Try to break it' : retry },
   );
-  if (failure === undefined) return replay;
+  if (failure === undefined) return withTexts(replay, texts);
   const captions = { ...failure, title: failure.name, next: retry };
-  return [...replay, ...playbackScreens(play(changed, failure), detail, captions)];
+  const nextFailure = playbackScreens(play(changed, failure), detail, captions);
+  return withTexts([...replay, ...nextFailure], texts);
+}
+
+function withTexts(screens: readonly Screen[], texts: ScreenTexts = {}): Screen[] {
+  return screens.map((screen, index) => ({ ...screen, ...texts[index] }));
 }
