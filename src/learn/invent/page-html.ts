@@ -227,6 +227,10 @@ const RESPONSIVE_STYLE = `
   .rematches b { white-space: normal; line-height: 1.2; }
   .rematches { grid-template: repeat(2, minmax(0, 1fr)) / repeat(4, minmax(0, 1fr)); }
 }
+/* Cards this low have no room for the votes. */
+@media (max-height: 350px) and (orientation: landscape) {
+  #invent .server .votes { display: none; }
+}
 `;
 
 export const INVENT_STYLE = pxToRem(
