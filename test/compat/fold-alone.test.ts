@@ -9,8 +9,9 @@ import { promisify } from 'node:util';
 import { writeForwarders } from '../lab/package/forwarders.ts';
 import { PROJECT } from '../support/project.ts';
 
+const FOLD_PATH = 'multi-paxos-example/src/trace/fold.ts';
 const PROGRAM = `
-const { chainAfter } = await import('multi-paxos-example/src/trace/fold.ts');
+const { chainAfter } = await import(${JSON.stringify(FOLD_PATH)});
 const before = { currentValue: null, latestUpdateIds: {}, requests: [], forgottenUpTo: 0 };
 const batch = [
   { update: 'x', id: 'A-0123456789abcdef-1' },

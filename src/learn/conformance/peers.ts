@@ -208,7 +208,9 @@ export class Peers {
   /** Waits until the server has sent an accept in the open instance. */
   async expectAccept(): Promise<Proposal> {
     const { message } = await this.session.expect({
-      description: `an accept in #${this.instanceNumber}, once a quorum (counting itself) has promised`,
+      description:
+        `an accept in #${this.instanceNumber}, ` +
+        'once a quorum has promised (its own promise counts)',
       rule: 'roles',
       find: () => sent(inInstance(this.session.transcript, this.instanceNumber), 'accept').at(0),
     });
