@@ -61,8 +61,12 @@ function describeMessage(message: Message): readonly [says: string, carries: str
     }
     case 'sync_request':
       return [`I am at #${message.instanceNumber}, and you?`, `#${message.instanceNumber}`];
-    case 'catchup':
-      return [`we are at #${message.instanceNumber}`, `#${message.instanceNumber}`];
+    case 'catchup': {
+      const { currentValue, instanceNumber } = message;
+      const instance = `#${instanceNumber}`;
+      if (currentValue === null) return [`we are at ${instance}`, instance];
+      return [`last value ${formatShortValue({ id: '', update: currentValue })}`, instance];
+    }
     default:
       return ['', ''];
   }
