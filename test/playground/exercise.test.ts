@@ -133,6 +133,44 @@ suite('The main button of an exercise', () => {
     test(`leads to the goal "${name}"`, () => void pressUntilSolved(startExercise(name)));
   }
 
+  for (const { name } of GOALS.filter(({ whyLost }) => whyLost !== undefined)) {
+    test(`never suggests a move that loses "${name}"`, () => {
+      for (const opening of ['go', 'ask A, ask B', 'ask A, A->B prepare, B->A promise']) {
+        // A cluster with leases sends no prepare for a client's value.
+        if (name === 'new-master' && opening.includes('->')) continue;
+        const exercise = startExercise(name);
+        play(exercise, opening);
+        for (let press = 0; press < 25 && exercise.progress === 'open'; press += 1) {
+          const { label } = exercise;
+          exercise.press();
+          assert.equal(exercise.whyLost, null, `after "${opening}": ${label}`);
+        }
+      }
+    });
+  }
+
+  test('solves "without-one" without a message to D or E, and without a hint', () => {
+    const labels = pressUntilSolved(startExercise('without-one'));
+    assert.doesNotMatch(labels.join('\n'), /to [DE]$|hint|solution/m);
+  });
+
+  test('sets up two competing rounds in "broken-word", and then offers help', () => {
+    const exercise = startExercise('broken-word');
+    const labels = pressUntilSolved(exercise);
+    assert.deepEqual(labels.slice(3, 6), [
+      'Give “pear” to B',
+      'Deliver B’s “prepare” to C',
+      'Show a hint',
+    ]);
+    assert.equal(exercise.hasPlayedSolution, true);
+  });
+
+  test('does not claim a solution that the user has found', () => {
+    const exercise = startExercise('broken-word');
+    play(exercise, 'go, go, go, go, go, crash C, start C, A->C accept, C->B promise, B->C accept');
+    assert.deepEqual([exercise.progress, exercise.hasPlayedSolution], ['reached', false]);
+  });
+
   test('has a working solution for every goal that offers one', () => {
     for (const goal of GOALS.filter(({ solution }) => solution !== undefined)) {
       const exercise = Exercise.of(goal);

@@ -12,11 +12,14 @@ export function runningCards({ cards }: Stage): readonly Card[] {
   return cards.filter(({ condition }) => condition === 'running');
 }
 
-/** Returns the oldest message worth delivering, preferring those to running servers, or null. */
-export function nextFlight(stage: Stage): Flight | null {
+/** Returns the messages worth delivering, oldest first, with those to stopped servers last. */
+export function flightsToDeliver(stage: Stage): readonly Flight[] {
   const running = runningCards(stage).map(({ uid }) => uid);
   const flights = stage.flights.filter((flight) => !isPointlessSyncRequest(flight, stage));
-  return flights.find(({ to }) => running.includes(to)) ?? flights[0] ?? null;
+  return [
+    ...flights.filter(({ to }) => running.includes(to)),
+    ...flights.filter(({ to }) => !running.includes(to)),
+  ];
 }
 
 /** Returns the running servers that will act when one of their timers fires. */

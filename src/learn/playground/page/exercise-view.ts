@@ -26,6 +26,9 @@ interface ExercisePageApi {
 }
 
 const SOLUTION_NOTE = 'The big button now plays a solution, one move at a time.';
+const CARD_NOTE =
+  'A server that “asks to accept” has enough answers, and has sent its value to the others. ' +
+  'A “waiting” value came from a client, and is not chosen yet.';
 
 export function exerciseTextView(page: ExercisePageApi): (Node | null)[] {
   const { exercise } = page;
@@ -45,8 +48,10 @@ export function exerciseTextView(page: ExercisePageApi): (Node | null)[] {
     h(
       'p.quiet',
       `Click a server to ${goal?.serverFault ?? 'crash'} it, or a connection to cut it. `,
-      'Click a message to select it, and then deliver or drop it.',
+      'Click a message to select it, and then deliver or drop it. ',
+      '“Wait” lets time pass until a timer fires, for example to resend a message.',
     ),
+    h('p.quiet', CARD_NOTE),
   ];
 }
 
@@ -64,11 +69,13 @@ function unreachableView({ exercise }: ExercisePageApi): HTMLElement {
 function reachedView(page: ExercisePageApi): HTMLElement {
   const { exercise } = page;
   const hasViolation = exercise.session.violations.length > 0;
-  const shareButton = button('Share your moves', 'share-lie', () => void page.share());
+  const solver = exercise.hasPlayedSolution ? 'This solution' : 'You';
+  const shareLabel = exercise.hasPlayedSolution ? 'Share these moves' : 'Share your moves';
+  const shareButton = button(shareLabel, 'share-lie', () => void page.share());
   return h(
     'div.verdict.right',
     { role: 'status' },
-    h('b', hasViolation ? `✓ You made Paxos lie in ${exercise.moves} moves. ` : '✓ Solved. '),
+    h('b', hasViolation ? `✓ ${solver} made Paxos lie in ${exercise.moves} moves. ` : '✓ Solved. '),
     exercise.goal?.lesson ?? '',
     hasViolation ? h('div', shareButton) : null,
   );
