@@ -37,15 +37,16 @@ suite('The lessons in a browser', { skip }, () => {
   before(openBrowser);
   after(closeBrowser);
 
-  test('open directly, and one button steps through all of them', async (t) => {
+  test('open directly, can be stepped through, and each ends at its exercise', async (t) => {
     const { page } = await openPlayground(t, { hash: '#lessons', reducedMotion: 'reduce' });
     assert.equal(await readHeading(page), 'Three servers, one value');
     assert.match(await page.innerText(key('press')), /^Deliver the “prepare”/);
     const seen = new Set<string>();
     for (let press = 0; press < 150; press += 1) {
       seen.add(await page.evaluate('location.hash'));
-      if ((await page.innerText(key('press'))).startsWith('Free play')) break;
-      await page.click(key('press'));
+      const isOver = (await page.innerText(key('press'))).startsWith('Try the exercise');
+      if (isOver && !(await page.isVisible(key('skip-exercise')))) break;
+      await page.click(key(isOver ? 'skip-exercise' : 'press'));
     }
     const lessons = new Set([...seen].map((url) => url.split(':')[0]));
     assert.equal(lessons.size, LESSON_COUNT);
@@ -90,6 +91,13 @@ suite('The lessons in a browser', { skip }, () => {
     await page.tap(key('press'));
     await page.waitForSelector('.verdict.right');
     assert.equal(await topOf('#lesson-stage'), top, 'the picture stays where it is');
+  });
+
+  test('show both answers of the first question on a phone without scrolling', async (t) => {
+    const { page } = await openPlayground(t, { ...PHONE, hash: '#lesson=first-round:1' });
+    const answer = await page.locator(key('answer 2')).boundingBox();
+    const footer = await page.locator('#lesson-steps').boundingBox();
+    assert.ok(answer !== null && footer !== null && answer.y + answer.height <= footer.y);
   });
 
   test('animate a message in under half a second, and miss no key press', async (t) => {
@@ -149,7 +157,8 @@ suite('The lessons in a browser', { skip }, () => {
             .map((other) => element.textContent + ' / ' + other.element.textContent));
         })()`);
         assert.deepEqual(overlaps, [], await page.evaluate('location.hash'));
-        await page.keyboard.press('ArrowRight');
+        if (await page.isVisible(key('skip-exercise'))) await page.click(key('skip-exercise'));
+        else await page.keyboard.press('ArrowRight');
       }
     }
   });
@@ -260,13 +269,13 @@ suite('The exercises in a browser', { skip }, () => {
     const { page: other } = await openPlayground(t, { hash: fragment, reducedMotion: 'reduce' });
     assert.equal(await readHeading(other), 'I made Paxos lie in 10 moves');
     for (let press = 0; press < 10; press += 1) await other.keyboard.press('ArrowRight');
-    assert.match(await other.innerText('.alarm'), /^✗ Agreement: .*“apple” and now “pear”/);
+    assert.match(await other.innerText('.alarm'), /^✗ “Agreement” is violated: .*“apple”.*“pear”/);
   });
 
   test('let the user select every message on a phone', async (t) => {
     const hash = '#exercise=broken-word';
     const { page } = await openPlayground(t, { ...PHONE, hash, reducedMotion: 'reduce' });
-    for (const name of ['ask A', 'press', 'press', 'press', 'ask B']) await page.tap(key(name));
+    for (const name of ['ask A', 'press', 'press', 'ask B']) await page.tap(key(name));
     assert.equal(await page.locator('.in-flight .chip').count(), 7);
     await page.tap(key('list B->C prepare 1st'));
     assert.match(await page.innerText('.letter'), /^B → C +prepare/);
@@ -310,6 +319,7 @@ suite('The exercises in a browser', { skip }, () => {
     const before = await page.locator(key('press')).boundingBox();
     await page.tap(key('ask A'));
     await page.waitForSelector(key('lose'));
+    assert.ok(await page.isVisible('text="Give “pear” to"'));
     assert.deepEqual(await page.locator(key('press')).boundingBox(), before);
   });
 

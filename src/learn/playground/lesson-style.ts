@@ -117,9 +117,13 @@ dialog .warning { border-left: 4px solid var(--quiet); padding: 6px 10px;
   #lesson-top .buttons { flex: none; }
   #lessons #lesson-top button { padding: 7px 9px; }
   .steps, #lesson-steps [data-key=lines], [data-key=lesson-theme] { display: none; }
-  .asks { gap: 4px; font-size: 13px; white-space: nowrap; }
+  #lesson-text:has(.question:not(.after)) .kicker { display: none; }
+  #lesson-steps .asks { flex: 1 1 0; justify-content: flex-end; gap: 4px; font-size: 12px; }
+  .asks > span { text-align: right; line-height: 1.2; }
+  #lessons #lesson-steps :is([data-key=lose], [data-key=wait]) { padding: 7px 8px; }
   #lessons .asks:has(:nth-of-type(4)) button { padding: 7px 9px; }
-  [data-key=lose] ~ .asks > span { display: none; }
+  #lesson-stage .small .server:not(:has(.instance + .instance)) .headline b { white-space: normal;
+    font-weight: normal; line-height: 1.05; }
   #lesson-steps { min-height: 0; padding: 8px 12px; gap: 8px; }
   #lessons #lesson-steps .strong { flex: 1 1 232px; min-width: 0; padding: 11px 4px;
     font-size: 15px; white-space: nowrap; }

@@ -51,15 +51,24 @@ export function cardView(
       ? null
       : h(
           'span.chain',
-          ...chain
-            .slice(-MAX_INSTANCES_BY_SIZE[sizeClass])
-            .map((instance) => instanceView(scene, instance)),
+          ...visibleInstances(chain, sizeClass).map((instance) => instanceView(scene, instance)),
         ),
     votes === null ? null : votesView(scene, votes),
     notes.length === 0 || box.height < MIN_HEIGHT_FOR_NOTES_PX
       ? null
       : h('span.notes', notes.join(', ')),
   );
+}
+
+/** Returns the latest instances that fit on a card of this size class. */
+function visibleInstances(
+  chain: readonly Instance[],
+  sizeClass: SceneLayout['form'],
+): readonly Instance[] {
+  const latest = chain.slice(-MAX_INSTANCES_BY_SIZE[sizeClass]);
+  // On a small card, two instances truncate each other. An empty one is not worth that.
+  const withValue = latest.filter(({ value }) => value !== '');
+  return sizeClass === 'small' && withValue.length > 0 ? withValue : latest;
 }
 
 /** Renders an instance, such as `#1 ★ pear` (chosen) or `#2 plum 2.A` (accepted). */

@@ -8,6 +8,7 @@
  */
 
 import { formatStepLabel } from '../lesson-commands.ts';
+import { LESSON_FOLLOW_UPS, lessonSlug } from '../lesson-follow-ups.ts';
 import { button, navigationDirection, stepsView } from './controls.ts';
 import { elementById, h, replaceContent } from './dom.ts';
 import type { NamedStory } from './expert-state.ts';
@@ -52,7 +53,7 @@ export class LessonPage {
     const { app } = this;
     // Keep the text unchanged while a series of messages is animated.
     if (app.isStreaming) return this.#renderStage();
-    const { tryGoal, shown } = this.#callbacks;
+    const { shown } = this.#callbacks;
     document.body.dataset['mode'] = 'lessons';
     shown();
     const navigation = { label: 'Free play', act: this.#callbacks.playFreely };
@@ -61,7 +62,7 @@ export class LessonPage {
       elementById('lesson-top'),
       ...lessonHeaderView(app, navigation, () => openShareDialog(location.href, description)),
     );
-    replaceContent(elementById('lesson-text'), ...lessonTextView(app, tryGoal));
+    replaceContent(elementById('lesson-text'), ...lessonTextView(app));
     replaceContent(elementById('lesson-steps'), ...this.#stepsView());
     this.#renderLines();
     this.#renderStage();
@@ -112,19 +113,18 @@ export class LessonPage {
     return true;
   }
 
-  /** Handles the main button. After the last lesson, it leads to free play. */
+  /** Handles the main button. After a lesson it opens the exercise, which leads to the next one. */
   #advance(): void {
     const { app } = this;
-    if (app.lesson.isOver && !app.hasNextLesson) this.#callbacks.playFreely();
+    const followUp = LESSON_FOLLOW_UPS[lessonSlug(app.name)];
+    if (app.lesson.isOver && followUp !== undefined) this.#callbacks.tryGoal(followUp.goal);
     else app.press();
   }
 
   #stepsView(): Node[] {
     const { app } = this;
     const { lesson } = app;
-    const isLast = lesson.isOver && !app.hasNextLesson;
-    const nextLesson = app.isOwn ? 'Next lesson' : 'Learn how it works';
-    const next = isLast ? 'Free play' : nextLesson;
+    const next = app.isOwn ? 'Try the exercise' : 'Learn how it works';
     // `asked` is the question on this page.
     const isSkipped = lesson.page.asked !== null && lesson.answer === null;
     const step = isSkipped ? 'Show me' : formatStepLabel(lesson.nextCommands);

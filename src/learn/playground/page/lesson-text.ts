@@ -21,7 +21,7 @@ function coloured(app: Lessons, text: string): HTMLElement {
   return colouredIn(app.scene ?? EMPTY_SCENE, text);
 }
 
-export function lessonTextView(app: Lessons, tryGoal: (name: string) => void): (Node | null)[] {
+export function lessonTextView(app: Lessons): (Node | null)[] {
   const { lesson } = app;
   const { heading, paragraphs, asked: question } = lesson.page;
   return [
@@ -32,7 +32,7 @@ export function lessonTextView(app: Lessons, tryGoal: (name: string) => void): (
     ...paragraphs.map((text) => h('p', coloured(app, text))),
     question === null ? null : questionView(app, question),
     LESSON_FOLLOW_UPS[lessonSlug(app.name)]?.hasQuorums === true ? quorumsView(app) : null,
-    lesson.isOver ? followUpView(app, tryGoal) : null,
+    lesson.isOver ? followUpView(app) : null,
   ];
 }
 
@@ -100,7 +100,7 @@ function verdictView(app: Lessons, verdict: Verdict | null): HTMLElement | null 
   );
 }
 
-function followUpView(app: Lessons, tryGoal: (name: string) => void): HTMLElement | null {
+function followUpView(app: Lessons): HTMLElement | null {
   const followUp = LESSON_FOLLOW_UPS[lessonSlug(app.name)];
   const goal = GOALS.find(({ name }) => name === followUp?.goal);
   if (followUp === undefined || goal === undefined) return null;
@@ -108,7 +108,9 @@ function followUpView(app: Lessons, tryGoal: (name: string) => void): HTMLElemen
     'div.question.after',
     h('p', 'Now try it yourself'),
     h('p.task', coloured(app, goal.task)),
-    button('Try it', 'try', () => tryGoal(goal.name)),
+    app.hasNextLesson
+      ? button('Skip to the next lesson', 'skip-exercise', () => app.open(app.index + 1))
+      : null,
     bookReferenceView(followUp),
   );
 }
