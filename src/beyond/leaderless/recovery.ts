@@ -81,7 +81,7 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
       const { type, instanceNumber } = request;
       const now = this.environment.clock.now();
       if (type === 'pre_accept') this.#preAcceptSentAtMs.set(instanceNumber, now);
-      this.#setTimeout(instanceNumber, this.patienceFor(request), request);
+      this.#startTimer(instanceNumber, this.patienceFor(request), request);
       super.ask(request);
     }
 
@@ -96,7 +96,7 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
     protected override recover(instanceNumber: number): void {
       const isChosen = this.instance(instanceNumber).chosen !== null;
       if (isChosen || this.#window.has(instanceNumber)) return;
-      if (this.#window.room === 0) return this.#setTimeout(instanceNumber, 0);
+      if (this.#window.room === 0) return this.#startTimer(instanceNumber, 0);
       this.#window.begin(instanceNumber);
       super.recover(instanceNumber);
     }
@@ -152,7 +152,7 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
       this.roundTripMs.set(from, averageMs + RTT_SAMPLE_WEIGHT * (sampleMs - averageMs));
     }
 
-    #setTimeout(
+    #startTimer(
       instanceNumber: number,
       delayMs: number,
       request: Question | PreAccept | null = null,
@@ -162,7 +162,7 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     #setRecoveryTimeout(instanceNumber: number): void {
-      this.#setTimeout(instanceNumber, this.silenceMs * this.#window.backoffOf(instanceNumber));
+      this.#startTimer(instanceNumber, this.silenceMs * this.#window.backoffOf(instanceNumber));
     }
 
     #scheduleCheck(): void {
@@ -212,7 +212,7 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
       const isPreempted = request.type === 'pre_accept' && this.instance(number).hasPromised;
       if (isPreempted) return this.#setRecoveryTimeout(number);
       this.#window.late(number); // halves the window
-      this.#setTimeout(number, RETRANSMIT_MS, request);
+      this.#startTimer(number, RETRANSMIT_MS, request);
       if (request.type === 'pre_accept') this.hurry(number); // gives up the fast path
       if (this.#timeouts.get(number)?.request === request) this.sendToPeers(request);
     }
