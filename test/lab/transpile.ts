@@ -16,7 +16,8 @@ const DYNAMIC_ENTRY_POINTS = [
 ];
 /** One dependency is CommonJS, so an ESM bundle must provide `require`. */
 const REQUIRE_SHIM =
-  'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);';
+  'import * as $module from "node:module"; ' +
+  'const require = $module.createRequire(import.meta.url);';
 
 /** Makes `import.meta` in a bundle refer to each module's original source location. */
 const IMPORT_META_PLUGIN: Plugin = {

@@ -35,6 +35,18 @@ suite('A server that has lost its votes', () => {
   const countRequests = (sent: readonly PeerMessage[]) =>
     sent.filter(({ type }) => type === 'rejoin_request').length;
 
+  test('reports only once that too many servers have lost their votes', () => {
+    const server = startWithLostState();
+    const question = nonceOf(server);
+    for (const peer of ['B', 'B', 'C']) {
+      server.replica.receive(peer, { type: 'rejoin_request', instanceNumber: 1, question });
+    }
+    const reports = server.decisions.filter((decision) => {
+      return decision.event === 'rejoin' && decision.what === 'stuck';
+    });
+    assert.equal(reports.length, 1);
+  });
+
   test('asks again every second until enough servers have answered', () => {
     const server = startWithLostState();
     assert.equal(countRequests(server.wait(999)), 0);

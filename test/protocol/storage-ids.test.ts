@@ -162,6 +162,17 @@ suite('StorageIdCheck', () => {
     }
   });
 
+  test('rejects a claim that it has admitted before, once the sender has rejoined', () => {
+    const a = new Server('A');
+    const original = new Server('B');
+    const claim = original.check.claim();
+    assert.equal(a.receive(original, 'promise', claim), 'counts');
+    const c = new Server('C');
+    c.receive(rejoined('B', 9));
+    a.receive(c);
+    assert.equal(a.receive(original, 'promise', claim), 'drops');
+  });
+
   test('checks the id of a server as soon as that server has a vote', () => {
     const a = new Server('A');
     a.receive(new Server('B'));
