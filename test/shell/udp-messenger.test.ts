@@ -385,7 +385,7 @@ async function openPeer(t: TestContext) {
 }
 
 interface Options extends Partial<MessengerOptions> {
-  readonly Messenger?: Pick<typeof LocalMessenger, 'open'>;
+  readonly Messenger?: Pick<typeof UdpMessenger, 'open'>;
 }
 
 /** Opens the messenger of server A, whose peer B is at this address, and records its events. */

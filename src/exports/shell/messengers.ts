@@ -5,10 +5,17 @@
  * lost state: it records which peers have had a state.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import type { Cluster } from '../../shell/config/cluster.ts';
-import { type MessengerOptions, UdpMessenger } from '../../shell/net/udp-messenger.ts';
+import { addressOf, type Cluster } from '../../shell/config/cluster.ts';
+import {
+  type MessengerOptions,
+  type NetworkFaults,
+  type Receiver,
+  UdpMessenger,
+} from '../../shell/net/udp-messenger.ts';
+import { type TransportListener, UdpTransport } from '../../shell/net/udp-transport.ts';
 import type { Turns } from '../../shell/runtime/turns.ts';
 import { senderHasState } from '../../wire/datagrams.ts';
+import { type Carrier, LocalPost } from './loopback-transport.ts';
 import type { Witness } from './witness.ts';
 
 export * from '../../shell/net/udp-messenger.ts';
@@ -24,16 +31,84 @@ declare module '../../shell/net/udp-messenger.ts' {
 
 /** @deprecated Use `UdpMessenger` with `isLoopbackOnly`. */
 export class LocalMessenger extends UdpMessenger {
-  static override open(
+  protected readonly uid: Uid;
+  protected readonly servers: Cluster;
+  protected readonly turns: Turns;
+  protected receiver: Receiver | null = null;
+  protected witness: Witness | null = null;
+
+  /** The caller must then open a transport and assign it to `post`, as `open` does. */
+  protected constructor(uid: Uid, servers: Cluster, turns: Turns, faults: NetworkFaults) {
+    super(uid, servers, [], turns, { faults, isLoopbackOnly: true });
+    this.uid = uid;
+    this.servers = servers;
+    this.turns = turns;
+  }
+
+  static override async open(
     uid: Uid,
     servers: Cluster,
     turns: Turns,
     { faults }: MessengerOptions,
   ): Promise<LocalMessenger> {
-    // biome-ignore lint/complexity/noThisInStatic: `super` keeps the class to instantiate
-    return super.open(uid, servers, turns, { faults, isLoopbackOnly: true });
+    const messenger = new LocalMessenger(uid, servers, turns, faults);
+    messenger.post = await LocalPost.open(servers, addressOf(servers, uid), messenger.ears);
+    return messenger;
+  }
+
+  /** The old name of `transport`. */
+  protected get post(): Carrier {
+    return this.transport;
+  }
+
+  protected set post(transport: Carrier) {
+    Object.assign(this, { transport });
+  }
+
+  /** The old name of `listener`. */
+  protected get ears(): TransportListener {
+    return this.listener;
+  }
+
+  /** A hook that is called before a datagram is sent or read. */
+  protected moves(): void {}
+
+  /** A hook that is called with the sender of each message between servers, or null if unknown. */
+  protected heard(_peer: Uid | null, _body: Uint8Array): void {}
+
+  /** Returns false, because the addresses of a local cluster need no DNS lookup. */
+  override isSought(_uid: Uid): boolean {
+    return false;
+  }
+
+  override deliverTo(receiver: Receiver): void {
+    this.receiver = receiver;
+    super.deliverTo(receiver);
+  }
+
+  override callWitness(witness: Witness, peers: readonly Uid[]): Promise<Uid | null> {
+    this.witness = witness;
+    return super.callWitness(witness, peers);
+  }
+
+  protected override applyMembership(): void {
+    this.moves();
+  }
+
+  protected override recordSender(peer: Uid | null, body: Uint8Array): void {
+    // A custom transport has no address book to update.
+    if (this.post instanceof UdpTransport) super.recordSender(peer, body);
+    this.heard(peer, body);
   }
 }
+
+// In version 1.2 this was the base class, so every `UdpMessenger` is an instance of it.
+Object.defineProperty(LocalMessenger, Symbol.hasInstance, {
+  value(this: { readonly prototype: object }, value: object): boolean {
+    const { prototype } = this === LocalMessenger ? UdpMessenger : this;
+    return Object.prototype.isPrototypeOf.call(prototype, value);
+  },
+});
 
 /** The current name of each renamed protected member, by its old name. */
 const RENAMED_MEMBERS = { ears: 'listener', moves: 'applyMembership', heard: 'recordSender' };
