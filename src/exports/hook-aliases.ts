@@ -6,15 +6,18 @@
  * every class that has a hook under one name also gets it under the other, and `super` reaches the
  * next layer by either name.
  *
- * A newer layer may use an old name for a member of its own. That member is left alone. It counts
- * as a hook only if it calls `super` under the same name, or if `old-hooks.ts` is imported.
+ * The names in `RENAMED` were already free in version 1.2, so a layer may use one for a member of
+ * its own. Such a member counts as a hook only if it calls `super` under the same name, or if
+ * `old-hooks.ts` is imported. A name in `old-replica-members.ts` always counts as a hook.
  *
  * A layer is a mixin class of the server, and a hook is a method or getter that layers override.
  */
 import { Hooks } from '../hooks.ts';
 import { ReplicatedValue } from '../replicated-value.ts';
+import { defineForwardingProperty } from './alias-members.ts';
+import { RENAMED_REPLICA_MEMBERS } from './old-replica-members.ts';
 
-/** The current name of each renamed hook, by its old name. */
+/** The current name of each hook that was renamed before version 1.2, by its old name. */
 export const RENAMED = {
   refuse: 'turnAway',
   refused: 'preempted',
@@ -28,6 +31,9 @@ export const RENAMED = {
 
 /** The hooks that are getters, by their current names. The others are methods. */
 const GETTERS = new Set(['listeners', 'knownServers', 'isCatchingUp']);
+
+/** Pairs of an old and a current name. */
+const RENAMED_AFTER_1_2 = Object.values(RENAMED_REPLICA_MEMBERS).flatMap(Object.entries<string>);
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
 
@@ -54,6 +60,7 @@ export function addAliases(prototype: object): ReadonlySet<string> {
     if (hasUnrelatedMember(prototype, oldName, name)) taken.add(oldName);
     if (!taken.has(oldName)) addAlias(prototype, oldName, name);
   }
+  for (const [oldName, name] of RENAMED_AFTER_1_2) addMemberAlias(prototype, oldName, name);
   takenNames.set(prototype, taken);
   return taken;
 }
@@ -80,6 +87,17 @@ function addAlias(prototype: object, oldName: string, name: string): void {
   if (hook.get !== undefined) defineGetter(prototype, alias, hook.get);
   else
     Object.defineProperty(prototype, alias, { ...hook, value: withAllArguments(hook.value, name) });
+}
+
+/** Gives a prototype's own method or getter its other name, without wrapping it. */
+function addMemberAlias(prototype: object, oldName: string, name: string): void {
+  const oldMember = Object.getOwnPropertyDescriptor(prototype, oldName);
+  const member = Object.getOwnPropertyDescriptor(prototype, name);
+  if (oldMember === undefined && member !== undefined) {
+    Object.defineProperty(prototype, oldName, member);
+  } else if (oldMember !== undefined && member === undefined) {
+    Object.defineProperty(prototype, name, oldMember);
+  }
 }
 
 /** Defines a getter that is replaced if a layer assigns a field of the same name. */
@@ -125,3 +143,7 @@ abstract class AliasingHooks extends Hooks {
 }
 Object.setPrototypeOf(ReplicatedValue, AliasingHooks);
 addRemovedGetters(Hooks.prototype);
+// Fields, and the members of classes that have no instance yet, are reached through the base class.
+for (const [oldName, name] of RENAMED_AFTER_1_2) {
+  defineForwardingProperty(AliasingHooks.prototype, oldName, name);
+}

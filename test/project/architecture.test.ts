@@ -229,7 +229,7 @@ const READING_LISTS: Readonly<Record<string, string>> = {
     src: chain composable-paxos hooks master-strategy messages replicated-value resolution-strategy
       state sync-strategy update-queue
     src/client: answers forwarding messages tracking
-    src/exports: hook-aliases
+    src/exports: alias-members hook-aliases old-replica-members
     src/shell/config: argument-values cluster-file cluster npm-flags other-parts typos
     src/shell/net: address-book envelope fragmentation hmac-envelope shared-key storage-id-exchange
       udp-messenger udp-socket udp-transport

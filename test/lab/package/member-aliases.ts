@@ -1,0 +1,62 @@
+/**
+ * Generates the package's code for renamed class members, from `old-members.json` and
+ * `old-replica-members.ts` in `src/exports/`. File names are relative to `src/`.
+ */
+import { readFileSync } from 'node:fs';
+import { join, posix } from 'node:path';
+import { RENAMED_REPLICA_MEMBERS } from '../../../src/exports/old-replica-members.ts';
+import { PROJECT } from '../../support/project.ts';
+
+/** Current member names by their old names. */
+type Renames = Readonly<Record<string, string>>;
+type RenamesByClass = Readonly<Record<string, Renames>>;
+
+/** Matches a class from its first line to its closing brace. Captures its indentation and name. */
+const CLASS = /^( *)(?:export |return )(?:abstract )?class (\w+)\b.*?^\1\}/gms;
+
+/** Reads `old-members.json`. Returns the renamed members of each file's classes. */
+export function readRenamedMembers(): ReadonlyMap<string, RenamesByClass> {
+  const text = readFileSync(join(PROJECT, 'src', 'exports', 'old-members.json'), 'utf8');
+  return new Map(Object.entries<RenamesByClass>(JSON.parse(text)));
+}
+
+/** Returns one call of `aliasMembers` for each class. */
+export function aliasCalls(classes: RenamesByClass): string[] {
+  return Object.entries(classes).map(([name, renames]) => {
+    return `aliasMembers(${name}.prototype, ${JSON.stringify(renames)});`;
+  });
+}
+
+/** Returns the JavaScript to append to the compiled `file`, which may be none. */
+export function compiledAliases(file: string): string {
+  const classes = readRenamedMembers().get(file);
+  if (classes === undefined) return '';
+  const path = posix.relative(posix.dirname(file), 'exports/alias-members.js');
+  return [`import { aliasMembers } from './${path}';`, ...aliasCalls(classes), ''].join('\n');
+}
+
+/**
+ * Returns the source of `file` with a deprecated copy of each renamed member under its old name.
+ * The result is only read for its types.
+ */
+export function withOldMemberTypes(file: string, source: string): string {
+  const classes = readRenamedMembers().get(file);
+  return source.replace(CLASS, (classText: string, indent: string, className: string) => {
+    const renames = classes?.[className] ?? RENAMED_REPLICA_MEMBERS[file] ?? {};
+    const copies = Object.entries(renames).flatMap(([oldName, name]) => {
+      return findMembers(classText, `${indent}  `, name).map(([modifiers, rest]) => {
+        return `/** @deprecated Use \`${name}\`. */\n${modifiers}${oldName}${rest}\n`;
+      });
+    });
+    return `${classText.slice(0, -1)}${copies.join('')}}`;
+  });
+}
+
+/** Returns the text before and after `name` in each declaration of that member. */
+function findMembers(classText: string, indent: string, name: string): [string, string][] {
+  const modifiers = '(?:(?:protected|abstract|override|readonly|async|get|set|\\*) ?)*';
+  // The formatter ends a member with the first `;` or `}` in a line of the member's indentation.
+  const rest = `(?:[^\\n]*[;}]$|.*?^${indent}(?:\\S[^\\n]*)?[;}]$)`;
+  const member = new RegExp(`^${indent}(${modifiers})${name}\\b(${rest})`, 'gms');
+  return [...classText.matchAll(member)].map(([, before = '', after = '']) => [before, after]);
+}
