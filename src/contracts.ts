@@ -44,23 +44,23 @@ export interface Refusal {
 
 /**
  * A replica that keeps the links of clients, and offers them in order through `nextLink`. Each link
- * leaves the queue once, with a call to either `done` or `dropped`.
+ * leaves the queue once, with a call to either `onChosen` or `dropped`.
  */
 export declare class Queue extends ReplicatedValue {
   /** Returns why the queue refuses new links at the moment, or null if it accepts them. */
-  protected whyNot(): Refusal | null;
+  protected reasonToRefuse(): Refusal | null;
   /** Records in the trace that a value was refused. */
   protected turnAway(value: string, why: string): void;
-  /** Adds a link. Call `whyNot` first. */
+  /** Adds a link. Call `reasonToRefuse` first. */
   protected enqueue(link: ClientLink): void;
   /** Returns why a link should be dropped instead of proposed, or null. */
   protected reasonToDrop(link: ClientLink): string | null;
   /** Called when a link is in the chain. */
-  protected done(link: ClientLink): void;
+  protected onChosen(link: ClientLink): void;
   /** Called when a link has left the queue without being in the chain. */
   protected dropped(link: ClientLink, why: string, isFinal?: boolean): void;
   /** Drops all waiting links. */
-  protected giveUp(why: string): void;
+  protected dropAll(why: string): void;
   /** Calls `callback` when the queue is empty, perhaps at once. */
   protected whenEmpty(callback: () => void): void;
 }
@@ -68,7 +68,7 @@ export declare class Queue extends ReplicatedValue {
 /** A replica that elects a master. It also overrides `isMaster` and the related `Hooks`. */
 export declare class Leases extends ReplicatedValue {
   /** The holder of the lease that binds this server now, or null. */
-  protected get binding(): Uid | null;
+  protected get activeLeaseHolder(): Uid | null;
 }
 
 /** A replica that answers clients. */
@@ -90,19 +90,19 @@ export declare abstract class AbstractResolution extends Resolution {
 
 /** The members that an implementation of `Queue` must define. */
 export declare abstract class AbstractQueue extends Queue {
-  protected abstract override whyNot(): Refusal | null;
+  protected abstract override reasonToRefuse(): Refusal | null;
   protected abstract override turnAway(value: string, why: string): void;
   protected abstract override enqueue(link: ClientLink): void;
   protected abstract override reasonToDrop(link: ClientLink): string | null;
-  protected abstract override done(link: ClientLink): void;
+  protected abstract override onChosen(link: ClientLink): void;
   protected abstract override dropped(link: ClientLink, why: string, isFinal?: boolean): void;
-  protected abstract override giveUp(why: string): void;
+  protected abstract override dropAll(why: string): void;
   protected abstract override whenEmpty(callback: () => void): void;
 }
 
 /** The members that an implementation of `Leases` must define. */
 export declare abstract class AbstractLeases extends Leases {
-  protected abstract override get binding(): Uid | null;
+  protected abstract override get activeLeaseHolder(): Uid | null;
 }
 
 /** The members that an implementation of `Answers` must define. */

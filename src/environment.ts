@@ -11,7 +11,7 @@ import type { Link } from './chain.ts';
 import type { Uid } from './composable-paxos.ts';
 import type { PeerMessage, Reply } from './messages.ts';
 import type { ServerState } from './state.ts';
-import type { Decision } from './wire/decisions.ts';
+import type { ReplicaEvent } from './wire/decisions.ts';
 
 /** A pending timer. Cancelling it twice is harmless. */
 export interface Timer {
@@ -64,5 +64,5 @@ export interface Environment {
   /** The memory available for data, in bytes. If it is left out, there is no limit. */
   readonly memoryBytes?: number;
   /** Records a decision in the trace. The environment itself traces sends, receives and saves. */
-  trace(decision: Decision): void;
+  trace(decision: ReplicaEvent): void;
 }

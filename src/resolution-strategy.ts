@@ -24,7 +24,7 @@ import type { Link } from './chain.ts';
 import type { Uid } from './composable-paxos.ts';
 import type { AbstractResolution, Resolution } from './contracts.ts';
 import type { Timer } from './environment.ts';
-import type { Question } from './messages.ts';
+import type { PrepareOrAccept } from './messages.ts';
 import type { Constructor, ReplicatedValue } from './replicated-value.ts';
 
 export const RETRANSMIT_INTERVAL_MS = 1_000;
@@ -92,7 +92,7 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       this.prepare();
     }
 
-    protected override ask(question: Question): void {
+    protected override ask(question: PrepareOrAccept): void {
       this.#cancelAll();
       this.#askedAtMs = this.environment.clock.now();
       this.#retransmitLater(question);
@@ -151,7 +151,7 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
     }
 
     /** Repeats exactly this question: an id must never carry a second value. */
-    #retransmitLater(question: Question): void {
+    #retransmitLater(question: PrepareOrAccept): void {
       this.#retransmitTimer = this.environment.clock.after(this.#retransmitIntervalMs, () => {
         this.#traceTimer(`no quorum has answered: send ${question.type} again`);
         this.#retransmitLater(question);

@@ -16,7 +16,7 @@ import type { Uid } from '../composable-paxos.ts';
 import type { Refusal } from '../contracts.ts';
 import type { Environment, Timer } from '../environment.ts';
 import { checkQueueMemory, MAX_WAITING } from '../update-queue.ts';
-import type { Decisions } from '../wire/decisions.ts';
+import type { ReplicaEvents } from '../wire/decisions.ts';
 
 /** Time between two attempts. A master drops a request that is not repeated for ten seconds. */
 export const FORWARD_RETRY_MS = 2_000;
@@ -39,7 +39,7 @@ export interface ForwardingServer {
   isMaster(): boolean;
   newLinkId(): LinkId;
   /** Returns the instance in which the request was chosen, or else a status such as `new`. */
-  standingOf(request: RequestId): RequestStatus;
+  requestStatus(request: RequestId): RequestStatus;
   /** Passes a request to the master. */
   send(master: Uid, request: RequestId, value: string): void;
   /** Queues a value at this server, which has become master. */
@@ -72,40 +72,40 @@ export class Forwarder {
   }
 
   /** The number of values that are not in the chain yet. */
-  get waiting(): number {
+  get waitingCount(): number {
     return this.#values.length;
   }
 
   /** Whether a value that this server queues as master would overtake one that waits here. */
-  get hasUnqueued(): boolean {
-    return this.waiting > (this.#inFlight?.isQueuedHere ? 1 : 0);
+  get hasValuesOutsideOwnQueue(): boolean {
+    return this.waitingCount > (this.#inFlight?.isQueuedHere ? 1 : 0);
   }
 
   /** Returns why another value cannot be taken, or null if it can. */
-  whyFull(): Refusal | null {
+  reasonToRefuse(): Refusal | null {
     if (this.#whenEmpty !== null) return { why: 'this server is stopping', master: null };
-    if (this.waiting >= MAX_WAITING)
+    if (this.waitingCount >= MAX_WAITING)
       return { why: `${MAX_WAITING} requests are already waiting`, master: null };
     return checkQueueMemory(this.#bytes, this.#server.environment);
   }
 
-  /** Takes a value, and sends it at once if it is next. Call `whyFull` first. */
+  /** Takes a value, and sends it at once if it is next. Call `reasonToRefuse` first. */
   add(value: string): void {
     this.#values.push(value);
     this.#bytes += 2 * value.length;
-    if (this.waiting === 1 && this.#server.master() !== null) return this.#send();
-    if (this.waiting === 1) this.#scheduleSend(FORWARD_RETRY_MS);
-    const why = this.waiting > 1 ? `number ${this.waiting} in line` : 'no master yet';
+    if (this.waitingCount === 1 && this.#server.master() !== null) return this.#send();
+    if (this.waitingCount === 1) this.#scheduleSend(FORWARD_RETRY_MS);
+    const why = this.waitingCount > 1 ? `number ${this.waitingCount} in line` : 'no master yet';
     this.#trace('held', value, why);
   }
 
   /** Continues after the chain has grown: it may contain the value, or name a new master. */
-  advanced(): void {
+  onChainAdvanced(): void {
     const sent = this.#inFlight;
-    const status = sent === null ? 'new' : this.#server.standingOf(sent.request);
+    const status = sent === null ? 'new' : this.#server.requestStatus(sent.request);
     if (typeof status === 'number') this.#removeHead('chosen', 'it is in the chain');
     else if (status !== 'new') this.#removeHead('abandoned', 'the chain has forgotten its request');
-    if (this.waiting === 0) return;
+    if (this.waitingCount === 0) return;
     const master = this.#server.master();
     // Send from a timer, not from this call: this server may be the master, and is still applying a
     // link.
@@ -114,27 +114,28 @@ export class Forwarder {
   }
 
   /** Drops the value of this request, which the master has refused, and goes on to the next. */
-  refused(request: RequestId, why: string): void {
+  onRefused(request: RequestId, why: string): void {
     if (request !== this.#inFlight?.request) return;
     this.#removeHead('refused', why);
-    if (this.waiting > 0) this.#scheduleSend(0);
+    if (this.waitingCount > 0) this.#scheduleSend(0);
   }
 
   /** Takes no more values, and calls `done` once all are chosen. Without a master, calls it now. */
-  retire(done: () => void): void {
+  shutDownGracefully(done: () => void): void {
     this.#whenEmpty = done;
-    if (this.waiting === 0 || this.#server.master() === null) this.#finishRetiring();
+    if (this.waitingCount === 0 || this.#server.master() === null) this.#finishRetiring();
   }
 
   /** Drops all values, and cancels a clean stop that still waits for them. */
   stop(): void {
     this.#whenEmpty = null;
-    this.giveUp('the server stops before it is chosen');
+    this.dropAll('the server stops before it is chosen');
   }
 
   /** Drops all values. The one in flight may still be chosen. */
-  giveUp(why: string): void {
-    while (this.waiting > 0) this.#removeHead(this.#inFlight === null ? 'lost' : 'abandoned', why);
+  dropAll(why: string): void {
+    while (this.waitingCount > 0)
+      this.#removeHead(this.#inFlight === null ? 'lost' : 'abandoned', why);
   }
 
   #send(): void {
@@ -149,18 +150,18 @@ export class Forwarder {
     if (isMaster) this.#queueUnsent();
   }
 
-  /** Keeps the timer running: if the same master returns, `advanced` does not resend. */
+  /** Keeps the timer running: if the same master returns, `onChainAdvanced` does not resend. */
   #waitForMaster(): void {
     this.#attemptsWithoutMaster += 1;
     if (this.#attemptsWithoutMaster < MAX_FORWARD_ATTEMPTS) this.#scheduleSend(FORWARD_RETRY_MS);
-    else this.giveUp('there has been no master for too long');
+    else this.dropAll('there has been no master for too long');
   }
 
   #sendRequest(master: Uid, value: string, isQueuedHere: boolean): void {
     const previous = this.#inFlight;
     const attempts = previous?.master === master ? previous.attempts + 1 : 1;
     if (attempts > MAX_FORWARD_ATTEMPTS) {
-      return this.giveUp(`${master} may be overloaded, or an older release: ask ${master}`);
+      return this.dropAll(`${master} may be overloaded, or an older release: ask ${master}`);
     }
     const request = previous?.request ?? this.#newRequestId();
     this.#inFlight = { request, master, attempts, isQueuedHere };
@@ -175,9 +176,9 @@ export class Forwarder {
   #queueUnsent(): void {
     const values = this.#values.splice(this.#inFlight === null ? 0 : 1);
     this.#bytes = 2 * (this.#values[0]?.length ?? 0);
-    if (this.waiting === 0) this.#timer?.cancel();
+    if (this.waitingCount === 0) this.#timer?.cancel();
     for (const value of values) this.#server.submit(value);
-    if (this.waiting === 0) this.#finishRetiring();
+    if (this.waitingCount === 0) this.#finishRetiring();
   }
 
   #finishRetiring(): void {
@@ -201,17 +202,17 @@ export class Forwarder {
     return `${client}-${this.#server.instanceNumber()}-${number}`;
   }
 
-  #removeHead(what: Decisions['forward']['what'], why: string): void {
+  #removeHead(what: ReplicaEvents['forward']['what'], why: string): void {
     const value = this.#values.shift() ?? '';
     this.#bytes -= 2 * value.length;
     this.#inFlight = null;
     this.#timer?.cancel();
     this.#attemptsWithoutMaster = 0;
     this.#trace(what, value, why);
-    if (this.waiting === 0) this.#finishRetiring();
+    if (this.waitingCount === 0) this.#finishRetiring();
   }
 
-  #trace(what: Decisions['forward']['what'], value: string, why: string): void {
+  #trace(what: ReplicaEvents['forward']['what'], value: string, why: string): void {
     const to = what === 'sent' ? (this.#inFlight?.master ?? null) : null;
     this.#server.environment.trace({ event: 'forward', what, value, to, why });
   }

@@ -45,9 +45,9 @@ export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base
     protected override advanced(link: Link | null): void {
       const { lease } = this.chain;
       const isSameHolder = lease?.holder === this.#term?.holder;
-      // `binding` is the holder of the unexpired lease, or null. Before `super.advanced`, it still
+      // `activeLeaseHolder` is the holder of the unexpired lease, or null. Before `super.advanced`, it still
       // refers to the previous lease.
-      const isRenewedInTime = this.binding !== null;
+      const isRenewedInTime = this.activeLeaseHolder !== null;
       const termContinues =
         isSameHolder && (link === null ? lease?.id === this.#leaseId : isRenewedInTime);
       this.#leaseId = lease?.id;
@@ -67,11 +67,11 @@ export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base
     /** Sends a reply to a client. A status report gets the term, in its field `reign`. */
     protected override reply(client: ClientAddress, message: Reply): void {
       const isStatus = message.type === 'status_report';
-      super.reply(client, isStatus ? { ...message, reign: this.reign } : message);
+      super.reply(client, isStatus ? { ...message, reign: this.masterTerm } : message);
     }
 
     /** The term of the current master; null if this server knows no master. */
-    get reign(): MasterTermReport | null {
+    get masterTerm(): MasterTermReport | null {
       if (this.#term === null || this.master !== this.#term.holder) return null;
       const { since, atMs } = this.#term;
       return { since, forMs: this.environment.clock.now() - atMs };

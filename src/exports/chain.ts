@@ -11,12 +11,12 @@ export {
   /** @deprecated Use `isMembersLink`. */
   isMembersLink as isMembers,
   type Member,
-  type MembersByVote as Roll,
   type Membership,
   type MembersLink,
-  membersByVote as rollOf,
   type Role,
   type Roster,
+  splitByVotingRight as rollOf,
+  type VotersAndNonVoters as Roll,
 } from '../beyond/store/members-link.ts';
 export { isChangeInEffect as isMade } from '../beyond/store/membership.ts';
 export type { Link as SingleLink } from '../chain.ts';
@@ -51,6 +51,8 @@ export {
   requestStatusFromLatest as standingBeside,
   /** @deprecated Use `requestStatusOf`. */
   requestStatusOf as standingOf,
+  /** @deprecated Use `UpdateWithRequestId`. */
+  type UpdateWithRequestId as RequestedLink,
   /** @deprecated Use `unbatchLink`. */
   unbatchLink as singlesOf,
 } from '../chain.ts';

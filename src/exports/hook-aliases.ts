@@ -126,8 +126,8 @@ function withAllArguments(method: Method, name: string): Method {
 /** Defines two getters that the base class no longer has. */
 export function addRemovedGetters(prototype: object): void {
   defineGetter(prototype, 'members', () => null);
-  defineGetter(prototype, 'founders', function (this: { readonly servers: unknown }) {
-    return this.servers;
+  defineGetter(prototype, 'founders', function (this: { readonly configuredServers: unknown }) {
+    return this.configuredServers;
   });
 }
 

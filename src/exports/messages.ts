@@ -24,16 +24,8 @@ export {
   type AddressesByUid as Places,
   type AnsweredReply,
   type ChangeMessage,
-  type ExtentReply,
-  /** @deprecated Use `ExtentReply`. */
-  type ExtentReply as Extent,
-  type ExtentRequest,
   type FoundReply,
   isAddress,
-  type LevelReply,
-  /** @deprecated Use `LevelReply`. */
-  type LevelReply as Level,
-  type LevelRequest,
   type LinksMessage,
   type LogReport,
   MAX_BATCH_BYTES,
@@ -52,6 +44,22 @@ export {
   MAX_VOTERS,
   type MemberReport,
   type MembersReply,
+  type ProgressReply,
+  /** @deprecated Use `ProgressReply`. */
+  type ProgressReply as LevelReply,
+  /** @deprecated Use `LevelReply`. */
+  type ProgressReply as Level,
+  type ProgressRequest,
+  /** @deprecated Use `ProgressRequest`. */
+  type ProgressRequest as LevelRequest,
+  type QuorumReadPoll,
+  /** @deprecated Use `QuorumReadPoll`. */
+  type QuorumReadPoll as ExtentRequest,
+  type QuorumReadReport,
+  /** @deprecated Use `QuorumReadReport`. */
+  type QuorumReadReport as ExtentReply,
+  /** @deprecated Use `ExtentReply`. */
+  type QuorumReadReport as Extent,
   SNAPSHOT_TEXT,
   type SnapshotChunk,
   type SnapshotRequest,
@@ -80,11 +88,15 @@ export {
   encodedBytes,
   isCount,
   isDigest,
+  isLargePositiveInteger,
+  /** @deprecated Use `isLargePositiveInteger`. */
+  isLargePositiveInteger as isStoredNumber,
+  isLargeProposalId,
+  /** @deprecated Use `isLargeProposalId`. */
+  isLargeProposalId as isStoredId,
   isLink,
   isLinkId,
   isRequestId,
-  isStoredId,
-  isStoredNumber,
   isValue,
   MAX_NUMBER,
   MAX_VALUE_BYTES,
@@ -123,8 +135,12 @@ export const MESSAGE_TYPES: readonly string[] = Object.values(MESSAGE_SCHEMAS).f
 export {
   /** @deprecated Use `CLIENT_SCHEMAS`. */
   CLIENT_SCHEMAS as CLIENTS,
+  /** @deprecated Use `isPrepareOrAccept`. */
+  isPrepareOrAccept as isQuestion,
   /** @deprecated Use `MESSAGE_SCHEMAS`. */
   MESSAGE_SCHEMAS as WORDS,
   /** @deprecated Use `PEER_SCHEMAS`. */
   PEER_SCHEMAS as PEERS,
+  /** @deprecated Use `PrepareOrAccept`. */
+  type PrepareOrAccept as Question,
 } from '../messages.ts';

@@ -22,6 +22,8 @@ export {
   LogReplica as Logged,
   /** @deprecated Use `ReplicaFlags`. */
   type ReplicaFlags as Kind,
+  /** @deprecated Use `selectReplicaClass`. */
+  selectReplicaClass as databaseReplica,
 } from '../beyond/store/replicas.ts';
 export {
   /** @deprecated Use `changingMembersReplicaClass`. */

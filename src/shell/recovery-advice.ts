@@ -9,7 +9,7 @@ import { newNameFor } from '../trouble/new-name.ts';
 import { formatAddress, normalizeUid } from './config/cluster.ts';
 import type { PlainOptions } from './plain-options.ts';
 import { RECOVERY_GUIDE } from './runtime/failure.ts';
-import { adaptCommands, commandLine, shellQuote } from './runtime/invocation.ts';
+import { commandLine, rewriteCommandsForNpx, shellQuote } from './runtime/invocation.ts';
 import { readRegularFile } from './storage/state-directory.ts';
 
 /** A server's options, with those of parts II and III that change the advice. */
@@ -62,7 +62,7 @@ export function adviceToReplaceLostState(options: AdviceOptions, peer?: Uid): st
   if (!hasJoined && survivors.length < quorumOf(cluster.size)) {
     return [
       `If it is lost, too few other servers have a state to take ${uid} back.`,
-      ...adviceToRescue(),
+      ...adviceForLostQuorum(),
     ];
   }
   if (isLeaderless) {
@@ -83,7 +83,7 @@ export function adviceToReplaceLostState(options: AdviceOptions, peer?: Uid): st
 }
 
 /** Points to the last resort when a quorum has lost its state. */
-export function adviceToRescue(): string[] {
+export function adviceForLostQuorum(): string[] {
   return [`To save the remaining data, see "Recover from a lost quorum" in ${RECOVERY_GUIDE}.`];
 }
 
@@ -95,7 +95,7 @@ function adviceToReplaceMember({ uid, cluster }: AdviceOptions, peer: Uid): stri
   };
   const sharedFlags = selectFlags(process.argv.slice(2), ['--cluster', '--key-file']).selected;
   const clientCommand = (...args: string[]) =>
-    adaptCommands(
+    rewriteCommandsForNpx(
       ['node --import tsx client.ts', ...[peer, ...args, ...sharedFlags].map(shellQuote)].join(' '),
     );
   const flags = argumentsWithout(['--join', '--listen']).filter(

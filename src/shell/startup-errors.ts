@@ -18,8 +18,8 @@ import { NEWER_VERSION_MESSAGE } from '../wire/version.ts';
 import { originOf } from './config/cluster.ts';
 import type { PlainOptions } from './plain-options.ts';
 import {
+  adviceForLostQuorum,
   adviceToReplaceLostState,
-  adviceToRescue,
   adviceToStartOver,
   adviceToUseNewDirectory,
   hasJsonState,
@@ -122,7 +122,7 @@ export function adviceWhileRejoining({ uid, isMaster }: Options): string[] {
 
 /** Returns the advice for servers that wait to rejoin, when too few others can take them back. */
 export function adviceForStuckRejoin(options: Options): string[] {
-  return [...adviceToRescue(), ...adviceToStartOver(options)];
+  return [...adviceForLostQuorum(), ...adviceToStartOver(options)];
 }
 
 /** Returns the advice for two servers that have counted different states of server `uid`. */

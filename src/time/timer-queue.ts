@@ -16,7 +16,7 @@ export class TimerQueue {
 
   /** The time of the next entry that is not cancelled, or infinity if there is none. */
   get nextAtMs(): number {
-    while (this.#heap[0]?.act === null) this.take();
+    while (this.#heap[0]?.act === null) this.pop();
     return this.#heap[0]?.atMs ?? Number.POSITIVE_INFINITY;
   }
 
@@ -28,7 +28,7 @@ export class TimerQueue {
   }
 
   /** Removes and returns the earliest entry, which may be a cancelled one. */
-  take(): TimerEntry | undefined {
+  pop(): TimerEntry | undefined {
     const first = this.#heap[0];
     const last = this.#heap.pop();
     if (last !== undefined && last !== first) this.#siftDown(last);

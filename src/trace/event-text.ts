@@ -20,15 +20,15 @@ import {
   type LineContent,
   lineContent,
 } from './line-content.ts';
-import { lastAcceptedText, messageContent, VERBS } from './message-text.ts';
+import { lastAcceptedText, MESSAGE_LABELS, messageContent } from './message-text.ts';
 
 export type { LineText } from '../wire/text-providers.ts';
 export { formatId } from './line-content.ts';
 
 /** The cause of a decision: a received message, or the server's answer to itself. */
-export type DecisionCause = Message | 'own answer' | null;
+export type EventCause = Message | 'own answer' | null;
 
-type EventFormatter<E> = (event: E, cause: DecisionCause) => LineContent | null;
+type EventFormatter<E> = (event: E, cause: EventCause) => LineContent | null;
 
 /** The text for each event. A function returns null if other lines already cover its event. */
 const EVENT_FORMATTERS: { readonly [Name in TraceEvent['event']]?: EventFormatter<EventOf<Name>> } =
@@ -218,7 +218,7 @@ const CRASH_TEXTS = {
 } as const;
 
 /** Describes an event other than a message. Returns null if other lines already cover it. */
-export function eventContent(event: TraceEvent, cause: DecisionCause): LineContent | null {
+export function eventContent(event: TraceEvent, cause: EventCause): LineContent | null {
   const format = EVENT_FORMATTERS[event.event] as EventFormatter<TraceEvent> | undefined;
   return format === undefined ? describeRegisteredEvent(event) : format(event, cause);
 }
@@ -239,7 +239,7 @@ function describeRegisteredEvent(event: TraceEvent): LineContent | null {
   return { ...instanceLineContent(event.event, event, words, mood), isChatter };
 }
 
-function describeCount(event: EventOf<'count'>, cause: DecisionCause): LineContent {
+function describeCount(event: EventOf<'count'>, cause: EventCause): LineContent {
   const { of, proposalId, count, servers } = event;
   const tally = `${count} of ${servers}`;
   if (cause === 'own answer') {
@@ -259,7 +259,7 @@ function describeCount(event: EventOf<'count'>, cause: DecisionCause): LineConte
   return instanceLineContent(of, event, `${tally} have accepted it`);
 }
 
-function describeIgnore(event: EventOf<'ignore'>, cause: DecisionCause): LineContent {
+function describeIgnore(event: EventOf<'ignore'>, cause: EventCause): LineContent {
   if (cause === null || cause === 'own answer') {
     return instanceLineContent('quiet', event, `not now: ${event.why}`);
   }
@@ -292,7 +292,7 @@ function formatIgnoreReason(
 ): string {
   const instanceNumber = message.instanceNumber ?? open;
   // Answers to polls report another instance on purpose. `so far` answers a quorum read.
-  const isPolled = message.verb === VERBS.rejoin_answer || message.verb === 'so far';
+  const isPolled = message.verb === MESSAGE_LABELS.rejoin_answer || message.verb === 'so far';
   if (message.isChatter || isPolled) return why;
   if (instanceNumber > open) return `I am behind: my open instance is #${open}`;
   const isAnswer = message.verb === 'promise' || message.verb === 'nack';

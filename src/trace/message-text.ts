@@ -139,7 +139,7 @@ function isPoll({ type }: Message): boolean {
 }
 
 /** The display names of messages, where they differ from the message type. */
-export const VERBS: Partial<Record<Message['type'], string>> = {
+export const MESSAGE_LABELS: Partial<Record<Message['type'], string>> = {
   catchup: 'catch-up',
   sync_request: 'sync',
   rejoin_request: 'rejoin',
@@ -154,5 +154,5 @@ export const VERBS: Partial<Record<Message['type'], string>> = {
 };
 
 function verbOf({ type }: Message): string {
-  return VERBS[type] ?? queryTextProviders(({ verbs }) => verbs[type]) ?? type;
+  return MESSAGE_LABELS[type] ?? queryTextProviders(({ verbs }) => verbs[type]) ?? type;
 }

@@ -3,7 +3,7 @@ export class RecentMap<Key, Value> {
   readonly #capacity: number;
   readonly #entries = new Map<Key, Value>();
   /** Whether any entry was evicted. If so, a missing key may have been present earlier. */
-  hasForgotten = false;
+  hasEvicted = false;
 
   constructor(capacity: number) {
     this.#capacity = capacity;
@@ -22,7 +22,7 @@ export class RecentMap<Key, Value> {
     if (this.#entries.size <= this.#capacity) return;
     for (const oldest of this.#entries.keys()) {
       this.#entries.delete(oldest);
-      this.hasForgotten = true;
+      this.hasEvicted = true;
       return;
     }
   }

@@ -41,7 +41,7 @@ interface MessageCount {
 }
 
 /** Shows the events of one server like `ConsoleLines`, without endless retransmissions. */
-export class QuietLines {
+export class RetransmissionFilter {
   readonly #lines: ConsoleLines;
   readonly #isVerbose: boolean;
   readonly #counts = new RecentMap<string, MessageCount>(REMEMBERED_MESSAGES);
@@ -133,7 +133,7 @@ export class QuietLines {
   #showQuorumLine(event: TraceEvent, before: string, mood: LineTone): void {
     this.#release();
     // Prints a line of its own, with the text `before` in the colour `mood`.
-    this.#lines.say(event, lineContent('quorum', { words: { before }, mood }));
+    this.#lines.showLine(event, lineContent('quorum', { words: { before }, mood }));
   }
 }
 

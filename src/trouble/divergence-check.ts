@@ -23,7 +23,7 @@ export class DivergenceCheck {
   }
 
   /** Records a peer's digest. Returns true if it is new, or is due to be reported again. */
-  hear(from: Uid, digest: string, atMs: number): boolean {
+  recordPeerDigest(from: Uid, digest: string, atMs: number): boolean {
     const previous = this.#latest.get(from);
     this.#latest.set(from, { digest, atMs });
     return previous?.digest !== digest || atMs >= previous.atMs + REPORT_INTERVAL_MS;
@@ -33,7 +33,7 @@ export class DivergenceCheck {
    * Throws `FatalStateError` if a quorum of `voters` reported the digest `peerDigest`, which
    * differs from ours. Quorums intersect, so no quorum can then agree with us.
    */
-  stopIfOutvoted(
+  throwIfOutvoted(
     peerDigest: string,
     voters: readonly Uid[],
     quorum: number,

@@ -48,7 +48,7 @@ export class PlausibilityCheck {
    * peer's number far above ours. That peer keeps sending requests and nacks, so the limit
    * eventually reaches its number, and the peer is not shut out forever.
    */
-  of(message: PeerMessage, openInstance: number, highestNumber: number): string | null {
+  whyImplausible(message: PeerMessage, openInstance: number, highestNumber: number): string | null {
     if (message.instanceNumber > openInstance + MAX_INSTANCE_LEAP) {
       return `${IMPLAUSIBLE_PREFIX}: too far an instance`;
     }

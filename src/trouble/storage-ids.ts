@@ -90,7 +90,7 @@ export interface Voter {
   readonly uids: readonly Uid[];
   readonly quorum: number;
   /** Whether the server may vote now. */
-  readonly votes: boolean;
+  readonly canVote: boolean;
   /** The first instance in which it may vote: 1 unless it has rejoined, and null while unknown. */
   readonly votesFrom: number | null;
 }
@@ -189,7 +189,7 @@ export class StorageIdCheck {
     }
     this.#save();
     // A server without a vote skips rule 2, and must apply it once it votes.
-    if (isBinding && this.#voter.votes) this.#verifiedClaims.set(from, claim);
+    if (isBinding && this.#voter.canVote) this.#verifiedClaims.set(from, claim);
     return null;
   }
 
@@ -218,24 +218,24 @@ export class StorageIdCheck {
 
   /** Records what a message without a claim shows about its sender. */
   admitWithoutClaim(from: Uid, hasState: boolean): void {
-    this.addOlderPeer(from, hasState);
+    this.addLegacyPeer(from, hasState);
     this.#save();
   }
 
   /** Notes a peer that was heard without a claim, in this run or by an earlier release. */
-  addOlderPeer(uid: Uid, hasState: boolean): void {
+  addLegacyPeer(uid: Uid, hasState: boolean): void {
     const { olderPeers, peers } = this.#record;
     if (!olderPeers.includes(uid)) this.#update({ olderPeers: [...olderPeers, uid] });
     if (hasState && peers[uid] === undefined) this.#setPeer(uid, UNKNOWN_ID);
   }
 
   /** Lets this server pass at all peers that have recorded its name without an id. */
-  allowForUnknownId(): void {
+  markAsPredatingId(): void {
     if (!this.#record.predatesId) this.#update({ predatesId: true });
   }
 
   get #ownId(): StorageId | null {
-    const { votes, votesFrom } = this.#voter;
+    const { canVote: votes, votesFrom } = this.#voter;
     if (!votes || votesFrom === null) return null;
     return votesFrom === 1 ? this.#record.id : `r${votesFrom}`;
   }

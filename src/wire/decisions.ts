@@ -3,27 +3,27 @@
  *
  * A table of fields defines each event once. The type of the event and the check for lines of a
  * trace both come from this table. A file with events of its own has its own table, and adds their
- * types to `Decisions`.
+ * types to `ReplicaEvents`.
  *
  * An event describes what has changed, not the whole state. It contains the chain only if a reader
  * could not compute it. Otherwise it contains a digest, so that a reader can compare its result.
  */
 import type { ChainState, Link } from '../chain.ts';
 import type { AcceptorState, Uid } from '../composable-paxos.ts';
-import { PEER_SCHEMAS, type Question } from '../messages.ts';
+import { PEER_SCHEMAS, type PrepareOrAccept } from '../messages.ts';
 import type { ServerState } from '../state.ts';
 import {
   CHAIN_SCHEMA,
   isCount,
   isDigest,
+  isLargePositiveInteger,
+  isLargeProposalId,
   isLink,
   isLinkId,
-  isStoredId,
-  isStoredNumber,
   isValue,
   validateStateFields,
 } from './fields.ts';
-import { expecting } from './mismatch.ts';
+import { withExpectedText } from './mismatch.ts';
 import {
   isBoolean,
   isListOf,
@@ -58,35 +58,35 @@ const isChain: Shape<ChainState> = (value, uids): value is ChainState => {
 const isState: Shape<ServerState> = (value, uids): value is ServerState =>
   isRecord(value) && validateStateFields(value, uids) === null;
 /** Validates a prepare or accept message. */
-const isQuestion: Shape<Question> = (value, uids): value is Question => {
+const isQuestion: Shape<PrepareOrAccept> = (value, uids): value is PrepareOrAccept => {
   if (!isRecord(value)) return false;
   const { type, ...fields } = value;
   if (type !== 'prepare' && type !== 'accept') return false;
   return validateFields(fields, PEER_SCHEMAS[type], uids) === null;
 };
 
-expecting('a string', isText);
-expecting('a number of milliseconds', isMs);
-expecting('a positive integer', isPositive);
-expecting('an array of one or more distinct servers', isUids, isUidList);
-expecting('the fields of a chain', isChain);
-expecting('the state of a server', isState);
-expecting('a prepare or accept message', isQuestion);
+withExpectedText('a string', isText);
+withExpectedText('a number of milliseconds', isMs);
+withExpectedText('a positive integer', isPositive);
+withExpectedText('an array of one or more distinct servers', isUids, isUidList);
+withExpectedText('the fields of a chain', isChain);
+withExpectedText('the state of a server', isState);
+withExpectedText('a prepare or accept message', isQuestion);
 
-const instanceFields = { instanceNumber: isStoredNumber };
-const proposalFields = { ...instanceFields, proposalId: isStoredId };
+const instanceFields = { instanceNumber: isLargePositiveInteger };
+const proposalFields = { ...instanceFields, proposalId: isLargeProposalId };
 /** `count` of the `servers` voters have answered. */
 const countFields = { ...proposalFields, count: isCount, servers: isPositive };
 /** The fields of a start event: the cluster, the layers (outermost first) and the stored state. */
 export const START_FIELDS = { uids: isUids, layers: isListOf<string>(isText), state: isState };
 /** The contents of an acceptor's disk. */
 export const ACCEPTOR_FIELDS = {
-  promisedId: orNull(isStoredId),
-  acceptedId: orNull(isStoredId),
+  promisedId: orNull(isLargeProposalId),
+  acceptedId: orNull(isLargeProposalId),
   acceptedValue: orNull(isLink),
 } satisfies { [Name in keyof AcceptorState<Link>]: Shape<AcceptorState<Link>[Name]> };
 
-export const DECISIONS = {
+export const REPLICA_EVENTS = {
   /** The server has started. */
   start: { ...START_FIELDS, restored: isBoolean },
   /** The server has shut down cleanly. */
@@ -94,7 +94,7 @@ export const DECISIONS = {
   /** Its acceptor promised. */
   promise: { ...proposalFields, to: isUid },
   /** Its acceptor refused, because of an earlier promise. */
-  refuse: { ...proposalFields, to: isUid, promisedId: isStoredId },
+  refuse: { ...proposalFields, to: isUid, promisedId: isLargeProposalId },
   /** Its acceptor accepted. */
   accept: { ...proposalFields, from: isUid, value: isLink },
   /** It received a promise or an acceptance that did not complete a quorum. */
@@ -117,7 +117,7 @@ export const DECISIONS = {
    */
   advance: { ...instanceFields, link: orNull(isLink), chain: orNull(isChain), digest: isDigest },
   /** Another server refused its round. */
-  refused: { ...proposalFields, from: isUid, promisedId: isStoredId },
+  refused: { ...proposalFields, from: isUid, promisedId: isLargeProposalId },
   /** It waits before it tries again. */
   backoff: { ...instanceFields, delayMs: isMs },
   /** A message changed nothing. */
@@ -166,5 +166,5 @@ export const DECISIONS = {
 export type EventsOf<Table> = {
   readonly [Name in keyof Table]: { readonly event: Name } & RecordOf<Table[Name]>;
 };
-export interface Decisions extends EventsOf<typeof DECISIONS> {}
-export type Decision = Decisions[keyof Decisions];
+export interface ReplicaEvents extends EventsOf<typeof REPLICA_EVENTS> {}
+export type ReplicaEvent = ReplicaEvents[keyof ReplicaEvents];

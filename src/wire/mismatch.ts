@@ -18,7 +18,7 @@ export interface Mismatch {
   /** One line of bounded length that is safe to print. */
   readonly text: string;
   /** The number of missing and unknown fields. It shows which of two shapes was probably meant. */
-  readonly strayFields: number;
+  readonly missingOrUnknownFieldCount: number;
 }
 
 /** What a check accepts. */
@@ -26,7 +26,7 @@ export interface Description {
   /** A noun phrase that can follow "expected". */
   readonly expected: string | ((uids: KnownServers) => string);
   /** Finds the part of a rejected value that is at fault. Returns null if the whole value is. */
-  readonly locate?: (value: unknown, uids: KnownServers, path: string) => Mismatch | null;
+  readonly findMismatch?: (value: unknown, uids: KnownServers, path: string) => Mismatch | null;
 }
 
 const DESCRIPTIONS = new WeakMap<Check, Description>();
@@ -41,37 +41,46 @@ export function withDescription<C extends Check>(check: C, description: Descript
  * Says what a check expects, and returns the check. If the check only adds a condition to a `base`
  * check, a value that already fails `base` is explained by the parts of that one.
  */
-export function expecting<C extends Check>(expected: string, check: C, base: Check = check): C {
-  const inner = DESCRIPTIONS.get(base)?.locate;
+export function withExpectedText<C extends Check>(
+  expected: string,
+  check: C,
+  base: Check = check,
+): C {
+  const inner = DESCRIPTIONS.get(base)?.findMismatch;
   return withDescription(check, {
     expected,
-    locate: (value, uids, path) =>
+    findMismatch: (value, uids, path) =>
       base(value, uids) ? null : (inner?.(value, uids, path) ?? null),
   });
 }
 
 /** Returns what a check expects, as a noun phrase. */
-export function expectedBy(check: Check, uids: KnownServers): string {
+export function expectedTextOf(check: Check, uids: KnownServers): string {
   const { expected = 'a valid value' } = DESCRIPTIONS.get(check) ?? {};
   return typeof expected === 'string' ? expected : expected(uids);
 }
 
 /** Finds the part of `value` that made `check` fail. Returns null if the whole value did. */
-export function locate(
+export function findMismatch(
   check: Check,
   value: unknown,
   uids: KnownServers,
   path: string,
 ): Mismatch | null {
-  return DESCRIPTIONS.get(check)?.locate?.(value, uids, path) ?? null;
+  return DESCRIPTIONS.get(check)?.findMismatch?.(value, uids, path) ?? null;
 }
 
 /** Explains why `value`, found at `path`, has failed `check`. */
-export function explain(check: Check, value: unknown, uids: KnownServers, path: string): Mismatch {
+export function describeMismatch(
+  check: Check,
+  value: unknown,
+  uids: KnownServers,
+  path: string,
+): Mismatch {
   return (
-    locate(check, value, uids, path) ?? {
-      text: formatInvalidField(path, expectedBy(check, uids), value),
-      strayFields: 0,
+    findMismatch(check, value, uids, path) ?? {
+      text: formatInvalidField(path, expectedTextOf(check, uids), value),
+      missingOrUnknownFieldCount: 0,
     }
   );
 }

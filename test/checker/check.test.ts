@@ -49,12 +49,12 @@ test('a correct run passes the check wherever one of its traces is cut off', () 
         resumed: [],
         events: merge.all(),
         get cutAt() {
-          return merge.cutAt;
+          return merge.firstReceiveWithoutSend;
         },
       };
       const { violation } = checkTraces(run, false);
       assert.equal(violation, null, `${UIDS[index]} after ${end} events: ${violation?.why}`);
-      if (merge.cutAt !== null) cuts += 1;
+      if (merge.firstReceiveWithoutSend !== null) cuts += 1;
     }
   }
   assert.ok(cuts > 50, `${cuts}`);
@@ -302,8 +302,8 @@ suite('Traces and histories of other versions', () => {
     const before = readTraces([previewTrace]).events;
     const last = before.at(-1) as TraceEvent;
     const beginning = new ResumeTracker();
-    for (const event of before) beginning.follow(event);
-    const resumeEvent = beginning.resume() as EventOf<'resume'>;
+    for (const event of before) beginning.observe(event);
+    const resumeEvent = beginning.resumeEvent() as EventOf<'resume'>;
     const start = { ...last, ...resumeEvent, turn: 1, event: 'start', restored: true } as const;
     const file = new TraceFile(path);
     file.show(start);

@@ -10,7 +10,7 @@ import { EMPTY_CHAIN, type Link } from '../../src/chain.ts';
 import { UNTOUCHED } from '../../src/composable-paxos.ts';
 import { INVARIANTS } from '../../src/learn/checker/invariants/all.ts';
 import { Invariants, type Violation } from '../../src/learn/checker/invariants/checker.ts';
-import { lostState } from '../../src/state.ts';
+import { stateAfterDiskLoss } from '../../src/state.ts';
 import { ResumeTracker } from '../../src/trace/fold.ts';
 import { RecentMap } from '../../src/trace/recent.ts';
 import { id, LEASE_LAYERS, lease, TraceBuilder, UIDS, update } from '../support/trace-builder.ts';
@@ -214,7 +214,7 @@ suite('Checking promises and saves:', () => {
     return promised().record('A', { event: 'promise', ...promise });
   });
 
-  const lost = lostState('B', UIDS);
+  const lost = stateAfterDiskLoss('B', UIDS);
   testViolation(5, 'a vote by a server that has lost its disk', /before regaining its vote/, () => {
     const run = runWithXChosen()
       .crash('B')
@@ -286,7 +286,7 @@ suite('Checking instance numbers and chain states:', () => {
   function checkAtEnd(run: TraceBuilder, healed = true): Violation | null {
     const invariants = new Invariants(UIDS);
     assert.deepEqual(collectViolations(run.events, invariants), []);
-    return invariants.end(healed);
+    return invariants.checkAtEnd(healed);
   }
 
   test('invariant 10 (Healing) is violated by a running server that is behind at the end', () => {
@@ -309,7 +309,7 @@ suite('Checking instance numbers and chain states:', () => {
     });
     const invariants = new Invariants(UIDS);
     assert.equal(collectViolations(run.events, invariants).length, 1); // when it happened
-    assert.match(invariants.end(true)?.why ?? '', /A and C have different chains/);
+    assert.match(invariants.checkAtEnd(true)?.why ?? '', /A and C have different chains/);
   });
 
   testViolation(
@@ -409,8 +409,8 @@ suite('Checking masters:', () => {
   test('a mix of servers with and without leases causes one remark', () => {
     const invariants = new Invariants(UIDS);
     assert.deepEqual(collectViolations(mixed().events, invariants), []);
-    assert.equal(invariants.remarks.length, 1);
-    assert.match(invariants.remarks[0] ?? '', /^server A runs with .* and server B without: /);
+    assert.equal(invariants.warnings.length, 1);
+    assert.match(invariants.warnings[0] ?? '', /^server A runs with .* and server B without: /);
   });
 
   test('leases may be turned on or off by a restart, even without stop events', () => {
@@ -424,7 +424,7 @@ suite('Checking masters:', () => {
       const invariants = new Invariants(UIDS);
       run.request('B', link).round(id(2, 'B'), link);
       assert.deepEqual(collectViolations(run.events, invariants), []);
-      assert.deepEqual(invariants.remarks, []);
+      assert.deepEqual(invariants.warnings, []);
     }
   });
 });
@@ -556,8 +556,8 @@ suite('A trace that begins in the middle', () => {
     const beginnings = UIDS.map((server): TraceEvent => {
       const past = run.events.slice(0, fromEvent).filter((event) => event.server === server);
       const beginning = new ResumeTracker();
-      for (const event of past) beginning.follow(event);
-      return { at, turn: 0, server, ...(beginning.resume() as EnvironmentEvent) };
+      for (const event of past) beginning.observe(event);
+      return { at, turn: 0, server, ...(beginning.resumeEvent() as EnvironmentEvent) };
     });
     return collectViolations([...beginnings, ...run.events.slice(fromEvent)]);
   }
@@ -593,8 +593,8 @@ suite('A trace that begins in the middle', () => {
   testViolation(9, 'a wrong answer after a resume event', /is not in the chain/, () => {
     const run = runWithXChosen();
     const beginning = new ResumeTracker();
-    for (const event of run.events) if (event.server === 'A') beginning.follow(event);
-    run.record('A', beginning.resume() as EnvironmentEvent);
+    for (const event of run.events) if (event.server === 'A') beginning.observe(event);
+    run.record('A', beginning.resumeEvent() as EnvironmentEvent);
     return run.request('A', Z).recordUpdate('A', 'chosen', Z, -1);
   });
 });
@@ -617,7 +617,7 @@ suite('The memory limits of the checker', () => {
     const linkOfC = update('mine', 'C', 1);
     run.start('C').catchUp('C', 'A').request('C', linkOfC).round(id(2, 'C'), linkOfC);
     check();
-    assert.equal(invariants.end(true), null);
+    assert.equal(invariants.checkAtEnd(true), null);
   });
 
   test('are kept by RecentMap, which evicts its oldest entries and reports it', () => {
@@ -625,13 +625,13 @@ suite('The memory limits of the checker', () => {
     map.set('a', 1);
     map.set('b', 2);
     map.set('a', 3);
-    assert.equal(map.hasForgotten, false);
+    assert.equal(map.hasEvicted, false);
     map.set('c', 4);
     assert.deepEqual(
       ['a', 'b', 'c'].map((key) => map.get(key)),
       [undefined, 2, 4],
     );
-    assert.equal(map.hasForgotten, true);
+    assert.equal(map.hasEvicted, true);
     map.delete('b');
     assert.equal(map.has('b'), false);
   });

@@ -262,12 +262,14 @@ test('a layer above Leaderless can answer a peer with `reply`', () => {
   assert.deepEqual([server.sentTo, server.sent], [['B'], [progress]]);
 });
 
-test('the `close` hook is not called for a link that the server saw chosen itself', () => {
+test('the `applyChosenLinks` hook is not called for a link that the server saw chosen itself', () => {
   const closedLinks: unknown[] = [];
   class Recording extends UpdateQueue(BaseReplica) {
-    protected override close(links: Parameters<ReplicatedValue['close']>[0]): void {
+    protected override applyChosenLinks(
+      links: Parameters<ReplicatedValue['applyChosenLinks']>[0],
+    ): void {
       closedLinks.push(...links);
-      super.close(links);
+      super.applyChosenLinks(links);
     }
   }
   const server = new ReplicaHarness(Recording as never, ['A']);

@@ -3,8 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { applyLink, EMPTY_CHAIN, type Link } from '../../src/chain.ts';
 import type { ProposalId } from '../../src/composable-paxos.ts';
-import { judge } from '../../src/learn/conformance/judge.ts';
-import { CLIENT, type Entry, formatEntry } from '../../src/learn/conformance/transcript.ts';
+import { checkSafety } from '../../src/learn/conformance/judge.ts';
+import {
+  CLIENT,
+  formatEntry,
+  type TranscriptEntry,
+} from '../../src/learn/conformance/transcript.ts';
 import type { Message, PeerMessage } from '../../src/messages.ts';
 
 const PLUM = { update: 'plum', id: 'A-0000000a-1' };
@@ -29,11 +33,15 @@ function promise(id: string, acceptedId?: string, link: Link | null = null): Pee
 const catchUpAfter = (link: Link): PeerMessage => {
   return { type: 'catchup', instanceNumber: 2, ...applyLink(EMPTY_CHAIN, link, 1) };
 };
-const from = (peer: string, message: Message): Entry => ({ kind: 'received', peer, message });
-const to = (peer: string, message: Message): Entry => ({ kind: 'sent', peer, message });
+const from = (peer: string, message: Message): TranscriptEntry => ({
+  kind: 'received',
+  peer,
+  message,
+});
+const to = (peer: string, message: Message): TranscriptEntry => ({ kind: 'sent', peer, message });
 const PROPOSE_KIWI = from(CLIENT, { type: 'propose', value: 'kiwi' });
-const brokenRule = (transcript: readonly Entry[], message: PeerMessage) => {
-  return judge(transcript, message, 2)?.rule ?? null;
+const brokenRule = (transcript: readonly TranscriptEntry[], message: PeerMessage) => {
+  return checkSafety(transcript, message, 2)?.rule ?? null;
 };
 
 test('judge allows a lower promise only if it was asked for before the higher one arrived', () => {

@@ -7,7 +7,7 @@ import {
   CLIENT_REQUEST_SCHEMAS,
   FORWARDING_SCHEMAS,
 } from '../../src/client/messages.ts';
-import { RULE_LINKS } from '../../src/learn/conformance/mistake.ts';
+import { RULE_DOC_PATHS } from '../../src/learn/conformance/mistake.ts';
 import { REQUIRED_STAGES, STAGES } from '../../src/learn/conformance/stages.ts';
 import { CLIENT_SCHEMAS, PEER_SCHEMAS } from '../../src/messages.ts';
 import { REJOIN_SCHEMAS } from '../../src/trouble/rejoin-strategy.ts';
@@ -85,7 +85,7 @@ test('the links, chains and digests on the wire page are those of the code', () 
 });
 
 test('every rule of the tester links to an anchor in the book', () => {
-  const broken = Object.values(RULE_LINKS).filter((link) => {
+  const broken = Object.values(RULE_DOC_PATHS).filter((link) => {
     const [page = '', anchor] = link.split('#');
     return !new RegExp(`^\\[[^\\]]*(?:#|\\[|id=)${anchor}[\\],.%]`, 'm').test(readBookFile(page));
   });

@@ -35,6 +35,6 @@ export function runStageNumber(
 ): Promise<StageResult> {
   const stage = STAGES[number - 1];
   assert.ok(stage, `there is no stage ${number}`);
-  const command = { words, directory: PROJECT };
+  const command = { argv: words, directory: PROJECT };
   return runStage(stage, { command, timeoutMs, onEntry: () => {}, onSlowWait: () => {} });
 }

@@ -4,7 +4,7 @@ import { suite, test } from 'node:test';
 import type { Rule } from '../../src/learn/conformance/mistake.ts';
 import { STAGES } from '../../src/learn/conformance/stages.ts';
 import { formatResult } from '../../src/programs/conform/report.ts';
-import { plainPaint } from '../../src/trace/line.ts';
+import { NO_COLOURS } from '../../src/trace/line.ts';
 import { LISTINGS } from '../support/book.ts';
 import { NEEDS_SH, skipOnWindows } from '../support/platform.ts';
 import {
@@ -20,7 +20,7 @@ import { buildServer, type Edit, ONE_FILE_SERVER, runStageNumber, STARTER } from
 async function assertPasses(words: readonly string[], numbers: readonly number[]): Promise<void> {
   for (const number of numbers) {
     const result = await runStageNumber(number, words);
-    assert.ok(result.mistake === null, formatResult(result, plainPaint, PROJECT).join('\n'));
+    assert.ok(result.mistake === null, formatResult(result, NO_COLOURS, PROJECT).join('\n'));
   }
 }
 
@@ -163,7 +163,7 @@ test('the starter with the code of the chapter passes stage 1 and fails stage 2'
   const edit: Edit = [/^function receive[\s\S]*?^}/m, listing('Stage 1')];
   const words = buildServer(temporaryDirectory(t), STARTER, edit);
   const results = [await runStageNumber(1, words), await runStageNumber(2, words)];
-  const output = results.flatMap((result) => formatResult(result, plainPaint, PROJECT)).join('\n');
+  const output = results.flatMap((result) => formatResult(result, NO_COLOURS, PROJECT)).join('\n');
   // The answer to the lower prepare or to the lower accept may arrive first.
   const normalize = (text: string) => text.replaceAll(/^ +C .A .*\n/gm, '').replaceAll('\\', '/');
   assert.equal(normalize(output), normalize(listing('Stage 2 fails')));

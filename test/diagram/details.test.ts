@@ -13,7 +13,7 @@ import {
 } from '../../src/learn/diagram/layout.ts';
 import { drawOverview } from '../../src/learn/diagram/legend-and-overview.ts';
 import { renderDiagramPage } from '../../src/learn/diagram/page.ts';
-import { literalPaints, THEMES } from '../../src/learn/diagram/palette.ts';
+import { literalPalette, THEMES } from '../../src/learn/diagram/palette.ts';
 import { renderSvg } from '../../src/learn/diagram/picture.ts';
 import {
   NOT_STARTED_VIEW,
@@ -21,7 +21,7 @@ import {
   viewAfterEvent,
 } from '../../src/learn/diagram/server-view.ts';
 import { formatLabel, measureText } from '../../src/learn/diagram/text.ts';
-import { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { executeStory } from '../../src/learn/simulation/story/story.ts';
 import { contrast, minColourDistance } from '../support/colour-vision.ts';
 import { eventsOfStory, simulatedEvents } from '../support/diagram-inputs.ts';
 import { id, TraceBuilder, update } from '../support/trace-builder.ts';
@@ -62,7 +62,7 @@ function crosses(from: Point, to: Point, line: PlacedLine, { side }: Lane, sizeP
 
 suite('A diagram', () => {
   test('can show a server as master while it acts as one after its lease expired', () => {
-    const { events, beliefs, violations } = tellStory(TWO_MASTERS);
+    const { events, beliefs, violations } = executeStory(TWO_MASTERS);
     assert.ok(violations.some(({ invariant }) => invariant === 8));
     const fromTrace = buildDiagram(events, { violations });
     const withBeliefs = buildDiagram(events, { violations, beliefs });
@@ -107,7 +107,7 @@ suite('A diagram', () => {
     const piece = buildDiagram(middle, { past, uids: ['A', 'B', 'C'] });
     assert.ok(piece.endMs > piece.durationMs && piece.durationMs > 1_000);
     const layout = layOutAll(piece);
-    const { svg } = drawOverview(layout, literalPaints(THEMES.light));
+    const { svg } = drawOverview(layout, literalPalette(THEMES.light));
     const numbersIn = (pattern: RegExp) =>
       [...svg.matchAll(pattern)].map(([, number]) => Number(number));
     const xPositions = numbersIn(/(?:\bx="|translate\(|<path d="M)([0-9.-]+)(?![0-9.-]* -)/g);

@@ -10,7 +10,7 @@ import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import { buildDiagram, type Diagram, type Row } from '../../src/learn/diagram/diagram.ts';
 import { renderDiagramPage } from '../../src/learn/diagram/page.ts';
-import { literalPaints, MAX_HUES, THEMES } from '../../src/learn/diagram/palette.ts';
+import { literalPalette, MAX_HUES, THEMES } from '../../src/learn/diagram/palette.ts';
 import {
   defaultWindow,
   describeRowRange,
@@ -224,14 +224,14 @@ suite('The diagram of part of a run', () => {
     const drawn = buildDiagram(piece.events, piece.options);
     assert.ok(formatRows(whole).length > 20);
     assert.deepEqual(formatRows(drawn), formatRows(whole));
-    assert.deepEqual([drawn.uids, piece.earlier], [whole.uids, []]);
+    assert.deepEqual([drawn.uids, piece.droppedViolations], [whole.uids, []]);
   });
 
   test('reports the violations that occurred before that part', (t) => {
     const { events } = runWithViolation();
     const later = events.map((event) => ({ ...event, at: event.at + 60_000 }));
     const part = partOf(t, [...events, ...later], 59_000, 70_000);
-    assert.deepEqual([part.earlier.length, part.events.length], [1, later.length]);
+    assert.deepEqual([part.droppedViolations.length, part.events.length], [1, later.length]);
   });
 });
 
@@ -358,7 +358,7 @@ suite('The server colours of a diagram', () => {
     test(`and its text have enough contrast against the background: ${theme}`, () => {
       for (const hue of hues) assert.ok(contrast(hue, background) >= 3, hue);
       for (const text of [ink, quiet, trouble]) assert.ok(contrast(text, background) >= 4.5, text);
-      const { onHue } = literalPaints(THEMES[theme]);
+      const { onHue } = literalPalette(THEMES[theme]);
       for (const [index, hue] of hues.entries()) assert.ok(contrast(hue, onHue(index)) >= 3, hue);
     });
   }

@@ -8,7 +8,7 @@ import { basename, join } from 'node:path';
 import { after, suite, test } from 'node:test';
 import { runInThisContext } from 'node:vm';
 import { context, type PluginBuild } from 'esbuild';
-import type { tellStory } from '../../src/learn/simulation/story/story.ts';
+import type { executeStory } from '../../src/learn/simulation/story/story.ts';
 import { formatVerdict } from '../../src/learn/simulation/story/verdict.ts';
 import {
   BREAK_IT_LISTINGS,
@@ -75,7 +75,7 @@ class StoryRunnerBuilder {
     });
   }
 
-  async buildWith(path: string, contents: string): Promise<typeof tellStory> {
+  async buildWith(path: string, contents: string): Promise<typeof executeStory> {
     this.#override = { path: join(PROJECT, path), contents };
     const { outputFiles = [] } = await (await this.#context).rebuild();
     return runInThisContext(outputFiles[0]?.text ?? '').tellStory;

@@ -11,7 +11,12 @@ import { transformSync } from 'esbuild';
 import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import type { Link } from '../../src/chain.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
-import { buildProtocol, type Choice, PAXOS, PLAIN_VOTE } from '../../src/learn/invent/choices.ts';
+import {
+  buildProtocol,
+  type Design,
+  NAIVE_DESIGN,
+  PAXOS_DESIGN,
+} from '../../src/learn/invent/choices.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { MyLayer } from '../../src/learn/simulation/my-layer.ts';
 import { RELIABLE_NETWORK } from '../../src/learn/simulation/network.ts';
@@ -78,7 +83,7 @@ test('Tally counts the updates of each server, and NoShouting refuses capitals',
     Array(3).fill('updates so far: A 2, B 1, C 0'),
   );
 
-  world.machine('A').retire();
+  world.machine('A').shutDown();
   world.runUntil(30_000);
   const eventsOfA = events.filter(({ server }) => server === 'A').map(({ event }) => event);
   assert.equal(eventsOfA.indexOf('stop'), eventsOfA.length - 1);
@@ -153,12 +158,15 @@ test('Flexible lets the master of four servers make progress with only one peer'
 });
 
 test('ByMyRules runs a custom protocol: Paxos is safe, and a plain vote is not', () => {
-  const layer = (choice: Choice) => (Base: ReplicaClass) => ByMyRules(Base, buildProtocol(choice));
+  const layer = (choice: Design) => (Base: ReplicaClass) => ByMyRules(Base, buildProtocol(choice));
   for (let seed = 1; seed <= 10; seed += 1) {
     const schedule = generateSchedule(seed, 3, 30, ['loss', 'crashes']);
-    assert.equal(simulate(schedule, { leases: false, broken: layer(PAXOS) }).violation, null);
+    assert.equal(
+      simulate(schedule, { leases: false, broken: layer(PAXOS_DESIGN) }).violation,
+      null,
+    );
   }
-  const { world, events } = runningWorld(layer(PLAIN_VOTE)(PlainReplica));
+  const { world, events } = runningWorld(layer(NAIVE_DESIGN)(PlainReplica));
   world.submit('A', 'plum');
   world.submit('B', 'pear');
   world.runUntil(1_000);
@@ -219,7 +227,7 @@ test('a message that arrives twice is answered twice, and counts once', () => {
 test('a server whose messages are all lost still learns, and its client is answered', () => {
   const { world, valueAt } = runningWorld(PlainReplica);
   world.runUntil(500);
-  world.network.cut([
+  world.network.setCuts([
     ['B', 'A'],
     ['B', 'C'],
   ]);
@@ -230,14 +238,14 @@ test('a server whose messages are all lost still learns, and its client is answe
   const answers: [Uid, string][] = [];
   world.addClient('client', (from, { type }) => answers.push([from, type]));
   const request = { type: 'request', requestId: '0123456789abcdef-1-1', value: 'world' } as const;
-  world.ask('client', 'B', request);
+  world.sendFromClient('client', 'B', request);
   world.runUntil(1_500);
   assert.deepEqual(answers, []);
-  world.ask('client', 'C', request);
+  world.sendFromClient('client', 'C', request);
   world.runUntil(10_000);
   assert.deepEqual(answers.toSorted(), [
     ['B', 'chosen'],
     ['C', 'chosen'],
   ]);
-  assert.equal(world.machine('B').replica?.waiting, 0, 'the value has left its queue');
+  assert.equal(world.machine('B').replica?.waitingCount, 0, 'the value has left its queue');
 });

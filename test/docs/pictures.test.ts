@@ -54,7 +54,7 @@ test('the lease figure shows the durations that the code uses', () => {
 /** The calls in the layers figure, left to right: method, calling layer, calling method. */
 const CALLS = [
   ['submit', '', ''],
-  ['whyNot', 'UpdateQueue', 'submit'],
+  ['reasonToRefuse', 'UpdateQueue', 'submit'],
   ['enqueue', 'UpdateQueue', 'submit'],
   ['pursue', 'UpdateQueue', 'enqueue'],
   ['drive', 'BackoffResolution', 'pursue'],

@@ -6,7 +6,7 @@ import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { run as simulate } from '../../src/learn/simulation/run.ts';
 import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
 import { World } from '../../src/learn/simulation/world.ts';
-import { ConsoleLines, plainPaint } from '../../src/trace/console.ts';
+import { ConsoleLines, NO_COLOURS } from '../../src/trace/console.ts';
 import { NoShouting } from '../examples/no-shouting.ts';
 import { Tally } from '../examples/tally.ts';
 import { BREAK_IT_LISTINGS, LISTINGS, readBookFile } from '../support/book.ts';
@@ -29,7 +29,7 @@ function terminalLinesOf(run: (trace: (event: TraceEvent) => void) => void): str
   const lines: string[] = [];
   const write = (line: string) => lines.push(line);
   const uids = ['A', 'B', 'C'];
-  const console = new ConsoleLines({ uids, verbose: true, paint: plainPaint, write });
+  const console = new ConsoleLines({ uids, verbose: true, paint: NO_COLOURS, write });
   run((event) => console.show(event));
   console.endTurn();
   return lines;

@@ -13,7 +13,7 @@ import { test } from 'node:test';
 import { convert, LoggerManager, MemoryLogger } from '@asciidoctor/core';
 import { validateTraceEvent } from '../../src/beyond/trace/events.ts';
 import { GOALS } from '../../src/learn/playground/goals.ts';
-import { ALL_BREAKS } from '../../src/learn/simulation/broken/all.ts';
+import { ALL_BUGS } from '../../src/learn/simulation/broken/all.ts';
 import {
   CHAPTERS,
   CODE_SPANS,
@@ -183,7 +183,7 @@ test('the store and leaderless pages each name every source file of their folder
 });
 
 test('the goals, stories and broken rules in the book exist', () => {
-  const breaks = ALL_BREAKS.map(({ name }) => name);
+  const breaks = ALL_BUGS.map(({ name }) => name);
   const known = { goal: GOALS.map(({ name }) => name), at: STORY_NAMES, break: breaks };
   const commands = LISTINGS.flatMap(({ text }) => parseListingCommands(text));
   for (const text of [...CODE_SPANS, ...commands]) {

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 import { Failure, RECOVERY_GUIDE, UsageError } from '../../src/shell/runtime/failure.ts';
 import { parseStateFile } from '../../src/shell/storage/json-state-file.ts';
-import { lostState, readServerState } from '../../src/state.ts';
+import { readServerState, stateAfterDiskLoss } from '../../src/state.ts';
 import { LISTINGS, readBookFile, SCRIPTS } from '../support/book.ts';
 import { run } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
@@ -100,7 +100,7 @@ test('the example state file has a correct checksum, and a server accepts it', (
 });
 
 test('the state file page lists every field of a state', () => {
-  const fields = ['checksum', ...Object.keys(lostState('A', ['A']))];
+  const fields = ['checksum', ...Object.keys(stateAfterDiskLoss('A', ['A']))];
   assert.deepEqual(firstColumn(readTable(STATE_FILE, 'fields')), fields);
 });
 

@@ -497,7 +497,7 @@ suite('the client pool of the HTTP server', () => {
       queueMicrotask(() => clients.receive(to, { ...answer, requestId }));
     };
     const clients = new ClientPool(() => uids, pickServer, getOpenInstance, send);
-    const ask = () => clients.ask({ type: 'request', value: 'set a 1' }, 1_000);
+    const ask = () => clients.sendRequest({ type: 'request', value: 'set a 1' }, 1_000);
     await ask();
     await ask();
     assert.equal(clientIds.size, 1);
@@ -511,7 +511,7 @@ suite('the client pool of the HTTP server', () => {
     const uids = Array(5_000).fill('A');
     const send = (_to: Uid, message: ClientMessage) => sent.push(message);
     const clients = new ClientPool(() => uids, pickServer, getOpenInstance, send);
-    const ask = () => clients.ask({ type: 'request', value: 'set a 1' }, 100);
+    const ask = () => clients.sendRequest({ type: 'request', value: 'set a 1' }, 100);
     const [first, second] = await Promise.all([ask(), ask()]);
     assert.deepEqual([first.outcome, second.outcome], ['unknown', 'not asked']);
     assert.equal(sent.length, 1);
@@ -820,7 +820,7 @@ suite('openapi.json', () => {
 
 /** Remembers the requests of only two clients. */
 class TwoClientStore extends WatchedStore {
-  protected override get mostClients(): number {
+  protected override get maxClients(): number {
     return 2;
   }
 }

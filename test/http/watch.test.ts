@@ -360,7 +360,7 @@ suite('a watcher', () => {
   test('sees a clean end of stream on a graceful shutdown', { timeout: 10_000 }, async (t) => {
     const server = await startHttpFixture(t);
     const watcher = await watch(server, '/watch');
-    server.server.retire();
+    server.server.beginShutdown();
     await watcher.ended;
     assert.ok(watcher.response.complete, 'the stream was aborted instead of ended');
   });
@@ -422,7 +422,7 @@ suite('a dead watcher connection', () => {
         )
         .join('');
     const deadAt = (seconds: number) =>
-      detector.among(sockets, seconds * 1_000, 60_000).map((socket) => sockets.indexOf(socket));
+      detector.findDead(sockets, seconds * 1_000, 60_000).map((socket) => sockets.indexOf(socket));
     text = formatRows([1, 0], [0, 2], [1, 0]);
     assert.deepEqual(deadAt(0), []);
     text = formatRows([2, 0], [0, 0], [2, 0]); // the second has answered

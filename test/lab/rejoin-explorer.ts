@@ -79,7 +79,7 @@ export function exploreRejoin(world: RejoinModelOptions): RejoinExploration {
       if (!reached.add(nextState) || index === null) continue;
       returns += 1;
       if (!mayVoteTwice(nextState, index)) continue;
-      const path = reached.way(nextSteps).map((step) => step.description);
+      const path = reached.pathToCurrent(nextSteps).map((step) => step.description);
       return { states: reached.progress.states, returns, violation: [...path, description] };
     }
   }

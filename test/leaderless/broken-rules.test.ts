@@ -1,7 +1,7 @@
 /** Checks that simulated EPaxos runs exercise compaction and detect broken compaction rules. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { COMPACTION_BREAKS } from '../../src/learn/simulation/broken/compaction.ts';
+import { COMPACTION_BUGS } from '../../src/learn/simulation/broken/compaction.ts';
 import { generateLeaderlessSchedule } from '../../src/learn/simulation/leaderless-schedule.ts';
 import {
   LEADERLESS_SITUATIONS,
@@ -14,7 +14,7 @@ const SECONDS = 20;
 const FIRST_SEED = 3;
 const LAST_SEED = 40;
 
-for (const brokenRule of COMPACTION_BREAKS) {
+for (const brokenRule of COMPACTION_BUGS) {
   test(`a few simulated EPaxos runs detect a broken compaction rule: ${brokenRule.name}`, () => {
     for (let seed = FIRST_SEED; seed <= LAST_SEED; seed += 1) {
       const { violation } = run(generateLeaderlessSchedule(seed, 3, SECONDS), brokenRule);

@@ -12,7 +12,7 @@ const MAX_NORMAL_INSTANCES = 250;
 
 /** A replica that takes snapshots often and sends them in many small chunks. */
 class FrequentSnapshots extends LeaderlessReplica {
-  protected override get momentEvery(): number {
+  protected override get instancesPerBarrier(): number {
     return 50;
   }
 
@@ -21,13 +21,13 @@ class FrequentSnapshots extends LeaderlessReplica {
   }
 
   get instances(): number {
-    return this.all.size;
+    return this.instancesInMemory.size;
   }
 }
 
 /** A replica that keeps only a few instances for a lagging peer. */
 class LowRetention extends FrequentSnapshots {
-  protected override get mostKept(): number {
+  protected override get maxRetainedInstances(): number {
     return 200;
   }
 }
@@ -81,7 +81,12 @@ class Cluster {
   isCaughtUp(): boolean {
     const before = this.#readsAnswered;
     const requestId = `0123456789abcdef-1-${this.snapshotEvents.length + 1}`;
-    this.world.ask('c', 'C', { type: 'query', requestId, query: 'get n1', isLocal: false });
+    this.world.sendFromClient('c', 'C', {
+      type: 'query',
+      requestId,
+      query: 'get n1',
+      isLocal: false,
+    });
     this.runLoad(1);
     return this.#readsAnswered > before;
   }

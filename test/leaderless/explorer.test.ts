@@ -1,7 +1,7 @@
 /** Tests the EPaxos model checker on two commands, where the state space is small. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LEADERLESS_RULES } from '../../src/learn/simulation/broken/leaderless.ts';
+import { LEADERLESS_BUG_MIXINS } from '../../src/learn/simulation/broken/leaderless.ts';
 import { exploreLeaderless } from '../../src/learn/simulation/explorer/leaderless.ts';
 import { run } from '../support/processes.ts';
 
@@ -20,7 +20,7 @@ for (const [name, expectedMessage] of [
   ['proposes-what-it-saw', /^#1 chosen \[null,\[\]\], and it was \[\{"update":"set a A"/],
 ] as const) {
   test(`the explorer finds a short counterexample for a broken rule: ${name}`, () => {
-    const breaking = LEADERLESS_RULES.find((rule) => rule.name === name)?.breaking;
+    const breaking = LEADERLESS_BUG_MIXINS.find((rule) => rule.name === name)?.breaking;
     assert.ok(breaking !== undefined);
     const { violation } = exploreLeaderless({ keys: KEYS, recovered: RECOVERED, breaking });
     assert.match(violation?.why ?? '', expectedMessage);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MAX_DEPENDENCIES } from '../../src/beyond/leaderless/messages.ts';
 import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
-import { LEADERLESS_RULES } from '../../src/learn/simulation/broken/leaderless.ts';
+import { LEADERLESS_BUG_MIXINS } from '../../src/learn/simulation/broken/leaderless.ts';
 import { exploreLeaderless } from '../../src/learn/simulation/explorer/leaderless.ts';
 import { leaderlessScenarios } from '../../src/programs/explore/leaderless.ts';
 import { Cluster, forgedPreAccept } from '../support/leaderless-cluster.ts';
@@ -24,7 +24,7 @@ const CRASH_SCENARIO = {
 
 for (const name of ['owner-goes-on', 'unsaved-choice', 'unsaved-answers']) {
   test(`exploring a crash and a recovery detects a broken EPaxos rule: ${name}`, () => {
-    const breaking = LEADERLESS_RULES.find((rule) => rule.name === name)?.breaking;
+    const breaking = LEADERLESS_BUG_MIXINS.find((rule) => rule.name === name)?.breaking;
     assert.ok(breaking !== undefined);
     assert.notEqual(exploreLeaderless({ ...CRASH_SCENARIO, breaking }).violation, null);
   });

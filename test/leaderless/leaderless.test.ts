@@ -89,13 +89,13 @@ suite('The EPaxos execution order', () => {
   test('stores executed instances as a prefix per server plus exceptions', () => {
     const executed = new ExecutedSet(3);
     for (const number of [1, 4, 10, 3]) executed.add(number);
-    assert.deepEqual(executed.piece, [[4, -1, 3], [10]]);
+    assert.deepEqual(executed.serialized, [[4, -1, 3], [10]]);
     assert.deepEqual(
       [1, 2, 7, 10].map((number) => executed.has(number)),
       [true, false, false, true],
     );
-    executed.include([[7, 2, 0], []]);
-    assert.deepEqual(executed.piece, [[10, 2, 3], []]);
+    executed.merge([[7, 2, 0], []]);
+    assert.deepEqual(executed.serialized, [[10, 2, 3], []]);
   });
 });
 
@@ -105,24 +105,24 @@ suite('The EPaxos conflict index', () => {
 
   test('makes a command depend on the open and the last executed ones on its key', () => {
     const index = new ConflictIndex();
-    assert.equal(index.carryOut(1, set('a')), 1);
-    assert.equal(index.carryOut(2, set('a')), 2);
-    assert.equal(index.carryOut(3, set('b')), 1);
-    index.open(4, set('a'));
-    assert.deepEqual(index.before(['key a']), [2, 4]);
-    index.close(4);
-    assert.deepEqual(index.before(['key a', 'key b', 'key c']), [2, 3]);
+    assert.equal(index.recordExecution(1, set('a')), 1);
+    assert.equal(index.recordExecution(2, set('a')), 2);
+    assert.equal(index.recordExecution(3, set('b')), 1);
+    index.addUnexecuted(4, set('a'));
+    assert.deepEqual(index.dependenciesFor(['key a']), [2, 4]);
+    index.removeUnexecuted(4);
+    assert.deepEqual(index.dependenciesFor(['key a', 'key b', 'key c']), [2, 3]);
   });
 
   test('makes later commands depend on a barrier, and keeps versions increasing', () => {
     const index = new ConflictIndex();
-    index.carryOut(1, set('a'));
-    index.open(2, barrier);
-    assert.deepEqual(index.before(['key b']), [2]);
-    index.close(2);
-    index.carryOut(2, barrier);
-    assert.deepEqual(index.before(['key a', 'key b']), [2, 2]);
-    assert.equal(index.carryOut(3, set('b')), 2);
+    index.recordExecution(1, set('a'));
+    index.addUnexecuted(2, barrier);
+    assert.deepEqual(index.dependenciesFor(['key b']), [2]);
+    index.removeUnexecuted(2);
+    index.recordExecution(2, barrier);
+    assert.deepEqual(index.dependenciesFor(['key a', 'key b']), [2, 2]);
+    assert.equal(index.recordExecution(3, set('b')), 2);
   });
 });
 

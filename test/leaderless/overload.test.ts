@@ -69,7 +69,7 @@ suite('An EPaxos server that cannot reach a quorum', () => {
     cluster.isolate(cluster.uids);
     cluster.run(20_000);
     for (const uid of cluster.uids) {
-      assert.ok((cluster.world.machine(uid).replica?.waiting ?? 0) <= 3, uid);
+      assert.ok((cluster.world.machine(uid).replica?.waitingCount ?? 0) <= 3, uid);
     }
     cluster.isolate([]);
     cluster.run(2_000);
@@ -92,7 +92,7 @@ suite('An EPaxos server that cannot reach a quorum', () => {
     test(`refuses "${queryText}" at the limit of the queue, and drops abandoned queries`, () => {
       const server = startServer();
       let clients = 0;
-      for (; server.replica.waiting < MAX_WAITING; clients += 1) {
+      for (; server.replica.waitingCount < MAX_WAITING; clients += 1) {
         assert.ok(clients < MAX_WAITING, 'every query counts as waiting');
         sendQuery(server, clients, queryText);
       }
@@ -105,7 +105,10 @@ suite('An EPaxos server that cannot reach a quorum', () => {
         `${MAX_WAITING} requests are already waiting`,
       );
       server.wait(REQUEST_EXPIRY_MS + 3_000);
-      assert.ok(server.replica.waiting <= 2, 'at most the open barrier and its query are left');
+      assert.ok(
+        server.replica.waitingCount <= 2,
+        'at most the open barrier and its query are left',
+      );
     });
   }
 });
@@ -163,19 +166,19 @@ test('an EPaxos server waits twice as long after each refused recovery, up to 8 
 test('RecoveryWindow grows on success, halves once per late recovery, and resets when idle', () => {
   const recoveries = new RecoveryWindow();
   for (let number = 1; number <= 14; number += 1) {
-    recoveries.begin(number);
-    recoveries.end(number);
+    recoveries.onRoundStarted(number);
+    recoveries.onInstanceClosed(number);
   }
-  assert.equal(recoveries.room, 16);
-  recoveries.begin(15);
-  recoveries.late(15);
-  recoveries.late(15);
-  recoveries.rest();
-  assert.equal(recoveries.room, 7);
-  recoveries.end(15);
-  assert.equal(recoveries.room, 8);
-  recoveries.rest();
-  assert.equal(recoveries.room, 2);
+  assert.equal(recoveries.freeSlots, 16);
+  recoveries.onRoundStarted(15);
+  recoveries.onRetransmitted(15);
+  recoveries.onRetransmitted(15);
+  recoveries.resetIfIdle();
+  assert.equal(recoveries.freeSlots, 7);
+  recoveries.onInstanceClosed(15);
+  assert.equal(recoveries.freeSlots, 8);
+  recoveries.resetIfIdle();
+  assert.equal(recoveries.freeSlots, 2);
 });
 
 test('a whole-store EPaxos query sees a confirmed write even if an older barrier is open', () => {

@@ -41,7 +41,7 @@ class Cluster {
     this.world.addClient(client, (_, { type }) => {
       if (type === 'answered') this.acknowledged.push(value);
     });
-    this.world.ask(client, to, { type: 'request', requestId, value });
+    this.world.sendFromClient(client, to, { type: 'request', requestId, value });
   }
 
   /** Drops the `commit` messages that server `uid` sends for these instances. */

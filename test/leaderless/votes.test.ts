@@ -7,14 +7,14 @@ import type { SnapshotChunk } from '../../src/beyond/store/messages.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import type { PeerMessage } from '../../src/messages.ts';
-import { lostState, type ServerState } from '../../src/state.ts';
+import { type ServerState, stateAfterDiskLoss } from '../../src/state.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const id = 'C-00000000-1';
 
 /** A replica that takes a snapshot at every barrier. */
 class SnapshotAtEveryBarrier extends LeaderlessReplica {
-  protected override get momentEvery(): number {
+  protected override get instancesPerBarrier(): number {
     return 1;
   }
 }
@@ -188,5 +188,5 @@ test('an EPaxos server rejects a saved state with a malformed instance', () => {
 
 test('an EPaxos server refuses to start from a state marked as lost', () => {
   const uids = ['A', 'B', 'C'];
-  assert.throws(() => restartServer(lostState('A', uids)), /without --leaderless/);
+  assert.throws(() => restartServer(stateAfterDiskLoss('A', uids)), /without --leaderless/);
 });

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, suite, test } from 'node:test';
 import type { Page } from 'playwright-core';
-import { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { executeStory } from '../../src/learn/simulation/story/story.ts';
 import { closeBrowser, openBrowser, skip } from '../support/browser.ts';
 import {
   copyStoryFromPage,
@@ -162,7 +162,7 @@ suite('The playground in a browser', { skip }, () => {
     for (const command of ['repeat A->B', 'hold back A->B', 'drop A->B', 'crash C', 'pause B']) {
       assert.ok(story.includes(`\n${command}`), command);
     }
-    assert.equal(tellStory(story).text, story);
+    assert.equal(executeStory(story).text, story);
   });
 
   test('delivers a message that is dragged to its server, and only there', async (t) => {
@@ -480,7 +480,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.match(await page.innerText('#notice'), /^seed [0-9]+ violates it: here as a story/);
     const story = await copyStoryFromPage(page);
     assert.match(story, /^break forgotten-promise$/m);
-    assert.equal(tellStory(story).violations[0]?.invariant, 5);
+    assert.equal(executeStory(story).violations[0]?.invariant, 5);
 
     await page.selectOption(key('rules'), 'promises-to-anybody');
     await page.click(key('find'));

@@ -9,10 +9,10 @@ import { GOALS, THREE_SERVERS } from '../../src/learn/playground/goals.ts';
 import { checkLesson, Lesson } from '../../src/learn/playground/lesson.ts';
 import {
   LESSON_FOLLOW_UPS,
-  NEXT_BROKEN_RULE_GOALS,
+  NEXT_GOAL_BY_GOAL,
 } from '../../src/learn/playground/lesson-follow-ups.ts';
 import { runToLesson } from '../../src/learn/playground/run-to-lesson.ts';
-import { readScript } from '../../src/learn/playground/script.ts';
+import { parseScript } from '../../src/learn/playground/script.ts';
 
 function startExercise(name: string): Exercise {
   const goal = GOALS.find((candidate) => candidate.name === name);
@@ -33,15 +33,15 @@ function play(exercise: Exercise, moves: string): void {
       const { flights = [] } = exercise.session.stage ?? {};
       const flight = flights.find(({ name }) => name.startsWith(`${route} ${type} `));
       assert.ok(flight !== undefined, `${move}: ${flights.map(({ name }) => name).join(', ')}`);
-      exercise.choose(flight.name);
-      if (lose === undefined) exercise.press();
-      else exercise.lose();
-    } else if (verb === 'ask') exercise.ask(argument);
+      exercise.selectMessage(flight.name);
+      if (lose === undefined) exercise.performMainAction();
+      else exercise.dropNextMessage();
+    } else if (verb === 'ask') exercise.submitValue(argument);
     else if (verb === 'crash' || verb === 'start') exercise.toggleServer(argument);
-    else if (verb === 'cut') exercise.toggleLink(argument.charAt(0), argument.charAt(1));
+    else if (verb === 'cut') exercise.toggleConnection(argument.charAt(0), argument.charAt(1));
     else if (verb === 'wait') exercise.wait();
-    else exercise.press();
-    assert.doesNotMatch(exercise.said, /^(?:cannot|there is no)/, move);
+    else exercise.performMainAction();
+    assert.doesNotMatch(exercise.statusText, /^(?:cannot|there is no)/, move);
   }
 }
 
@@ -69,14 +69,14 @@ suite('An exercise', () => {
       const exercise = startExercise(name);
       assert.equal(exercise.progress, 'open');
       play(exercise, moves);
-      assert.equal(exercise.progress, 'reached', exercise.session.story());
+      assert.equal(exercise.progress, 'reached', exercise.session.toStory());
     });
   }
 
   test('exists for each goal that a lesson or a broken rule names', () => {
     const goalNames = [
       ...Object.values(LESSON_FOLLOW_UPS).map(({ goal }) => goal),
-      ...Object.values(NEXT_BROKEN_RULE_GOALS),
+      ...Object.values(NEXT_GOAL_BY_GOAL),
     ];
     for (const name of goalNames) startExercise(name);
   });
@@ -84,32 +84,32 @@ suite('An exercise', () => {
   test('describes the effect of the last move', () => {
     const exercise = startExercise('refused');
     play(exercise, 'ask A, ask B');
-    assert.equal(exercise.said, 'B starts round 2.B, and asks the others for a promise.');
+    assert.equal(exercise.statusText, 'B starts round 2.B, and asks the others for a promise.');
     play(exercise, 'B->C prepare, A->C prepare');
-    assert.equal(exercise.said, 'C refuses A: it has promised 2.B.');
+    assert.equal(exercise.statusText, 'C refuses A: it has promised 2.B.');
   });
 
   test('reports when its goal has become unreachable, and recovers after an undo', () => {
     const exercise = startExercise('without-one');
     play(exercise, 'ask A, A->D prepare');
     assert.deepEqual(
-      [exercise.progress, exercise.whyLost],
+      [exercise.progress, exercise.unreachableReason],
       ['lost', 'D has received a message about the value.'],
     );
-    exercise.back();
+    exercise.undo();
     assert.equal(exercise.progress, 'open');
   });
 
   test('cannot be undone beyond its starting position', () => {
-    const exercise = new Exercise(null, readScript(THREE_SERVERS));
+    const exercise = new Exercise(null, parseScript(THREE_SERVERS));
     play(exercise, 'ask A, go');
-    for (let step = 0; step < 5; step += 1) exercise.back();
-    assert.deepEqual([exercise.moves, exercise.said], [0, '']);
+    for (let step = 0; step < 5; step += 1) exercise.undo();
+    assert.deepEqual([exercise.moveCount, exercise.statusText], [0, '']);
     assert.equal(exercise.session.stage?.cards.length, 3);
   });
 
   test('gives each client a different value', () => {
-    const exercise = new Exercise(null, readScript(THREE_SERVERS));
+    const exercise = new Exercise(null, parseScript(THREE_SERVERS));
     play(exercise, 'ask A, ask B');
     const commands = exercise.session.script.slice(-2).map(({ text }) => text);
     assert.deepEqual(commands, ['submit A apple', 'submit B pear']);
@@ -121,15 +121,15 @@ function pressUntilSolved(exercise: Exercise): string[] {
   const labels: string[] = [];
   while (exercise.progress !== 'reached') {
     assert.ok(labels.length < 100, `the main button gets nowhere: ${labels.join(', ')}`);
-    labels.push(exercise.label);
-    exercise.press();
+    labels.push(exercise.mainButtonLabel);
+    exercise.performMainAction();
   }
   return labels;
 }
 
 suite('The main button of an exercise', () => {
   const lessonGoals = Object.values(LESSON_FOLLOW_UPS).map(({ goal }) => goal);
-  for (const name of [...lessonGoals, ...Object.values(NEXT_BROKEN_RULE_GOALS)]) {
+  for (const name of [...lessonGoals, ...Object.values(NEXT_GOAL_BY_GOAL)]) {
     test(`leads to the goal "${name}"`, () => void pressUntilSolved(startExercise(name)));
   }
 
@@ -141,9 +141,9 @@ suite('The main button of an exercise', () => {
         const exercise = startExercise(name);
         play(exercise, opening);
         for (let press = 0; press < 25 && exercise.progress === 'open'; press += 1) {
-          const { label } = exercise;
-          exercise.press();
-          assert.equal(exercise.whyLost, null, `after "${opening}": ${label}`);
+          const { mainButtonLabel: label } = exercise;
+          exercise.performMainAction();
+          assert.equal(exercise.unreachableReason, null, `after "${opening}": ${label}`);
         }
       }
     });
@@ -174,7 +174,7 @@ suite('The main button of an exercise', () => {
   test('has a working solution for every goal that offers one', () => {
     for (const goal of GOALS.filter(({ solution }) => solution !== undefined)) {
       const exercise = Exercise.of(goal);
-      for (const command of goal.solution ?? []) exercise.session.do(command);
+      for (const command of goal.solution ?? []) exercise.session.execute(command);
       assert.equal(exercise.progress, 'reached', goal.name);
     }
   });
@@ -204,16 +204,16 @@ suite('The main button of an exercise', () => {
   test('leads to the expert view if the goal needs its controls', () => {
     const exercise = startExercise('silent-promise');
     play(exercise, 'go, go, go');
-    assert.equal(exercise.action.kind, 'expert');
+    assert.equal(exercise.mainAction.kind, 'expert');
   });
 
   test('leaves no sync requests behind after a wait, which is undone as one move', () => {
     const exercise = startExercise('first-value');
     play(exercise, 'wait, wait');
-    assert.deepEqual([exercise.moves, exercise.scene?.messages], [2, []]);
-    exercise.back();
-    exercise.back();
-    assert.equal(exercise.session.steps.length, exercise.given);
+    assert.deepEqual([exercise.moveCount, exercise.scene?.messages], [2, []]);
+    exercise.undo();
+    exercise.undo();
+    assert.equal(exercise.session.steps.length, exercise.setupItemCount);
   });
 });
 
@@ -221,14 +221,14 @@ suite('The text of an exercise', () => {
   test('does not count a server that gives up its own round as refused', () => {
     const exercise = startExercise('refused');
     play(exercise, 'ask A, ask C, A->B prepare, C->A prepare, B->A promise');
-    assert.equal(exercise.said, 'A gives up its own round: it has promised 2.C meanwhile.');
+    assert.equal(exercise.statusText, 'A gives up its own round: it has promised 2.C meanwhile.');
     assert.equal(exercise.progress, 'open');
   });
 
   test('says that a promise after the quorum changes nothing', () => {
     const exercise = startExercise('first-value');
     play(exercise, 'ask A, A->B prepare, A->C prepare, B->A promise, C->A promise');
-    assert.match(exercise.said, /^A already had promises from a quorum/);
+    assert.match(exercise.statusText, /^A already had promises from a quorum/);
   });
 
   test('does not call acceptances under different ids a quorum', () => {
@@ -246,13 +246,13 @@ suite('The text of an exercise', () => {
 test('an exercise that ends in a violation replays as a lesson, one move per step', () => {
   const exercise = startExercise('broken-word');
   play(exercise, SOLUTIONS['broken-word'] ?? '');
-  const story = runToLesson(exercise.session, exercise.given, exercise.moveStarts);
+  const story = runToLesson(exercise.session, exercise.setupItemCount, exercise.moveStarts);
   checkLesson(story);
   const lesson = new Lesson(story);
-  assert.equal(lesson.page.heading, `I made Paxos lie in ${exercise.moves} moves`);
-  assert.equal(lesson.presses, exercise.moves);
+  assert.equal(lesson.page.heading, `I made Paxos lie in ${exercise.moveCount} moves`);
+  assert.equal(lesson.stepCount, exercise.moveCount);
   assert.equal(lesson.session.violations.length, 0);
-  lesson.goTo(lesson.presses);
+  lesson.goTo(lesson.stepCount);
   assert.deepEqual(
     lesson.session.violations.map(({ invariant }) => invariant),
     exercise.session.violations.map(({ invariant }) => invariant),

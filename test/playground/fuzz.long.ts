@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, suite, type TestContext, test } from 'node:test';
 import type { Page } from 'playwright-core';
 import { Random } from '../../src/learn/simulation/random.ts';
-import { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { executeStory } from '../../src/learn/simulation/story/story.ts';
 import { closeBrowser, openBrowser, skip } from '../support/browser.ts';
 import {
   copyStoryFromPage,
@@ -43,7 +43,7 @@ async function fuzzAndReplay(t: TestContext, servers: string, kind: string, seed
   assert.equal(await count(page, '.violation'), 0);
 
   const story = await copyStoryFromPage(page);
-  const replay = tellStory(story);
+  const replay = executeStory(story);
   assert.equal(replay.text, story);
   assert.deepEqual(replay.violations, []);
   await page.click(key('lines all servers'));

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import type { Page } from 'playwright-core';
-import { ALL_CHOICES, formatChoice, PAXOS } from '../../src/learn/invent/choices.ts';
+import { ALL_DESIGNS, formatDesign, PAXOS_DESIGN } from '../../src/learn/invent/choices.ts';
 import { CHAPTERS } from '../../src/learn/invent/tour-chapters.ts';
 import { closeBrowser, openBrowser, skip } from '../support/browser.ts';
 import {
@@ -144,7 +144,7 @@ suite('Invent it in a browser', { skip }, () => {
     const side = await page.locator('#invent-side').boundingBox();
     assert.ok(answer !== null && side !== null && answer.y + answer.height <= side.y + side.height);
     await page.tap(key('answer promise'));
-    assert.equal(await readHash(page), `#invent=${formatChoice(PAXOS)}`);
+    assert.equal(await readHash(page), `#invent=${formatDesign(PAXOS_DESIGN)}`);
     await page.tap(key('invent-press'));
     assert.match(await page.innerText('#invent-verdict'), /C refuses “plum”: it has promised 3\.B/);
 
@@ -189,9 +189,9 @@ suite('Invent it in a browser', { skip }, () => {
           down + ' down';
       })()`);
     const counts: Record<string, number> = {};
-    for (const name of ALL_CHOICES.map(formatChoice)) {
+    for (const name of ALL_DESIGNS.map(formatDesign)) {
       await goTo(page, `${name}:99`);
-      if (name === formatChoice(PAXOS)) await goTo(page, 'tour/accept/promise:99');
+      if (name === formatDesign(PAXOS_DESIGN)) await goTo(page, 'tour/accept/promise:99');
       const picture = await readPicture();
       counts[picture] = (counts[picture] ?? 0) + 1;
     }

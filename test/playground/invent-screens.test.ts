@@ -1,28 +1,32 @@
 /** Tests the screens of "Invent it": the guided tour, and the panel with all 108 protocols. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Protocol, World } from '../../src/learn/invent/checker.ts';
+import { ClusterModel, type Protocol } from '../../src/learn/invent/checker.ts';
 import {
-  ALL_CHOICES,
+  ALL_DESIGNS,
   buildProtocol,
-  formatChoice,
-  PAXOS,
-  QUESTIONS,
+  DESIGN_QUESTIONS,
+  formatDesign,
+  PAXOS_DESIGN,
 } from '../../src/learn/invent/choices.ts';
-import { INVENTED_RULES, playRematches, rematchScreens } from '../../src/learn/invent/finale.ts';
+import {
+  compareAllSchedules,
+  INVENTED_RULES,
+  paxosReplayScreens,
+} from '../../src/learn/invent/finale.ts';
 import { Panel, type StartTrials } from '../../src/learn/invent/panel.ts';
 import { play } from '../../src/learn/invent/playback.ts';
-import type { Screen, StagePicture } from '../../src/learn/invent/screens.ts';
+import type { ClusterPicture, Screen } from '../../src/learn/invent/screens.ts';
 import { Tour } from '../../src/learn/invent/tour.ts';
-import { CHAPTERS, rulesAfter } from '../../src/learn/invent/tour-chapters.ts';
-import { type Outcome, runAllTrials } from '../../src/learn/invent/trials.ts';
+import { CHAPTERS, rulesAfterChapters } from '../../src/learn/invent/tour-chapters.ts';
+import { runAllTrials, type TrialOutcome } from '../../src/learn/invent/trials.ts';
 
-const FAILING = ALL_CHOICES.map(formatChoice).filter((name) => name !== formatChoice(PAXOS));
-const outcomesByProtocol = new Map<string, Outcome[]>();
+const FAILING = ALL_DESIGNS.map(formatDesign).filter((name) => name !== formatDesign(PAXOS_DESIGN));
+const outcomesByProtocol = new Map<string, TrialOutcome[]>();
 
 /** Checks each failing protocol once. The check of Paxos is slow, and stays pending. */
 const startTrials: StartTrials = (choice, onOutcome) => {
-  const name = formatChoice(choice);
+  const name = formatDesign(choice);
   if (!outcomesByProtocol.has(name) && FAILING.includes(name)) {
     outcomesByProtocol.set(name, [...runAllTrials(buildProtocol(choice))]);
   }
@@ -42,7 +46,7 @@ function openTour(address: string): Tour {
   return tour;
 }
 
-function stageOf(screen: Screen | undefined): StagePicture {
+function stageOf(screen: Screen | undefined): ClusterPicture {
   assert.equal(screen?.picture.kind, 'stage');
   return screen.picture;
 }
@@ -85,20 +89,20 @@ test('the panel ends with two values in one slot, or with a server down and none
 
 test('after any change of an answer, the panel shows where the old failure is stopped', () => {
   for (const name of FAILING) {
-    for (const { decision, answers } of QUESTIONS) {
+    for (const { decision, answers } of DESIGN_QUESTIONS) {
       for (const { key } of answers) {
         const panel = openPanel(name);
-        if (panel.choice[decision] === key) continue;
-        panel.choose(decision, key);
-        const label = `${name} to ${panel.address}`;
+        if (panel.design[decision] === key) continue;
+        panel.changeAnswer(decision, key);
+        const label = `${name} to ${panel.urlPosition}`;
         const [first, turned, last] = panel.screens as [Screen, Screen, Screen];
         assertTextMatchesPicture(first, label);
         if (first.narration.startsWith('The same schedule still fails.')) {
           assert.equal(first.tone, 'bad', label);
-          assert.notDeepEqual(panel.choice, PAXOS, label);
+          assert.notDeepEqual(panel.design, PAXOS_DESIGN, label);
           continue;
         }
-        assert.notEqual(stageOf(turned).turningServer, null, label);
+        assert.notEqual(stageOf(turned).divergingServer, null, label);
         assert.match(turned.takeaway, /^Before, /, label);
         assert.equal(stageOf(last).ending, 'agreed', label);
         for (const screen of [turned, last]) assertTextMatchesPicture(screen, label);
@@ -110,7 +114,7 @@ test('after any change of an answer, the panel shows where the old failure is st
 test("the panel's main button alone leads from any protocol to Paxos", () => {
   for (const name of FAILING) {
     const panel = openPanel(name);
-    for (let presses = 0; panel.address !== formatChoice(PAXOS); presses += 1) {
+    for (let presses = 0; panel.urlPosition !== formatDesign(PAXOS_DESIGN); presses += 1) {
       assert.ok(presses < 70, name);
       panel.advance();
     }
@@ -119,7 +123,10 @@ test("the panel's main button alone leads from any protocol to Paxos", () => {
 
 test('the first, the last and the longest answer are each wrong for most questions', () => {
   const questions = [
-    ...QUESTIONS.map(({ decision, answers }) => ({ answers, solution: PAXOS[decision] })),
+    ...DESIGN_QUESTIONS.map(({ decision, answers }) => ({
+      answers,
+      solution: PAXOS_DESIGN[decision],
+    })),
     ...CHAPTERS,
   ];
   type Answers = readonly { readonly key: string; readonly label: string }[];
@@ -131,33 +138,37 @@ test('the first, the last and the longest answer are each wrong for most questio
   for (const pick of strategies) {
     const wins = questions.map(({ answers, solution }) => pick(answers)?.key === solution);
     assert.ok(wins.filter(Boolean).length < questions.length / 2, String(pick));
-    assert.ok(wins.slice(0, QUESTIONS.length).includes(false), `panel: ${pick}`);
-    assert.ok(wins.slice(QUESTIONS.length).includes(false), `tour: ${pick}`);
+    assert.ok(wins.slice(0, DESIGN_QUESTIONS.length).includes(false), `panel: ${pick}`);
+    assert.ok(wins.slice(DESIGN_QUESTIONS.length).includes(false), `tour: ${pick}`);
   }
 });
 
 test("the tour's solutions add up to Paxos", () => {
-  assert.deepEqual(rulesAfter(CHAPTERS.length).protocol, buildProtocol(PAXOS));
+  assert.deepEqual(rulesAfterChapters(CHAPTERS.length).protocol, buildProtocol(PAXOS_DESIGN));
 });
 
 /** Asserts that the checker's model allows each step, and agrees that the last state is bad. */
 function assertModelFails(protocol: Protocol, failure: (typeof CHAPTERS)[number]['failure']) {
-  const world = new World(protocol, failure.proposers);
-  let state = world.start;
+  const world = new ClusterModel(protocol, failure.proposers);
+  let state = world.initialState;
   for (const step of failure.steps) {
-    if ('asked' in step) assert.equal(step.asked.length, world.quorum, failure.name);
-    const next = world.after(state, step);
+    if ('asked' in step) assert.equal(step.asked.length, world.acceptQuorum, failure.name);
+    const next = world.applyStep(state, step);
     assert.ok(next !== null, failure.name);
     state = next;
   }
-  if (failure.down === null) assert.equal(world.chosen(state).length, 2, failure.name);
-  else assert.notEqual(world.missed(state), null, failure.name);
-  assert.equal(play(protocol, failure).ending, failure.down === null ? 'conflict' : 'stuck');
+  if (failure.crashedServer === null)
+    assert.equal(world.chosenValues(state).length, 2, failure.name);
+  else assert.notEqual(world.findBlockingCrash(state), null, failure.name);
+  assert.equal(
+    play(protocol, failure).ending,
+    failure.crashedServer === null ? 'conflict' : 'stuck',
+  );
 }
 
 test("every failure of the tour is a failure in the checker's model", () => {
   for (const [index, { failure, answers }] of CHAPTERS.entries()) {
-    const { protocol } = rulesAfter(index);
+    const { protocol } = rulesAfterChapters(index);
     assertModelFails(protocol, failure);
     for (const answer of answers) {
       if (answer.failure) assertModelFails({ ...protocol, ...answer.rules }, answer.failure);
@@ -170,11 +181,11 @@ test('in the tour, a solution ends in agreement, and a wrong answer leads to a r
     for (const screen of openTour(`tour/${key}`).screens) assertTextMatchesPicture(screen, key);
     for (const answer of answers) {
       const tour = openTour(`tour/${key}/${answer.key}:99`);
-      for (const screen of tour.screens) assertTextMatchesPicture(screen, tour.address);
+      for (const screen of tour.screens) assertTextMatchesPicture(screen, tour.urlPosition);
       const isSolution = answer.key === solution;
-      assert.equal(tour.screens[tour.index]?.tone, isSolution ? 'good' : 'bad', tour.address);
+      assert.equal(tour.screens[tour.index]?.tone, isSolution ? 'good' : 'bad', tour.urlPosition);
       tour.advance();
-      assert.equal(tour.solved, isSolution ? index + 1 : index);
+      assert.equal(tour.solvedChapterCount, isSolution ? index + 1 : index);
       if (isSolution) continue;
       const screen = tour.screens[tour.index];
       assert.equal(screen?.title, question);
@@ -187,17 +198,17 @@ test('in the tour, a solution ends in agreement, and a wrong answer leads to a r
 test('the tour never loses progress going forward, and Back and URLs retrace every step', () => {
   const tour = new Tour();
   const addresses: string[] = [];
-  while (tour.address !== addresses.at(-1)) {
-    const { solved, address, screens, index } = tour;
+  while (tour.urlPosition !== addresses.at(-1)) {
+    const { solvedChapterCount: solved, urlPosition: address, screens, index } = tour;
     addresses.push(address);
     const reopened = openTour(address);
     assert.deepEqual(reopened.screens[reopened.index], screens[index]);
     tour.advance();
-    assert.ok(tour.solved >= solved, address);
+    assert.ok(tour.solvedChapterCount >= solved, address);
   }
-  assert.equal(tour.solved, CHAPTERS.length);
+  assert.equal(tour.solvedChapterCount, CHAPTERS.length);
   for (const address of addresses.toReversed()) {
-    assert.equal(tour.address, address);
+    assert.equal(tour.urlPosition, address);
     tour.back();
   }
   assert.equal(tour.canGoBack, false);
@@ -269,11 +280,11 @@ test('the finale lists one rule for each chapter of the tour', () => {
 });
 
 test('the finale shows Paxos choosing one value in all eight schedules of the tour', () => {
-  const rematches = playRematches();
+  const rematches = compareAllSchedules();
   assert.equal(rematches.length, 8);
   for (const rematch of rematches) {
-    assert.notEqual(rematch.before.ending, 'agreed', rematch.name);
-    const screens = rematchScreens(rematch);
+    assert.notEqual(rematch.underBrokenProtocol.ending, 'agreed', rematch.name);
+    const screens = paxosReplayScreens(rematch);
     assert.equal(chosenOn(screens.at(-1)).length, 1, rematch.name);
     for (const screen of screens) assertTextMatchesPicture(screen, rematch.name);
   }
@@ -286,5 +297,5 @@ test('an address that names no position is rejected, and changes nothing', () =>
   for (const address of [...addresses, 'yes,always,one,own:x']) {
     assert.equal(tour.open(address) || panel.open(address), false, address);
   }
-  assert.deepEqual([tour.address, panel.address], ['tour/ask:2', 'yes,first,all,own:1']);
+  assert.deepEqual([tour.urlPosition, panel.urlPosition], ['tour/ask:2', 'yes,first,all,own:1']);
 });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Uid, UNTOUCHED } from '../../src/composable-paxos.ts';
 import type { Memory, Protocol } from '../../src/learn/invent/checker.ts';
-import { buildProtocol, PAXOS } from '../../src/learn/invent/choices.ts';
+import { buildProtocol, PAXOS_DESIGN } from '../../src/learn/invent/choices.ts';
 import { memoryToSave, rolesOf } from '../../src/learn/invent/roles.ts';
 import { serverNames } from '../../src/learn/invent/scenarios.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
@@ -13,7 +13,7 @@ import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
 import { World } from '../../src/learn/simulation/world.ts';
 import { ByMyRules } from '../examples/by-my-rules.ts';
 
-const paxos = buildProtocol(PAXOS);
+const paxos = buildProtocol(PAXOS_DESIGN);
 const newestOf = (memory: Memory) => (memory as { newest?: number }).newest ?? 0;
 const WITH_OWN_FIELD: Protocol = {
   ...paxos,

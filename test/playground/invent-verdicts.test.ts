@@ -4,16 +4,19 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import type { Protocol } from '../../src/learn/invent/checker.ts';
-import { buildProtocol, PAXOS } from '../../src/learn/invent/choices.ts';
+import { buildProtocol, PAXOS_DESIGN } from '../../src/learn/invent/choices.ts';
 import { compareWithPaxos } from '../../src/learn/invent/compare-with-paxos.ts';
 import { findQuorumProblem } from '../../src/learn/invent/quorums.ts';
 import { runScenario, TWO_DIGIT_IDS } from '../../src/learn/invent/scenarios.ts';
-import { describeFault, faultTranscript } from '../../src/learn/invent/transcript.ts';
+import {
+  counterexampleTranscript,
+  describeCounterexample,
+} from '../../src/learn/invent/transcript.ts';
 import { formatVerdict } from '../../src/learn/invent/verdict.ts';
 import { checkText, paxosWith, type VerdictCase } from '../support/learner-protocols.ts';
 import { PROJECT } from '../support/project.ts';
 
-const paxos = buildProtocol(PAXOS);
+const paxos = buildProtocol(PAXOS_DESIGN);
 
 const UNCHECKABLE: readonly VerdictCase[] = [
   [
@@ -150,7 +153,7 @@ for (const [title, quorum, servers] of DISJOINT_QUORUMS) {
   test(`quorums of ${title} choose two values with ${servers} servers`, () => {
     const problem = findQuorumProblem({ ...paxos, quorum });
     assert.equal(problem?.description, `with ${servers} servers, two quorums need not intersect`);
-    assert.deepEqual(problem.fault?.chosen, ['plum', 'pear']);
+    assert.deepEqual(problem.counterexample?.chosen, ['plum', 'pear']);
   });
 }
 
@@ -172,10 +175,10 @@ test('ids that are sorted as text choose two values once an id has two digits', 
     const ids = accepted.map(({ id }) => id).sort();
     return accepted.find(({ id }) => id === ids.at(-1))?.value ?? own;
   };
-  const { fault } = runScenario({ ...paxos, propose }, TWO_DIGIT_IDS);
+  const { counterexample: fault } = runScenario({ ...paxos, propose }, TWO_DIGIT_IDS);
   assert.ok(fault !== null);
-  assert.equal(describeFault(fault), '"pear" is chosen, and then "plum"');
-  const words = faultTranscript(fault).flatMap((lines) => lines.map((line) => line.words));
+  assert.equal(describeCounterexample(fault), '"pear" is chosen, and then "plum"');
+  const words = counterexampleTranscript(fault).flatMap((lines) => lines.map((line) => line.words));
   assert.ok(words.includes('yes: I have accepted "plum" under 9.A'));
 });
 

@@ -13,59 +13,59 @@ import {
 import { explainWrongAnswer, findBlame } from '../../src/learn/invent/blame.ts';
 import {
   type Accepted,
-  OWN_VALUES,
   type Protocol,
   SERVERS,
+  VALUE_BY_PROPOSER,
 } from '../../src/learn/invent/checker.ts';
 import {
-  ALL_CHOICES,
+  ALL_DESIGNS,
   buildProtocol,
-  type Choice,
-  type Decision,
-  formatChoice,
-  PAXOS,
-  PLAIN_VOTE,
-  parseChoice,
-  QUESTIONS,
+  DESIGN_QUESTIONS,
+  type Design,
+  type DesignDecision,
+  formatDesign,
+  NAIVE_DESIGN,
+  PAXOS_DESIGN,
+  parseDesign,
 } from '../../src/learn/invent/choices.ts';
-import { buildMoments } from '../../src/learn/invent/moments.ts';
+import { counterexampleFrames } from '../../src/learn/invent/moments.ts';
 import { ownProtocol } from '../../src/learn/invent/own-protocol.ts';
 import { rolesOf } from '../../src/learn/invent/roles.ts';
 import {
-  describeFault,
-  faultTranscript,
+  counterexampleTranscript,
+  describeCounterexample,
   formatSchedule,
   formatTranscriptLine,
 } from '../../src/learn/invent/transcript.ts';
 import {
-  type Fault,
-  type Outcome,
+  type Counterexample,
   runAllTrials,
   runTrial,
   TRIALS,
+  type TrialOutcome,
 } from '../../src/learn/invent/trials.ts';
 import { findMissingParts, LISTINGS, splitAtElisions } from '../support/book.ts';
 
-const OUTCOMES = ALL_CHOICES.map((choice) => {
-  return { choice, outcome: [...runAllTrials(buildProtocol(choice))].at(-1) as Outcome };
+const OUTCOMES = ALL_DESIGNS.map((choice) => {
+  return { choice, outcome: [...runAllTrials(buildProtocol(choice))].at(-1) as TrialOutcome };
 });
 const FAULTS = OUTCOMES.flatMap(({ choice, outcome: { fault } }) =>
   fault === null ? [] : [{ choice, fault }],
 );
 
 test('of the 108 protocols, only Paxos passes all trials', () => {
-  assert.equal(new Set(ALL_CHOICES.map(formatChoice)).size, 108);
+  assert.equal(new Set(ALL_DESIGNS.map(formatDesign)).size, 108);
   const passing = OUTCOMES.filter(({ outcome }) => outcome.fault === null);
   assert.deepEqual(
     passing.map(({ choice }) => choice),
-    [PAXOS],
+    [PAXOS_DESIGN],
   );
   assert.equal(passing[0]?.outcome.trial.name, 'four rounds');
 });
 
-function faultOf(choice: Choice): Fault | null {
-  const protocolName = formatChoice(choice);
-  const found = OUTCOMES.find((entry) => formatChoice(entry.choice) === protocolName);
+function faultOf(choice: Design): Counterexample | null {
+  const protocolName = formatDesign(choice);
+  const found = OUTCOMES.find((entry) => formatDesign(entry.choice) === protocolName);
   assert.ok(found !== undefined);
   return found.outcome.fault;
 }
@@ -125,7 +125,10 @@ test('a custom protocol may mutate the memory object that it is given', () => {
       accepted.sort((a, b) => a.id - b.id).pop()?.value ?? own,
   });
   for (const trial of TRIALS.slice(0, -1)) {
-    assert.deepEqual(runTrial(mutatingProtocol, trial), runTrial(buildProtocol(PAXOS), trial));
+    assert.deepEqual(
+      runTrial(mutatingProtocol, trial),
+      runTrial(buildProtocol(PAXOS_DESIGN), trial),
+    );
   }
 });
 
@@ -133,21 +136,23 @@ test('an id that belongs to no proposal is shown as a plain number', () => {
   const accept: Protocol['accept'] = (memory, _id, value) => {
     return { ...memory, accepted: { id: memory.promised, value } };
   };
-  const outcome = [...runAllTrials({ ...buildProtocol(PLAIN_VOTE), accept })].at(-1);
+  const outcome = [...runAllTrials({ ...buildProtocol(NAIVE_DESIGN), accept })].at(-1);
   assert.ok(outcome?.fault);
-  const texts = faultTranscript(outcome.fault).flatMap((lines) => lines.map((line) => line.words));
+  const texts = counterexampleTranscript(outcome.fault).flatMap((lines) =>
+    lines.map((line) => line.words),
+  );
   assert.ok(texts.includes('yes: I have accepted "plum" under 0'));
 });
 
 test('the counterexamples for the protocols in the chapter have the expected lengths', () => {
   for (const [protocolName, steps] of PATH_TO_PAXOS) {
-    const choice = parseChoice(protocolName);
+    const choice = parseDesign(protocolName);
     assert.ok(choice !== null);
     assert.equal(faultOf(choice)?.schedule.length, steps, protocolName);
   }
-  assert.deepEqual(parseChoice('yes,always,one,own'), PLAIN_VOTE);
+  assert.deepEqual(parseDesign('yes,always,one,own'), NAIVE_DESIGN);
   for (const invalidName of ['', 'yes', 'yes,always,one,own,own', 'yes,always,one,toString']) {
-    assert.equal(parseChoice(invalidName), null, invalidName);
+    assert.equal(parseDesign(invalidName), null, invalidName);
   }
 });
 
@@ -157,7 +162,7 @@ type CreateInstance = (uid: Uid) => PaxosInstance<string>;
  * Replays a counterexample with these roles until they deviate from it. Returns the number of
  * completed steps, and the values that the learners announced.
  */
-function playWithRoles(create: CreateInstance, { world, schedule }: Fault) {
+function playWithRoles(create: CreateInstance, { world, schedule }: Counterexample) {
   const servers = Object.fromEntries(SERVERS.map((uid) => [uid, create(uid)]));
   const serverOf = (uid: Uid) => servers[uid] as PaxosInstance<string>;
   // A learner announces one value only, so each round is counted by a learner of its own.
@@ -166,7 +171,7 @@ function playWithRoles(create: CreateInstance, { world, schedule }: Fault) {
   const announced: string[] = [];
 
   for (const [index, { step, state }] of schedule.entries()) {
-    const { number, uid } = world.idOf(step.round);
+    const { number, uid } = world.idOfRound(step.round);
     if ('asked' in step) {
       const { proposer } = serverOf(uid);
       // A proposer has heard of every earlier round, as after a nack.
@@ -177,7 +182,9 @@ function playWithRoles(create: CreateInstance, { world, schedule }: Fault) {
         const answer = serverOf(server).receivePrepare(prepare);
         if (answer.type === 'promise') proposer.receivePromise(server, answer);
       }
-      const accept = proposer.state.leading ? proposer.accept(OWN_VALUES[uid] as string) : null;
+      const accept = proposer.state.leading
+        ? proposer.accept(VALUE_BY_PROPOSER[uid] as string)
+        : null;
       const value = state.rounds[step.round]?.value;
       if (accept === null || accept.proposalValue !== value) return { steps: index, announced };
       proposals.set(step.round, accept);
@@ -197,8 +204,8 @@ test('every counterexample replays on the real roles, and chooses the same value
     const protocol = buildProtocol(choice);
     const create: CreateInstance = (uid) => rolesOf(protocol, uid, SERVERS, UNTOUCHED);
     const { steps, announced } = playWithRoles(create, fault);
-    assert.equal(steps, fault.schedule.length, formatChoice(choice));
-    assert.deepEqual([...new Set(announced)], fault.chosen, formatChoice(choice));
+    assert.equal(steps, fault.schedule.length, formatDesign(choice));
+    assert.deepEqual([...new Set(announced)], fault.chosen, formatDesign(choice));
   }
 });
 
@@ -206,17 +213,17 @@ test('unmodified Paxos rejects a step of each counterexample with two chosen val
   for (const { choice, fault } of FAULTS.filter(({ fault }) => fault.down === null)) {
     const create: CreateInstance = (uid) => PaxosInstance.restore(uid, 2, UNTOUCHED);
     const { steps, announced } = playWithRoles(create, fault);
-    assert.ok(steps < fault.schedule.length, formatChoice(choice));
-    assert.ok(announced.length <= 1, formatChoice(choice));
+    assert.ok(steps < fault.schedule.length, formatDesign(choice));
+    assert.ok(announced.length <= 1, formatDesign(choice));
   }
 });
 
 test('every counterexample can be shown on the stage, one message at a time', () => {
   for (const { choice, fault } of FAULTS) {
-    const moments = buildMoments(fault);
+    const moments = counterexampleFrames(fault);
     const last = moments.at(-1);
     assert.equal(last?.next, null);
-    assert.equal(last.steps, faultTranscript(fault).length, formatChoice(choice));
+    assert.equal(last.steps, counterexampleTranscript(fault).length, formatDesign(choice));
     for (const [index, { scene, told, next }] of moments.entries()) {
       assert.equal(told === '', index === 0);
       assert.equal(next === null, index === moments.length - 1);
@@ -225,7 +232,7 @@ test('every counterexample can be shown on the stage, one message at a time', ()
       for (const { from, to } of scene.messages) assert.notEqual(from, to);
     }
     const quorums = last.scene.groups.filter(({ isQuorum }) => isQuorum);
-    assert.equal(quorums.length, fault.down === null ? 2 : 0, formatChoice(choice));
+    assert.equal(quorums.length, fault.down === null ? 2 : 0, formatDesign(choice));
   }
 });
 
@@ -237,10 +244,10 @@ test('the chapter shows the shortest schedule of each protocol on the way to Pax
   );
   for (const { title, text } of listings) {
     const [, protocolName = '', description = ''] = /^`#invent=(.*)`: (.*)$/.exec(title) ?? [];
-    const fault = faultOf(parseChoice(protocolName) ?? PAXOS);
+    const fault = faultOf(parseDesign(protocolName) ?? PAXOS_DESIGN);
     assert.ok(fault !== null);
-    assert.equal(description, describeFault(fault));
-    const lines = faultTranscript(fault).map((step) => step.map(formatTranscriptLine));
+    assert.equal(description, describeCounterexample(fault));
+    const lines = counterexampleTranscript(fault).map((step) => step.map(formatTranscriptLine));
     assert.deepEqual(findMissingParts(formatSchedule(lines).join('\n'), splitAtElisions(text)), []);
   }
 });
@@ -248,47 +255,51 @@ test('the chapter shows the shortest schedule of each protocol on the way to Pax
 test('each failure is blamed on at most two answers, each with an explanation', () => {
   for (const { choice, fault } of FAULTS) {
     const { decisions, step } = findBlame(choice, fault);
-    assert.ok(decisions.length <= 2 && step < faultTranscript(fault).length, formatChoice(choice));
+    assert.ok(
+      decisions.length <= 2 && step < counterexampleTranscript(fault).length,
+      formatDesign(choice),
+    );
     for (const decision of decisions) assert.notEqual(explainWrongAnswer(choice, decision), '');
   }
 });
 
 /** Counts the changes needed to reach Paxos if the blamed answer is always the one replaced. */
-function changesFrom(start: Choice, replace: (choice: Choice, decision: Decision) => Choice) {
+function changesFrom(start: Design, replace: (choice: Design, decision: DesignDecision) => Design) {
   let choice = start;
   let changes = 0;
   for (let fault = faultOf(choice); fault !== null; fault = faultOf(choice)) {
     const [decision] = findBlame(choice, fault).decisions;
-    assert.ok(decision !== undefined && changes < 10, formatChoice(start));
+    assert.ok(decision !== undefined && changes < 10, formatDesign(start));
     choice = replace(choice, decision);
     changes += 1;
   }
-  assert.deepEqual(choice, PAXOS);
+  assert.deepEqual(choice, PAXOS_DESIGN);
   return changes;
 }
 
 test('an answer is blamed at the step where Paxos would have acted differently', () => {
-  const choice = parseChoice('promise,unless,majority,highest') as Choice;
+  const choice = parseDesign('promise,unless,majority,highest') as Design;
   // C has accepted under 3.B, and now accepts the older 2.A.
-  const blame = findBlame(choice, faultOf(choice) as Fault);
+  const blame = findBlame(choice, faultOf(choice) as Counterexample);
   assert.deepEqual(blame, { decisions: ['accept'], step: 4 });
 });
 
 test('from any protocol, fixing the blamed answers leads to Paxos in four changes at most', () => {
-  for (const start of ALL_CHOICES) {
+  for (const start of ALL_DESIGNS) {
     const changes = changesFrom(start, (choice, decision) => {
-      return { ...choice, [decision]: PAXOS[decision] };
+      return { ...choice, [decision]: PAXOS_DESIGN[decision] };
     });
     assert.ok(changes <= 4);
   }
 });
 
 test('trying the next answer reaches Paxos within nine changes', () => {
-  const next = (choice: Choice, decision: Decision): Choice => {
-    const answers = QUESTIONS.find((question) => question.decision === decision)?.answers ?? [];
+  const next = (choice: Design, decision: DesignDecision): Design => {
+    const answers =
+      DESIGN_QUESTIONS.find((question) => question.decision === decision)?.answers ?? [];
     const index = answers.findIndex(({ key }) => key === choice[decision]);
     return { ...choice, [decision]: answers[(index + 1) % answers.length]?.key ?? '' };
   };
-  assert.equal(changesFrom(PLAIN_VOTE, next), 5);
-  for (const start of ALL_CHOICES) assert.ok(changesFrom(start, next) <= 9);
+  assert.equal(changesFrom(NAIVE_DESIGN, next), 5);
+  for (const start of ALL_DESIGNS) assert.ok(changesFrom(start, next) <= 9);
 });

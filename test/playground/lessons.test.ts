@@ -9,7 +9,7 @@ import { fitSlots } from '../../src/learn/playground/chosen-strip.ts';
 import { GOALS } from '../../src/learn/playground/goals.ts';
 import { checkLesson, Lesson } from '../../src/learn/playground/lesson.ts';
 import {
-  firstDeliveredFlight,
+  firstDeliveredMessage,
   formatStepLabel,
 } from '../../src/learn/playground/lesson-commands.ts';
 import { LESSON_FOLLOW_UPS, lessonSlug } from '../../src/learn/playground/lesson-follow-ups.ts';
@@ -17,14 +17,14 @@ import { quorumAttempts } from '../../src/learn/playground/quorum-attempts.ts';
 import {
   possibleQuorums,
   type Scene,
-  type ServerOnStage,
-  sharedServers,
+  type SceneServer,
+  serversInBothGroups,
 } from '../../src/learn/playground/scene.ts';
 import { buildScene } from '../../src/learn/playground/scene-of-run.ts';
-import { readScript, writeScript } from '../../src/learn/playground/script.ts';
+import { formatScript, parseScript } from '../../src/learn/playground/script.ts';
 import { parseFragment } from '../../src/learn/playground/share.ts';
 import { buildSketch } from '../../src/learn/playground/sketch.ts';
-import { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { executeStory } from '../../src/learn/simulation/story/story.ts';
 import { projectUrl } from '../support/project.ts';
 
 const DIRECTORY = projectUrl('test/stories/lessons/');
@@ -46,13 +46,13 @@ function loadLesson(name: string): Lesson {
 }
 
 function currentScene({ session, nextCommands }: Lesson): Scene {
-  const scene = buildScene(session, firstDeliveredFlight(nextCommands, session.stage));
+  const scene = buildScene(session, firstDeliveredMessage(nextCommands, session.stage));
   assert.ok(scene !== null);
   return scene;
 }
 
 /** Formats a server's chain, for example `#1 ★ bread | #2 milk 2.A`. */
-function formatChain({ chain }: ServerOnStage): string {
+function formatChain({ chain }: SceneServer): string {
   const instances = chain.map(({ number, isChosen, value, id }) =>
     [`#${number}`, isChosen ? '★' : '', value, id].filter((word) => word !== '').join(' '),
   );
@@ -62,7 +62,7 @@ function formatChain({ chain }: ServerOnStage): string {
 suite('Each lesson', () => {
   for (const { name, story } of LESSONS) {
     test(`${name} matches the servers' output, and has valid steps and answers`, () => {
-      const { text, violations } = tellStory(story);
+      const { text, violations } = executeStory(story);
       if (process.env['REWRITE'] === '1') writeFileSync(new URL(`${name}.txt`, DIRECTORY), text);
       else assert.equal(text, story);
       const expected = EXPECTED_VIOLATIONS[lessonSlug(name)] ?? [];
@@ -71,13 +71,13 @@ suite('Each lesson', () => {
         expected,
       );
       checkLesson(story);
-      assert.deepEqual(readScript(writeScript(readScript(story))), readScript(story));
+      assert.deepEqual(parseScript(formatScript(parseScript(story))), parseScript(story));
     });
 
     test(`${name} has a new heading at every step, and a button label for the next`, () => {
       const lesson = new Lesson(story);
       const headings = new Set<string>();
-      for (let pressed = 0; pressed <= lesson.presses; pressed += 1) {
+      for (let pressed = 0; pressed <= lesson.stepCount; pressed += 1) {
         lesson.goTo(pressed);
         headings.add(lesson.page.heading);
         assert.ok(lesson.page.paragraphs.length > 0, lesson.page.heading);
@@ -85,7 +85,7 @@ suite('Each lesson', () => {
         const message = `STEP_LABELS has no label for ${lesson.nextCommands.join(', ')}`;
         assert.notEqual(formatStepLabel(lesson.nextCommands), 'Go on', message);
       }
-      assert.equal(headings.size, lesson.presses + 1);
+      assert.equal(headings.size, lesson.stepCount + 1);
     });
 
     test(`${name} links to its own goal and to a section of the book`, () => {
@@ -125,14 +125,14 @@ suite('The lesson "orphan"', () => {
     assert.equal(asked?.text, 'What will C propose?');
     const before = lesson.verdict;
     assert.equal(before, null);
-    lesson.choose(0);
-    lesson.choose(7);
+    lesson.selectAnswer(0);
+    lesson.selectAnswer(7);
     assert.equal(lesson.answer, 0);
     lesson.goTo(5);
     assert.equal(lesson.verdict?.chosen, asked?.answers[0]);
     assert.equal(lesson.verdict?.right, asked?.answers[1]);
     lesson.goTo(4);
-    assert.deepEqual([lesson.answer, lesson.pressed], [0, 4]);
+    assert.deepEqual([lesson.answer, lesson.stepIndex], [0, 4]);
   });
 
   test('shows the promises, the disks, and the next message', () => {
@@ -140,7 +140,7 @@ suite('The lesson "orphan"', () => {
     lesson.goTo(4);
     const { stage, events } = lesson.session;
     assert.ok(stage !== null);
-    const next = firstDeliveredFlight(lesson.nextCommands, stage);
+    const next = firstDeliveredMessage(lesson.nextCommands, stage);
     assert.equal(next?.name, 'B->C promise 1st');
     const scene = currentScene(lesson);
     const [a, b, c] = scene.servers;
@@ -170,7 +170,7 @@ suite('The lesson "orphan"', () => {
  */
 const CLAIMS: readonly (readonly [
   claim: RegExp,
-  isTrue: (server: ServerOnStage, value: string) => boolean,
+  isTrue: (server: SceneServer, value: string) => boolean,
 ])[] = [
   [
     /\b([A-C](?: and [A-C])?) (?:accepts|has accepted|have accepted|have both saved) "(\w+)"/g,
@@ -207,7 +207,7 @@ test('every statement about a server in the text of a lesson matches its simulat
   let claims = 0;
   for (const { name, story } of LESSONS) {
     const lesson = new Lesson(story);
-    for (let pressed = 0; pressed <= lesson.presses; pressed += 1) {
+    for (let pressed = 0; pressed <= lesson.stepCount; pressed += 1) {
       lesson.goTo(pressed);
       const { heading, paragraphs } = lesson.page;
       const { servers } = currentScene(lesson);
@@ -257,7 +257,7 @@ suite('The list of chosen values in a lesson', () => {
   test('has every value that a lesson calls chosen', () => {
     for (const { name, story } of LESSONS) {
       const lesson = new Lesson(story);
-      for (let pressed = 0; pressed <= lesson.presses; pressed += 1) {
+      for (let pressed = 0; pressed <= lesson.stepCount; pressed += 1) {
         lesson.goTo(pressed);
         const text = [lesson.page.heading, ...lesson.page.paragraphs].join(' ');
         const values = currentScene(lesson).chosen.flatMap((slot) => slot.values);
@@ -285,7 +285,7 @@ suite('The groups of servers that a lesson highlights', () => {
     lesson.goTo(pressed);
     const scene = currentScene(lesson);
     const groups = scene.groups.map(({ label, uids }) => `${label}: ${uids.toSorted().join(' ')}`);
-    return [...groups, sharedServers(scene).join(' ')];
+    return [...groups, serversInBothGroups(scene).join(' ')];
   }
 
   test('show that any two quorums share a server', () => {
@@ -358,7 +358,7 @@ suite('The lesson "nobody-leads"', () => {
 
   test('ends with the same command order on every server', () => {
     const order = '#2 ★ set fan 3 | #4 ★ set lamp on | #5 ★ set lamp off';
-    assert.deepEqual(serversAt(lesson.presses).map(formatChain), [order, order, order]);
+    assert.deepEqual(serversAt(lesson.stepCount).map(formatChain), [order, order, order]);
   });
 });
 
@@ -403,7 +403,7 @@ suite('Lesson validation', () => {
 
   test('rejects a newer story format, and suggests a newer version', () => {
     const story = '# story format 3\n\ncluster A B\n';
-    assert.throws(() => readScript(story), {
+    assert.throws(() => parseScript(story), {
       message: /^this story is of format 3, .* use a newer version/,
     });
   });
@@ -413,8 +413,8 @@ suite('Playground data written by version 1.0', () => {
   const story = readFileSync(new URL('story.txt', VERSION_1_DIRECTORY), 'utf8');
 
   test('a story opens, and its prose is not parsed as a question', () => {
-    assert.equal(tellStory(story).text, story);
-    const [heading, paragraph] = readScript(story);
+    assert.equal(executeStory(story).text, story);
+    const [heading, paragraph] = parseScript(story);
     assert.deepEqual(heading, { kind: 'paragraph', text: "A heading of somebody's own" });
     assert.ok(paragraph !== undefined && !('question' in paragraph));
   });
@@ -423,6 +423,6 @@ suite('Playground data written by version 1.0', () => {
     const url = readFileSync(new URL('playground-address.txt', VERSION_1_DIRECTORY), 'utf8').trim();
     const route = await parseFragment(url.slice(1));
     assert.ok(route?.kind === 'story');
-    assert.deepEqual(readScript(route.text), readScript(story));
+    assert.deepEqual(parseScript(route.text), parseScript(story));
   });
 });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
 import { suite, type TestContext, test } from 'node:test';
-import { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { executeStory } from '../../src/learn/simulation/story/story.ts';
 import { promptForCommands } from '../../src/programs/story/prompt.ts';
 import { runQuiz } from '../../src/programs/story/quiz.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
@@ -45,7 +45,7 @@ suite('npm run story', { concurrency: true }, () => {
     assert.match(printed, /there is nothing to redo/);
     const saved = readFileSync(file, 'utf8');
     assert.match(saved, /^submit A x$/m);
-    assert.equal(tellStory(saved).text, saved);
+    assert.equal(executeStory(saved).text, saved);
   });
 });
 

@@ -11,10 +11,10 @@ import {
 import { availableCommands } from '../../src/learn/playground/completion.ts';
 import { trySeed } from '../../src/learn/playground/find-violation.ts';
 import { GOALS } from '../../src/learn/playground/goals.ts';
-import { readScript, writeScript } from '../../src/learn/playground/script.ts';
+import { formatScript, parseScript } from '../../src/learn/playground/script.ts';
 import { encodeStoryFragment, parseFragment } from '../../src/learn/playground/share.ts';
 import { StorySession } from '../../src/learn/playground/story-session.ts';
-import { findBreak } from '../../src/learn/simulation/broken/all.ts';
+import { findBug } from '../../src/learn/simulation/broken/all.ts';
 import { Random } from '../../src/learn/simulation/random.ts';
 import { COMMANDS } from '../../src/learn/simulation/story/story.ts';
 import { projectUrl } from '../support/project.ts';
@@ -28,7 +28,7 @@ const STORIES = readdirSync(DIRECTORY).filter((name) => name.endsWith('.txt'));
 
 function runAutopilot(autopilot: Autopilot, session: StorySession, steps: number): void {
   for (let step = 0; step < steps && session.stage !== null; step += 1) {
-    for (const command of autopilot.next(session.stage)) session.do(command);
+    for (const command of autopilot.next(session.stage)) session.execute(command);
   }
 }
 
@@ -40,7 +40,7 @@ test('the playground shows, for each EPaxos server, the instances that it knows 
   );
   const open = () => session.stage?.cards.map(({ unfinished }) => unfinished);
   assert.deepEqual(open(), [[1], [], []]);
-  session.do('deliver all');
+  session.execute('deliver all');
   assert.deepEqual(open(), [[], [], []]);
 });
 
@@ -61,7 +61,7 @@ suite('Playground autoplay', () => {
     assert.deepEqual(first.script, repeated.script);
     assert.notDeepEqual(first.script, other.script);
     assert.ok(first.events.some(({ event }) => event === 'chosen'));
-    assert.deepEqual(playAll(StorySession.ofStory(first.story())).events, first.events);
+    assert.deepEqual(playAll(StorySession.ofStory(first.toStory())).events, first.events);
   });
 
   test('delivers every message within the maximum delay', () => {
@@ -73,7 +73,7 @@ suite('Playground autoplay', () => {
       const keys = flights.map(({ from, to, seq }) => `${from}${to}${seq}`);
       for (const key of keys) sentMs.set(key, sentMs.get(key) ?? nowMs);
       for (const key of keys) assert.ok(nowMs - (sentMs.get(key) ?? 0) <= 80);
-      if (step === 20) session.do('submit B x');
+      if (step === 20) session.execute('submit B x');
       runAutopilot(autopilot, session, 1);
     }
     assert.ok(sentMs.size > 10);
@@ -93,7 +93,7 @@ suite('Playground autoplay', () => {
     };
     const first = play();
     session.goTo(place);
-    session.do('drop A->C prepare');
+    session.execute('drop A->C prepare');
     session.undo();
     const repeated = play();
     assert.deepEqual(repeated, first);
@@ -108,7 +108,7 @@ suite('Playground autoplay', () => {
       { ...plain, store: true, leaderless: true, seed: null, broken: null },
       ...['quorum-of-one', 'said-before-sync', 'lease-ends-with-member', 'applies-twice'].map(
         (name) => {
-          const broken = findBreak(name);
+          const broken = findBug(name);
           assert.ok(broken !== null);
           const { servers, store = false, leases, members = false } = broken;
           return { servers, store, leaderless: false, leases, members, seed: null, broken };
@@ -161,7 +161,7 @@ suite('Command completion', () => {
         availableCommands(stage).map((command) => [normalize(command), command]),
       );
       for (const command of commands.values()) {
-        session.do(command.replace('…', 'hello'));
+        session.execute(command.replace('…', 'hello'));
         session.goTo(place);
       }
     }
@@ -182,7 +182,7 @@ suite('Command completion', () => {
 suite('A playground URL', () => {
   for (const name of STORIES) {
     test(`round-trips the story ${name}`, async () => {
-      const text = writeScript(readScript(readFileSync(new URL(name, DIRECTORY), 'utf8')));
+      const text = formatScript(parseScript(readFileSync(new URL(name, DIRECTORY), 'utf8')));
       const fragment = await encodeStoryFragment(text);
       assert.deepEqual(await parseFragment(fragment), { kind: 'story', text });
       assert.ok(fragment.length < 2_500);
@@ -272,14 +272,14 @@ suite('A playground URL', () => {
 
 suite('The search for a violation', () => {
   test('also reports a violation that cannot be turned into a story', () => {
-    const rule = findBreak('repetition-is-news');
+    const rule = findBug('repetition-is-news');
     assert.ok(rule !== null);
     const found = trySeed(rule, SEED_WITHOUT_STORY);
     assert.deepEqual([found?.invariant, found?.story], [10, null]);
   });
 
   test('returns nothing for a seed that violates no invariant', () => {
-    const rule = findBreak('promises-to-anybody');
+    const rule = findBug('promises-to-anybody');
     assert.ok(rule !== null);
     assert.ok([1, 2, 3, 4, 5].some((seed) => trySeed(rule, seed) === null));
   });
@@ -333,16 +333,16 @@ suite('Goals', () => {
       const { goal, session } = startGoal(name);
       for (const command of commands) {
         assert.equal(goal.isReached(session), false, `before ${command}`);
-        session.do(command);
+        session.execute(command);
       }
-      assert.equal(goal.isReached(session), true, session.story());
+      assert.equal(goal.isReached(session), true, session.toStory());
     });
   }
 
   for (const { goal: name, why, commands } of NEAR_MISSES) {
     test(`${name} is not reached if ${why}`, () => {
       const { goal, session } = startGoal(name);
-      assert.equal(goal.isReached(doAll(session, ...commands)), false, session.story());
+      assert.equal(goal.isReached(doAll(session, ...commands)), false, session.toStory());
     });
   }
 });

@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { trySeed } from '../../src/learn/playground/find-violation.ts';
-import { findBreak } from '../../src/learn/simulation/broken/all.ts';
-import type { Break } from '../../src/learn/simulation/broken/layers.ts';
-import { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { findBug } from '../../src/learn/simulation/broken/all.ts';
+import type { Bug } from '../../src/learn/simulation/broken/layers.ts';
+import { executeStory } from '../../src/learn/simulation/story/story.ts';
 
 const MAX_SEEDS = 400;
 
 /** Returns the story of the first violating seed from `firstSeed` on, or '' if none is found. */
-function findFirstStory(rule: Break, firstSeed: number): string {
+function findFirstStory(rule: Bug, firstSeed: number): string {
   for (let seed = firstSeed; seed < firstSeed + MAX_SEEDS; seed += 1) {
     const story = trySeed(rule, seed)?.story ?? null;
     if (story !== null) return story;
@@ -35,12 +35,12 @@ const CASES = [
 ] as const;
 for (const [name, seed, expectedPattern] of CASES) {
   test(`the search turns a violation of ${name} into a story that reproduces it`, () => {
-    const rule = findBreak(name);
+    const rule = findBug(name);
     assert.ok(rule !== null);
     const story = findFirstStory(rule, seed);
     assert.match(story, expectedPattern);
-    const { violations, text } = tellStory(story);
+    const { violations, text } = executeStory(story);
     assert.ok(violations.some(({ invariant }) => rule.invariants.includes(invariant)));
-    assert.equal(tellStory(text).text, text);
+    assert.equal(executeStory(text).text, text);
   });
 }

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import type { Page } from 'playwright-core';
 import { Random } from '../../src/learn/simulation/random.ts';
-import { StoryTeller } from '../../src/learn/simulation/story/story.ts';
+import { StoryInterpreter } from '../../src/learn/simulation/story/story.ts';
 import { closeBrowser, openBrowser, skip } from '../support/browser.ts';
 import { key, openPlayground, pasteAndPlayStory } from '../support/playground-page.ts';
 
@@ -14,9 +14,9 @@ const MAX_START_MS = 500;
 
 /** Generates a story with this many commands, which deliver messages and submit values. */
 function longStory(commands: number): string {
-  const teller = new StoryTeller();
+  const teller = new StoryInterpreter();
   const script = ['cluster A B C', 'start A B C', 'deliver all'];
-  for (const command of script) teller.obey(command);
+  for (const command of script) teller.execute(command);
   const random = new Random('long');
   while (script.length < commands) {
     const [first] = teller.world?.inFlight ?? [];
@@ -24,7 +24,7 @@ function longStory(commands: number): string {
       first === undefined
         ? `submit ${random.pick(['A', 'B', 'C'])} v`
         : `deliver ${first.from}->${first.to} ${first.message.type} 1st`;
-    teller.obey(command);
+    teller.execute(command);
     script.push(command);
   }
   return script.join('\n\n');

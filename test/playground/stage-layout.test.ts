@@ -16,13 +16,13 @@ import {
   possibleMembershipChanges,
 } from '../../src/learn/playground/labels.ts';
 import { Lesson } from '../../src/learn/playground/lesson.ts';
-import { firstDeliveredFlight } from '../../src/learn/playground/lesson-commands.ts';
-import { flightToStageMessage } from '../../src/learn/playground/message-labels.ts';
-import { layOutPiles, type Piles } from '../../src/learn/playground/piles.ts';
-import { formatStageMessage, type MessageOnStage } from '../../src/learn/playground/scene.ts';
+import { firstDeliveredMessage } from '../../src/learn/playground/lesson-commands.ts';
+import { toSceneMessage } from '../../src/learn/playground/message-labels.ts';
+import { layOutMessageStacks, type StackLayout } from '../../src/learn/playground/piles.ts';
+import { formatSceneMessage, type SceneMessage } from '../../src/learn/playground/scene.ts';
 import { layOutScene, sceneArea } from '../../src/learn/playground/scene-layout.ts';
 import { buildScene } from '../../src/learn/playground/scene-of-run.ts';
-import type { Card, Membership } from '../../src/learn/playground/stage.ts';
+import type { Membership, ServerSnapshot } from '../../src/learn/playground/stage.ts';
 import type { StorySession } from '../../src/learn/playground/story-session.ts';
 import { Random } from '../../src/learn/simulation/random.ts';
 import type { Message } from '../../src/messages.ts';
@@ -59,10 +59,10 @@ function randomTraffic(servers: number, flights: number, seed: number) {
   const connections = uids.flatMap((a) => uids.filter((b) => b !== a).map((b) => [a, b] as const));
   const messages = Array.from(
     { length: connections.length === 0 ? 0 : flights },
-    (_, seq): MessageOnStage => {
+    (_, seq): SceneMessage => {
       const [from, to] = random.pick(connections);
       const type = random.pick(['prepare', 'nack', 'accept'] as const);
-      return flightToStageMessage({
+      return toSceneMessage({
         from,
         to,
         seq,
@@ -79,12 +79,16 @@ function layOutRandomStage(stage: Size, servers: number, flights: number, seed: 
   const { uids, flights: messages, cuts } = randomTraffic(servers, flights, seed);
   const { width, height } = cardSize(servers, stage);
   const centres = placeCards(uids, stage, { width, height });
-  const piles = layOutPiles(messages, cuts, centres, { width, height }, stage);
+  const piles = layOutMessageStacks(messages, cuts, centres, { width, height }, stage);
   const cards = [...centres].map(([uid, at]) => ({ name: uid, ...at, width, height }));
   return { cards, piles, labels: labelBoxes(piles), flights: messages };
 }
 
-function labelBoxes({ piles, others, cuts }: Piles): readonly (Box & { readonly name: string })[] {
+function labelBoxes({
+  piles,
+  others,
+  cuts,
+}: StackLayout): readonly (Box & { readonly name: string })[] {
   return [
     ...piles.map((pile) => ({ ...pile, name: `pile ${pile.from}${pile.to}` })),
     ...(others === null ? [] : [{ ...others.at, name: 'others' }]),
@@ -190,9 +194,9 @@ suite('The layout of the cluster view in the playground', () => {
 
   test('labels a message with its sender and its receiver', () => {
     const flight = { from: 'A', to: 'B', seq: 1, message: buildMessage('accept', 'A'), name: '' };
-    const message = flightToStageMessage(flight);
-    assert.equal(formatStageMessage(message), 'A → B accept 12.A #12 "a rather long…"');
-    assert.equal(formatStageMessage(message, true), 'A → B accept 12.A');
+    const message = toSceneMessage(flight);
+    assert.equal(formatSceneMessage(message), 'A → B accept 12.A #12 "a rather long…"');
+    assert.equal(formatSceneMessage(message, true), 'A → B accept 12.A');
   });
 });
 
@@ -212,10 +216,10 @@ suite('The cluster view of each lesson', () => {
   /** The scene after each step of each lesson. */
   const scenes = readdirSync(directory).flatMap((file) => {
     const lesson = new Lesson(readFileSync(new URL(file, directory), 'utf8'));
-    return Array.from({ length: lesson.presses + 1 }, (_, pressed) => {
+    return Array.from({ length: lesson.stepCount + 1 }, (_, pressed) => {
       lesson.goTo(pressed);
       const { session, nextCommands } = lesson;
-      const scene = buildScene(session, firstDeliveredFlight(nextCommands, session.stage));
+      const scene = buildScene(session, firstDeliveredMessage(nextCommands, session.stage));
       assert.ok(scene !== null);
       return { where: `${file}:${pressed}`, scene };
     });
@@ -244,7 +248,7 @@ suite('Membership in the cluster view of the playground', () => {
     );
   }
 
-  function findCard({ stage }: StorySession, uid: string): Card {
+  function findCard({ stage }: StorySession, uid: string): ServerSnapshot {
     const card = stage?.cards.find((candidate) => candidate.uid === uid);
     assert.ok(card !== undefined);
     return card;
@@ -252,7 +256,7 @@ suite('Membership in the cluster view of the playground', () => {
 
   test('a server without a vote is marked', () => {
     const card = findCard(startCluster(), 'A');
-    const status = (membership: Membership, condition: Card['condition']) =>
+    const status = (membership: Membership, condition: ServerSnapshot['condition']) =>
       formatServerStatus({ ...card, membership, condition }, 3);
     assert.equal(status('voting', 'running'), 'idle');
     assert.equal(status('passive', 'running'), 'no vote');
@@ -281,7 +285,7 @@ suite('Membership in the cluster view of the playground', () => {
       const session = sessionAfterCommands(`cluster ${cluster}`, `start ${uids}`);
       assert.ok(session.stage !== null);
       const command = exampleMembershipChange(session.stage);
-      session.do(command);
+      session.execute(command);
       return command;
     };
     assert.equal(

@@ -12,7 +12,7 @@ suite('A long session', () => {
     while (session.script.length < 500) {
       const { flights = [] } = session.stage ?? {};
       const flight = flights[0];
-      session.do(
+      session.execute(
         flight === undefined
           ? `submit ${random.pick(['A', 'B', 'C'])} v`
           : `deliver ${flight.name}`,
@@ -37,7 +37,7 @@ suite('A long session', () => {
     assert.ok(seekMs < Math.max(50, replayMs / 4), `${seekMs} ms; replayed in ${replayMs} ms`);
     const branchMs = measureMs(() => {
       session.goTo({ item: 499, moment: END });
-      session.do('wait 1');
+      session.execute('wait 1');
     });
     assert.ok(branchMs < Math.max(50, 3 * replayMs), `${branchMs} ms; replayed in ${replayMs} ms`);
   });

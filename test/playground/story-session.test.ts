@@ -3,16 +3,16 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { landmarkAfter } from '../../src/learn/playground/landmarks.ts';
 import {
+  formatScript,
   formatStoryComment,
   MAX_STORY_COMMANDS,
-  readScript,
-  writeScript,
+  parseScript,
 } from '../../src/learn/playground/script.ts';
 import { ordinal } from '../../src/learn/playground/stage.ts';
 import { CANNOT_SPLIT_MESSAGE, StorySession } from '../../src/learn/playground/story-session.ts';
 import { Random } from '../../src/learn/simulation/random.ts';
 import { escapeStoryValue } from '../../src/learn/simulation/story/escaping.ts';
-import { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { executeStory } from '../../src/learn/simulation/story/story.ts';
 import { printable } from '../../src/trace/printable.ts';
 import {
   assertReplayed,
@@ -61,12 +61,12 @@ suite('A value in a story', () => {
         random.pick(SPECIAL_TEXTS),
       ).join('');
       const story = `cluster A B\n\nstart A\n\nsubmit A ${escapeStoryValue(value)}\n`;
-      const replay = tellStory(story);
+      const replay = executeStory(story);
       assert.deepEqual(proposedValues(replay), [value]);
       assert.equal(printable(replay.text.replaceAll('\n', '')), replay.text.replaceAll('\n', ''));
-      assert.deepEqual(readScript(replay.text), readScript(story));
-      assert.equal(tellStory(replay.text).text, replay.text);
-      assert.equal(playAll(StorySession.ofStory(story)).story(), replay.text);
+      assert.deepEqual(parseScript(replay.text), parseScript(story));
+      assert.equal(executeStory(replay.text).text, replay.text);
+      assert.equal(playAll(StorySession.ofStory(story)).toStory(), replay.text);
     }
   });
 
@@ -78,21 +78,21 @@ suite('A value in a story', () => {
       ).join('');
       const raw = `a${special.replaceAll(/\r?\n/g, '')}z`;
       const story = `# ${raw}\n\ncluster A B\n\nstart A\n\nsubmit A ${raw}\n`;
-      const printed = tellStory(story).text.split('\n').map(printable).join('\n');
-      assert.deepEqual(readScript(printed), readScript(story));
-      assert.deepEqual(proposedValues(tellStory(printed)), proposedValues(tellStory(story)));
+      const printed = executeStory(story).text.split('\n').map(printable).join('\n');
+      assert.deepEqual(parseScript(printed), parseScript(story));
+      assert.deepEqual(proposedValues(executeStory(printed)), proposedValues(executeStory(story)));
       const session = quietCluster('A B');
-      session.do(`submit A ${raw}`);
-      assert.deepEqual(proposedValues(session), proposedValues(tellStory(story)));
+      session.execute(`submit A ${raw}`);
+      assert.deepEqual(proposedValues(session), proposedValues(executeStory(story)));
     }
   });
 });
 
 suite('A story script', () => {
-  test('round-trips through writeScript and readScript, for every story', () => {
+  test('round-trips through formatScript and parseScript, for every story', () => {
     for (const name of STORIES) {
-      const script = readScript(readStoryFile(name));
-      assert.deepEqual(readScript(writeScript(script)), script, name);
+      const script = parseScript(readStoryFile(name));
+      assert.deepEqual(parseScript(formatScript(script)), script, name);
     }
   });
 
@@ -105,12 +105,12 @@ suite('A story script', () => {
 
   test('is rejected if it has no command, or too many', () => {
     assert.throws(
-      () => readScript('# only words\n'),
+      () => parseScript('# only words\n'),
       /^Error: this text contains no story commands$/,
     );
-    assert.throws(() => readScript(''), /no story commands/);
+    assert.throws(() => parseScript(''), /no story commands/);
     const long = 'wait 1\n\n'.repeat(MAX_STORY_COMMANDS + 1);
-    assert.throws(() => readScript(long), /10001 commands, and at most 10000 are played/);
+    assert.throws(() => parseScript(long), /10001 commands, and at most 10000 are played/);
   });
 });
 
@@ -123,32 +123,32 @@ suite('StorySession', () => {
 
   test('records commands as a story, with undo and next', () => {
     const session = quietCluster();
-    session.do('submit A hello');
+    session.execute('submit A hello');
     assert.equal(session.stage?.flights.length, 2);
     assert.deepEqual(
       session.stage?.flights.map(({ name }) => name),
       ['A->B prepare 1st', 'A->C prepare 1st'],
     );
     const before = visibleSessionState(session);
-    session.do('deliver A->B prepare 1st');
+    session.execute('deliver A->B prepare 1st');
     const after = visibleSessionState(session);
     assert.ok(session.undo());
     assert.deepEqual({ ...visibleSessionState(session), script: [] }, { ...before, script: [] });
     assert.ok(session.hasNext && session.known.length === session.steps.length + 1);
     session.next();
     assert.deepEqual(visibleSessionState(session), after);
-    assert.match(session.story(), /deliver A->B prepare 1st\n----\n.*B ←A {2}prepare/);
+    assert.match(session.toStory(), /deliver A->B prepare 1st\n----\n.*B ←A {2}prepare/);
   });
 
   test('is left unchanged by a command that fails', () => {
     const session = quietCluster();
     const before = visibleSessionState(session);
     for (const command of ['start B Z', 'dance', 'deliver !', 'crash A at noon', 'break nothing']) {
-      assert.throws(() => session.do(command), Error);
+      assert.throws(() => session.execute(command), Error);
       assert.deepEqual(visibleSessionState(session), before);
     }
     assert.throws(
-      () => new StorySession().do('start A'),
+      () => new StorySession().execute('start A'),
       /^Error: a story must begin with `cluster`$/,
     );
   });
@@ -158,7 +158,7 @@ suite('StorySession', () => {
     const { script } = session;
     const end = visibleSessionState(session);
     session.goTo({ item: 8, moment: END });
-    session.do('submit C mine');
+    session.execute('submit C mine');
     assert.equal(session.script.length, 9);
     const ownRun = visibleSessionState(session);
     const [branch] = session.branches;
@@ -174,7 +174,7 @@ suite('StorySession', () => {
   });
 
   test('keeps all branches when the script is forked again at an earlier point', () => {
-    const story = readScript(readStoryFile('03-orphan.txt'));
+    const story = parseScript(readStoryFile('03-orphan.txt'));
     const session = playAll(new StorySession(story));
     const end = visibleSessionState(session);
     const ownScripts = [12, 5].map((item) => {
@@ -190,7 +190,7 @@ suite('StorySession', () => {
     const scripts = () => session.branches.map(({ script }) => script);
     for (let round = 0; round < 2; round += 1) {
       session.goTo({ item: 3, moment: 0 });
-      session.do(`submit B time ${round}`);
+      session.execute(`submit B time ${round}`);
       ownScripts.push(session.script);
       session.switchTo({ script: story, place: { item: 3, moment: END } });
       assert.deepEqual([session.script, session.place.item], [story, 3]);
@@ -200,25 +200,25 @@ suite('StorySession', () => {
   });
 
   test('passes branches made by the user to the next session, but not built-in stories', () => {
-    const given = readScript(readStoryFile('02-duel.txt'));
+    const given = parseScript(readStoryFile('02-duel.txt'));
     const first = new StorySession(given, true);
     first.goTo({ item: 8, moment: END });
-    assert.deepEqual(first.own, []);
-    first.do('submit C mine');
+    assert.deepEqual(first.userRuns, []);
+    first.execute('submit C mine');
     const ownRun = first.script;
     const [story] = first.branches;
     assert.ok(story !== undefined);
     first.switchTo(story);
 
-    const second = new StorySession(readScript('cluster A B\n\nstart A B\n'), true);
-    second.inherit(first);
+    const second = new StorySession(parseScript('cluster A B\n\nstart A B\n'), true);
+    second.inheritUserRuns(first);
     const third = quietCluster();
-    third.inherit(second);
+    third.inheritUserRuns(second);
     const scripts = ({ branches }: StorySession) => branches.map(({ script }) => script);
     assert.deepEqual([scripts(second), scripts(third)], [[ownRun], [ownRun]]);
 
     const fourth = new StorySession(given, true);
-    fourth.inherit(third);
+    fourth.inheritUserRuns(third);
     assert.deepEqual(scripts(fourth), [ownRun, third.script]);
     const [branch] = fourth.branches;
     assert.ok(branch !== undefined);
@@ -227,14 +227,14 @@ suite('StorySession', () => {
     assert.deepEqual(fourth.script, ownRun);
     // An equal branch is not listed twice.
     const fifth = new StorySession(ownRun);
-    fifth.inherit(fourth);
+    fifth.inheritUserRuns(fourth);
     assert.deepEqual(scripts(fifth), [third.script]);
   });
 
   test('is left unchanged if the branch to switch to cannot be executed', () => {
     const session = quietCluster();
     const before = visibleSessionState(session);
-    const script = readScript('cluster A B\n\ndance\n');
+    const script = parseScript('cluster A B\n\ndance\n');
     assert.throws(() => session.switchTo({ script, place: { item: 2, moment: 0 } }), /"dance"/);
     assert.deepEqual(visibleSessionState(session), before);
     assert.deepEqual(session.branches, []);
@@ -248,13 +248,13 @@ suite('StorySession', () => {
     for (let moment = 0; moment < momentCount - 1; moment += 1) {
       session.goTo({ item, moment });
       const shown = session.stage;
-      const copy = new StorySession(readScript(session.story()));
+      const copy = new StorySession(parseScript(session.toStory()));
       playAll(copy);
       assert.deepEqual(copy.stage, shown, `moment ${moment}`);
     }
     session.goTo({ item, moment: 2 });
     const { flights } = session.stage ?? { flights: [] };
-    session.do('drop all');
+    session.execute('drop all');
     assert.equal(session.stage?.flights.length, 0);
     assert.ok(flights.length > 0 && session.script.length === item + 3);
   });
@@ -265,7 +265,7 @@ suite('StorySession', () => {
     const allLines = session.lines;
     const counts = (session.steps.at(-1)?.moments ?? []).map((_, moment) => {
       session.goTo({ item, moment });
-      const replay = tellStory(session.story());
+      const replay = executeStory(session.toStory());
       assert.deepEqual(replay.events, session.events);
       const printed = session.lines.map(({ text }) => text);
       assert.deepEqual(
@@ -300,9 +300,9 @@ suite('StorySession', () => {
   test('redoes the command that was just undone, not an older one at the same place', () => {
     const session = quietCluster();
     const { place } = session;
-    session.do('submit A hello');
+    session.execute('submit A hello');
     session.goTo(place);
-    session.do('submit B other');
+    session.execute('submit B other');
     session.undo();
     session.goTo({ ...place, item: place.item - 1 });
     doAll(session, 'deliver all', 'submit A hello');
@@ -315,7 +315,7 @@ suite('StorySession', () => {
   test('has no story before the first command', () => {
     const session = StorySession.ofStory('# Words.\n\ncluster A\n');
     session.next();
-    assert.throws(() => session.story(), { message: 'no command has been executed yet' });
+    assert.throws(() => session.toStory(), { message: 'no command has been executed yet' });
   });
 
   test('finishes a command that cannot be split before it runs the next one', () => {
@@ -325,17 +325,17 @@ suite('StorySession', () => {
     const { item } = session.place;
     assert.ok((session.steps.at(-1)?.moments.length ?? 0) > 2);
     for (const action of [
-      () => session.do('crash B'),
-      () => session.story(),
-      () => session.done(),
+      () => session.execute('crash B'),
+      () => session.toStory(),
+      () => session.executedItems(),
     ]) {
       session.goTo({ item, moment: 0 });
       assert.ok(session.events.length < end.events.length);
       assert.throws(action, { message: CANNOT_SPLIT_MESSAGE });
       assert.deepEqual(visibleSessionState(session), end);
     }
-    session.do('crash B');
-    assert.equal(tellStory(session.story()).text, session.story());
+    session.execute('crash B');
+    assert.equal(executeStory(session.toStory()).text, session.toStory());
     session.undo();
     assert.deepEqual({ ...visibleSessionState(session), script: [] }, { ...end, script: [] });
   });
@@ -346,14 +346,14 @@ suite('StorySession', () => {
     const step = session.waitForTimer();
     assert.match(step?.item.text ?? '', /^wait [0-9]+$/);
     assert.ok(session.moment.events > events);
-    const copy = playAll(StorySession.ofStory(session.story()));
+    const copy = playAll(StorySession.ofStory(session.toStory()));
     assert.deepEqual(copy.events, session.events);
     assert.equal(quietCluster('A', '').waitForTimer(), null);
   });
 
   test('keeps only the first thousand states of a very long command, and its last', () => {
     const session = quietCluster('A B C', ' with leases');
-    const step = session.do('wait 3600000');
+    const step = session.execute('wait 3600000');
     assert.equal(step.moments.length, 1_001);
     assert.equal(session.moment.events, session.allEvents.length);
     assert.match(session.lines.at(-1)?.text ?? '', /^\([0-9]+ datagrams are in flight: no time/);
@@ -364,11 +364,11 @@ suite('StorySession', () => {
       ({ stage }, index) => stage?.nowMs === moments[index + 1]?.stage?.nowMs,
     );
     session.goTo({ item, moment: first });
-    assert.throws(() => session.do('drop all'), { message: CANNOT_SPLIT_MESSAGE });
+    assert.throws(() => session.execute('drop all'), { message: CANNOT_SPLIT_MESSAGE });
     const { moment } = session.place;
     assert.ok(moment > first && moment < first + 5);
     const { events } = session.moment;
-    session.do('in flight');
+    session.execute('in flight');
     assert.equal(session.moment.events, events);
     session.undo();
     assert.deepEqual(session.place, { item, moment });
@@ -376,15 +376,15 @@ suite('StorySession', () => {
 
   test('can replay up to the current position incrementally before a new command', () => {
     const session = playAll(StorySession.ofStory(readStoryFile('02-duel.txt')));
-    assert.deepEqual([...session.prepare()], []);
+    assert.deepEqual([...session.replayInAdvance()], []);
     session.goTo({ item: 8, moment: END });
-    assert.deepEqual([...session.prepare()], [1, 2, 3, 4, 5, 6, 7, 8]);
-    assert.deepEqual([...session.prepare()], []);
-    session.do('submit C mine');
-    const branch = session.undone;
+    assert.deepEqual([...session.replayInAdvance()], [1, 2, 3, 4, 5, 6, 7, 8]);
+    assert.deepEqual([...session.replayInAdvance()], []);
+    session.execute('submit C mine');
+    const branch = session.undoTarget;
     assert.equal(branch?.place.item, 8);
-    assert.deepEqual([...session.prepare(branch)], []); // that branch needs no replay
-    const copy = playAll(StorySession.ofStory(session.story()));
+    assert.deepEqual([...session.replayInAdvance(branch)], []); // that branch needs no replay
+    const copy = playAll(StorySession.ofStory(session.toStory()));
     assert.deepEqual(copy.events, session.events);
   });
 
@@ -406,11 +406,11 @@ suite('StorySession', () => {
 
   test('shortens a wait command if a new command is given in the middle of it', () => {
     const session = quietCluster('A B C', ' with leases');
-    session.do('wait 2000');
+    session.execute('wait 2000');
     const { item } = session.place;
     session.goTo({ item, moment: 0 });
     const shown = session.moment.events;
-    session.do('in flight');
+    session.execute('in flight');
     assert.equal(session.moment.events, shown);
     assert.match(session.script.at(-2)?.text ?? '', /^wait [0-9.]+$/);
   });
@@ -424,8 +424,8 @@ suite('StorySession', () => {
     );
     doAll(session, 'submit A x', 'submit B y', 'deliver all');
     assert.ok(session.violations.some(({ invariant }) => invariant === 1));
-    assert.match(session.story(), /^✗ violates 1\. Agreement: .+$/m);
-    assert.equal(playAll(StorySession.ofStory(session.story())).story(), session.story());
+    assert.match(session.toStory(), /^✗ violates 1\. Agreement: .+$/m);
+    assert.equal(playAll(StorySession.ofStory(session.toStory())).toStory(), session.toStory());
   });
 
   test('shows when the state of a server is not yet durable', () => {
@@ -435,7 +435,7 @@ suite('StorySession', () => {
       'start A B C',
       'deliver all',
     );
-    session.do('submit A x');
+    session.execute('submit A x');
     const card = session.stage?.cards[0];
     assert.deepEqual(card?.promisedId, { number: 2, uid: 'A' });
     assert.equal(card?.isDurable, false);
@@ -462,14 +462,14 @@ suite('StorySession', () => {
     const session = doAll(quietCluster(), 'submit A x', 'repeat A->B prepare');
     const names = () => session.stage?.flights.map(({ name }) => name);
     assert.deepEqual(names(), ['A->B prepare 1st', 'A->C prepare 1st', 'A->B prepare 2nd']);
-    session.do('hold back A->B prepare 2nd');
+    session.execute('hold back A->B prepare 2nd');
     assert.deepEqual(
       session.stage?.kept.map(({ name }) => name),
       ['A->B prepare 1st'],
     );
-    session.do('drop A->B prepare 1st');
+    session.execute('drop A->B prepare 1st');
     assert.deepEqual(names(), ['A->C prepare 1st']);
-    session.do('bring back A->B prepare 1st');
+    session.execute('bring back A->B prepare 1st');
     assert.deepEqual(names(), ['A->C prepare 1st', 'A->B prepare 1st']);
     assert.deepEqual(
       [1, 2, 3, 4, 11, 12, 21, 112].map(ordinal).join(' '),

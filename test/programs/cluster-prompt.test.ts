@@ -131,7 +131,7 @@ suite('The cluster prompt', () => {
       }
       await new Promise((resolve) => setImmediate(resolve));
       executed.push(line);
-      prompt.say(`did ${line}`);
+      prompt.printLine(`did ${line}`);
     }, controller.signal);
     input.end('one\n\ntwo\nnever\nthree\n');
     await running;

@@ -1,22 +1,22 @@
-/** Tests `LinesInOrder`, which merges the output of several processes by timestamp. */
+/** Tests `TimestampOrderedWriter`, which merges the output of several processes by timestamp. */
 import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
-import { LinesInOrder } from '../../src/programs/demo/lines.ts';
+import { TimestampOrderedWriter } from '../../src/programs/demo/lines.ts';
 
 /** Returns the timestamp that a server would print `ms` milliseconds from now. */
 function timestampAfter(ms: number): string {
   return new Date(Date.now() + ms).toISOString().slice(14, 23);
 }
 
-test('LinesInOrder sorts lines by timestamp, whichever process wrote first', async () => {
+test('TimestampOrderedWriter sorts lines by timestamp, whichever process wrote first', async () => {
   let output = '';
-  const lines = new LinesInOrder((text) => {
+  const lines = new TimestampOrderedWriter((text) => {
     output += text;
   });
   const a = new PassThrough();
   const b = new PassThrough();
-  const following = [lines.follow(a), lines.follow(b)];
+  const following = [lines.pipeFrom(a), lines.pipeFrom(b)];
   const first = timestampAfter(50);
   const second = timestampAfter(60);
   const third = timestampAfter(70);
@@ -26,7 +26,7 @@ test('LinesInOrder sorts lines by timestamp, whichever process wrote first', asy
   for (const stream of [a, b]) stream.end();
   await Promise.all(following);
   assert.equal(output, '');
-  lines.end();
+  lines.flush();
   assert.deepEqual(output.match(/first|second|and more|third|last/g), [
     'first',
     'second',
@@ -36,7 +36,7 @@ test('LinesInOrder sorts lines by timestamp, whichever process wrote first', asy
   ]);
 });
 
-test('LinesInOrder prints a buffered line even if no other line follows', async () => {
-  const output = await new Promise((resolve) => new LinesInOrder(resolve).say('hello'));
+test('TimestampOrderedWriter prints a buffered line even if no other line follows', async () => {
+  const output = await new Promise((resolve) => new TimestampOrderedWriter(resolve).print('hello'));
   assert.equal(output, 'hello\n');
 });

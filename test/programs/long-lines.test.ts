@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { executeStory } from '../../src/learn/simulation/story/story.ts';
 import { promptForValues } from '../../src/programs/client/prompt.ts';
 import { ClusterPrompt } from '../../src/programs/cluster/prompt.ts';
 import { checkLineLength, createLineReader } from '../../src/programs/common/line-input.ts';
@@ -114,10 +114,10 @@ test('a long line in a trace, history or story is reported with its line number'
 test('an error in a story quotes only the ends of a long command', () => {
   for (const command of ['', 'deliver !', 'break ', 'crash A at ']) {
     const story = `cluster A\n${command}${'x'.repeat(9_999)}`;
-    assert.throws(() => tellStory(story), /^Error: line 2: .{1,300}$/);
+    assert.throws(() => executeStory(story), /^Error: line 2: .{1,300}$/);
   }
 });
 
 test('a story refuses a long list of servers before it creates them', () => {
-  assert.throws(() => tellStory(`cluster${' A'.repeat(101)}`), /at most 100 servers, not 101$/);
+  assert.throws(() => executeStory(`cluster${' A'.repeat(101)}`), /at most 100 servers, not 101$/);
 });

@@ -42,7 +42,7 @@ suite('The live page in a browser', { skip }, () => {
     await live.page.keyboard.press('j');
     await live.addEvents(new TraceBuilder().startAll().events);
     assert.equal(await live.page.title(), 'Space-time diagram of A, B, C');
-    assert.ok(live.requestedUrls.every((url) => url.startsWith(live.server.address)));
+    assert.ok(live.requestedUrls.every((url) => url.startsWith(live.server.url)));
   });
 
   test('scrolls to new rows, unless the reader has scrolled up', async (t) => {
@@ -137,7 +137,7 @@ suite('The live page in a browser', { skip }, () => {
   test('reports that its server is gone, and reconnects when it is back', async (t) => {
     const live = await LivePageFixture.open(t);
     await live.addEvents(new TraceBuilder().startAll().events, 'one');
-    const port = Number(new URL(live.server.address).port);
+    const port = Number(new URL(live.server.url).port);
     await live.server.close();
     await live.waitForSelector('#connection:not(:empty)');
     assert.match(await live.text('#connection'), /^The server does not answer: trying again/);

@@ -60,7 +60,7 @@ class RecordingFollower implements TraceFollower {
   }
 
   readOn(): this {
-    while (this.traces.readOn(100));
+    while (this.traces.readBatch(100));
     return this;
   }
 }
@@ -250,10 +250,10 @@ suite('Followed trace files', () => {
     );
 
     appendFileSync(path, toNdjson(c.slice(0, 1)));
-    assert.deepEqual(reader.readOn().traces.leftOut, reader.leftOut);
+    assert.deepEqual(reader.readOn().traces.exclusionMessages, reader.leftOut);
     rmSync(path);
     writeFileSync(path, toNdjson(c));
-    assert.deepEqual(reader.readOn().traces.leftOut, []);
+    assert.deepEqual(reader.readOn().traces.exclusionMessages, []);
     assert.match(reader.notes.at(-1) ?? '', /c\.ndjson was replaced: reading it again$/);
     assert.equal(reader.events.length, events.length);
   });
@@ -320,7 +320,7 @@ suite('LiveRun', () => {
 
 suite('The HTTP server of the live page', () => {
   test('serves only the page and its events, with a strict CSP', async (t) => {
-    const { address: url } = await startServer(t);
+    const { url } = await startServer(t);
     const page = await httpRequest(url);
     assert.equal(page.status, 200);
     assert.match(page.body, /^<!doctype html>/);
@@ -339,7 +339,7 @@ suite('The HTTP server of the live page', () => {
   });
 
   test('accepts only local names and IP addresses in the Host header', async (t) => {
-    const { address: url } = await startServer(t, { port: 0, host: 'LOCALHOST' });
+    const { url } = await startServer(t, { port: 0, host: 'LOCALHOST' });
     // Through a tunnel the port differs, and in a container the address does.
     const own = ['localhost', 'LocalHost:9000', '127.0.0.1:1', '[::1]:9000', '192.0.2.7'];
     const others = ['attacker.example', 'localhost.attacker.example:80', '127.0.0.1.a'];
@@ -364,17 +364,17 @@ suite('The HTTP server of the live page', () => {
   test('pushes the page at first, and again whenever it changes', async (t) => {
     const server = await startServer(t);
     server.show(renderLivePage(NO_RUN, 'one'));
-    const events = readSentEvents(server.address);
+    const events = readSentEvents(server.url);
     const nextStatusLine = async () => extractStatusLine((await nextEvent(events)).data);
     assert.equal(await nextStatusLine(), 'one');
-    assert.ok(server.hasReaders);
+    assert.ok(server.hasSubscribers);
     for (const note of ['one', 'two', 'two', 'three']) server.show(renderLivePage(NO_RUN, note));
     assert.deepEqual([await nextStatusLine(), await nextStatusLine()], ['two', 'three']);
   });
 
   test('skips outdated pages for a slow reader', async (t) => {
     const server = await startServer(t);
-    const events = readSentEvents(server.address);
+    const events = readSentEvents(server.url);
     await nextEvent(events);
     for (let n = 1; n <= 50; n += 1) server.show(renderLivePage(NO_RUN, `${n}`.repeat(1_000_000)));
     let count = 1;
@@ -384,7 +384,7 @@ suite('The HTTP server of the live page', () => {
 
   test('sends a heartbeat every 15 s, since proxies close idle connections', async (t) => {
     t.mock.timers.enable({ apis: ['setInterval'] });
-    const { address: url } = await startServer(t);
+    const { url } = await startServer(t);
     const [response]: IncomingMessage[] = await once(request(`${url}events`).end(), 'response');
     t.mock.timers.tick(15_000);
     let sent = '';
@@ -396,7 +396,7 @@ suite('The HTTP server of the live page', () => {
   });
 
   test('reports that its port is in use', async (t) => {
-    const port = Number(new URL((await startServer(t)).address).port);
+    const port = Number(new URL((await startServer(t)).url).port);
     const reason = `^the page cannot be served at port ${port}: address already in use`;
     await assert.rejects(LiveServer.open(port), { message: new RegExp(reason) });
   });
@@ -462,7 +462,7 @@ suite('A live diagram', { concurrency: true }, () => {
       diagram.close();
       await following.catch(() => {});
     });
-    return { paths, said: outputLines, end: following, events: readSentEvents(diagram.address) };
+    return { paths, said: outputLines, end: following, events: readSentEvents(diagram.url) };
   }
 
   const threeServers = new TraceBuilder().startAll().record('A', { event: 'stop' });

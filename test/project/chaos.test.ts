@@ -8,7 +8,7 @@ import { suite, type TestContext, test } from 'node:test';
 import { Random } from '../../src/learn/simulation/random.ts';
 import { freePorts, LOOPBACK } from '../../src/programs/common/free-port.ts';
 import { NO_NETWORK_FAULTS, UdpRelay } from '../../src/programs/common/udp-relay.ts';
-import { lostState } from '../../src/state.ts';
+import { stateAfterDiskLoss } from '../../src/state.ts';
 import { ChaosCluster } from '../lab/chaos/cluster.ts';
 import { MembersChaos } from '../lab/chaos/members.ts';
 import { drawPlan } from '../lab/chaos/plan.ts';
@@ -29,7 +29,7 @@ test('a chaos run takes the members from the newest state file, not a stale one'
     const member = { address: `${LOOPBACK}:1`, role: 'voting' } as const;
     const roster = Object.fromEntries(voters.map((voter) => [voter, member]));
     const membership = { since: instanceNumber - 1, used: [], by: '', members: roster };
-    const state = { ...lostState(uid, ['A', 'B', 'C']), instanceNumber, membership };
+    const state = { ...stateAfterDiskLoss(uid, ['A', 'B', 'C']), instanceNumber, membership };
     writeFileSync(join(cluster.directory, 'state', `${uid}.json`), JSON.stringify(state));
   };
   const remainingUids = () => cluster.servers.map(({ uid }) => uid);
@@ -98,9 +98,9 @@ suite('UdpRelay', () => {
     ]);
     const relay = await UdpRelay.open(ports, new Random('a test'));
     t.after(() => relay.close());
-    const relayPortToB = parsePort(relay.clusterOf('A')['B']);
-    const relayPortToA = parsePort(relay.clusterOf('B')['A']);
-    assert.equal(parsePort(relay.clusterOf('A')['A']), ports.get('A'));
+    const relayPortToB = parsePort(relay.addressesSeenBy('A')['B']);
+    const relayPortToA = parsePort(relay.addressesSeenBy('B')['A']);
+    assert.equal(parsePort(relay.addressesSeenBy('A')['A']), ports.get('A'));
 
     a.send('one', relayPortToB, LOOPBACK);
     assert.deepEqual(await nextDatagram(b), ['one', relayPortToA]);
@@ -108,15 +108,15 @@ suite('UdpRelay', () => {
     a.send('lost', relayPortToB, LOOPBACK);
     b.send('two', relayPortToA, LOOPBACK);
     assert.deepEqual(await nextDatagram(a), ['two', relayPortToB]);
-    assert.equal(relay.lost, 1);
-    relay.mend([['A', 'B']]);
+    assert.equal(relay.lostCount, 1);
+    relay.heal([['A', 'B']]);
     const clientOfA = await openSocket(t); // a client in the process of A
     clientOfA.send('asked', relayPortToB, LOOPBACK);
     const [request, replyPort] = await nextDatagram(b);
     assert.equal(request, 'asked');
     b.send('answered', replyPort, LOOPBACK);
     assert.deepEqual(await nextDatagram(clientOfA), ['answered', relayPortToB]);
-    relay.weather = { ...NO_NETWORK_FAULTS, duplicate: 1, maxDelayMs: 1 };
+    relay.faults = { ...NO_NETWORK_FAULTS, duplicate: 1, maxDelayMs: 1 };
     const copies = [nextDatagram(b), nextDatagram(b, 2)];
     a.send('three', relayPortToB, LOOPBACK);
     assert.deepEqual(await Promise.all(copies), [

@@ -20,14 +20,14 @@ import { encodeTraceLine } from '../../src/beyond/trace/format.ts';
 import { EMPTY_CHAIN } from '../../src/chain.ts';
 import { buildDiagram, findFirstViolations } from '../../src/learn/diagram/diagram.ts';
 import { renderMermaid } from '../../src/learn/diagram/mermaid.ts';
-import { readScript } from '../../src/learn/playground/script.ts';
+import { parseScript } from '../../src/learn/playground/script.ts';
 import { encodeStoryFragment, parseFragment } from '../../src/learn/playground/share.ts';
 import {
   escapeStoryLine,
   escapeStoryValue,
   unescapeStoryValue,
 } from '../../src/learn/simulation/story/escaping.ts';
-import { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { executeStory } from '../../src/learn/simulation/story/story.ts';
 import { formatVerdict } from '../../src/learn/simulation/story/verdict.ts';
 import type { Message } from '../../src/messages.ts';
 import { readTraces } from '../../src/programs/common/read-traces.ts';
@@ -35,7 +35,7 @@ import { formatAddress, parseCluster } from '../../src/shell/config/cluster.ts';
 import { Failure } from '../../src/shell/runtime/failure.ts';
 import { parseJson } from '../../src/shell/runtime/text-file.ts';
 import { JsonStateFile, parseStateFile } from '../../src/shell/storage/json-state-file.ts';
-import { lostState, readServerState, type ServerState } from '../../src/state.ts';
+import { readServerState, type ServerState, stateAfterDiskLoss } from '../../src/state.ts';
 import { printable } from '../../src/trace/printable.ts';
 import { ANY_UID } from '../../src/wire/shapes.ts';
 import { eventsOfStory } from '../support/diagram-inputs.ts';
@@ -123,7 +123,7 @@ suite('Datagrams', () => {
 });
 
 const STATE: ServerState = {
-  ...lostState('A', UIDS),
+  ...stateAfterDiskLoss('A', UIDS),
   votesFrom: 1,
   promisedId: { number: 3, uid: 'B' },
   acceptedId: { number: 2, uid: 'C' },
@@ -314,7 +314,7 @@ suite('Cluster files', () => {
 function scripts(): string[] {
   return ['05-laggard', '26-cuts', '50-power-cut', '55-two-changes-at-once'].map((name) => {
     const story = readFileSync(join(PROJECT, 'test', 'stories', `${name}.txt`), 'utf8');
-    const items = readScript(story).filter(({ kind }) => kind === 'command');
+    const items = parseScript(story).filter(({ kind }) => kind === 'command');
     return items
       .slice(0, 7)
       .map((item) => item.text)
@@ -331,8 +331,8 @@ suite('Stories', () => {
   test('a damaged story is refused, or its transcript replays without a difference', () => {
     const typo = fc.oneof(text, fc.constantFrom('', 'Z', ' B', ' 0', '->', '\n', '\nshow\n'));
     return assertFailsCleanly(100, withTypo(scripts(), typo), (story) => {
-      const transcript = tellStory(story);
-      const replay = tellStory(transcript.text);
+      const transcript = executeStory(story);
+      const replay = executeStory(transcript.text);
       assert.equal(replay.text, transcript.text);
       if (transcript.violations.length === 0) assert.deepEqual(formatVerdict(replay), []);
     });
@@ -363,7 +363,7 @@ suite('Playground URLs', () => {
 suite('Traces', () => {
   const eventsFor = (value: string) => {
     const story = `cluster A B\nstart A B\nrequest A c1 x${escapeStoryValue(value)}\ndeliver all`;
-    return throughJson(tellStory(story).events);
+    return throughJson(executeStory(story).events);
   };
 
   test('readTraces returns the events that were written', (t) => {

@@ -11,7 +11,7 @@ import type { Uid } from '../../src/composable-paxos.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import type { ClientMessage, PeerMessage, Reply } from '../../src/messages.ts';
-import { lostState } from '../../src/state.ts';
+import { stateAfterDiskLoss } from '../../src/state.ts';
 import { MAX_WAITING } from '../../src/update-queue.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
@@ -22,13 +22,13 @@ const UIDS = ['C', 'A', 'B'];
 /** A test harness around server C. The test plays the other servers and the clients. */
 class Harness extends ReplicaHarness {
   constructor(replicaClass: ReplicaClass = PlainReplica, chain: Partial<ChainState> | null = null) {
-    const saved = { ...lostState('C', UIDS), instanceNumber: 3, votesFrom: 1, ...chain };
+    const saved = { ...stateAfterDiskLoss('C', UIDS), instanceNumber: 3, votesFrom: 1, ...chain };
     super(replicaClass, UIDS, chain === null ? null : saved);
     this.replica.start();
   }
 
   get waiting(): number {
-    return this.replica.waiting;
+    return this.replica.waitingCount;
   }
 
   /** Each answer and the client that got it, in order. */

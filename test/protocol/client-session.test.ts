@@ -70,7 +70,7 @@ class Harness {
   wait(ms: number): this {
     const untilMs = this.nowMs + ms;
     while (this.#timers.nextAtMs <= untilMs) {
-      const { act, atMs } = this.#timers.take() ?? {};
+      const { act, atMs } = this.#timers.pop() ?? {};
       this.nowMs = atMs ?? untilMs;
       act?.();
     }

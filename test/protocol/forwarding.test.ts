@@ -36,7 +36,7 @@ function startCluster(replicaClass: ReplicaClass = MasterReplica, seed = 1, uids
     wait,
     master,
     follower,
-    fire: (value: string) => follower.turn(() => follower.replica?.submit(value)),
+    fire: (value: string) => follower.runTurn(() => follower.replica?.submit(value)),
     forwards: () =>
       events.filter((event) => event.event === 'send' && event.message.type === 'forward'),
     outcomes: () =>
@@ -55,7 +55,7 @@ test('forwarded values are chosen in order, and equal values once each', () => {
   for (const value of ['x', 'y', 'x', 'x']) submitAtFollower(value);
   wait(1_000);
   assert.deepEqual(chosen(), ['x', 'y', 'x', 'x']);
-  assert.equal(follower.replica?.waiting, 0);
+  assert.equal(follower.replica?.waitingCount, 0);
 });
 
 test('a late copy of a forward has no effect at any server, even after all have restarted', () => {
@@ -70,7 +70,7 @@ test('a late copy of a forward has no effect at any server, even after all have 
   }
   wait(FAILOVER_MS);
   for (const machine of world.machines.values()) {
-    machine.turn(() => machine.replica?.receive(follower.uid, sent.message));
+    machine.runTurn(() => machine.replica?.receive(follower.uid, sent.message));
   }
   submitAtFollower('y');
   wait(1_000);
@@ -87,11 +87,11 @@ test('a value that is forwarded to a dead master is chosen under the next one', 
 
 test('a server that missed that its forwarded value was chosen catches up when it retries', () => {
   const { world, fire: submitAtFollower, wait, chosen, follower } = startCluster();
-  world.network.cut(UIDS.map((uid) => [uid, follower.uid]));
+  world.network.setCuts(UIDS.map((uid) => [uid, follower.uid]));
   submitAtFollower('x');
   submitAtFollower('y');
   wait(100);
-  world.network.cut([]);
+  world.network.setCuts([]);
   wait(FORWARD_RETRY_MS);
   assert.deepEqual(chosen(), ['x', 'y']);
 });
@@ -100,7 +100,7 @@ test('a server that is not master does not pass a forwarded value on', () => {
   const { wait, chosen, forwards, follower, master } = startCluster();
   const requestId = '0123456789abcdef-1-1';
   const message = { type: 'forward', instanceNumber: 2, requestId, value: 'x' } as const;
-  follower.turn(() => follower.replica?.receive(master.uid, message));
+  follower.runTurn(() => follower.replica?.receive(master.uid, message));
   wait(FAILOVER_MS);
   assert.deepEqual([chosen(), forwards()], [[], []]);
 });
@@ -140,7 +140,7 @@ test('without a master, a server holds a limited number of values until it stops
   const { replica, decisions, timers } = new ReplicaHarness(MasterReplica, UIDS);
   replica.start();
   for (let n = 0; n <= MAX_WAITING; n += 1) replica.submit('x');
-  assert.equal(replica.waiting, MAX_WAITING);
+  assert.equal(replica.waitingCount, MAX_WAITING);
   const last = decisions.at(-1);
   assert.ok(last?.event === 'update' && last.what === 'refused');
   replica.stop();
@@ -159,7 +159,7 @@ function withEnvironment(Base: ReplicaClass, change: (original: Environment) => 
 
 test('a server that has had no master for 30 seconds drops its values, and says so', () => {
   const { world, fire: submitAtFollower, wait, chosen, outcomes, follower } = startCluster();
-  world.network.cut(
+  world.network.setCuts(
     UIDS.flatMap(
       (uid) =>
         [
@@ -172,7 +172,7 @@ test('a server that has had no master for 30 seconds drops its values, and says 
   submitAtFollower('stale');
   wait(MAX_FORWARD_ATTEMPTS * FORWARD_RETRY_MS + 1);
   assert.equal(outcomes().at(-1)?.what, 'lost');
-  world.network.cut([]);
+  world.network.setCuts([]);
   wait(FAILOVER_MS);
   assert.deepEqual(chosen(), []);
 });
@@ -180,7 +180,7 @@ test('a server that has had no master for 30 seconds drops its values, and says 
 test('a clean stop waits until the forwarded values are chosen', () => {
   const { fire: submitAtFollower, wait, chosen, follower } = startCluster();
   for (const value of ['x', 'y', 'z']) submitAtFollower(value);
-  follower.retire();
+  follower.shutDown();
   submitAtFollower('too late');
   wait(100);
   assert.deepEqual([chosen(), follower.replica], [['x', 'y', 'z'], null]);
@@ -191,7 +191,7 @@ test('a new master queues the values that it held, in order and without forwardi
   master.crash('now', false);
   const others = [...world.machines.values()].filter((machine) => machine !== master);
   for (const machine of others) {
-    for (const n of [1, 2, 3]) machine.turn(() => machine.replica?.submit(`${machine.uid}${n}`));
+    for (const n of [1, 2, 3]) machine.runTurn(() => machine.replica?.submit(`${machine.uid}${n}`));
   }
   wait(FAILOVER_MS);
   for (const { uid, replica } of others) {
@@ -235,7 +235,7 @@ test('a nearly full store takes values held during a failover, until it is full'
   }
   wait(FAILOVER_MS);
   assert.deepEqual(
-    others.map((uid) => world.machine(uid).replica?.waiting),
+    others.map((uid) => world.machine(uid).replica?.waitingCount),
     [0, 0],
   );
   assert.ok(outcomes().some(({ what }) => what === 'chosen'));
@@ -273,8 +273,8 @@ test('a stopping server that wins the lease while it forwards hands the lease ba
       follower,
     } = startCluster(MasterReplica, seed, [...'ABCDE']);
     for (const value of ['x', 'y', 'z']) submitAtFollower(value);
-    follower.retire();
-    master.retire();
+    follower.shutDown();
+    master.shutDown();
     wait(4_000);
     assert.ok(
       [...world.machines.values()].some(({ replica }) => replica?.isMaster),
@@ -297,14 +297,14 @@ test('the remaining values expire if the first one is chosen while there is no m
     master: () => master,
     isMaster: () => false,
     newLinkId: () => 'A-00000000-1',
-    standingOf: () => standing,
+    requestStatus: () => standing,
     send: () => {},
     submit: () => {},
   });
   for (const value of ['first', 'stale']) forwarder.add(value);
   master = null;
   standing = 1;
-  forwarder.advanced();
+  forwarder.onChainAdvanced();
   harness.wait((MAX_FORWARD_ATTEMPTS + 1) * FORWARD_RETRY_MS);
   assert.deepEqual(outcomes, ['sent', 'held', 'chosen', 'lost']);
 });

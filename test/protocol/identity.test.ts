@@ -13,7 +13,7 @@ import type { VirtualDisk } from '../../src/learn/simulation/disk.ts';
 import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { World } from '../../src/learn/simulation/world.ts';
 import { clusterName, type PeerMessage } from '../../src/messages.ts';
-import { lostState, type ServerState } from '../../src/state.ts';
+import { type ServerState, stateAfterDiskLoss } from '../../src/state.ts';
 import { MAX_INSTANCE_LEAP, MAX_NUMBER_LEAP } from '../../src/trouble/plausibility.ts';
 import { MAX_NUMBER } from '../../src/wire/fields.ts';
 
@@ -38,7 +38,11 @@ function start(
     wrong: onViolation,
   });
   for (const [uid, changes] of Object.entries(states)) {
-    writeState(world.machine(uid).disk, { ...lostState(uid, uids), votesFrom: 1, ...changes });
+    writeState(world.machine(uid).disk, {
+      ...stateAfterDiskLoss(uid, uids),
+      votesFrom: 1,
+      ...changes,
+    });
   }
   for (const uid of running) world.machine(uid).start();
   const deliver = (to: Uid, from: Uid, message: PeerMessage) =>

@@ -33,7 +33,7 @@ function startCluster(seed: number, replicaClass: typeof TrackingReplica | typeo
   const termAt = (uid: Uid): MasterTermReport | null => {
     const { replica } = world.machine(uid);
     assert.ok(replica instanceof TrackingReplica || replica instanceof TrackingStore);
-    return replica.reign;
+    return replica.masterTerm;
   };
   return { world, leases, reignAt: termAt };
 }

@@ -52,11 +52,11 @@ function simulateLoad(load: Load): { instances: number; history: readonly Operat
       const isRead = load.reads && n % 2 === 0;
       const write = { type: 'request', value: `${client}-${n}` } as const;
       const question = isRead ? ({ type: 'read', isLocal: false } as const) : write;
-      clients.ask({ client: `c${client}`, question, options });
+      clients.enqueue({ client: `c${client}`, question, options });
     }
   }
   world.runUntil(1_000 * (1 + load.seconds));
-  assert.equal(clients.finish(), null);
+  assert.equal(clients.findContradiction(), null);
   return { instances: instances.size, history: clients.history };
 }
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import type { Uid } from '../../src/composable-paxos.ts';
-import { BREAKS } from '../../src/learn/simulation/broken/layers.ts';
+import { BASIC_SERVER_BUGS } from '../../src/learn/simulation/broken/layers.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { MasterReplica } from '../../src/learn/simulation/replicas.ts';
 import { World } from '../../src/learn/simulation/world.ts';
@@ -75,7 +75,7 @@ test('servers with correct clocks protect a lease from a server with a fast cloc
       world.runUntil(8_000 + 61 * seed);
       const master = uids.find((uid) => world.machine(uid).replica?.isMaster) ?? '';
       const others = uids.filter((uid) => uid !== master);
-      world.network.cut(
+      world.network.setCuts(
         others.flatMap((uid): [Uid, Uid][] => [
           [uid, master],
           [master, uid],
@@ -84,7 +84,7 @@ test('servers with correct clocks protect a lease from a server with a fast cloc
       world.runUntil(world.nowMs + 15_000);
       return violations.includes(8);
     }).length;
-  const broken = BREAKS.find(({ name }) => name === 'promises-to-anybody');
+  const broken = BASIC_SERVER_BUGS.find(({ name }) => name === 'promises-to-anybody');
   assert.equal(countRunsWithTwoMasters(MasterReplica), 0);
   assert.ok(countRunsWithTwoMasters(broken?.replicaClass ?? MasterReplica) > 0);
 });

@@ -21,7 +21,7 @@ import {
   MAX_BATCH_LINKS,
   MAX_PART_BYTES,
 } from '../../src/beyond/store/messages.ts';
-import { type Link, MAX_REMEMBERED_CLIENTS, type RequestedLink } from '../../src/chain.ts';
+import { type Link, MAX_REMEMBERED_CLIENTS, type UpdateWithRequestId } from '../../src/chain.ts';
 import type { ProposalId, Uid } from '../../src/composable-paxos.ts';
 import { clusterName, type Message } from '../../src/messages.ts';
 import { MAX_ENVELOPE_BYTES } from '../../src/shell/net/hmac-envelope.ts';
@@ -376,7 +376,7 @@ test('a batch may be as long as a value, and not a byte longer', () => {
   for (const character of WORST_CHARACTERS) {
     const largest = largestBatch(character);
     assert.equal(encodedBytes(largest.batch), MAX_BATCH_BYTES);
-    const [first, ...others] = largest.batch as RequestedLink[];
+    const [first, ...others] = largest.batch as UpdateWithRequestId[];
     const larger = { ...largest, batch: [{ ...first, update: `${first?.update}x` }, ...others] };
     assert.ok('message' in decodeText(acceptWithLink(JSON.stringify(largest))));
     assertTextRejected(acceptWithLink(JSON.stringify(larger)));
@@ -386,11 +386,11 @@ test('a batch may be as long as a value, and not a byte longer', () => {
 /** The largest batch: as many requests as allowed, the longest ids, and then this character. */
 function largestBatch(character: string): BatchLink {
   const linkId = (n: number) => `A-ffffffff-${9_000_000_000_000_000 + n}`;
-  const links = Array.from({ length: MAX_BATCH_LINKS }, (_, n): RequestedLink => {
+  const links = Array.from({ length: MAX_BATCH_LINKS }, (_, n): UpdateWithRequestId => {
     const client = n.toString(16).padStart(16, 'f');
     return { request: `${client}-${MAX_NUMBER}-${MAX_NUMBER}`, update: '', id: linkId(n) };
   });
-  const [first, ...others] = links as [RequestedLink, ...RequestedLink[]];
+  const [first, ...others] = links as [UpdateWithRequestId, ...UpdateWithRequestId[]];
   const left = MAX_BATCH_BYTES - encodedBytes(links);
   const text = character.repeat(Math.floor(left / (encodedBytes(character) - 2)));
   const padding = 'x'.repeat(left - encodedBytes(text) + 2);

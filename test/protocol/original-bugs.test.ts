@@ -12,19 +12,19 @@ import type { Link } from '../../src/chain.ts';
 import type { AcceptorState, Uid } from '../../src/composable-paxos.ts';
 import { PaxosInstance, Proposer } from '../../src/composable-paxos.ts';
 import type { Environment } from '../../src/environment.ts';
-import { BREAKS, NumberOneForAll } from '../../src/learn/simulation/broken/layers.ts';
+import { BASIC_SERVER_BUGS, NumberOneForAll } from '../../src/learn/simulation/broken/layers.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
-import { type StoryResult, tellStory } from '../../src/learn/simulation/story/story.ts';
-import type { PeerMessage, Promised, Question } from '../../src/messages.ts';
+import { executeStory, type StoryResult } from '../../src/learn/simulation/story/story.ts';
+import type { PeerMessage, PrepareOrAccept, Promised } from '../../src/messages.ts';
 import { ReplicatedValue } from '../../src/replicated-value.ts';
 import { projectUrl } from '../support/project.ts';
 
 type InjectBug = (Base: ReplicaClass) => ReplicaClass;
 
-/** Looks up a deliberately broken replica class in `BREAKS`. */
+/** Looks up a deliberately broken replica class in `BASIC_SERVER_BUGS`. */
 function findBreak(name: string): InjectBug {
-  const found = BREAKS.find((known) => known.name === name);
+  const found = BASIC_SERVER_BUGS.find((known) => known.name === name);
   assert.ok(found, `there is a break ${name}`);
   return () => found.replicaClass;
 }
@@ -46,7 +46,7 @@ function endsDifferently(broken: StoryResult, correct: StoryResult): boolean {
 /** 4: messages of a server to itself also go over the network. */
 function selfOverNetwork(Base: ReplicaClass): ReplicaClass {
   return class SelfOverNetwork extends Base {
-    protected override ask(question: Question): void {
+    protected override ask(question: PrepareOrAccept): void {
       this.environment.messenger.send([...this.peers, this.uid], question);
     }
   };
@@ -206,9 +206,9 @@ const BUGS: readonly {
 for (const { number, description, story, broken, isDetected } of BUGS) {
   test(`original bug ${number} is detected if reintroduced: ${description}`, () => {
     const text = readFileSync(projectUrl(`test/stories/${story}.txt`), 'utf8');
-    const correct = tellStory(text);
+    const correct = executeStory(text);
     assert.deepEqual(correct.violations, []);
-    const result = tellStory(text, broken);
+    const result = executeStory(text, broken);
     const numbers = result.violations.map(({ invariant }) => invariant);
     assert.ok(isDetected(result, correct), `violated: ${numbers.join(', ') || 'nothing'}`);
   });

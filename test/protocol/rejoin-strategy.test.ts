@@ -4,14 +4,14 @@ import { suite, test } from 'node:test';
 import { EMPTY_CHAIN } from '../../src/chain.ts';
 import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import type { PeerMessage } from '../../src/messages.ts';
-import { lostState } from '../../src/state.ts';
+import { stateAfterDiskLoss } from '../../src/state.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const UIDS = ['A', 'B', 'C'];
 
 suite('A server that has lost its votes', () => {
   function startWithLostState(): ReplicaHarness {
-    const server = new ReplicaHarness(PlainReplica, UIDS, lostState('A', UIDS));
+    const server = new ReplicaHarness(PlainReplica, UIDS, stateAfterDiskLoss('A', UIDS));
     server.replica.start();
     return server;
   }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
 import { MasterReplica } from '../../src/learn/simulation/replicas.ts';
-import { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { executeStory } from '../../src/learn/simulation/story/story.ts';
 import { safeInstance } from '../../src/trouble/rejoin-strategy.ts';
 import { exploreRejoin, type RejoinModelOptions } from '../lab/rejoin-explorer.ts';
 import { projectUrl } from '../support/project.ts';
@@ -50,7 +50,7 @@ test('rejoining one instance too early leads to two chosen values', () => {
       return earlierRule(1)(openInstances, this.quorum);
     }
   }
-  const { violations } = tellStory(story, () => TooSoon);
+  const { violations } = executeStory(story, () => TooSoon);
   assert.deepEqual(
     violations.map(({ invariant }) => invariant),
     [5, 1, 2, 11],

@@ -32,7 +32,14 @@ test('jump throws unless it moves the chain forward', () => {
 test('a server without layers reports no lease, no master and no waiting values', () => {
   const { replica } = new ReplicaHarness(ReplicatedValue as typeof PlainReplica, ['A', 'B', 'C']);
   replica.start();
-  const { hasLeases, master, leaseLeftMs, isMaster, waiting, votes } = replica;
+  const {
+    hasLeases,
+    master,
+    leaseLeftMs,
+    isMaster,
+    waitingCount: waiting,
+    canVote: votes,
+  } = replica;
   assert.deepEqual(
     { hasLeases, master, leaseLeftMs, isMaster, waiting, votes },
     { hasLeases: false, master: null, leaseLeftMs: 0, isMaster: false, waiting: 0, votes: true },

@@ -8,7 +8,12 @@ import {
   MAX_REMEMBERED_CLIENTS,
 } from '../../src/chain.ts';
 import { type ProposalId, type Uid, UNTOUCHED } from '../../src/composable-paxos.ts';
-import { acceptorOf, lostState, readServerState, type ServerState } from '../../src/state.ts';
+import {
+  acceptorOf,
+  readServerState,
+  type ServerState,
+  stateAfterDiskLoss,
+} from '../../src/state.ts';
 import { printable } from '../../src/trace/printable.ts';
 import { MAX_NUMBER, MAX_VALUE_BYTES, validateStateFields } from '../../src/wire/fields.ts';
 
@@ -60,7 +65,14 @@ test('a server reads the state that it has saved', () => {
   const promiseOnly = { ...FULL, acceptedId: null, acceptedValue: null };
   const justAccepted = { ...FULL, promisedId: FULL.acceptedId };
   const lease = { ...FULL, acceptedValue: { lease: null, id: link.id } };
-  for (const state of [FRESH, FULL, promiseOnly, justAccepted, lease, lostState('A', UIDS)]) {
+  for (const state of [
+    FRESH,
+    FULL,
+    promiseOnly,
+    justAccepted,
+    lease,
+    stateAfterDiskLoss('A', UIDS),
+  ]) {
     assert.deepEqual(readServerState(JSON.parse(JSON.stringify(state)), 'A', UIDS), state);
   }
 });

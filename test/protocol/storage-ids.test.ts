@@ -27,7 +27,7 @@ class Server {
   readonly uid: Uid;
   readonly uids: readonly Uid[];
   readonly quorum: number;
-  votes = true;
+  canVote = true;
   votesFrom: number | null = 1;
   hasState: boolean;
   record: IdRecord | null = null;
@@ -152,7 +152,7 @@ suite('StorageIdCheck', () => {
   test('lets each rejoin replace the id, and refuses the earlier states', () => {
     const [a, original] = [new Server('A'), new Server('B')];
     a.receive(original);
-    const waiting = Object.assign(new Server('B'), { votes: false, votesFrom: null });
+    const waiting = Object.assign(new Server('B'), { canVote: false, votesFrom: null });
     assert.deepEqual([a.receive(waiting), waiting.receive(a)], ['counts', 'counts']);
     assert.equal(rejoined('B', 9).receive(a), 'counts');
     assert.equal(a.receive(rejoined('B', 9)), 'counts');
@@ -176,10 +176,10 @@ suite('StorageIdCheck', () => {
   test('checks the id of a server as soon as that server has a vote', () => {
     const a = new Server('A');
     a.receive(new Server('B'));
-    const b = Object.assign(new Server('B'), { votes: false });
+    const b = Object.assign(new Server('B'), { canVote: false });
     const claim = a.check.claim();
     for (const _ of [1, 2]) assert.equal(b.receive(a, 'promise', claim), 'counts');
-    b.votes = true;
+    b.canVote = true;
     assert.equal(b.receive(a, 'promise', claim), 'stops');
   });
 
@@ -221,7 +221,7 @@ suite('StorageIdCheck', () => {
     const b = new Server('B');
     b.check.admitWithoutClaim('A', false);
     const upgraded = new Server('A', { isUpgraded: true });
-    upgraded.check.addOlderPeer('B', true);
+    upgraded.check.addLegacyPeer('B', true);
     assert.deepEqual([upgraded.receive(b), b.receive(upgraded)], ['counts', 'counts']);
   });
 

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { StoryTeller, tellStory } from '../../src/learn/simulation/story/story.ts';
+import { executeStory, StoryInterpreter } from '../../src/learn/simulation/story/story.ts';
 import { projectUrl } from '../support/project.ts';
 
 const DIRECTORY = projectUrl('test/stories/');
@@ -15,7 +15,7 @@ for (const name of STORIES) {
   test(`story ${name} matches its recorded output`, () => {
     const file = new URL(name, DIRECTORY);
     const story = readFileSync(file, 'utf8');
-    const { text, violations } = tellStory(story);
+    const { text, violations } = executeStory(story);
     assert.deepEqual(violations, []);
     if (process.env['REWRITE'] === '1') writeFileSync(file, text);
     else assert.equal(text, story);
@@ -25,50 +25,50 @@ for (const name of STORIES) {
 test('story commands need no empty line between them', () => {
   const apart = 'cluster A B\n\nstart A B\n\n# B hears A.\ndeliver all\n';
   const together = apart.replaceAll('\n\n', '\n');
-  assert.equal(tellStory(together).text, tellStory(apart).text);
-  assert.equal(tellStory(tellStory(together).text).text, tellStory(apart).text);
+  assert.equal(executeStory(together).text, executeStory(apart).text);
+  assert.equal(executeStory(executeStory(together).text).text, executeStory(apart).text);
 });
 
 /** Returns a story teller whose cluster has two messages in flight. */
-function tellerWith(kind = ''): StoryTeller {
-  const teller = new StoryTeller();
+function tellerWith(kind = ''): StoryInterpreter {
+  const teller = new StoryInterpreter();
   for (const command of [`cluster A B C${kind}`, 'start A B C', 'deliver all', 'submit A x']) {
-    teller.obey(command);
+    teller.execute(command);
   }
   return teller;
 }
 
 test('a story refuses a wait or a save time of more than an hour', () => {
-  const runLongWait = () => tellStory('cluster A B C\n\nstart A B C\n\nwait 9999999999999\n');
+  const runLongWait = () => executeStory('cluster A B C\n\nstart A B C\n\nwait 9999999999999\n');
   assert.throws(runLongWait, /^Error: line 5: a `wait` is an hour at most, 3600000 milliseconds$/);
   const teller = tellerWith();
   const nowMs = teller.world?.nowMs ?? 0;
-  assert.throws(() => teller.obey('wait 3600000.1'), /an hour at most/);
-  assert.throws(() => teller.obey('save takes 3600001 at A'), /^Error: a save takes an hour/);
+  assert.throws(() => teller.execute('wait 3600000.1'), /an hour at most/);
+  assert.throws(() => teller.execute('save takes 3600001 at A'), /^Error: a save takes an hour/);
   assert.equal(teller.world?.nowMs, nowMs);
-  teller.obey('drop all');
-  for (const uid of 'ABC') teller.obey(`stop ${uid}`);
-  teller.obey('wait 3600000');
+  teller.execute('drop all');
+  for (const uid of 'ABC') teller.execute(`stop ${uid}`);
+  teller.execute('wait 3600000');
   assert.equal(teller.world?.nowMs, nowMs + 3_600_000);
 });
 
 test('a story stops its clock while thousands of datagrams are in flight, and says so', () => {
   const teller = tellerWith(' with leases');
-  const [line] = teller.obey('wait 3600000').slice(-1);
+  const [line] = teller.execute('wait 3600000').slice(-1);
   assert.match(line?.text ?? '', /^\(20[0-9]{2} datagrams are in flight: no time passes until/);
   const nowMs = teller.world?.nowMs;
-  teller.obey('wait 1000');
+  teller.execute('wait 1000');
   assert.equal(teller.world?.nowMs, nowMs);
   assert.equal(teller.waitForTimer()?.command, 'wait 1');
   assert.equal(teller.world?.nowMs, nowMs);
-  teller.obey('drop all');
-  teller.obey('wait 1000');
+  teller.execute('drop all');
+  teller.execute('wait 1000');
   assert.equal(teller.world?.nowMs, (nowMs ?? 0) + 1_000);
 });
 
 test('waitForTimer waits for a distant timer in steps of at most an hour', () => {
   const teller = tellerWith(' with leases');
-  for (const uid of 'ABC') teller.obey(`save takes 3600000 at ${uid}`);
+  for (const uid of 'ABC') teller.execute(`save takes 3600000 at ${uid}`);
   for (let time = 0; time < 5; time += 1) {
     const { command = '' } = teller.waitForTimer() ?? {};
     const [, ms] = /^wait ([0-9]+)$/.exec(command) ?? [];
@@ -83,12 +83,12 @@ test('a story limits copied datagrams to a thousand, in flight or held back', ()
     const expectedError =
       /^Error: too many copies: at most 1000 datagrams may be in flight or put aside$/;
     assert.throws(() => {
-      for (let time = 0; time < 1_000; time += 1) teller.obey(command);
+      for (let time = 0; time < 1_000; time += 1) teller.execute(command);
     }, expectedError);
-    const counts = [inFlightCount(), teller.kept.length];
+    const counts = [inFlightCount(), teller.stashed.length];
     assert.ok(Math.max(...counts) > 500 && Math.max(...counts) <= 1_000, `${counts}`);
-    teller.obey('drop all');
-    teller.obey('bring back all');
+    teller.execute('drop all');
+    teller.execute('bring back all');
     assert.equal(inFlightCount(), counts[1]);
   }
 });

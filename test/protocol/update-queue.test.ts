@@ -9,7 +9,7 @@ import { ReplicaHarness } from '../support/replica-harness.ts';
 /** Gives the tests access to what only layers may call. */
 class TestReplica extends PlainReplica {
   giveUpAll(): void {
-    this.giveUp('for a test');
+    this.dropAll('for a test');
   }
 }
 
@@ -50,7 +50,7 @@ suite('UpdateQueue accepts', () => {
     for (let n = 1; n < MAX_WAITING; n += 1) server.submit('x');
     assert.deepEqual(server.updateEvents('refused'), []);
     server.submit('the last one', 'one too many');
-    assert.equal(server.replica.waiting, MAX_WAITING);
+    assert.equal(server.replica.waitingCount, MAX_WAITING);
     assert.deepEqual(server.updateEvents('refused'), [
       ['one too many', MAX_WAITING, '10000 requests are already waiting'],
     ]);
@@ -76,7 +76,7 @@ suite('UpdateQueue accepts', () => {
     assert.equal(server.updateEvents('refused').length, 1);
     (server.replica as TestReplica).giveUpAll();
     server.submit('short');
-    assert.equal(server.replica.waiting, 1);
+    assert.equal(server.replica.waitingCount, 1);
   });
 });
 

@@ -61,7 +61,7 @@ function openBook(
     const untilMs = nowMs + ms;
     while (timers.nextAtMs <= untilMs) {
       nowMs = timers.nextAtMs;
-      timers.take()?.act?.();
+      timers.pop()?.act?.();
       await new Promise(setImmediate);
     }
     nowMs = untilMs;
@@ -162,7 +162,7 @@ suite('AddressBook', () => {
     hosts['b.example'] = ['10.0.0.9'];
     hosts['c.example'] = ['10.0.0.8'];
     for (let second = 0; second < 100; second += 1) {
-      book.heard('C');
+      book.recordMessageFrom('C');
       await advance(1_000);
     }
     assert.deepEqual([addresses('B'), addresses('C')], [['10.0.0.9:1'], ['10.0.0.3:2']]);
@@ -177,7 +177,7 @@ suite('AddressBook', () => {
     await book.open();
     await advance(100);
     const before = lookups.length;
-    for (let n = 0; n < 100; n += 1) book.doubt();
+    for (let n = 0; n < 100; n += 1) book.refreshAll();
     await advance(1);
     assert.deepEqual(lookups.slice(before), [
       [100, 'b.example'],
@@ -185,7 +185,7 @@ suite('AddressBook', () => {
     ]);
     await advance(MIN_REFRESH_INTERVAL_MS);
     const lookupCount = lookups.length;
-    book.doubt();
+    book.refreshAll();
     assert.equal(lookups.length, lookupCount + 2);
   });
 

@@ -6,7 +6,7 @@ import { suite, type TestContext, test } from 'node:test';
 import { Command } from 'commander';
 import { fullServerCommand } from '../../src/beyond/shell/server-options.ts';
 import { readClientOptions } from '../../src/programs/client/options.ts';
-import { OTHER_FLAGS } from '../../src/shell/config/other-parts.ts';
+import { EXTENSION_FLAGS } from '../../src/shell/config/other-parts.ts';
 import { PLAIN_FLAGS, readPlainOptions } from '../../src/shell/plain-options.ts';
 import { onSignal, parseArguments } from '../../src/shell/program.ts';
 import { UsageError } from '../../src/shell/runtime/failure.ts';
@@ -107,7 +107,9 @@ suite('A mistyped flag', () => {
 
   test('for an optional feature is recognised by the basic server', async () => {
     await assert.rejects(readPlainOptions(['A', 'store']), /try: .* A --store$/);
-    const known = [...Object.values(PLAIN_FLAGS).flat(), ...OTHER_FLAGS].map(([flags]) => flags);
+    const known = [...Object.values(PLAIN_FLAGS).flat(), ...EXTENSION_FLAGS].map(
+      ([flags]) => flags,
+    );
     const entries = fullServerCommand().options.map(({ flags }) => flags);
     assert.deepEqual(known.toSorted(), entries.toSorted());
   });

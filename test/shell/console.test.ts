@@ -5,8 +5,8 @@ import { stripVTControlCharacters } from 'node:util';
 import chalk from 'chalk';
 import type { StatusReply } from '../../src/beyond/store/messages.ts';
 import {
-  type Decision,
   type EnvironmentEvent,
+  type ReplicaEvent,
   savedEvent,
   type TraceEvent,
 } from '../../src/beyond/trace/events.ts';
@@ -21,25 +21,30 @@ import type {
   Promised,
   Reply,
 } from '../../src/messages.ts';
-import { chalkPaint } from '../../src/shell/output/chalk-paint.ts';
-import { lostState, type ServerState } from '../../src/state.ts';
-import { ConsoleLines, type Paint, plainPaint, type TimeStyle } from '../../src/trace/console.ts';
+import { createColourScheme } from '../../src/shell/output/chalk-paint.ts';
+import { type ServerState, stateAfterDiskLoss } from '../../src/state.ts';
+import {
+  type ColourScheme,
+  ConsoleLines,
+  NO_COLOURS,
+  type TimeStyle,
+} from '../../src/trace/console.ts';
 import { columnsOf, printable, shorten } from '../../src/trace/printable.ts';
 import { MAX_NUMBER } from '../../src/wire/fields.ts';
 
-type EventBody = Decision | EnvironmentEvent;
+type EventBody = ReplicaEvent | EnvironmentEvent;
 
 interface Options {
   readonly uids?: readonly Uid[];
   readonly verbose?: boolean;
-  readonly paint?: Paint;
+  readonly paint?: ColourScheme;
   readonly time?: TimeStyle;
 }
 
 /** The lines of server A if all these events happen in one turn. */
 function renderLines(events: readonly EventBody[], options: Options = {}): string[] {
   const lines: string[] = [];
-  const { uids = ['A', 'B', 'C'], verbose = false, paint = plainPaint, time = 'short' } = options;
+  const { uids = ['A', 'B', 'C'], verbose = false, paint = NO_COLOURS, time = 'short' } = options;
   const write = (line: string) => lines.push(line);
   const console = new ConsoleLines({ uids, verbose, paint, time, write });
   for (const event of events) console.show({ at: 61_002.7, server: 'A', turn: 7, ...event });
@@ -57,7 +62,7 @@ const hello: Link = { update: 'hello', id: 'A-00000000-1' };
 const releasedLease: Link = { lease: null, id: 'A-00000000-3' };
 const round = { instanceNumber: 3, proposalId: id(2, 'A') };
 const peerRound = { instanceNumber: 3, proposalId: id(2, 'B') };
-const state: ServerState = { ...lostState('A', ['A']), instanceNumber: 3, votesFrom: 1 };
+const state: ServerState = { ...stateAfterDiskLoss('A', ['A']), instanceNumber: 3, votesFrom: 1 };
 
 const receive = (from: Uid | null, message: Message): EventBody => {
   return { event: 'receive', from, seq: 5, message };
@@ -303,7 +308,7 @@ test('the terminal shows the restored state at startup, and below it the layers'
 test('a buffered terminal line is printed before any event of the next handler', () => {
   const lines: string[] = [];
   const write = (line: string) => lines.push(line);
-  const console = new ConsoleLines({ uids: ['A', 'B'], verbose: false, paint: plainPaint, write });
+  const console = new ConsoleLines({ uids: ['A', 'B'], verbose: false, paint: NO_COLOURS, write });
   const prepare = receive('B', { type: 'prepare', ...peerRound });
   console.show({ at: 0, server: 'A', turn: 1, ...prepare });
   assert.equal(lines.length, 0);
@@ -511,7 +516,7 @@ test('a coloured line equals the plain one once its colour codes are removed', (
   chalk.level = 3;
   for (const uids of CLUSTERS) {
     const events = Object.values(eventsOfEveryKind('hello', 4)).flat();
-    const coloured = renderLines(events, { uids, verbose: true, paint: chalkPaint(uids) });
+    const coloured = renderLines(events, { uids, verbose: true, paint: createColourScheme(uids) });
     assert.deepEqual(
       coloured.map(stripVTControlCharacters),
       renderLines(events, { uids, verbose: true }),
@@ -527,7 +532,7 @@ test('every server has its own colour', (t) => {
   });
   chalk.level = 3;
   const uids = [...'ABCDEFGHI'];
-  const paint = chalkPaint(uids);
+  const paint = createColourScheme(uids);
   assert.equal(new Set(uids.map((uid) => paint.id(uid, 'x'))).size, uids.length);
   assert.equal(new Set(uids.map((uid) => paint.tag(uid, 'x'))).size, uids.length);
 });

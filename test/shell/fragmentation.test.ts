@@ -18,7 +18,7 @@ class Pair {
    * Sends a message from A to B, dropping datagram number `dropIndex`. Returns what B reassembles.
    */
   send(payload: Uint8Array, dropIndex = -1): Uint8Array | null {
-    const { datagrams, probe } = this.a.cut('B', payload);
+    const { datagrams, probe } = this.a.datagramsFor('B', payload);
     this.datagramCount = datagrams.length;
     const arrived = [...datagrams, ...(probe === null ? [] : [probe])].filter((datagram, index) => {
       return datagram.length <= this.mtuBytes && index !== dropIndex;
@@ -29,10 +29,10 @@ class Pair {
         if (datagram[0] === 120) reassembled = datagram;
         continue;
       }
-      const { whole, answer } = this.b.join('A', datagram);
+      const { whole, answer } = this.b.receive('A', datagram);
       if (whole !== null) reassembled = whole;
       if (answer !== null)
-        assert.deepEqual(this.a.join('B', answer), { whole: null, answer: null });
+        assert.deepEqual(this.a.receive('B', answer), { whole: null, answer: null });
     }
     return reassembled === null ? null : Uint8Array.from(reassembled);
   }
@@ -80,35 +80,37 @@ test('Fragmenter discards old incomplete messages and malformed fragments', () =
   const nothing = { whole: null, answer: null };
   const fragment = (number: number, index: number, count: number) =>
     Uint8Array.from([1, 0, 0, 0, number, 0, index, 0, count, 120]);
-  assert.deepEqual(fragmenter.join('B', fragment(1, 0, 2)), nothing);
-  for (let number = 2; number < 20; number += 1) fragmenter.join('B', fragment(number, 0, 2));
-  assert.deepEqual(fragmenter.join('B', fragment(1, 1, 2)), nothing);
-  assert.deepEqual(fragmenter.join('B', fragment(30, 5, 2)), nothing);
-  assert.deepEqual(fragmenter.join('B', fragment(30, 0, 0)), nothing);
-  assert.deepEqual(fragmenter.join('B', fragment(30, 0, 255)), nothing);
-  assert.equal(fragmenter.join('B', fragment(19, 1, 2)).whole?.length, 2);
+  assert.deepEqual(fragmenter.receive('B', fragment(1, 0, 2)), nothing);
+  for (let number = 2; number < 20; number += 1) fragmenter.receive('B', fragment(number, 0, 2));
+  assert.deepEqual(fragmenter.receive('B', fragment(1, 1, 2)), nothing);
+  assert.deepEqual(fragmenter.receive('B', fragment(30, 5, 2)), nothing);
+  assert.deepEqual(fragmenter.receive('B', fragment(30, 0, 0)), nothing);
+  assert.deepEqual(fragmenter.receive('B', fragment(30, 0, 255)), nothing);
+  assert.equal(fragmenter.receive('B', fragment(19, 1, 2)).whole?.length, 2);
 });
 
 test('Fragmenter tracks a limited number of senders, and rejects oversized fragments', () => {
   const fragmenter = new Fragmenter(() => 0, 3);
-  const [first = message(0), second = message(0)] = new Fragmenter(() => 0).partsOf(message(2_000));
-  for (const client of ['a', 'b', 'c', 'd']) fragmenter.join(client, first);
+  const [first = message(0), second = message(0)] = new Fragmenter(() => 0).splitIntoFragments(
+    message(2_000),
+  );
+  for (const client of ['a', 'b', 'c', 'd']) fragmenter.receive(client, first);
   assert.deepEqual(
-    ['a', 'b', 'c', 'd'].map((client) => fragmenter.knows(client)),
+    ['a', 'b', 'c', 'd'].map((client) => fragmenter.hasPeer(client)),
     [false, true, true, true],
   );
-  assert.deepEqual(fragmenter.join('d', second).whole, Buffer.from(message(2_000)));
+  assert.deepEqual(fragmenter.receive('d', second).whole, Buffer.from(message(2_000)));
   const long = Buffer.concat([second, message(2_000)]);
-  assert.deepEqual(fragmenter.join('b', long), { whole: null, answer: null });
-  assert.deepEqual(fragmenter.join('b', second).whole, Buffer.from(message(2_000)));
+  assert.deepEqual(fragmenter.receive('b', long), { whole: null, answer: null });
+  assert.deepEqual(fragmenter.receive('b', second).whole, Buffer.from(message(2_000)));
 });
 
 test('Fragmenter never combines fragments from before and after a restart of the sender', () => {
   const receiver = new Fragmenter(() => 0);
   const messages = [new Uint8Array(2_500).fill(1), new Uint8Array(2_500).fill(2)];
   const [before = [], after = []] = messages.map((message) =>
-    new Fragmenter(() => 0).partsOf(message),
+    new Fragmenter(() => 0).splitIntoFragments(message),
   );
-  assert.equal(receiver.join('A', before[0] as Uint8Array).whole, null);
-  for (const fragment of after.slice(1)) assert.equal(receiver.join('A', fragment).whole, null);
+  assert.equal(receiver.receive('A', before[0] as Uint8Array).whole, null);
+  for (const fragment of after.slice(1)) assert.equal(receiver.receive('A', fragment).whole, null);
 });

@@ -5,15 +5,15 @@ import type { Kind } from '../../src/beyond/kinds.ts';
 import { describeKind } from '../../src/beyond/kinds.ts';
 import { replicaClassForKind } from '../../src/learn/simulation/replicas.ts';
 import { World } from '../../src/learn/simulation/world.ts';
-import { plainPaint } from '../../src/trace/console.ts';
-import { QuietLines } from '../../src/trace/retransmissions.ts';
+import { NO_COLOURS } from '../../src/trace/console.ts';
+import { RetransmissionFilter } from '../../src/trace/retransmissions.ts';
 
 /** Starts the servers `running` of `names`, each with a terminal, and fires a value at A. */
 function simulateCluster(kind: Kind, names: string, running: string, verbose = false) {
   const uids = [...names];
   let lines: string[] = [];
-  const options = { uids, verbose, paint: plainPaint, write: (line: string) => lines.push(line) };
-  const terminals = new Map(uids.map((uid) => [uid, new QuietLines(options)]));
+  const options = { uids, verbose, paint: NO_COLOURS, write: (line: string) => lines.push(line) };
+  const terminals = new Map(uids.map((uid) => [uid, new RetransmissionFilter(options)]));
   const world = new World({
     uids,
     seed: 1,

@@ -7,14 +7,14 @@ import { suite, type TestContext, test } from 'node:test';
 import { leaderlessReplicaFor } from '../../src/beyond/leaderless/replicas.ts';
 import { JournalFile } from '../../src/beyond/shell/journal-file.ts';
 import { readServerOptions } from '../../src/beyond/shell/server-options.ts';
-import { databaseReplica } from '../../src/beyond/store/replicas.ts';
+import { selectReplicaClass } from '../../src/beyond/store/replicas.ts';
 import { offlineEnvironment } from '../../src/beyond/store/rescue.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { adviceOf } from '../../src/shell/runtime/failure.ts';
 import { explainMissingAddress, explainUnusableState } from '../../src/shell/startup-errors.ts';
 import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
-import { lostState } from '../../src/state.ts';
+import { stateAfterDiskLoss } from '../../src/state.ts';
 import { NEEDS_SPECIAL_FILES, NEEDS_SYMLINKS } from '../support/platform.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
@@ -34,7 +34,7 @@ function failureOf(directory: string, flags: readonly string[], uids: readonly U
   const fileFlags = ['--cluster', clusterFile, '--state-dir', directory];
   const options = readServerOptions(['A', ...fileFlags, ...flags]);
   const file = new (options.hasJournal ? JournalFile : JsonStateFile)(directory, 'A');
-  const Replica = leaderlessReplicaFor(options) ?? databaseReplica(options) ?? PlainReplica;
+  const Replica = leaderlessReplicaFor(options) ?? selectReplicaClass(options) ?? PlainReplica;
   const replica = new Replica('A', uids, { ...offlineEnvironment(null), storage: file });
   try {
     replica.start();
@@ -45,7 +45,7 @@ function failureOf(directory: string, flags: readonly string[], uids: readonly U
 }
 
 suite('A server that cannot start from its state', () => {
-  const state = { ...lostState('A', UIDS), votesFrom: 1, instanceNumber: 3 };
+  const state = { ...stateAfterDiskLoss('A', UIDS), votesFrom: 1, instanceNumber: 3 };
   const member = (port: number) => ({ address: `a:${port}`, role: 'voting' }) as const;
   const membership = {
     members: { A: member(1), D: member(2) },
@@ -64,7 +64,7 @@ suite('A server that cannot start from its state', () => {
 
   const leaderless = (directory: string) => {
     const kept = { snapshot: null, next: null, instances: {} };
-    new JournalFile(directory, 'A').save({ ...lostState('A', UIDS), votesFrom: 1, kept });
+    new JournalFile(directory, 'A').save({ ...stateAfterDiskLoss('A', UIDS), votesFrom: 1, kept });
   };
 
   /** The remedy, the setup, the flags used, the expected error, and the flags that work. */

@@ -11,11 +11,11 @@ import { getSystemErrorMap } from 'node:util';
 import { Failure } from '../../src/shell/runtime/failure.ts';
 import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
 import { durabilityWarning, type FileSystem } from '../../src/shell/storage/state-directory.ts';
-import { lostState, STATE_IS_MISSING } from '../../src/state.ts';
+import { STATE_IS_MISSING, stateAfterDiskLoss } from '../../src/state.ts';
 import { NEEDS_FILE_MODES, NEEDS_SYMLINKS, skipOnWindows } from '../support/platform.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
-const STATE = { ...lostState('A', ['A']), instanceNumber: 7, votesFrom: 1 };
+const STATE = { ...stateAfterDiskLoss('A', ['A']), instanceNumber: 7, votesFrom: 1 };
 
 suite('A state file', () => {
   test('that was never written loads as null, and loading creates no file', (t) => {
@@ -115,7 +115,7 @@ suite('A state file', () => {
     for (const lose of [() => {}, () => fs.rmSync(file.path)]) {
       lose();
       file.saveAsLost(['A']);
-      assert.deepEqual(file.load(), lostState('A', ['A']));
+      assert.deepEqual(file.load(), stateAfterDiskLoss('A', ['A']));
     }
   });
 

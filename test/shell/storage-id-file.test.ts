@@ -35,13 +35,13 @@ suite('StorageIdFile', () => {
     assert.equal(file.hasState, false);
     writeFileSync(join(directory, 'A.mark'), 'A state.\n\nD has vo\nB has voted\n\nC2 has voted\n');
     assert.equal(file.hasState, true);
-    assert.deepEqual(file.readMarkerNotes(), ['B', 'C2']);
+    assert.deepEqual(file.readLegacyPeers(), ['B', 'C2']);
   });
 });
 
 test('StorageIdExchange stops a new server if a peer says late that it knew it', async (t) => {
   const storage = new StorageIdFile(temporaryDirectory(t), 'B');
-  const voter = { uid: 'B', uids: ['A', 'B'], quorum: 2, votes: true, votesFrom: 1 };
+  const voter = { uid: 'B', uids: ['A', 'B'], quorum: 2, canVote: true, votesFrom: 1 };
   const check = new StorageIdCheck(voter, storage, Math.random);
   const send = t.mock.fn();
   const exchange = new StorageIdExchange({ check, storage, send, onDisagreement: () => {} });

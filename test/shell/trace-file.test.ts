@@ -20,7 +20,7 @@ import { checkTraces } from '../../src/programs/check/traces.ts';
 import { readTraces, TraceStream } from '../../src/programs/common/read-traces.ts';
 import { TraceReader } from '../../src/programs/common/trace-reader.ts';
 import { appendCrashEvent, TraceFile } from '../../src/shell/output/trace-file.ts';
-import { lostState } from '../../src/state.ts';
+import { stateAfterDiskLoss } from '../../src/state.ts';
 import { eventsOfStory } from '../support/diagram-inputs.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 import { UIDS } from '../support/trace-builder.ts';
@@ -70,7 +70,7 @@ test('appendCrashEvent appends one crash event to the trace of a killed server',
 
 test('all trace readers agree even if the writer is killed twice, at any byte', (t) => {
   const path = temporaryTracePath(t);
-  const state = lostState('A', ['A']);
+  const state = stateAfterDiskLoss('A', ['A']);
   const startFields = { uids: ['A'], layers: ['Base'], restored: false, state };
   const start: TraceEvent = { at: 1, server: 'A', turn: 1, event: 'start', ...startFields };
   const rejectFields = { event: 'reject', from: 'ü', why: '"\n' } as const;
@@ -133,7 +133,7 @@ test('a trace is rotated at its size limit, and the result can still be checked'
     file?.show(event);
   });
   const stream = new TraceStream(paths);
-  const { uids, traced, resumed } = stream;
+  const { uids, tracedUids: traced, resumedStates: resumed } = stream;
   const recorded = { uids, traced, resumed, events: stream.events() };
   const { events, violation } = checkTraces(recorded, true);
   assert.ok(resumed.length > 0);

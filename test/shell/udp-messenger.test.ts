@@ -486,12 +486,12 @@ test('a LocalMessenger reassembles a fragmented message', async (t) => {
   const proposalValue = { update: 'x'.repeat(30_000), id };
   const long: PeerMessage = { type: 'accept', ...proposal, proposalValue };
   const bytes = encodeDatagram(1, long, 'A B');
-  const { probe } = peerFragmenter.cut('A', bytes);
+  const { probe } = peerFragmenter.datagramsFor('A', bytes);
   assert.ok(probe);
   peer.send(port, probe);
   const [answer] = await peer.datagrams(1);
-  assert.deepEqual(peerFragmenter.join('A', answer as Buffer).whole, null);
-  const parts = peerFragmenter.cut('A', bytes).datagrams;
+  assert.deepEqual(peerFragmenter.receive('A', answer as Buffer).whole, null);
+  const parts = peerFragmenter.datagramsFor('A', bytes).datagrams;
   assert.ok(parts.length > 20);
   for (const part of parts) peer.send(port, part);
   await waitForEvents('receive', 1);
@@ -521,7 +521,9 @@ test('a server fragments replies only for the last 32 clients that sent fragment
   await transport.openSockets();
 
   const [stranger = 0, first = 0, second = 0] = clients.map((client) => client.address().port);
-  const [part = new Uint8Array()] = new Fragmenter(() => 0).partsOf(new Uint8Array(2_000));
+  const [part = new Uint8Array()] = new Fragmenter(() => 0).splitIntoFragments(
+    new Uint8Array(2_000),
+  );
   const others = Array.from({ length: 31 }, (_, index) => 1 + index);
   for (const port of [first, second, ...others]) transport.open(part, { host: HOST, port });
 

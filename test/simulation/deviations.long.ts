@@ -6,8 +6,11 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { MembersReplica } from '../../src/beyond/store/replicas.ts';
-import { MEMBERS_BREAKS } from '../../src/learn/simulation/broken/members.ts';
-import { type Scenario, search } from '../../src/learn/simulation/explorer/deviations.ts';
+import { MEMBERSHIP_BUGS } from '../../src/learn/simulation/broken/members.ts';
+import {
+  type Scenario,
+  searchWithDeviations,
+} from '../../src/learn/simulation/explorer/deviations.ts';
 import { placeholderAddresses } from '../../src/learn/simulation/machine.ts';
 import { buildDeviationScenario } from '../../src/programs/explore/deviations.ts';
 
@@ -27,7 +30,7 @@ const FROM_TWO_TO_THREE: Scenario = {
 
 suite('The schedule search', () => {
   test('finds no violation with one deviation while two members become three', () => {
-    const result = search(FROM_TWO_TO_THREE, 1, 10_000);
+    const result = searchWithDeviations(FROM_TWO_TO_THREE, 1, 10_000);
     assert.equal(result.violation, null);
     assert.deepEqual(result.runs, [1, 548]);
     assert.ok(result.chosen > 3 * 530);
@@ -35,17 +38,21 @@ suite('The schedule search', () => {
   });
 
   test('finds a violation if quorums are counted among the founding members', () => {
-    const broken = MEMBERS_BREAKS.find(({ name }) => name === 'quorum-of-founders');
+    const broken = MEMBERSHIP_BUGS.find(({ name }) => name === 'quorum-of-founders');
     assert.ok(broken);
     const { replicaClass } = broken;
     const grown = { ...FROM_TWO_TO_THREE, founders: ['A'], replicaClass };
-    assert.ok(search(grown, 1, 10_000).violation);
+    assert.ok(searchWithDeviations(grown, 1, 10_000).violation);
   });
 
   for (const leases of [false, true]) {
     test(`finds no violation with up to two deviations (leases: ${leases})`, () => {
       const options = { leases, isStore: false, breakName: null, deviations: 2, maxRuns: 3_000 };
-      const result = search(buildDeviationScenario(options), options.deviations, options.maxRuns);
+      const result = searchWithDeviations(
+        buildDeviationScenario(options),
+        options.deviations,
+        options.maxRuns,
+      );
       assert.equal(result.violation, null);
       assert.equal(result.completeUpTo, 1);
       assert.ok(result.chosen > result.runs.reduce((sum, runs) => sum + runs, 0));
@@ -55,7 +62,11 @@ suite('The schedule search', () => {
   for (const leases of [false, true]) {
     test(`finds no violation in stores with one deviation (leases: ${leases})`, () => {
       const options = { leases, isStore: true, breakName: null, deviations: 1, maxRuns: 3_000 };
-      const result = search(buildDeviationScenario(options), options.deviations, options.maxRuns);
+      const result = searchWithDeviations(
+        buildDeviationScenario(options),
+        options.deviations,
+        options.maxRuns,
+      );
       assert.equal(result.violation, null);
       assert.equal(result.completeUpTo, 1);
       const [, schedules = 0] = result.runs;

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { search } from '../../src/learn/simulation/explorer/deviations.ts';
+import { searchWithDeviations } from '../../src/learn/simulation/explorer/deviations.ts';
 import { buildDeviationScenario } from '../../src/programs/explore/deviations.ts';
 
 suite('The schedule search', () => {
@@ -21,7 +21,11 @@ suite('The schedule search', () => {
         deviations: maxDeviations,
         maxRuns: 100_000,
       };
-      const result = search(buildDeviationScenario(options), maxDeviations, options.maxRuns);
+      const result = searchWithDeviations(
+        buildDeviationScenario(options),
+        maxDeviations,
+        options.maxRuns,
+      );
       assert.ok(result.violation);
       assert.equal(result.deviations.length, maxDeviations);
     });

@@ -1,9 +1,9 @@
 /** Tests that the simulator detects each deliberately broken rule, and shrinks the failing run. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ALL_BREAKS } from '../../src/learn/simulation/broken/all.ts';
-import { COMPACTION_BREAKS } from '../../src/learn/simulation/broken/compaction.ts';
-import { MAX_SEEDS_PER_BREAK } from '../../src/learn/simulation/broken/layers.ts';
+import { ALL_BUGS } from '../../src/learn/simulation/broken/all.ts';
+import { COMPACTION_BUGS } from '../../src/learn/simulation/broken/compaction.ts';
+import { MAX_SEEDS_PER_BUG } from '../../src/learn/simulation/broken/layers.ts';
 import { generateScheduleFor } from '../../src/learn/simulation/generate-schedule.ts';
 import { minimise } from '../../src/learn/simulation/minimise.ts';
 import { run } from '../../src/learn/simulation/run.ts';
@@ -12,10 +12,10 @@ const SECONDS = 60;
 /** Enough runs to try omitting each action once. Shrinking a schedule fully takes minutes. */
 const MAX_SHRINK_RUNS = 500;
 
-for (const bug of ALL_BREAKS.filter((rule) => !COMPACTION_BREAKS.includes(rule))) {
+for (const bug of ALL_BUGS.filter((rule) => !COMPACTION_BUGS.includes(rule))) {
   const { name, breaks: description, invariants, servers, faults, leaderless, firstSeed = 1 } = bug;
   test(`the simulator finds a broken rule: ${description} (${name})`, (t) => {
-    for (let seed = firstSeed; seed <= MAX_SEEDS_PER_BREAK; seed += 1) {
+    for (let seed = firstSeed; seed <= MAX_SEEDS_PER_BUG; seed += 1) {
       const schedule = generateScheduleFor(bug, seed, servers, SECONDS, faults);
       const { violation } = run(schedule, bug);
       if (violation === null) continue;
@@ -28,6 +28,6 @@ for (const bug of ALL_BREAKS.filter((rule) => !COMPACTION_BREAKS.includes(rule))
       assert.equal(run(minimised, bug).violation?.invariant, violation.invariant);
       return;
     }
-    assert.fail(`not found in ${MAX_SEEDS_PER_BREAK} seeds`);
+    assert.fail(`not found in ${MAX_SEEDS_PER_BUG} seeds`);
   });
 }

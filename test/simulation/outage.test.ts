@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Outage, runOutage } from '../../src/learn/simulation/outage.ts';
 import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
-import type { Question } from '../../src/messages.ts';
+import type { PrepareOrAccept } from '../../src/messages.ts';
 
 const SMALL: Outage = {
   seed: 1,
@@ -26,7 +26,7 @@ test('an outage run fails if servers never retransmit a lost message', () => {
   class AsksOnce extends PlainReplica {
     readonly #sent = new WeakSet<object>();
 
-    protected override sendToPeers(message: Question): void {
+    protected override sendToPeers(message: PrepareOrAccept): void {
       if (!this.#sent.has(message)) super.sendToPeers(message);
       this.#sent.add(message);
     }
@@ -40,7 +40,7 @@ test('an outage run fails if servers confirm writes again, but too slowly', () =
     #last: object | null = null;
     #hasRepeated = false;
 
-    protected override sendToPeers(message: Question): void {
+    protected override sendToPeers(message: PrepareOrAccept): void {
       this.#hasRepeated ||= message === this.#last;
       this.#last = message;
       if (this.#hasRepeated) for (let saves = 0; saves < 3; saves += 1) this.save();

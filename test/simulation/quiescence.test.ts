@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { describeKind } from '../../src/beyond/kinds.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { Environment } from '../../src/environment.ts';
-import { findBreak } from '../../src/learn/simulation/broken/all.ts';
+import { findBug } from '../../src/learn/simulation/broken/all.ts';
 import { generateScheduleFor } from '../../src/learn/simulation/generate-schedule.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { run, type Variant } from '../../src/learn/simulation/run.ts';
@@ -52,7 +52,7 @@ test('run reports endless empty rounds after a proposer dies between prepare and
     { atMs: 2_000, do: 'submit', to: 'A', value: 'v' },
   ] as const;
   const schedule = { ...generated, actions };
-  const broken = findBreak('empty-rounds');
+  const broken = findBug('empty-rounds');
   assert.ok(broken);
   assert.match(run(schedule, broken).violation?.why ?? '', NOT_QUIET);
   assert.equal(run(schedule, { leases: false }).violation, null);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { contradictedEvents } from '../../src/learn/playground/contradiction.ts';
-import { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { executeStory } from '../../src/learn/simulation/story/story.ts';
 import { assertBreakYieldsStory } from '../support/break-story.ts';
 
 /** "hello" is chosen, but C has not heard of it. */
@@ -29,7 +29,7 @@ deliver B->A accepted
 function runStoryWith(breakName: string | null, ...commands: readonly string[]) {
   const rule = breakName === null ? '' : `break ${breakName}\n\n`;
   const prefix = CHOSEN.trim().replace('BREAK\n\n', rule);
-  return tellStory(`${prefix}\n\n${commands.join('\n\n')}\n`);
+  return executeStory(`${prefix}\n\n${commands.join('\n\n')}\n`);
 }
 
 suite('The clients of a story', () => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { executeStory } from '../../src/learn/simulation/story/story.ts';
 import { formatVerdict } from '../../src/learn/simulation/story/verdict.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
 
@@ -11,15 +11,15 @@ const HEALTHY = 'cluster A B C\nstart A B C\nsubmit A x\ndeliver all\nshow';
 const BROKEN = 'cluster A B C\nbreak quorum-of-one\nstart A B C\n\nsubmit A x\nshow';
 
 test('the verdict on a story is empty for a correct run, with or without recorded output', () => {
-  const result = tellStory(HEALTHY);
+  const result = executeStory(HEALTHY);
   assert.deepEqual(formatVerdict(result), []);
-  assert.deepEqual(formatVerdict(tellStory(result.text.replaceAll('\n', ' \r\n'))), []);
+  assert.deepEqual(formatVerdict(executeStory(result.text.replaceAll('\n', ' \r\n'))), []);
 });
 
 test('the verdict on a story shows output that differs from the recorded one', () => {
-  const edited = tellStory(HEALTHY).text.replace('B #2 "x"', 'B #2 "y"');
+  const edited = executeStory(HEALTHY).text.replace('B #2 "x"', 'B #2 "y"');
   const line = edited.split('\n').indexOf('show') + 1;
-  assert.deepEqual(formatVerdict(tellStory(edited)), [
+  assert.deepEqual(formatVerdict(executeStory(edited)), [
     '✗ the output differs from the story (- recorded, + now) in 1 of 5 steps',
     `  first at step 5 (line ${line}): show`,
     '    - B #2 "y"',
@@ -45,24 +45,24 @@ test('the verdict on a story accepts the layer names that version 1.2 recorded',
     '          MemberChanges(Members(Levels(ClientAnswers(UpdateQueue(',
     '            BackoffResolution(CatchUp(ReplicatedValue)))))))',
   ].join('\n');
-  assert.deepEqual(formatVerdict(tellStory(leaderless)), []);
-  assert.deepEqual(formatVerdict(tellStory(members)), []);
+  assert.deepEqual(formatVerdict(executeStory(leaderless)), []);
+  assert.deepEqual(formatVerdict(executeStory(members)), []);
   const rewrapped = members.replace('Levels(', 'Levels(\n            ');
-  assert.deepEqual(formatVerdict(tellStory(rewrapped)), []);
-  assert.notDeepEqual(formatVerdict(tellStory(members.replace('Levels', 'Pursuit'))), []);
+  assert.deepEqual(formatVerdict(executeStory(rewrapped)), []);
+  assert.notDeepEqual(formatVerdict(executeStory(members.replace('Levels', 'Pursuit'))), []);
 });
 
 test('the verdict on a story does not rename layers inside a value', () => {
-  const { text } = tellStory(HEALTHY.replace(' x', ' Recovery(x)'));
+  const { text } = executeStory(HEALTHY.replace(' x', ' Recovery(x)'));
   const edited = text.replace('B #2 "Recovery(x)"', 'B #2 "Pursuit(x)"');
-  assert.notDeepEqual(formatVerdict(tellStory(edited)), []);
+  assert.notDeepEqual(formatVerdict(executeStory(edited)), []);
 });
 
 test('story prints a violation on stderr, and keeps its stdout and exit code', async (t) => {
   const path = join(temporaryDirectory(t), 'broken.txt');
   writeFileSync(path, BROKEN);
   const { code, stdout, stderr } = await run('src/programs/story/story.ts', path);
-  assert.deepEqual([code, stdout], [0, tellStory(BROKEN).text]);
+  assert.deepEqual([code, stdout], [0, executeStory(BROKEN).text]);
   assert.match(
     stderr,
     /^✗ invariant \d+ is violated\. .*\n {2}at step 4 \(line 5\): submit A x\n {2}\S/m,

@@ -101,7 +101,7 @@ function commandsIn(link: Link): readonly string[] {
 /** Returns a store class whose batches are limited to this many bytes. */
 function storeWithBatchLimit(bytes: number): ReplicaClass {
   return class extends StoreReplica {
-    protected override get batchBytes(): number {
+    protected override get maxBatchBytes(): number {
       return bytes;
     }
   };
@@ -112,7 +112,7 @@ suite('A batch contains', () => {
     const server = new TestServer().submit('add n 1', 'add n 2', 'add n 3');
     assert.deepEqual(commandsIn(server.deliverPromise()), ['add n 1', 'add n 2', 'add n 3']);
     server.deliverAccepted();
-    assert.equal(server.replica.waiting, 0);
+    assert.equal(server.replica.waitingCount, 0);
     server.submit('add n 4');
     const last = server.deliverPromise();
     assert.equal(isBatch(last), false);
@@ -207,7 +207,7 @@ suite('A batch contains', () => {
     server.wait(10_000);
     assert.deepEqual(server.deliverPromise(), first);
     server.deliverAccepted();
-    assert.equal(server.replica.waiting, 0);
+    assert.equal(server.replica.waitingCount, 0);
   });
 
   test('only as much as can be sent: the size is halved until the batch fits', () => {
@@ -261,7 +261,7 @@ suite('A waiting client or value', () => {
     server.request(4, 1, 'delete color');
     assert.equal(unbatchLink(server.deliverPromise()).length, 5);
     server.deliverAccepted();
-    assert.equal(server.replica.waiting, 0);
+    assert.equal(server.replica.waitingCount, 0);
     assert.deepEqual([...server.answers].sort(), [
       'found null',
       'it is something else by now',
@@ -270,7 +270,7 @@ suite('A waiting client or value', () => {
     ]);
     server.request(3, 1, 'swap color blue green');
     assert.equal(server.answers.at(-1), 'it is something else by now');
-    assert.equal(server.replica.waiting, 0);
+    assert.equal(server.replica.waitingCount, 0);
   });
 
   test('is answered if a link from another server carries its request', () => {
@@ -281,7 +281,7 @@ suite('A waiting client or value', () => {
     const links: PeerMessage = { type: 'links', instanceNumber: 2, first: 1, links: [link] };
     server.replica.receive('A', links);
     assert.deepEqual(server.answers, ['6']);
-    assert.equal(server.replica.waiting, 1);
+    assert.equal(server.replica.waitingCount, 1);
   });
 });
 

@@ -5,7 +5,7 @@ import { SmallWatchedStore } from '../support/http-server.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
 class ShortHistoryStore extends SmallWatchedStore {
-  protected override get keepChanges(): number {
+  protected override get maxBufferedChanges(): number {
     return 3;
   }
 }
@@ -29,10 +29,10 @@ test('after a restart, a store cannot be watched from before its snapshot', () =
     server.replica.submit(`set key ${n}`);
     server.wait(100);
   }
-  assert.ok(store.snapshotAt > 1);
+  assert.ok(store.snapshotInstance > 1);
   server.replica.stop();
   const restarted = startStore(['A'], server).store;
-  assert.ok(restarted.watchableFrom >= restarted.snapshotAt, `${restarted.watchableFrom}`);
+  assert.ok(restarted.watchableFrom >= restarted.snapshotInstance, `${restarted.watchableFrom}`);
 });
 
 test('a lock released and retaken in one instance is reported as two changes', () => {

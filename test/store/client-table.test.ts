@@ -20,10 +20,10 @@ suite('The client table', () => {
   test('records the latest request of each client, with its instance and its answer', () => {
     const table = new ClientTable(2);
     table.remember(makeRequestId(1, 1, 3), 5, 'five');
-    assert.equal(table.standingOf(makeRequestId(1, 1, 3)), 5);
-    assert.equal(table.standingOf(makeRequestId(1, 1, 2)), 'overtaken');
-    assert.equal(table.standingOf(makeRequestId(1, 1, 4)), 'new');
-    assert.equal(table.standingOf(makeRequestId(2)), 'new');
+    assert.equal(table.statusOf(makeRequestId(1, 1, 3)), 5);
+    assert.equal(table.statusOf(makeRequestId(1, 1, 2)), 'overtaken');
+    assert.equal(table.statusOf(makeRequestId(1, 1, 4)), 'new');
+    assert.equal(table.statusOf(makeRequestId(2)), 'new');
     assert.equal(table.answerTo(makeRequestId(1)), 'five');
     assert.equal(table.answerTo(makeRequestId(2)), undefined);
   });
@@ -34,14 +34,14 @@ suite('The client table', () => {
     table.remember(makeRequestId(2), 6, '');
     table.remember(makeRequestId(1, 1, 2), 7, '');
     table.remember(makeRequestId(3), 8, '');
-    assert.equal(table.standingOf(makeRequestId(1, 1, 2)), 7);
-    assert.equal(table.standingOf(makeRequestId(2)), 'forgotten');
+    assert.equal(table.statusOf(makeRequestId(1, 1, 2)), 7);
+    assert.equal(table.statusOf(makeRequestId(2)), 'forgotten');
     assert.equal(
-      table.standingOf(makeRequestId(4, 6)),
+      table.statusOf(makeRequestId(4, 6)),
       'forgotten',
       'this could be a retry by the evicted client',
     );
-    assert.equal(table.standingOf(makeRequestId(4, 7)), 'new');
+    assert.equal(table.statusOf(makeRequestId(4, 7)), 'new');
   });
 
   test('has the same digest after a restore from its snapshot', () => {
@@ -56,7 +56,7 @@ suite('The client table', () => {
       assert.equal(restored.digest, table.digest);
       for (let other = 1; other <= 6; other += 1) {
         const request = makeRequestId(other, 11);
-        assert.equal(restored.standingOf(request), table.standingOf(request));
+        assert.equal(restored.statusOf(request), table.statusOf(request));
         assert.equal(restored.answerTo(request), table.answerTo(request));
       }
     }

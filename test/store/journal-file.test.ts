@@ -12,13 +12,18 @@ import { JournalFile } from '../../src/beyond/shell/journal-file.ts';
 import { Journal } from '../../src/beyond/store/journal.ts';
 import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
 import type { FileSystem } from '../../src/shell/storage/state-directory.ts';
-import { lostState, readServerState, type ServerState, STATE_IS_MISSING } from '../../src/state.ts';
+import {
+  readServerState,
+  type ServerState,
+  STATE_IS_MISSING,
+  stateAfterDiskLoss,
+} from '../../src/state.ts';
 import { FatalStateError } from '../../src/trouble/cluster-check.ts';
 import { NEEDS_FILE_MODES, NEEDS_UNLINK } from '../support/platform.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
 function stateAt(instanceNumber: number, overrides: Partial<ServerState> = {}): ServerState {
-  return { ...lostState('A', ['A']), votesFrom: 1, instanceNumber, ...overrides };
+  return { ...stateAfterDiskLoss('A', ['A']), votesFrom: 1, instanceNumber, ...overrides };
 }
 
 /** Opens A's journal. `limits` are the compaction threshold and the size of a compaction piece. */
@@ -194,7 +199,7 @@ suite('A journal file', () => {
     assert.throws(() => open(directory).load(), { message: STATE_IS_MISSING });
     assert.throws(() => new JsonStateFile(directory, 'A').load(), { message: STATE_IS_MISSING });
     open(directory).saveAsLost(['A']);
-    assert.deepEqual(open(directory).load(), lostState('A', ['A']));
+    assert.deepEqual(open(directory).load(), stateAfterDiskLoss('A', ['A']));
     const expected = /A\.journal exists, and --rejoin is only for .*omit --rejoin$/;
     assert.throws(() => open(directory).saveAsLost(['A']), expected);
     assert.throws(() => new JsonStateFile(directory, 'A').saveAsLost(['A']), expected);

@@ -7,12 +7,12 @@ import { readStateOnDisk } from '../../src/beyond/shell/state-on-disk.ts';
 import { Journal, readJournalEntries, readUpToGap } from '../../src/beyond/store/journal.ts';
 import { JournalGapError } from '../../src/beyond/store/journal-lines.ts';
 import type { FileSystem } from '../../src/shell/storage/state-directory.ts';
-import { lostState, type ServerState } from '../../src/state.ts';
+import { type ServerState, stateAfterDiskLoss } from '../../src/state.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
 import { generateStoreStates } from '../support/store-states.ts';
 
 function stateAt(instanceNumber: number, overrides: Partial<ServerState> = {}): ServerState {
-  return { ...lostState('A', ['A']), votesFrom: 1, instanceNumber, ...overrides };
+  return { ...stateAfterDiskLoss('A', ['A']), votesFrom: 1, instanceNumber, ...overrides };
 }
 
 const journal = new Journal();
@@ -75,7 +75,7 @@ suite('A journal copy that was made while the server appended', () => {
     for (const from of [endOfLine(2), endOfLine(2) + 20]) {
       for (let to = from + 2; to < endOfLine(4) - 1; to += 1) {
         const { state, gap } = readUpToGap(zeroed(from, to));
-        assert.deepEqual([state, gap?.entry], [stateAt(2, { currentValue: '€2' }), 3]);
+        assert.deepEqual([state, gap?.lineNumber], [stateAt(2, { currentValue: '€2' }), 3]);
         assert.throws(() => new Journal().load(zeroed(from, to)), JournalGapError);
       }
     }

@@ -250,7 +250,7 @@ suite('The journal of a long log', () => {
   for (let number = 1; number <= BLOCKS * BLOCK_LENGTH + 500; number += 1) {
     log.push({ update: `set key ${'x'.repeat(100)}`, id: `A-0123abcd-${number}` });
   }
-  const stateWithLog = ({ kept }: LinkList, instanceNumber = 1) => ({
+  const stateWithLog = ({ savedForm: kept }: LinkList, instanceNumber = 1) => ({
     ...STATE,
     instanceNumber,
     kept,
@@ -263,7 +263,7 @@ suite('The journal of a long log', () => {
   test('has only short lines, and is compacted in pieces', () => {
     const [first] = saveAll([stateWithLog(log)]) as [JournalWrite];
     assert.deepEqual(loadJournal(bytesIn(first)).state, jsonRoundTrip(stateWithLog(log)));
-    const blockBytes = JSON.stringify(log.kept.blocks[0]).length;
+    const blockBytes = JSON.stringify(log.savedForm.blocks[0]).length;
     const longest = Math.max(...lineLengths(bytesIn(first)));
     assert.ok(longest < blockBytes / 5, `${longest} of ${blockBytes}`);
 
@@ -294,16 +294,16 @@ suite('The journal of a long log', () => {
     const journal = new Journal();
     const [first] = saveAll([stateWithLog(log)]) as [JournalWrite];
     const loaded = journal.load(bytesIn(first)).state as ServerState;
-    const restored = new LinkList(BLOCK_LENGTH, loaded.kept as LinkList['kept']);
-    const second = journal.save({ ...loaded, instanceNumber: 2, kept: restored.kept });
+    const restored = new LinkList(BLOCK_LENGTH, loaded.kept as LinkList['savedForm']);
+    const second = journal.save({ ...loaded, instanceNumber: 2, kept: restored.savedForm });
     assert.deepEqual(parseLine(second), {
       entry: lineLengths(bytesIn(first)).length + 1,
       set: { instanceNumber: 2 },
     });
-    while (restored.kept.blocks.length === BLOCKS)
+    while (restored.savedForm.blocks.length === BLOCKS)
       restored.push({ update: 'x', id: 'A-0123abcd-1' });
     const third = journal.save(stateWithLog(restored, 3));
-    const blockBytes = JSON.stringify(restored.kept.blocks.at(-1)).length;
+    const blockBytes = JSON.stringify(restored.savedForm.blocks.at(-1)).length;
     assert.ok(bytesIn(third).length < blockBytes + 1_000);
     const all = [first, second, third].map(bytesIn);
     assert.deepEqual(
@@ -315,7 +315,7 @@ suite('The journal of a long log', () => {
   test('is rewritten in short lines if all its blocks have changed', () => {
     const journal = new Journal();
     journal.save(stateWithLog(log));
-    const other = stateWithLog(new LinkList(BLOCK_LENGTH / 2, log.kept));
+    const other = stateWithLog(new LinkList(BLOCK_LENGTH / 2, log.savedForm));
     const { line, piece } = journal.save(other);
     assert.equal(line, null);
     assert.ok(piece?.isFirst && piece.isLast);

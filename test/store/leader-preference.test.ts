@@ -97,7 +97,7 @@ suite('The preferred master', () => {
       const { world, masters, candidates } = startWorld(seed);
       world.runUntil(MINUTE_MS / 2);
       assert.equal(masters.at(-1), PREFERRED);
-      world.machine(PREFERRED).retire();
+      world.machine(PREFERRED).shutDown();
       const before = candidates.length;
       world.runUntil(MINUTE_MS / 2 + 1_000);
       assert.deepEqual(
@@ -110,7 +110,7 @@ suite('The preferred master', () => {
 
   test('is offered the lease less and less often if it is heard but cannot lead', () => {
     const { world, masters } = startWorld(1);
-    world.network.cut(UIDS.map((uid): [Uid, Uid] => [uid, PREFERRED]));
+    world.network.setCuts(UIDS.map((uid): [Uid, Uid] => [uid, PREFERRED]));
     world.runUntil(60 * MINUTE_MS);
     assert.ok(!masters.includes(PREFERRED));
     assert.ok(masters.length < 25, `${masters.length} changes in an hour`);

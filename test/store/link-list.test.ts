@@ -17,7 +17,7 @@ for (const blockLength of [1, 3, 1_000]) {
       model.push(link(number));
       if (number % 10 === 0) {
         const before = model.length;
-        list.forget(7);
+        list.dropOldest(7);
         model = model.slice(model.length - list.length);
         const dropped = before - list.length;
         assert.ok(dropped <= 7 && dropped > 7 - blockLength);
@@ -27,7 +27,7 @@ for (const blockLength of [1, 3, 1_000]) {
       assert.deepEqual(list.at(model.length - 1), model.at(-1));
       assert.equal(list.at(model.length), undefined);
     }
-    list.forget(-1);
+    list.dropOldest(-1);
     assert.equal(list.length, model.length);
   });
 }
@@ -37,26 +37,26 @@ test('LinkList tracks its size in bytes, and how many recent links fit a budget'
   for (let number = 1; number <= 5; number += 1) list.push(link(number));
   const linkBytes = JSON.stringify(link(1)).length;
   assert.equal(list.bytes, 5 * linkBytes);
-  assert.equal(list.latestWithin(0), 1);
-  assert.equal(list.latestWithin(3 * linkBytes - 1), 1);
-  assert.equal(list.latestWithin(3 * linkBytes), 3);
-  assert.equal(list.latestWithin(100 * linkBytes), 5);
-  list.forget(2);
+  assert.equal(list.countNewestWithinBytes(0), 1);
+  assert.equal(list.countNewestWithinBytes(3 * linkBytes - 1), 1);
+  assert.equal(list.countNewestWithinBytes(3 * linkBytes), 3);
+  assert.equal(list.countNewestWithinBytes(100 * linkBytes), 5);
+  list.dropOldest(2);
   assert.equal(list.bytes, 3 * linkBytes);
   list.push({ update: 'é', id: 'A-0123abcd-6' });
   assert.equal(list.bytes, 4 * linkBytes + 1);
-  assert.ok(new LinkList(2, list.kept).bytes >= list.bytes);
+  assert.ok(new LinkList(2, list.savedForm).bytes >= list.bytes);
 });
 
 test('a saved LinkList is immutable, and later saves share its full blocks', () => {
   const list = new LinkList(3);
   for (let number = 1; number <= 7; number += 1) list.push(link(number));
-  const { kept } = list;
+  const { savedForm: kept } = list;
   const text = JSON.stringify(kept);
   for (let number = 8; number <= 12; number += 1) list.push(link(number));
-  const later = list.kept;
+  const later = list.savedForm;
   assert.equal(kept.blocks[1], later.blocks[1]);
-  list.forget(6);
+  list.dropOldest(6);
   assert.equal(JSON.stringify(kept), text);
   assert.deepEqual(new LinkList(5, later).slice(0, 100), new LinkList(3, later).slice(0, 100));
   assert.equal(new LinkList(5, later).length, 12);
@@ -65,13 +65,13 @@ test('a saved LinkList is immutable, and later saves share its full blocks', () 
 test('LinkList reuses loaded blocks if their length matches its block length', () => {
   const list = new LinkList(3);
   for (let number = 1; number <= 8; number += 1) list.push(link(number));
-  const { kept } = list;
+  const { savedForm: kept } = list;
   const reloaded = new LinkList(3, kept);
-  assert.equal(reloaded.kept.blocks, kept.blocks);
-  assert.deepEqual(reloaded.kept, kept);
+  assert.equal(reloaded.savedForm.blocks, kept.blocks);
+  assert.deepEqual(reloaded.savedForm, kept);
   reloaded.push(link(9));
   assert.deepEqual(
-    reloaded.kept.blocks.map((block, index) => block === kept.blocks[index]),
+    reloaded.savedForm.blocks.map((block, index) => block === kept.blocks[index]),
     [true, true, false],
   );
   assert.equal(kept.blocks.length, 2);

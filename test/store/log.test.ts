@@ -9,7 +9,7 @@ import {
   type SnapshotChunk,
 } from '../../src/beyond/store/messages.ts';
 import { keeping, StoreReplica } from '../../src/beyond/store/replicas.ts';
-import type { Snapshot, SnapshotHead } from '../../src/beyond/store/snapshot.ts';
+import type { Snapshot, SnapshotHeader } from '../../src/beyond/store/snapshot.ts';
 import { EMPTY_CHAIN, type Link } from '../../src/chain.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { Environment } from '../../src/environment.ts';
@@ -20,7 +20,7 @@ import {
   SmallStoreReplica,
 } from '../../src/learn/simulation/replicas.ts';
 import type { PeerMessage } from '../../src/messages.ts';
-import { lostState, type ServerState } from '../../src/state.ts';
+import { type ServerState, stateAfterDiskLoss } from '../../src/state.ts';
 import { FatalStateError } from '../../src/trouble/cluster-check.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
@@ -274,7 +274,7 @@ test('a log of a few large links is compacted, unless --keep-links asks for them
     keptLinks > 100 && keptLinks < 300,
     `${keptLinks}: there are still links for a laggard`,
   );
-  assert.ok(compacted.firstKept <= compacted.snapshotAt);
+  assert.ok(compacted.firstKept <= compacted.snapshotInstance);
   assert.equal(uncompacted.firstKept, 1);
 });
 
@@ -299,7 +299,7 @@ function downloadSnapshot(server: ReplicaHarness): string {
 }
 
 /** Parses a snapshot into its header and its entries. */
-function parseSnapshot(text: string): { head: SnapshotHead; pieces: unknown[] } {
+function parseSnapshot(text: string): { head: SnapshotHeader; pieces: unknown[] } {
   const [head, ...pieces] = text
     .trimEnd()
     .split('\n')
@@ -491,7 +491,7 @@ suite('Writing a snapshot', () => {
     const readerJournal = new Journal();
     const readerLines: number[] = [];
     reader.onSave = (state) => readerLines.push(readerJournal.save(state).line?.length ?? 0);
-    const { snapshotAt } = server.replica as InstanceType<typeof StoreReplica>;
+    const { snapshotInstance: snapshotAt } = server.replica as InstanceType<typeof StoreReplica>;
     for (const part of splitIntoChunks(text, 200, snapshotAt)) reader.replica.receive('A', part);
     reader.wait(200);
     assert.equal(reader.replica.instanceNumber, snapshotAt);
@@ -551,7 +551,7 @@ suite('Writing a snapshot', () => {
     for (const part of splitIntoChunks(text, 1_000, 13)) server.replica.receive('A', part);
     server.wait(100);
     assert.deepEqual(snapshotsTaken(server), []);
-    assert.equal((server.replica as InstanceType<typeof StoreReplica>).snapshotAt, 13);
+    assert.equal((server.replica as InstanceType<typeof StoreReplica>).snapshotInstance, 13);
   });
 
   test('is postponed for a limited time while a peer downloads the previous one', () => {
@@ -633,6 +633,9 @@ suite('The saved state of a store', () => {
     assert.throws(() => startC(PlainReplica, store.saved), FatalStateError);
     const { kept: _, ...plain } = store.saved as ServerState;
     assert.throws(() => startC(SmallStoreReplica, plain), /without --store/);
-    assert.equal(startC(SmallStoreReplica, lostState('C', UIDS)).replica.instanceNumber, 1);
+    assert.equal(
+      startC(SmallStoreReplica, stateAfterDiskLoss('C', UIDS)).replica.instanceNumber,
+      1,
+    );
   });
 });

@@ -20,7 +20,12 @@ test('a delayed duplicate of a membership change does not undo a later change', 
   const move = (since: number, address: string) => {
     const requestId = `0123456789abcde${since}-${since}-1`;
     const emptyChange = { remove: [], join: {}, follow: {}, isForced: false };
-    world.ask('c', 'A', { type: 'change', requestId, ...emptyChange, vote: { C: address } });
+    world.sendFromClient('c', 'A', {
+      type: 'change',
+      requestId,
+      ...emptyChange,
+      vote: { C: address },
+    });
     world.runUntil(world.nowMs + 5_000);
     return world.machine('B').replica?.chain.membership?.members['C']?.address;
   };

@@ -5,8 +5,8 @@ import { suite, test } from 'node:test';
 import { applyLink } from '../../src/beyond/store/links.ts';
 import {
   type MembersLink,
-  membersByVote,
   type Roster,
+  splitByVotingRight,
 } from '../../src/beyond/store/members-link.ts';
 import { applyMembershipChange, isChangeInEffect } from '../../src/beyond/store/membership.ts';
 import type { ChangeMessage } from '../../src/beyond/store/messages.ts';
@@ -130,10 +130,12 @@ test('only the first of two changes based on the same membership takes effect', 
     id: 'A-0123abcd-1',
   });
   const first = applyLink(EMPTY_CHAIN, link('A', 0), 4);
-  assert.deepEqual(membersByVote(first.membership, ['X']).voters, ['A']);
+  assert.deepEqual(splitByVotingRight(first.membership, ['X']).voters, ['A']);
   assert.equal(applyLink(first, link('B', 0), 5), first);
-  assert.deepEqual(membersByVote(applyLink(first, link('B', 4), 5).membership, []).voters, ['B']);
-  assert.deepEqual(membersByVote(undefined, ['X']).voters, ['X']);
+  assert.deepEqual(splitByVotingRight(applyLink(first, link('B', 4), 5).membership, []).voters, [
+    'B',
+  ]);
+  assert.deepEqual(splitByVotingRight(undefined, ['X']).voters, ['X']);
 });
 
 /** Makes `from` answer the latest `level_request`, reporting this open instance. */

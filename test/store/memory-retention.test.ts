@@ -6,7 +6,7 @@ import { runInNewContext } from 'node:vm';
 import { ClientTable } from '../../src/beyond/store/client-table.ts';
 import { KeyValue } from '../../src/beyond/store/key-value.ts';
 import { LinkList } from '../../src/beyond/store/link-list.ts';
-import { compactCopy } from '../../src/beyond/store/memory.ts';
+import { detachString } from '../../src/beyond/store/memory.ts';
 import {
   type Snapshot,
   SnapshotWriter,
@@ -74,7 +74,7 @@ test('LinkList.bytes covers commands with one character beyond Latin-1', () => {
   const build = () => {
     const links = new LinkList(10);
     for (let n = 1; n <= COUNT; n += 1) {
-      links.push({ update: compactCopy(`set k ${TEXT}€`), id: `A-0123abcd-${n}` });
+      links.push({ update: detachString(`set k ${TEXT}€`), id: `A-0123abcd-${n}` });
     }
     return links;
   };

@@ -117,7 +117,7 @@ suite('A store at its memory limit', () => {
     for (const prefix of 'abc') server.request(manyKeys(prefix));
     assert.match(server.request(manyKeys('d')), /reserved for waiting commands/);
     assert.equal((server.replies.at(-1) as RefusedReply).isFull, undefined);
-    assert.equal(server.replica.waiting, 3);
+    assert.equal(server.replica.waitingCount, 3);
 
     // The first command is chosen and then undone. A read takes its place in the queue.
     const [first] = server.decisions.flatMap((event) => (event.event === 'update' ? [event] : []));
@@ -132,9 +132,9 @@ suite('A store at its memory limit', () => {
       requestId: '00000000000000aa-1-1',
       isLocal: false,
     });
-    assert.equal(server.replica.waiting, 3);
+    assert.equal(server.replica.waitingCount, 3);
     server.request(manyKeys('d'));
-    assert.equal(server.replica.waiting, 4);
+    assert.equal(server.replica.waitingCount, 4);
   });
 
   test('refuses to overwrite a value whose room a waiting transaction will use', () => {
@@ -148,7 +148,7 @@ suite('A store at its memory limit', () => {
     server.request(`all "delete k0" "set m0 ${VALUE}"`);
     assert.match(server.request(`set k0 ${VALUE}`), /reserved for waiting commands/);
     server.request('delete k1');
-    assert.equal(server.replica.waiting, 2);
+    assert.equal(server.replica.waitingCount, 2);
   });
 
   for (const [Replica, type] of [
@@ -197,7 +197,7 @@ suite('A store at its memory limit', () => {
     assert.match(server.request('set new 1'), /full/);
     const replies = server.replies.length;
     server.replica.receiveFromClient('client', set);
-    assert.deepEqual([server.replies.length, server.replica.waiting], [replies, 1]);
+    assert.deepEqual([server.replies.length, server.replica.waitingCount], [replies, 1]);
   });
 
   test('restarts with even less memory, and still applies what others choose', () => {

@@ -4,7 +4,7 @@ import { suite, test } from 'node:test';
 import { REQUEST_EXPIRY_MS } from '../../src/client/answers.ts';
 import { SmallMasterStoreReplica, SmallStoreReplica } from '../../src/learn/simulation/replicas.ts';
 import type { Reply } from '../../src/messages.ts';
-import { lostState } from '../../src/state.ts';
+import { stateAfterDiskLoss } from '../../src/state.ts';
 import { MAX_WAITING } from '../../src/update-queue.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
@@ -162,7 +162,11 @@ suite('A server that receives an extent_request', () => {
   });
 
   test('does not answer if it has lost its saved state', () => {
-    const server = new ReplicaHarness(SmallStoreReplica, FIVE_UIDS, lostState('A', FIVE_UIDS));
+    const server = new ReplicaHarness(
+      SmallStoreReplica,
+      FIVE_UIDS,
+      stateAfterDiskLoss('A', FIVE_UIDS),
+    );
     server.replica.start();
     server.sent.length = 0;
     requestExtent(server);

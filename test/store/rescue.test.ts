@@ -16,7 +16,7 @@ import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { World } from '../../src/learn/simulation/world.ts';
 import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
-import { lostState, type ServerState } from '../../src/state.ts';
+import { type ServerState, stateAfterDiskLoss } from '../../src/state.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
@@ -68,10 +68,17 @@ suite('Rescue from surviving disks', () => {
   test('uses the newest state, and reports what may be missing without a quorum', () => {
     const old = savedStateOf('A', ['set a 1']);
     const recovered = new RecoveredCluster([old, savedStateOf('C', ['set a 1', 'set a 2'])]);
-    assert.deepEqual([recovered.newest, recovered.instanceNumber], ['C', 3]);
-    assert.match(recovered.doubts.join(), /^nothing is missing/, 'two of three are a quorum');
+    assert.deepEqual([recovered.newestServer, recovered.instanceNumber], ['C', 3]);
+    assert.match(
+      recovered.operatorNotes.join(),
+      /^nothing is missing/,
+      'two of three are a quorum',
+    );
     const alone = new RecoveredCluster([old]);
-    assert.match(alone.doubts.join(), /^anything B and C chose from instance 2 on is missing/);
+    assert.match(
+      alone.operatorNotes.join(),
+      /^anything B and C chose from instance 2 on is missing/,
+    );
     const server = startServer(recovered.stateFor('D', NEW_UIDS));
     assert.equal(read(server, 'get a'), '2');
     assert.equal(server.replica.instanceNumber, 3);
@@ -86,7 +93,10 @@ suite('Rescue from surviving disks', () => {
     ];
     for (const states of [disks, [...disks].reverse()]) {
       const recovered = new RecoveredCluster(states);
-      assert.match(recovered.doubts.at(-1) ?? '', /the last accepted value is kept, but may never/);
+      assert.match(
+        recovered.operatorNotes.at(-1) ?? '',
+        /the last accepted value is kept, but may never/,
+      );
       assert.equal(read(startServer(recovered.stateFor('D', NEW_UIDS)), 'get a'), '3');
     }
   });
@@ -98,10 +108,10 @@ suite('Rescue from surviving disks', () => {
     for (const states of [
       [a, old],
       [a, relearned],
-      [a, lostState('B', UIDS)],
+      [a, stateAfterDiskLoss('B', UIDS)],
     ]) {
       assert.match(
-        new RecoveredCluster(states).doubts.join(),
+        new RecoveredCluster(states).operatorNotes.join(),
         /^anything B and C chose from instance 3 on /,
       );
     }
@@ -111,10 +121,10 @@ suite('Rescue from surviving disks', () => {
     const a = savedStateOf('A', ['set a 1']);
     const other = savedStateOf('B', ['set a 2']);
     assert.match(
-      new RecoveredCluster([a, other]).doubts.join(),
+      new RecoveredCluster([a, other]).operatorNotes.join(),
       /states of the same instance differ/,
     );
-    const otherClusterState = { ...lostState('D', ['D']), votesFrom: 1 };
+    const otherClusterState = { ...stateAfterDiskLoss('D', ['D']), votesFrom: 1 };
     assert.throws(
       () => new RecoveredCluster([a, otherClusterState]),
       /of different clusters, A B C and D$/,
@@ -140,7 +150,10 @@ suite('Rescue from surviving disks', () => {
     const next = startServer(recovered.stateFor('D', NEW_UIDS), PlainReplica);
     assert.equal(next.replica.chain.currentValue, 'hello');
     assert.throws(() => recovered.commands, /this cluster is not a store/);
-    assert.throws(() => new RecoveredCluster([lostState('A', UIDS)]), /had lost its state/);
+    assert.throws(
+      () => new RecoveredCluster([stateAfterDiskLoss('A', UIDS)]),
+      /had lost its state/,
+    );
   });
 });
 

@@ -7,8 +7,8 @@ import { KeyValue, MAX_KEY_LENGTH, versionAfter } from '../../src/beyond/store/k
 import { Keys } from '../../src/beyond/store/keys.ts';
 import { Locks } from '../../src/beyond/store/locks.ts';
 import {
+  IncrementalDigest,
   MAX_ANSWER_LENGTH,
-  PairsDigest,
   quoteWord,
   type StateMachine,
   splitWords,
@@ -94,7 +94,7 @@ test('the conflict keys of a command cover every key and lock that it touches', 
   for (const { form, whyNot, carryOut } of Object.values(COMMANDS)) {
     if (form.startsWith('all ')) continue; // it consists of such commands
     const words = form.split(' ').map((word, index) => (index === 0 ? word : `${index}`));
-    const digest = new PairsDigest();
+    const digest = new IncrementalDigest();
     const touched = new Set<string>();
     const state = {
       keys: recordingAccess('key', new Keys(digest), touched),

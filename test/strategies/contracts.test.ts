@@ -22,7 +22,7 @@ function SingleLinkQueue<TBase extends Constructor<ReplicatedValue>>(Base: TBase
     #link: ClientLink | null = null;
     #whenEmpty: (() => void) | null = null;
 
-    protected whyNot(): Refusal | null {
+    protected reasonToRefuse(): Refusal | null {
       return this.#link === null ? null : { why: 'one at a time', master: null };
     }
 
@@ -39,11 +39,11 @@ function SingleLinkQueue<TBase extends Constructor<ReplicatedValue>>(Base: TBase
       return null;
     }
 
-    protected done(_link: ClientLink): void {}
+    protected onChosen(_link: ClientLink): void {}
 
     protected dropped(_link: ClientLink, _why: string): void {}
 
-    protected giveUp(why: string): void {
+    protected dropAll(why: string): void {
       this.#remove((link) => this.dropped(link, why));
     }
 
@@ -59,7 +59,7 @@ function SingleLinkQueue<TBase extends Constructor<ReplicatedValue>>(Base: TBase
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       const isChosen = this.chain.latestUpdateIds[this.uid] === this.#link?.id;
-      if (isChosen) this.#remove((chosen) => this.done(chosen));
+      if (isChosen) this.#remove((chosen) => this.onChosen(chosen));
     }
 
     #remove(notify: (link: ClientLink) => void): void {
@@ -126,7 +126,7 @@ test('a layer above the queue can override the hooks of BackoffResolution and Ta
     const { replica } = startAlone(Replica);
     replica.submit('pause');
     replica.submit('apple');
-    assert.deepEqual([replica.chain.currentValue, replica.waiting], ['pause', 1]);
+    assert.deepEqual([replica.chain.currentValue, replica.waitingCount], ['pause', 1]);
   }
 });
 

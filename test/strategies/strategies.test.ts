@@ -7,7 +7,7 @@ import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { World } from '../../src/learn/simulation/world.ts';
 import { Gossip } from '../../src/learn/strategies/gossip.ts';
-import { completeReplica } from '../../src/learn/strategies/replicas.ts';
+import { addRemainingLayers } from '../../src/learn/strategies/replicas.ts';
 import { TakingTurns } from '../../src/learn/strategies/taking-turns.ts';
 import { ReplicatedValue } from '../../src/replicated-value.ts';
 import { UpdateQueue } from '../../src/update-queue.ts';
@@ -115,7 +115,7 @@ test('a server with TakingTurns and Gossip catches up and proposes among default
   const wrong = (_invariant: number, why: string) => assert.fail(why);
   const world = new World({ uids, replicaClass: PlainReplica, seed: 1, trace: () => {}, wrong });
   const values = () => uids.map((uid) => world.machine(uid).replica?.chain.currentValue);
-  world.machine('C').replicaClass = completeReplica(TakingTurns(GossipReplica), false);
+  world.machine('C').replicaClass = addRemainingLayers(TakingTurns(GossipReplica), false);
   world.machine('A').start();
   world.machine('B').start();
   world.submit('A', 'apple');

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import { run } from '../../src/learn/simulation/run.ts';
 import { type Fault, generateSchedule } from '../../src/learn/simulation/schedule.ts';
-import { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { executeStory } from '../../src/learn/simulation/story/story.ts';
 import { PROJECT } from './project.ts';
 
 const STORIES = join(PROJECT, 'test', 'stories');
@@ -16,7 +16,7 @@ export const STORY_NAMES = readdirSync(STORIES)
 
 /** Runs a story, and returns its trace events. */
 export function eventsOfStory(name: string): readonly TraceEvent[] {
-  return tellStory(readFileSync(join(STORIES, `${name}.txt`), 'utf8')).events;
+  return executeStory(readFileSync(join(STORIES, `${name}.txt`), 'utf8')).events;
 }
 
 const FAULTS: readonly Fault[] = ['loss', 'delay', 'duplication', 'crashes', 'stops'];

@@ -39,7 +39,7 @@ export class SmallWatchedStore extends Watch(SmallStoreReplica) {}
 /** Returns a `WatchedStore` class that keeps this many changes for watchers. */
 export function keeping(changes: number): StoreClass {
   return class extends WatchedStore {
-    protected override get keepChanges(): number {
+    protected override get maxBufferedChanges(): number {
       return changes;
     }
   };
@@ -279,7 +279,7 @@ function createEnvironment(server: HttpServer, turns: Turns): Environment {
       after: (delayMs, act) => turns.after(delayMs, act),
     },
     random: () => Math.random(),
-    messenger: server.around({ send: () => {}, reply: () => {}, canCarry: () => true }),
+    messenger: server.wrapMessenger({ send: () => {}, reply: () => {}, canCarry: () => true }),
     storage: {
       load: () => saved,
       save: (state) => {

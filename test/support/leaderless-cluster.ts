@@ -92,7 +92,7 @@ export class Cluster {
   /** Isolates these servers in both directions, and restores all other connections. */
   isolate(isolated: readonly Uid[]): void {
     const others = (uid: Uid) => this.uids.filter((other) => other !== uid);
-    this.world.network.cut(
+    this.world.network.setCuts(
       isolated.flatMap((uid) =>
         others(uid).flatMap((other) => [[uid, other] as const, [other, uid] as const]),
       ),

@@ -31,7 +31,7 @@ export class LivePageFixture {
     t.after(() => server.close());
     const fixture = new LivePageFixture(server, await openPage(t), maxEvents);
     t.after(() => assert.deepEqual(fixture.errors, []));
-    await fixture.page.goto(server.address + hash);
+    await fixture.page.goto(server.url + hash);
     return fixture;
   }
 

@@ -462,8 +462,8 @@ export class Server {
     const before = this.#countStarts();
     const program = new Program(this.file, this.commandLine(...flags));
     this.#program = program;
-    program.onText(() => this.#notifier.ring());
-    program.exited.then(() => this.#notifier.ring());
+    program.onText(() => this.#notifier.notifyAll());
+    program.exited.then(() => this.#notifier.notifyAll());
     await this.waitFor('start', () => program.hasEnded || this.#countStarts() > before);
     if (!program.hasEnded) return;
     const { code, stderr } = await program.end();

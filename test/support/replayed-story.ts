@@ -18,7 +18,7 @@ export function playAll(session: StorySession): StorySession {
 }
 
 export function doAll(session: StorySession, ...commands: readonly string[]): StorySession {
-  for (const command of commands) session.do(command);
+  for (const command of commands) session.execute(command);
   return session;
 }
 
@@ -45,7 +45,7 @@ export function assertReplayed(name: string): void {
   const session = playAll(StorySession.ofStory(story));
   // Its comments may be wrapped differently.
   const words = (text: string) => text.split(/[\s#]+/);
-  assert.deepEqual(words(session.story()), words(story));
+  assert.deepEqual(words(session.toStory()), words(story));
   const atEnd = visibleSessionState(session);
   for (let item = session.script.length; item >= 0; item -= 7) session.goTo({ item, moment: END });
   session.goTo({ item: session.script.length, moment: END });

@@ -1,6 +1,6 @@
 /** A test harness for one replica: it records all output, and the test advances its clock. */
 
-import type { Decision } from '../../src/beyond/trace/events.ts';
+import type { ReplicaEvent } from '../../src/beyond/trace/events.ts';
 import type { Link } from '../../src/chain.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { ClientAddress, Environment } from '../../src/environment.ts';
@@ -16,7 +16,7 @@ export class ReplicaHarness {
   readonly replies: Reply[] = [];
   /** The recipient of each entry in `replies`. */
   readonly repliedTo: ClientAddress[] = [];
-  readonly decisions: Decision[] = [];
+  readonly decisions: ReplicaEvent[] = [];
   /** The replica's pending timers. */
   readonly timers = new Set<TimerEntry>();
   readonly replica: InstanceType<ReplicaClass>;
@@ -72,7 +72,7 @@ export class ReplicaHarness {
     const before = this.sent.length;
     const untilMs = this.nowMs + ms;
     while (this.#timerQueue.nextAtMs <= untilMs) {
-      const entry = this.#timerQueue.take() as TimerEntry;
+      const entry = this.#timerQueue.pop() as TimerEntry;
       this.nowMs = entry.atMs;
       this.timers.delete(entry);
       entry.act?.();

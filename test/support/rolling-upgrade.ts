@@ -42,7 +42,7 @@ export async function upgradeUnderLoad(
         // Some values are long, because new servers fragment long messages and old ones do not.
         const value = `${isStore ? 'set key ' : ''}${round}-${server}-${'x'.repeat(n * 1_000)}`;
         const options = { server, timeoutMs: TEST_TIMEOUT_MS, mayMove: true };
-        const result: Outcome = await client.ask({ type: 'request', value }, options);
+        const result: Outcome = await client.sendRequest({ type: 'request', value }, options);
         assert.equal(result.outcome, 'answered', `${value}: ${JSON.stringify(result)}`);
       }
     }
@@ -51,7 +51,7 @@ export async function upgradeUnderLoad(
   const assertNewCommandIsRefused = async (server: Uid) => {
     const options = { server, timeoutMs: TEST_TIMEOUT_MS, mayMove: false };
     const request = { type: 'request', value: 'all "set a 1" "set b 2"' } as const;
-    const result: Outcome = await client.ask(request, options);
+    const result: Outcome = await client.sendRequest(request, options);
     assert.equal(result.outcome, 'refused', JSON.stringify(result));
   };
   await writeValues();

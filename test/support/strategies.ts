@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { MasterReplica } from '../../src/learn/simulation/replicas.ts';
 import type { Variant } from '../../src/learn/simulation/run.ts';
-import { completeReplica, STRATEGIES } from '../../src/learn/strategies/replicas.ts';
+import { addRemainingLayers, STRATEGIES } from '../../src/learn/strategies/replicas.ts';
 import { runSeeds } from './run-seeds.ts';
 
 /** Runs random faults on three and five servers, and asserts that all invariants hold. */
@@ -11,7 +11,7 @@ export function simulateStrategy(name: string, leases: boolean, seeds: number): 
   assert.ok(ActiveReplica !== undefined, name);
   const variant: Variant = {
     leases,
-    broken: (correctClass) => completeReplica(ActiveReplica, correctClass === MasterReplica),
+    broken: (correctClass) => addRemainingLayers(ActiveReplica, correctClass === MasterReplica),
   };
   const layersSeen = new Set<string>();
   const serverCount = (seed: number) => (seed % 2 === 1 ? 3 : 5);

@@ -8,9 +8,9 @@
 
 import { applyLink, chainOf, digestOf } from '../../src/beyond/store/links.ts';
 import {
-  type Decision,
   type EnvironmentEvent,
   type EventOf,
+  type ReplicaEvent,
   savedEvent,
   type TraceEvent,
 } from '../../src/beyond/trace/events.ts';
@@ -74,7 +74,7 @@ export class TraceBuilder {
     return state;
   }
 
-  record(server: Uid, event: Decision | EnvironmentEvent): this {
+  record(server: Uid, event: ReplicaEvent | EnvironmentEvent): this {
     this.#atMs += 1;
     this.events.push({ at: this.#atMs, server, turn: this.#atMs, ...event });
     return this;

@@ -62,7 +62,7 @@ export class ClientPool {
   }
 
   /** The number of requests in flight. */
-  get busy(): number {
+  get requestsInFlight(): number {
     return this.#sessions.size - this.#idleSessions.length;
   }
 
@@ -75,7 +75,11 @@ export class ClientPool {
    * Sends a request and retries until the timeout. Tries other servers only if `mayMove`. If the
    * request fails, `lastWord` of the outcome gives the reason.
    */
-  async ask(request: SessionRequest, timeoutMs: number, mayMove = true): Promise<PoolResult> {
+  async sendRequest(
+    request: SessionRequest,
+    timeoutMs: number,
+    mayMove = true,
+  ): Promise<PoolResult> {
     if (request.type !== 'request') return this.#run(request, timeoutMs, mayMove);
     const { requestId = null } = request;
     if (requestId !== null && this.#replyHandlers.has(requestId)) {
@@ -99,7 +103,7 @@ export class ClientPool {
   }
 
   /** Probes the voters. Resolves with those that answered, at a quorum or at the timeout. */
-  reach(timeoutMs: number): Promise<ReadonlySet<Uid>> {
+  pingQuorum(timeoutMs: number): Promise<ReadonlySet<Uid>> {
     const requestId = `${randomBytes(8).toString('hex')}-1-1`;
     const responders = new Set<Uid>();
     const uids = this.#getVoters();

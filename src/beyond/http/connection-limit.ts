@@ -76,7 +76,7 @@ export class ConnectionLimit {
     });
     // `more` adds fields to the JSON body.
     const errorOptions = { headers: { 'retry-after': '1' }, more: { outcome: 'no effect' } };
-    socket.end(new HttpError(503, reason, errorOptions).bytes);
+    socket.end(new HttpError(503, reason, errorOptions).rawResponse);
     socket.resume(); // discards the request
 
     // `destroy` frees the descriptor at once, so the limit also holds within a burst.

@@ -43,7 +43,7 @@ export class DeadConnectionDetector {
   }
 
   /** Returns the sockets whose peer was unresponsive at every call for at least `timeoutMs`. */
-  among(sockets: readonly Socket[], nowMs: number, timeoutMs: number): readonly Socket[] {
+  findDead(sockets: readonly Socket[], nowMs: number, timeoutMs: number): readonly Socket[] {
     const rows = sockets.length === 0 ? [] : [...this.#readTable().matchAll(ROW_PATTERN)];
     const isSilent = ([, , , , retransmissions, probes]: RegExpExecArray) =>
       Number(`0x${retransmissions}`) > 0 || Number(probes) > 0;

@@ -23,7 +23,7 @@ export function requestIdHeader({
 export class HttpError extends Error {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
-  readonly closes: boolean;
+  readonly closesConnection: boolean;
   readonly #extraFields: Readonly<Record<string, unknown>>;
 
   constructor(status: number, detail: string, options: HttpErrorOptions = {}) {
@@ -35,7 +35,7 @@ export class HttpError extends Error {
       ...requestIdHeader(more),
       ...headers,
     };
-    this.closes = closes;
+    this.closesConnection = closes;
     this.#extraFields = more;
   }
 
@@ -44,7 +44,7 @@ export class HttpError extends Error {
   }
 
   /** The complete raw HTTP response, for writing directly to a socket. */
-  get bytes(): string {
+  get rawResponse(): string {
     const { status, title, headers, body } = this;
     const allHeaders = {
       date: new Date().toUTCString(),

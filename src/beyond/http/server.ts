@@ -223,7 +223,7 @@ export class HttpServer {
   }
 
   /** Wraps `messenger` to intercept the replies to HTTP clients. Other messages pass through. */
-  around(messenger: Messenger): Messenger {
+  wrapMessenger(messenger: Messenger): Messenger {
     return {
       send: (to, message) => messenger.send(to, message),
       // Forward the optional queries: whether a link fits into a datagram, which peers run an older
@@ -250,7 +250,7 @@ export class HttpServer {
   }
 
   /** Starts a graceful shutdown: stops listening and ends watch streams. Open requests finish. */
-  retire(): void {
+  beginShutdown(): void {
     this.#http.close();
     for (const response of this.#watchers) response.end();
   }
@@ -386,7 +386,7 @@ export class HttpServer {
     }
     // Node discards the data that it has read after a request with `Upgrade`.
     const isLast = body.isUnread || request.headers.upgrade !== undefined;
-    const closes = isLast || (result instanceof HttpError && result.closes);
+    const closes = isLast || (result instanceof HttpError && result.closesConnection);
     if (closes) {
       connection.isClosing = true;
       connection.isClosed = true;
@@ -412,7 +412,7 @@ export class HttpServer {
     const route = findRoute(method, target);
     label.route = route.path;
     checkRequest(request, target, route);
-    return route.answer(this.#createContext(request, target, body));
+    return route.handler(this.#createContext(request, target, body));
   }
 
   #createContext(
@@ -484,7 +484,7 @@ export class HttpServer {
   /** Closes dead watcher connections. Heartbeats keep the idle timeout from doing that. */
   #closeDeadWatchers(): void {
     const sockets = [...this.#watchers].flatMap(({ socket }) => socket ?? []);
-    const deadSockets = this.#deadConnections.among(
+    const deadSockets = this.#deadConnections.findDead(
       sockets,
       performance.now(),
       this.#limits.idleMs,
@@ -504,7 +504,7 @@ export class HttpServer {
     const connection = this.#connectionOf(socket);
     connection.isClosing = true;
     // If the error is inside a request body, that request's own response reports it.
-    if (connection.body?.isWhole === false) return connection.body.fail(httpError);
+    if (connection.body?.isComplete === false) return connection.body.fail(httpError);
     this.#closeWithError(httpError, socket, connection);
   }
 
@@ -524,7 +524,7 @@ export class HttpServer {
 
   #closeWithError(httpError: HttpError, socket: Socket, connection: Connection): void {
     connection.queueTail = connection.queueTail.then(() => {
-      if (!connection.isClosed && socket.writable) socket.write(httpError.bytes);
+      if (!connection.isClosed && socket.writable) socket.write(httpError.rawResponse);
       connection.isClosed = true;
       socket.destroySoon();
     });
@@ -532,7 +532,9 @@ export class HttpServer {
 
   #reportRejection(from: string, why: string): void {
     this.#rejectedCount += 1;
-    this.#turns.run(() => this.#turns.report({ event: 'reject', from, why: `HTTP: ${why}` }));
+    this.#turns.run(() =>
+      this.#turns.traceThrottled({ event: 'reject', from, why: `HTTP: ${why}` }),
+    );
   }
 
   #countResponse(method: string, route: string, status: number): void {

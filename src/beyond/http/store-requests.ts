@@ -47,7 +47,7 @@ export async function submitCommand(
   }
   const request: SessionRequest =
     id === undefined ? { type: 'request', value } : { type: 'request', value, requestId: `${id}` };
-  const result = await clients.ask(request, timeoutMs);
+  const result = await clients.sendRequest(request, timeoutMs);
   if (result.outcome === 'answered' && result.reply.type === 'answered') {
     const { instanceNumber, answer, requestId, isVersion = false } = result.reply;
     const instance = isVersion ? null : instanceNumber;
@@ -153,7 +153,7 @@ export async function runQuery(context: RequestContext, queryText: string): Prom
     isLocal || replica.hasLeases
       ? { type: 'query', query: queryText, isLocal }
       : { type: 'quorum_query', query: queryText };
-  const result = await clients.ask(request, timeoutMs, !isLocal);
+  const result = await clients.sendRequest(request, timeoutMs, !isLocal);
   if (result.outcome === 'answered' && result.reply.type === 'found') return result.reply;
   throw unavailableError(
     `no server could answer the read within ${timeoutMs} ms (${failureReasonOf(result)})`,

@@ -8,7 +8,7 @@
  *
  * Snapshots are taken at a *barrier*, a command that is ordered against all others (see
  * `compaction.ts`). Each instance has an *owner*, the server that proposes in it. From the layers
- * below, `finished` is the set of executed instances, `unfinished` lists the uncommitted ones, and
+ * below, `executedInstances` is the set of executed instances, `uncommittedInstances` lists the uncommitted ones, and
  * `latest` has each owner's highest known instance.
  */
 import type { Uid } from '../../composable-paxos.ts';
@@ -68,7 +68,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
     /** Adds the partly received snapshot to the saved state. */
     protected override get kept(): SavedInstances {
       // `next` is the saved state's field for an incomplete snapshot.
-      const { onDisk: next } = this.#download;
+      const { prefixToSave: next } = this.#download;
       return next === null ? super.kept : { ...super.kept, next };
     }
 
@@ -77,38 +77,45 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
       if (message.type === 'snapshot_request') return this.#receiveRequest(from, message);
       if (message.type === 'snapshot_chunk') return this.#receiveChunk(from, message);
       const { type, instanceNumber } = message;
-      if (type === 'prepare' && this.finished.has(instanceNumber)) this.#recordRequest(from);
+      if (type === 'prepare' && this.executedInstances.has(instanceNumber))
+        this.#recordRequest(from);
       super.receive(from, message);
     }
 
     // Detecting servers that are behind.
 
     /** Called periodically: announces the latest known instances and this server's snapshot. */
-    protected override sayHowFar(): void {
-      const { latest, snapshotAt: snapshot } = this;
+    protected override onHeartbeatTimer(): void {
+      const { highestInstances: latest, snapshotInstance: snapshot } = this;
       const instanceNumber = Math.max(1, ...latest);
       this.sendToPeers({ type: 'progress', instanceNumber, latest, snapshot });
     }
 
     #receiveProgress(from: Uid, { instanceNumber, latest, snapshot }: Progress): void {
-      // `ignoreIn` only traces that the message causes no Paxos step, with a reason.
-      this.ignoreIn(instanceNumber, 'I know how far it is');
+      // `traceIgnored` only traces that the message causes no Paxos step, with a reason.
+      this.traceIgnored(instanceNumber, 'I know how far it is');
       this.#peerState(from).snapshot = snapshot;
-      if (this.isReading) return;
+      if (this.isReceivingSnapshot) return;
       const maxAhead = MAX_TRACKED_PER_OWNER * this.uids.length;
       // Start tracking the peer's instances, so that this server learns their outcomes.
-      this.hearOf(latest.map((number) => Math.min(number, this.finished.upTo(number) + maxAhead)));
-      if (snapshot !== 0 && !this.finished.has(snapshot)) this.#recoverEarly(snapshot);
+      this.trackInstancesUpTo(
+        latest.map((number) =>
+          Math.min(number, this.executedInstances.contiguousPrefixEnd(number) + maxAhead),
+        ),
+      );
+      if (snapshot !== 0 && !this.executedInstances.has(snapshot)) this.#recoverEarly(snapshot);
     }
 
     /** Asks for the oldest instances that this server lacks, once for each snapshot. */
     #recoverEarly(snapshot: number): void {
       const now = this.environment.clock.now();
-      const barrier = this.places.floor.number; // the last executed barrier
+      const barrier = this.conflictIndex.lastBarrier.number; // the last executed barrier
       if (this.#lag.barrier !== barrier) this.#lag = { sinceMs: now, barrier };
       if (now - this.#lag.sinceMs < MAX_LAG_MS || this.#earlyRecoverySnapshot === snapshot) return;
       this.#earlyRecoverySnapshot = snapshot;
-      const ownedByPeers = this.unfinished.filter((number) => this.ownerOf(number) !== this.uid);
+      const ownedByPeers = this.uncommittedInstances.filter(
+        (number) => this.ownerOf(number) !== this.uid,
+      );
       for (const number of ownedByPeers.slice(0, MAX_EARLY_RECOVERIES)) this.recover(number);
     }
 
@@ -125,12 +132,12 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
     }
 
     /** Whether a lagging peer has recently asked for data that compaction would discard. */
-    protected override get isBeingRead(): boolean {
+    protected override get isSnapshotBeingDownloaded(): boolean {
       const cutoffMs = this.environment.clock.now() - WAIT_FOR_LAGGARD_MS;
       return [...this.#peers.values()].some(({ snapshot, lastRequestAtMs }) => {
         // The peer is behind if it has no snapshot, or one that our snapshot already includes.
         const isBehind =
-          snapshot !== this.snapshotAt && (snapshot === 0 || this.isReplaced(snapshot));
+          snapshot !== this.snapshotInstance && (snapshot === 0 || this.isInSnapshot(snapshot));
         return isBehind && lastRequestAtMs > cutoffMs;
       });
     }
@@ -138,7 +145,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
     // Sending a snapshot.
 
     /** Answers a message about a compacted instance with the first chunk of the snapshot. */
-    protected override askedForForgotten(from: Uid, _instanceNumber: number): void {
+    protected override onCompactedInstanceRequested(from: Uid, _instanceNumber: number): void {
       this.#sendChunk(from, 0);
     }
 
@@ -146,9 +153,9 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
       from: Uid,
       { instanceNumber, of: snapshotNumber, offset }: SnapshotRequest,
     ): void {
-      this.ignoreIn(instanceNumber, 'it reads a snapshot');
+      this.traceIgnored(instanceNumber, 'it reads a snapshot');
       this.#recordRequest(from);
-      if (snapshotNumber === this.snapshotAt || offset === 0) this.#sendChunk(from, offset);
+      if (snapshotNumber === this.snapshotInstance || offset === 0) this.#sendChunk(from, offset);
     }
 
     #sendChunk(to: Uid, offset: number): void {
@@ -159,54 +166,63 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
     // Receiving a snapshot.
 
     /** Whether this server is downloading a snapshot. */
-    protected override get isReading(): boolean {
+    protected override get isReceivingSnapshot(): boolean {
       return this.#download.incoming !== null;
     }
 
     /** While this server reads a snapshot, it leaves unfinished instances to the others. */
     protected override recover(instanceNumber: number): void {
-      // `heardIn` restarts the recovery timeout.
-      if (this.isReading) this.heardIn(instanceNumber);
+      // `onInstanceActivity` restarts the recovery timeout.
+      if (this.isReceivingSnapshot) this.onInstanceActivity(instanceNumber);
       else super.recover(instanceNumber);
     }
 
     #receiveChunk(from: Uid, chunk: SnapshotChunk): void {
       const { instanceNumber, offset, text } = chunk;
-      if (this.finished.has(instanceNumber)) return this.ignoreIn(instanceNumber, 'I am past that');
-      if (!this.isReading && offset === 0) this.#startDownload(from, chunk);
+      if (this.executedInstances.has(instanceNumber))
+        return this.traceIgnored(instanceNumber, 'I am past that');
+      if (!this.isReceivingSnapshot && offset === 0) this.#startDownload(from, chunk);
       const { incoming } = this.#download;
-      const result = this.#download.take(from, chunk);
+      const result = this.#download.addChunk(from, chunk);
       if (result === null || incoming === null) {
-        return this.ignoreIn(instanceNumber, 'I am not waiting for this part');
+        return this.traceIgnored(instanceNumber, 'I am not waiting for this part');
       }
       this.#retries = 0;
       // `wrong` is the error message for an invalid snapshot. `head` is set once it is complete.
       if (result.wrong !== undefined) {
-        return this.ignoreIn(instanceNumber, `${IMPLAUSIBLE_PREFIX}: ${result.wrong}`);
+        return this.traceIgnored(instanceNumber, `${IMPLAUSIBLE_PREFIX}: ${result.wrong}`);
       }
-      this.ignoreIn(instanceNumber, `I have ${incoming.read} of ${incoming.total} characters`);
+      this.traceIgnored(
+        instanceNumber,
+        `I have ${incoming.parsedLength} of ${incoming.total} characters`,
+      );
       if (result.head !== undefined) return this.#install(incoming);
       // Save the download once per window of chunks.
-      if (this.#download.isToSave(MAX_CHUNKS_IN_FLIGHT * text.length)) this.save();
-      for (const nextOffset of incoming.askForMore(MAX_CHUNKS_IN_FLIGHT)) {
+      if (this.#download.markForSaveIfDue(MAX_CHUNKS_IN_FLIGHT * text.length)) this.save();
+      for (const nextOffset of incoming.takeOffsetsToRequest(MAX_CHUNKS_IN_FLIGHT)) {
         this.#requestChunk([from], instanceNumber, nextOffset);
       }
     }
 
     /** After each executed component: cancels the download if it is no longer needed. */
-    protected override circleIsDone(): void {
+    protected override onComponentExecuted(): void {
       const { incoming } = this.#download;
-      const isObsolete = incoming !== null && this.finished.has(incoming.instanceNumber);
-      if (isObsolete) this.#download.end(); // the missing commands have arrived after all
-      super.circleIsDone();
+      const isObsolete = incoming !== null && this.executedInstances.has(incoming.instanceNumber);
+      if (isObsolete) this.#download.discard(); // the missing commands have arrived after all
+      super.onComponentExecuted();
     }
 
     #startDownload(from: Uid, chunk: SnapshotChunk): void {
       const { instanceNumber } = chunk;
-      // `newMadeState` returns an empty builder for the snapshot's state.
-      const incoming = this.#download.begin(from, chunk, this.newMadeState(), this.knownServers);
+      // `createSnapshotBuilder` returns an empty builder for the snapshot's state.
+      const incoming = this.#download.begin(
+        from,
+        chunk,
+        this.createSnapshotBuilder(),
+        this.knownServers,
+      );
       this.#retries = 0;
-      this.stopWriting(); // abandons this server's own, older snapshot
+      this.abandonOwnSnapshot(); // abandons this server's own, older snapshot
       this.environment.trace({
         event: 'snapshot',
         what: 'reading',
@@ -218,7 +234,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
     }
 
     #requestChunk(sources: readonly Uid[], snapshotNumber: number, offset: number): void {
-      const instanceNumber = Math.max(1, ...this.latest);
+      const instanceNumber = Math.max(1, ...this.highestInstances);
       const request = {
         type: 'snapshot_request',
         instanceNumber,
@@ -233,8 +249,8 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
         if (this.#download.incoming !== incoming) return;
         this.#retries += 1;
         // Give up. The next progress message from any peer restarts the catch-up.
-        if (this.#retries > MAX_RETRIES) return this.#download.end();
-        const { from, instanceNumber, total, missing } = incoming;
+        if (this.#retries > MAX_RETRIES) return this.#download.discard();
+        const { from, instanceNumber, total, missingOffsets: missing } = incoming;
         for (const offset of missing) this.#requestChunk([from], instanceNumber, offset);
         // A request past the end gets no chunk, but makes the other peers postpone compaction.
         const others = this.peers.filter((uid) => uid !== from);
@@ -243,15 +259,15 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
       });
     }
 
-    /** Replaces the state with the downloaded one. `soFar` is now the whole snapshot. */
+    /** Replaces the state with the downloaded one. `parsedPrefix` is now the whole snapshot. */
     #install({
       from,
       instanceNumber,
-      soFar,
+      parsedPrefix: soFar,
       state,
     }: IncomingSnapshot<LeaderlessStateBuilder>): void {
-      this.#download.end();
-      this.use(state, soFar);
+      this.#download.discard();
+      this.installSnapshot(state, soFar);
       const { digest } = state;
       this.environment.trace({
         event: 'snapshot',
@@ -260,7 +276,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
         from,
         digest,
       });
-      this.carryOutAgain(); // executes the committed commands that follow the snapshot
+      this.resumeExecution(); // executes the committed commands that follow the snapshot
       this.save();
     }
   };

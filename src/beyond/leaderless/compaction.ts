@@ -15,8 +15,8 @@
  * the last two snapshots are kept for servers that are only a little behind.
  *
  * A snapshot is a sequence of *pieces*, each one line of JSON, and an `ExecutedSet` serializes as
- * its `piece`. From the layers below, `finished` is the set of executed instances, and
- * `places.floor` is the last executed barrier. A *component* is a group of commands that depend on
+ * its `piece`. From the layers below, `executedInstances` is the set of executed instances, and
+ * `conflictIndex.floor` is the last executed barrier. A *component* is a group of commands that depend on
  * each other and are executed together.
  */
 
@@ -33,10 +33,10 @@ import { MAX_PART_BYTES, MAX_VOTERS } from '../store/messages.ts';
 import {
   combineDigests,
   isSnapshot,
-  type NewState,
   type Snapshot,
   SnapshotReader,
   SnapshotWriter,
+  type StateBuilder,
   snapshotTextLength,
 } from '../store/snapshot.ts';
 import { type InstancePages, isInstancePages } from './instance.ts';
@@ -67,9 +67,9 @@ export interface SavedInstances {
 }
 
 /** A state that is being built, and the instances that it includes. */
-export interface LeaderlessStateBuilder extends NewState {
+export interface LeaderlessStateBuilder extends StateBuilder {
   /** The executed instances. */
-  done: ExecutedSet['piece'];
+  done: ExecutedSet['serialized'];
   /** The barrier at which the snapshot was taken. */
   floor: LastBarrier;
 }
@@ -81,7 +81,7 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
     #partialSnapshot: Snapshot | null = null;
     /**
      * The instances that every server has executed once it has passed this server's last barrier.
-     * This can be fewer than `finished`: a no-op is not ordered, so peers may not know of it unless
+     * This can be fewer than `executedInstances`: a no-op is not ordered, so peers may not know of it unless
      * the barrier depends on it.
      */
     readonly #shared = new ExecutedSet(this.uids.length);
@@ -97,7 +97,7 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
     #writeTimer: Timer | null = null;
 
     /** The number of executed instances between two barriers. */
-    protected get momentEvery(): number {
+    protected get instancesPerBarrier(): number {
       return INSTANCES_PER_BARRIER;
     }
 
@@ -113,11 +113,11 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
     /** The progress towards the next barrier, which is due at 1. */
     get #barrierProgress(): number {
       const bytes = this.#bytesSinceBarrier / this.#maxBytesPerBarrier;
-      return Math.max(this.#instancesSinceBarrier / this.momentEvery, bytes);
+      return Math.max(this.#instancesSinceBarrier / this.instancesPerBarrier, bytes);
     }
 
     /** Maximum number of instances that are kept for a lagging server. */
-    protected get mostKept(): number {
+    protected get maxRetainedInstances(): number {
       return MAX_RETAINED_INSTANCES;
     }
 
@@ -132,32 +132,32 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     /** The instance number of the snapshot's barrier, or 0 if there is no snapshot. */
-    protected get snapshotAt(): number {
+    protected get snapshotInstance(): number {
       return this.#snapshot?.instanceNumber ?? 0;
     }
 
     /** The instances that a snapshot taken now would replace: see `#shared`. */
-    protected get shared(): ExecutedSet['piece'] {
-      return this.#shared.piece;
+    protected get executedUpToBarrier(): ExecutedSet['serialized'] {
+      return this.#shared.serialized;
     }
 
     /** The instances that the current snapshot replaces. */
-    protected get replaced(): ExecutedSet['piece'] {
-      return this.#replaced.piece;
+    protected get instancesInSnapshot(): ExecutedSet['serialized'] {
+      return this.#replaced.serialized;
     }
 
     /** Whether the present snapshot includes this instance. */
-    protected isReplaced(number: number): boolean {
+    protected isInSnapshot(number: number): boolean {
       return this.#replaced.has(number);
     }
 
     /** Captures the current state as snapshot pieces. Later commands must not change them. */
-    protected takeState(): Iterable<unknown> {
+    protected captureStatePieces(): Iterable<unknown> {
       return [];
     }
 
     /** Returns an empty builder, which a snapshot's pieces are added to. `Store` overrides it. */
-    protected newState(): NewState {
+    protected createStateBuilder(): StateBuilder {
       return { digest: this.stateDigest, add: () => {}, use: () => {} };
     }
 
@@ -171,15 +171,19 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     /** Proposes a barrier. Returns false if it would have too many dependencies. */
-    protected beginMoment(): boolean {
-      return this.begin({ read: null, id: this.newLinkId() }) !== null;
+    protected proposeBarrier(): boolean {
+      return this.proposeCommand({ read: null, id: this.newLinkId() }) !== null;
     }
 
     // Persistence.
 
     /** The state that this layer saves to disk. */
     protected override get kept(): SavedInstances {
-      return { snapshot: this.#snapshot, next: this.#partialSnapshot, instances: this.states };
+      return {
+        snapshot: this.#snapshot,
+        next: this.#partialSnapshot,
+        instances: this.instancePages,
+      };
     }
 
     protected override restore(saved: unknown): void {
@@ -190,20 +194,20 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
         throw new Error('its stored instances are invalid');
       }
       if (snapshot !== null) {
-        const builder = this.newMadeState();
+        const builder = this.createSnapshotBuilder();
         const reader = new SnapshotReader(this.knownServers, builder);
         for (const part of snapshot.parts) reader.add(part);
         reader.end();
-        this.use(builder, snapshot);
+        this.installSnapshot(builder, snapshot);
       }
-      this.restoreStates(instances);
+      this.restoreInstancePages(instances);
     }
 
     override start(): void {
       super.start();
       // A leaderless server never uses the chain of part I, so this state is from another mode.
       const hasChain = this.instanceNumber > 1 || this.acceptorState.promisedId !== null;
-      if (hasChain || !this.votes) throw new FatalStateError(NOT_LEADERLESS_MESSAGE);
+      if (hasChain || !this.canVote) throw new FatalStateError(NOT_LEADERLESS_MESSAGE);
     }
 
     override stop(): void {
@@ -214,8 +218,8 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
     // Barriers and snapshots.
 
     /** Executes a command, and counts it towards the next barrier. */
-    protected override carryOut(number: number, command: Command, version: number): void {
-      super.carryOut(number, command, version);
+    protected override executeCommand(number: number, command: Command, version: number): void {
+      super.executeCommand(number, command, version);
       const bytes = COPIES_PER_COMMAND * linkBytes(command);
       this.#instancesSinceBarrier += 1;
       this.#bytesSinceBarrier += bytes;
@@ -223,16 +227,16 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
       this.#shared.add(number);
       if (!isBarrier(command)) return;
       // A barrier's dependencies (`after`) stand for all instances of each owner up to that one.
-      for (const last of this.known(number)?.chosen?.after ?? []) this.#shared.addUpTo(last);
+      for (const last of this.findInstance(number)?.chosen?.after ?? []) this.#shared.addUpTo(last);
       this.#executedBarrier = number;
     }
 
     /** After each executed component: takes a snapshot or proposes a barrier, if one is due. */
-    protected override circleIsDone(): void {
-      super.circleIsDone();
+    protected override onComponentExecuted(): void {
+      super.onComponentExecuted();
       if (this.#executedBarrier !== null) this.#startSnapshotAt(this.#executedBarrier);
       this.#executedBarrier = null;
-      if (this.#shouldProposeBarrier) this.#hasProposedBarrier = this.beginMoment();
+      if (this.#shouldProposeBarrier) this.#hasProposedBarrier = this.proposeBarrier();
     }
 
     /**
@@ -242,7 +246,8 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
     get #shouldProposeBarrier(): boolean {
       const servers = this.uids.length;
       // This server's position in a rotation that depends on the last barrier.
-      const rank = (this.index - (this.places.floor.number % servers) + servers) % servers;
+      const rank =
+        (this.ownIndex - (this.conflictIndex.lastBarrier.number % servers) + servers) % servers;
       return this.#barrierProgress >= 1 + rank / 2 && !this.#hasProposedBarrier;
     }
 
@@ -254,22 +259,30 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
       }
       this.#hasProposedBarrier = false;
       // Only one snapshot is written or received at a time. A later barrier will take the next.
-      if (isEarly || this.#partialSnapshot !== null || this.isReading) return;
+      if (isEarly || this.#partialSnapshot !== null || this.isReceivingSnapshot) return;
       const { digest } = this;
       const head = {
         instanceNumber,
         chain: EMPTY_CHAIN,
         digest: combineDigests(digestOf(EMPTY_CHAIN), digest),
       };
-      const executed = this.shared;
-      const pieces = snapshotPieces(executed, this.places.floor, this.takeState());
+      const executed = this.executedUpToBarrier;
+      const pieces = snapshotPieces(
+        executed,
+        this.conflictIndex.lastBarrier,
+        this.captureStatePieces(),
+      );
       const writer = new SnapshotWriter({ head, pieces }, this.partLength);
-      this.#partialSnapshot = writer.soFar; // the text written so far
+      this.#partialSnapshot = writer.writtenPrefix; // the text written so far
       this.#writeSnapshot(writer, executed, this.#bytesSinceSnapshot);
     }
 
     /** Writes the snapshot in steps. `bytes` is the memory of the commands that it replaces. */
-    #writeSnapshot(writer: SnapshotWriter, executed: ExecutedSet['piece'], bytes: number): void {
+    #writeSnapshot(
+      writer: SnapshotWriter,
+      executed: ExecutedSet['serialized'],
+      bytes: number,
+    ): void {
       const bytesBefore = this.#bytesSinceSnapshot;
       this.#writeTimer = this.environment.clock.after(STEP_PAUSE_MS, () => {
         if (this.#mustKeepSnapshot) {
@@ -281,7 +294,7 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
         const snapshot = writer.write(
           Math.max(MIN_STEP_CHARACTERS, 2 * (this.#bytesSinceSnapshot - bytesBefore)),
         );
-        this.#partialSnapshot = snapshot ?? writer.soFar;
+        this.#partialSnapshot = snapshot ?? writer.writtenPrefix;
         this.save();
         if (snapshot === null) return this.#writeSnapshot(writer, executed, bytes);
         this.#bytesSinceSnapshot -= bytes;
@@ -294,34 +307,34 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
      * Abandons the snapshot being written, because a newer one is arriving. If the older one
      * replaced it, this server would lose track of executed instances and could vote in them again.
      */
-    protected stopWriting(): void {
+    protected abandonOwnSnapshot(): void {
       this.#writeTimer?.cancel();
       this.#partialSnapshot = null;
     }
 
     /** Whether to keep the current snapshot, and all instances since, for a lagging server. */
     get #mustKeepSnapshot(): boolean {
-      if (this.all.size >= this.mostKept) return false;
+      if (this.instancesInMemory.size >= this.maxRetainedInstances) return false;
       const maxBytes = MAX_BYTES_FACTOR * this.#maxBytesPerBarrier;
-      return this.#bytesSinceSnapshot < maxBytes && this.isBeingRead;
+      return this.#bytesSinceSnapshot < maxBytes && this.isSnapshotBeingDownloaded;
     }
 
     /** Whether a lagging server still needs the current snapshot, or instances before it. */
-    protected get isBeingRead(): boolean {
+    protected get isSnapshotBeingDownloaded(): boolean {
       return false;
     }
 
     /** Whether this server is receiving a snapshot from a peer. */
-    protected get isReading(): boolean {
+    protected get isReceivingSnapshot(): boolean {
       return false;
     }
 
     /** Makes this the current snapshot, and discards the instances that the previous one covers. */
-    #adoptSnapshot(snapshot: Snapshot, executed: ExecutedSet['piece']): void {
+    #adoptSnapshot(snapshot: Snapshot, executed: ExecutedSet['serialized']): void {
       this.#snapshot = snapshot;
       this.#partialSnapshot = null;
-      this.forget((number) => this.isReplaced(number));
-      this.#replaced.include(executed);
+      this.discardExecutedInstances((number) => this.isInSnapshot(number));
+      this.#replaced.merge(executed);
       const { instanceNumber } = snapshot;
       const { digest } = this;
       this.environment.trace({
@@ -334,12 +347,12 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     /** Installs a snapshot: replaces the state, and marks the instances it covers as executed. */
-    protected use(builder: LeaderlessStateBuilder, snapshot: Snapshot): void {
-      this.finish(builder.done);
-      this.places.restore(builder.floor);
+    protected installSnapshot(builder: LeaderlessStateBuilder, snapshot: Snapshot): void {
+      this.markExecuted(builder.done);
+      this.conflictIndex.resetToBarrier(builder.floor);
       this.#snapshot = snapshot;
-      this.#shared.include(builder.done);
-      this.#replaced.include(builder.done);
+      this.#shared.merge(builder.done);
+      this.#replaced.merge(builder.done);
       this.#instancesSinceBarrier = 0;
       this.#bytesSinceBarrier = 0;
       this.#bytesSinceSnapshot = 0;
@@ -348,11 +361,11 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     /** Returns a builder for a snapshot's state. The first two pieces describe the barrier. */
-    protected newMadeState(): LeaderlessStateBuilder {
-      const state = this.newState();
+    protected createSnapshotBuilder(): LeaderlessStateBuilder {
+      const state = this.createStateBuilder();
       return {
-        done: this.finished.piece,
-        floor: this.places.floor,
+        done: this.executedInstances.serialized,
+        floor: this.conflictIndex.lastBarrier,
         get digest() {
           return state.digest;
         },
@@ -381,7 +394,7 @@ function isSavedInstances(saved: unknown): saved is SavedInstances {
 
 const isNumberList = isListOf(isIntegerBetween(-MAX_VOTERS, MAX_NUMBER));
 
-function isExecutedSetData(value: unknown): value is ExecutedSet['piece'] {
+function isExecutedSetData(value: unknown): value is ExecutedSet['serialized'] {
   return (
     Array.isArray(value) && value.length === 2 && value.every((list) => isNumberList(list, []))
   );
@@ -392,7 +405,7 @@ function isLastBarrier(value: unknown): value is LastBarrier {
 }
 
 function* snapshotPieces(
-  executed: ExecutedSet['piece'],
+  executed: ExecutedSet['serialized'],
   barrier: LastBarrier,
   state: Iterable<unknown>,
 ): Generator<unknown> {

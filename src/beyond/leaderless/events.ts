@@ -5,12 +5,12 @@
  * that is ordered against all others.
  */
 import { type EventsOf, isText } from '../../wire/decisions.ts';
-import { isCount, isLink, isRequestId, isStoredNumber } from '../../wire/fields.ts';
+import { isCount, isLargePositiveInteger, isLink, isRequestId } from '../../wire/fields.ts';
 import { isListOf, isUid, orNull, type Shape } from '../../wire/shapes.ts';
 import type { Command, EpaxosLink } from './links.ts';
 import './messages.ts';
 
-const instanceFields = { instanceNumber: isStoredNumber };
+const instanceFields = { instanceNumber: isLargePositiveInteger };
 const isEpaxosLinkField = isLink as Shape<never> as Shape<EpaxosLink>;
 const isCommand = isLink as Shape<never> as Shape<Command>;
 
@@ -20,7 +20,7 @@ export const LEADERLESS_EVENT_SCHEMAS = {
     ...instanceFields,
     from: isUid,
     value: isEpaxosLinkField,
-    after: isListOf(isStoredNumber),
+    after: isListOf(isLargePositiveInteger),
   },
   /** `count` of the `servers` servers have answered the owner's pre-accept. */
   heard: { ...instanceFields, count: isCount, servers: isCount },
@@ -41,7 +41,7 @@ export const LEADERLESS_EVENT_SCHEMAS = {
 
 type EventsByName = EventsOf<typeof LEADERLESS_EVENT_SCHEMAS>;
 declare module '../../wire/decisions.ts' {
-  interface Decisions extends EventsByName {}
+  interface ReplicaEvents extends EventsByName {}
 }
 
 export type LeaderlessEvent = EventsByName[keyof EventsByName];

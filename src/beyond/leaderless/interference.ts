@@ -30,12 +30,12 @@ export function isBarrier(command: Command | null): boolean {
 }
 
 /** Returns the first place that a command or query touches. Kept for users of version 1.1. */
-export function placeOf(line: string): string {
+export function firstConflictKeyOf(line: string): string {
   return placeOfQuery(line) ?? placesOfLine(line)[0] ?? '';
 }
 
 /** Returns all places that a command touches. Not for barriers, which have no list of places. */
-export function placesOf(command: Command): ReadonlySet<string> {
+export function conflictKeysOf(command: Command): ReadonlySet<string> {
   const places = new Set<string>();
   for (const link of unbatchLink(command)) {
     if (!('update' in link)) continue;
@@ -67,25 +67,25 @@ export class ConflictIndex {
   readonly #placesByInstance = new Map<number, readonly string[]>();
 
   /** The last executed barrier. It is the dependency at places not touched since. */
-  get floor(): LastBarrier {
+  get lastBarrier(): LastBarrier {
     return this.#lastBarrier;
   }
 
   /** Resets the executed history to this barrier, after executing it or installing its snapshot. */
-  restore(barrier: LastBarrier): void {
+  resetToBarrier(barrier: LastBarrier): void {
     this.#lastBarrier = barrier;
     this.#highestVersion = barrier.version;
     this.#lastExecuted.clear();
   }
 
   /** Registers a command that may commit in this instance, so that new commands depend on it. */
-  open(number: number, command: Command): void {
+  addUnexecuted(number: number, command: Command): void {
     if (isBarrier(command)) {
       this.#openBarriers.add(number);
       return;
     }
     if (this.#placesByInstance.has(number)) return;
-    const places = [...placesOf(command)];
+    const places = [...conflictKeysOf(command)];
     this.#placesByInstance.set(number, places);
     for (const place of places) {
       const instances = this.#openByPlace.get(place) ?? new Set();
@@ -94,7 +94,7 @@ export class ConflictIndex {
   }
 
   /** Unregisters an instance that has been executed, possibly as a no-op. */
-  close(number: number): void {
+  removeUnexecuted(number: number): void {
     this.#openBarriers.delete(number);
     for (const place of this.#placesByInstance.get(number) ?? []) {
       const instances = this.#openByPlace.get(place);
@@ -109,12 +109,12 @@ export class ConflictIndex {
    * and higher than those of all earlier commands at its places. Instance numbers cannot serve as
    * versions, because a later command may have a lower one.
    */
-  carryOut(number: number, command: Command): number {
+  recordExecution(number: number, command: Command): number {
     if (isBarrier(command)) {
-      this.restore({ number, version: this.#highestVersion });
+      this.resetToBarrier({ number, version: this.#highestVersion });
       return this.#highestVersion + 1;
     }
-    const places = [...placesOf(command)];
+    const places = [...conflictKeysOf(command)];
     const version = 1 + Math.max(...places.map((place) => this.#lastExecutedAt(place).version));
     for (const place of places) this.#lastExecuted.set(place, { number, version });
     this.#highestVersion = Math.max(this.#highestVersion, version);
@@ -124,7 +124,7 @@ export class ConflictIndex {
   /**
    * Returns the dependencies of a new command that touches these places. May contain duplicates.
    */
-  before(places: Iterable<string>): readonly number[] {
+  dependenciesFor(places: Iterable<string>): readonly number[] {
     const dependencies = [...this.#openBarriers];
     for (const place of places) {
       dependencies.push(

@@ -19,7 +19,7 @@
  *   4. *An owner counts answers only until it restarts.* After a crash it does not know what it has
  *      asked under the reserved number, so it asks for promises, as every other server does.
  *
- * From `Instances`, `finished` is the set of executed instances, `known` looks up an instance, and
+ * From `Instances`, `executedInstances` is the set of executed instances, `findInstance` looks up an instance, and
  * *forgotten* means compacted. An instance's `seen` is this server's answer to pre-accept. A
  * *barrier* is a command that is ordered against all others (see `interference.ts`).
  */
@@ -31,15 +31,15 @@ import type {
   Nack,
   PeerMessage,
   Prepare,
+  PrepareOrAccept,
   Promised,
-  Question,
 } from '../../messages.ts';
 import { IMPLAUSIBLE_PREFIX } from '../../trouble/plausibility.ts';
-import type { Decision } from '../../wire/decisions.ts';
+import type { ReplicaEvent } from '../../wire/decisions.ts';
 import type {} from './events.ts'; // declares the events that it traces
 import type { LeaderlessInstance, PreAcceptVerdict } from './instance.ts';
 import { Instances } from './instances.ts';
-import { ConflictIndex, isBarrier, placesOf } from './interference.ts';
+import { ConflictIndex, conflictKeysOf, isBarrier } from './interference.ts';
 import { type Command, type EpaxosLink, sortedUnique } from './links.ts';
 import { MAX_DEPENDENCIES, type PreAccept, type PreAccepted } from './messages.ts';
 import { ExecutionOrder, type GraphComponent } from './order.ts';
@@ -48,45 +48,45 @@ export class Leaderless extends Instances {
   /** The instances that this server knows of and has not executed. */
   readonly #unexecuted = new Set<number>();
   /** Tracks which instances touch each key or lock, to find a command's dependencies. */
-  protected readonly places = new ConflictIndex();
+  protected readonly conflictIndex = new ConflictIndex();
   #order = new ExecutionOrder((number) => this.#isScheduled(number));
   /** The strongly connected components that are ready to execute, in execution order. */
   #readyComponents: GraphComponent[] = [];
   #isExecuting = false;
 
   /** The known instances that are not committed, as far as this server knows. */
-  get unfinished(): readonly number[] {
-    return [...this.#unexecuted].filter((number) => this.known(number)?.chosen === null);
+  get uncommittedInstances(): readonly number[] {
+    return [...this.#unexecuted].filter((number) => this.findInstance(number)?.chosen === null);
   }
 
   // Startup and compaction.
 
   override start(): void {
     super.start();
-    this.carryOutAgain();
+    this.resumeExecution();
   }
 
   /**
    * Rebuilds the dependency graph from the committed instances that are not executed yet, and
    * executes those that are ready. Called after a start and after installing a snapshot.
    */
-  protected carryOutAgain(): void {
+  protected resumeExecution(): void {
     this.#order = new ExecutionOrder((number) => this.#isScheduled(number));
-    for (const [number, { chosen }] of [...this.all]) {
-      const isExecuted = this.finished.has(number);
+    for (const [number, { chosen }] of [...this.instancesInMemory]) {
+      const isExecuted = this.executedInstances.has(number);
       if (!isExecuted && chosen !== null) this.#executeWhenReady(number, chosen);
       if (!isExecuted) continue;
       this.#markNotOpen(number);
       // It is in the snapshot, so its outcome is no longer needed.
-      if (chosen === null) this.drop(number);
+      if (chosen === null) this.discardInstance(number);
     }
     this.pursue();
   }
 
   /** Discards the executed instances for which `isOld` is true. A snapshot must cover them. */
-  protected forget(isOld: (number: number) => boolean): void {
-    for (const number of [...this.all.keys()]) {
-      if (this.finished.has(number) && isOld(number)) this.drop(number);
+  protected discardExecutedInstances(isOld: (number: number) => boolean): void {
+    for (const number of [...this.instancesInMemory.keys()]) {
+      if (this.executedInstances.has(number) && isOld(number)) this.discardInstance(number);
     }
   }
 
@@ -94,21 +94,21 @@ export class Leaderless extends Instances {
 
   override receive(from: Uid, message: PeerMessage): void {
     const { type, instanceNumber } = message;
-    if (this.isTooFar(message))
-      return this.ignoreIn(instanceNumber, `${IMPLAUSIBLE_PREFIX}: too far`);
+    if (this.namesInstanceTooFarAhead(message))
+      return this.traceIgnored(instanceNumber, `${IMPLAUSIBLE_PREFIX}: too far`);
     const isRequest = type === 'pre_accept' || type === 'prepare' || type === 'accept';
-    if (this.isForgotten(instanceNumber)) {
-      if (isRequest) return this.askedForForgotten(from, instanceNumber);
-      return this.ignoreIn(instanceNumber, 'this was long ago');
+    if (this.isCompacted(instanceNumber)) {
+      if (isRequest) return this.onCompactedInstanceRequested(from, instanceNumber);
+      return this.traceIgnored(instanceNumber, 'this was long ago');
     }
-    const chosen = this.known(instanceNumber)?.chosen ?? null;
+    const chosen = this.findInstance(instanceNumber)?.chosen ?? null;
     if (chosen !== null) {
       if (isRequest) return this.#sendCommit([from], instanceNumber, chosen);
-      return this.ignoreIn(instanceNumber, 'this instance is closed');
+      return this.traceIgnored(instanceNumber, 'this instance is closed');
     }
-    // `doubtOf` returns why no correct server could have sent this message, or null.
-    const implausibility = this.instance(instanceNumber).doubtOf(message);
-    if (implausibility !== null) return this.ignoreIn(instanceNumber, implausibility);
+    // `whyImplausible` returns why no correct server could have sent this message, or null.
+    const implausibility = this.getOrCreateInstance(instanceNumber).whyImplausible(message);
+    if (implausibility !== null) return this.traceIgnored(instanceNumber, implausibility);
     switch (type) {
       case 'pre_accept':
         return this.#receivePreAccept(from, message);
@@ -129,33 +129,37 @@ export class Leaderless extends Instances {
         return this.#commit(link, { event: 'told', from, instanceNumber, value: link });
       }
       default:
-        return this.ignoreIn(instanceNumber, `no layer here knows ${type}`);
+        return this.traceIgnored(instanceNumber, `no layer here knows ${type}`);
     }
   }
 
   #receivePreAccept(from: Uid, message: PreAccept): void {
     const { instanceNumber, link } = message;
     const command = link.placed;
-    const instance = this.instance(instanceNumber);
-    if (instance.hasPromised) return this.ignoreIn(instanceNumber, 'another server finishes it');
+    const instance = this.getOrCreateInstance(instanceNumber);
+    if (instance.hasPromised)
+      return this.traceIgnored(instanceNumber, 'another server finishes it');
     if (command === null || from !== instance.owner) {
-      return this.ignoreIn(instanceNumber, `${IMPLAUSIBLE_PREFIX}: only its owner asks so`);
+      return this.traceIgnored(instanceNumber, `${IMPLAUSIBLE_PREFIX}: only its owner asks so`);
     }
-    const knownDependencies = instance.seen === null ? this.before(instanceNumber, command) : [];
+    const knownDependencies =
+      instance.preAcceptRecord === null ? this.computeDependencies(instanceNumber, command) : [];
     if (sortedUnique([...link.after, ...knownDependencies]).length > MAX_DEPENDENCIES) {
-      return this.ignoreIn(instanceNumber, 'it comes after too many that are open');
+      return this.traceIgnored(instanceNumber, 'it comes after too many that are open');
     }
-    // `see` records this server's answer, with the merged dependencies.
-    const { after } = this.#durably(instanceNumber, () => instance.see(link, knownDependencies));
-    this.places.open(instanceNumber, command);
+    // `receivePreAccept` records this server's answer, with the merged dependencies.
+    const { after } = this.#durably(instanceNumber, () =>
+      instance.receivePreAccept(link, knownDependencies),
+    );
+    this.conflictIndex.addUnexecuted(instanceNumber, command);
     this.environment.trace({ event: 'seen', from, instanceNumber, value: link, after });
     this.respond(from, { type: 'pre_accepted', instanceNumber, after });
   }
 
   #receivePreAccepted(from: Uid, { instanceNumber, after }: PreAccepted): void {
-    const instance = this.instance(instanceNumber);
-    instance.receiveSeen(from, after);
-    this.#decide(instanceNumber, instance.verdict(false));
+    const instance = this.getOrCreateInstance(instanceNumber);
+    instance.receivePreAccepted(from, after);
+    this.#decide(instanceNumber, instance.decideNextStep(false));
   }
 
   protected override receivePrepare(from: Uid, message: Prepare): void {
@@ -168,24 +172,24 @@ export class Leaderless extends Instances {
 
   protected override receivePromise(from: Uid, message: Promised): void {
     const { instanceNumber, proposalId } = message;
-    const instance = this.instance(instanceNumber);
+    const instance = this.getOrCreateInstance(instanceNumber);
     const isQuorum = instance.receivePromise(from, message);
     const { promisesFrom, highestAcceptedValue: bound } = instance.proposer.state;
     const count = promisesFrom.length;
     const tally = { instanceNumber, proposalId, count, servers: this.uids.length };
     if (!isQuorum) return this.environment.trace({ event: 'count', of: 'promise', ...tally });
     this.environment.trace({ event: 'lead', ...tally, bound });
-    // `rescued` returns the owner's command if the fast path may have committed it.
-    this.#propose(instanceNumber, instance.rescued(this.#newNoOp()));
+    // `recoverValue` returns the owner's command if the fast path may have committed it.
+    this.#propose(instanceNumber, instance.recoverValue(this.#newNoOp()));
   }
 
   protected override receiveNack(from: Uid, message: Nack): void {
     const { instanceNumber, proposalId, promisedProposalId: promisedId } = message;
-    if (!this.instance(instanceNumber).proposer.receiveNack(message)) {
-      return this.ignoreIn(instanceNumber, 'this round is over');
+    if (!this.getOrCreateInstance(instanceNumber).proposer.receiveNack(message)) {
+      return this.traceIgnored(instanceNumber, 'this round is over');
     }
     this.environment.trace({ event: 'refused', from, instanceNumber, proposalId, promisedId });
-    this.preemptedIn(instanceNumber);
+    this.onInstancePreempted(instanceNumber);
   }
 
   protected override receiveAccept(from: Uid, message: Accept): void {
@@ -200,7 +204,7 @@ export class Leaderless extends Instances {
 
   protected override receiveAccepted(from: Uid, message: Accepted): void {
     const { instanceNumber, proposalId, proposalValue: value } = message;
-    const { learner } = this.instance(instanceNumber);
+    const { learner } = this.getOrCreateInstance(instanceNumber);
     const isChosen = learner.receiveAccepted(from, message);
     const count = learner.acceptorsOf(proposalId).length;
     const tally = { instanceNumber, proposalId, count, servers: this.uids.length };
@@ -214,12 +218,12 @@ export class Leaderless extends Instances {
    * Proposes a command in this server's next instance. Returns the instance number, or null if the
    * command would have too many dependencies.
    */
-  protected begin(command: Command): number | null {
-    const instanceNumber = this.latestOwn + this.uids.length;
-    const after = this.before(instanceNumber, command);
+  protected proposeCommand(command: Command): number | null {
+    const instanceNumber = this.highestOwnInstance + this.uids.length;
+    const after = this.computeDependencies(instanceNumber, command);
     if (after.length > MAX_DEPENDENCIES / 2) return null;
     const link = { placed: command, after, id: command.id };
-    this.instance(instanceNumber).open();
+    this.getOrCreateInstance(instanceNumber).startPreAccept();
     this.ask({ type: 'pre_accept', instanceNumber, link });
     return instanceNumber;
   }
@@ -228,67 +232,68 @@ export class Leaderless extends Instances {
    * Stops waiting for a fast quorum in one of this server's instances, and takes the slow path if a
    * quorum has answered. Does nothing if the instance was committed or compacted meanwhile.
    */
-  protected hurry(instanceNumber: number): void {
-    const instance = this.known(instanceNumber);
-    if (instance?.chosen === null) this.#decide(instanceNumber, instance.verdict(true));
+  protected fallBackToSlowPath(instanceNumber: number): void {
+    const instance = this.findInstance(instanceNumber);
+    if (instance?.chosen === null) this.#decide(instanceNumber, instance.decideNextStep(true));
   }
 
   /** Starts recovery of an instance whose owner is silent, by sending prepare. */
   protected recover(instanceNumber: number): void {
-    const instance = this.instance(instanceNumber);
+    const instance = this.getOrCreateInstance(instanceNumber);
     if (instance.chosen === null) this.ask({ ...instance.prepare(), instanceNumber });
   }
 
   /** Rule 1: the server's own answer comes first, and is on disk before others are asked. */
-  protected override ask(request: Question | PreAccept): void {
+  protected override ask(request: PrepareOrAccept | PreAccept): void {
     if (request.type !== 'pre_accept') return super.ask(request);
     this.receive(this.uid, request);
     this.sendToPeers(request);
   }
 
   /** Returns the command's dependencies, as far as this server knows them. */
-  protected before(instanceNumber: number, command: Command): readonly number[] {
-    if (!isBarrier(command)) return sortedUnique(this.places.before(placesOf(command)));
+  protected computeDependencies(instanceNumber: number, command: Command): readonly number[] {
+    if (!isBarrier(command))
+      return sortedUnique(this.conflictIndex.dependenciesFor(conflictKeysOf(command)));
     // Each owner's latest instance implies all its earlier ones: see `#dependenciesOf`.
-    const latest = this.latest.map((number) =>
+    const latest = this.highestInstances.map((number) =>
       number === instanceNumber ? number - this.uids.length : number,
     );
     return sortedUnique(latest.filter((number) => number > 0));
   }
 
   /** Returns the instances that a read of this place (a key or a lock) must wait for. */
-  protected writersAt(place: string): readonly number[] {
-    return sortedUnique(this.places.before([place]));
+  protected instancesWriting(place: string): readonly number[] {
+    return sortedUnique(this.conflictIndex.dependenciesFor([place]));
   }
 
   /** Called periodically, to tell the peers the latest instances that this server knows. */
-  protected sayHowFar(): void {}
+  protected onHeartbeatTimer(): void {}
 
   /** Called when a peer asks about an instance that this server has compacted. */
-  protected askedForForgotten(_from: Uid, instanceNumber: number): void {
-    this.ignoreIn(instanceNumber, 'this was long ago');
+  protected onCompactedInstanceRequested(_from: Uid, instanceNumber: number): void {
+    this.traceIgnored(instanceNumber, 'this was long ago');
   }
 
   /** Called when a pre-accept, prepare or accept has changed this instance's saved state. */
-  protected heardIn(_instanceNumber: number): void {}
+  protected onInstanceActivity(_instanceNumber: number): void {}
 
   /** Called when a nack ends this server's round in this instance. */
-  protected preemptedIn(_instanceNumber: number): void {}
+  protected onInstancePreempted(_instanceNumber: number): void {}
 
   /** Called when a command of this server would have too many dependencies. */
-  protected gatherBefore(): void {}
+  protected onTooManyDependencies(): void {}
 
   /** Called when this server learns that an instance is committed. */
-  protected closed(_instanceNumber: number, _link: EpaxosLink): void {}
+  protected onCommitted(_instanceNumber: number, _link: EpaxosLink): void {}
 
   /** Executes a command. Called in execution order, once all its dependencies are committed. */
-  protected carryOut(_instanceNumber: number, _command: Command, _version: number): void {}
+  protected executeCommand(_instanceNumber: number, _command: Command, _version: number): void {}
 
   /** Called after each strongly connected component has been executed. */
-  protected circleIsDone(): void {}
+  protected onComponentExecuted(): void {}
 
   /** Traces that a message about this instance was ignored, and why. */
-  protected ignoreIn(instanceNumber: number, why: string): void {
+  protected traceIgnored(instanceNumber: number, why: string): void {
     this.environment.trace({ event: 'ignore', instanceNumber, why });
   }
 
@@ -299,7 +304,7 @@ export class Leaderless extends Instances {
 
   /** Takes the owner's next step: wait, commit on the fast path (`choose`), or the slow path. */
   #decide(instanceNumber: number, verdict: PreAcceptVerdict): void {
-    const instance = this.instance(instanceNumber);
+    const instance = this.getOrCreateInstance(instanceNumber);
     // `count` servers have answered, and `same` of them added no dependency.
     const { count, same } = instance.tally;
     const servers = this.uids.length;
@@ -307,18 +312,18 @@ export class Leaderless extends Instances {
     if (verdict === 'wait') {
       return this.environment.trace({ event: 'heard', instanceNumber, count, servers });
     }
-    if (verdict === 'choose' && instance.seen !== null) {
-      const { link } = instance.seen;
+    if (verdict === 'choose' && instance.preAcceptRecord !== null) {
+      const { link } = instance.preAcceptRecord;
       this.#commit(link, { event: 'chosen', ...round, count: same, value: link });
       return this.#sendCommit(this.peers, instanceNumber, link);
     }
     this.environment.trace({ event: 'lead', ...round, count, bound: null });
     instance.proposer.assumeLeadership();
-    const proposal = instance.union();
+    const proposal = instance.slowPathProposal();
     if (proposal.after.length <= MAX_DEPENDENCIES) return this.#propose(instanceNumber, proposal);
     // Peers reject such a long dependency list. Only this server could have committed the command,
     // and it has not, so it may propose a no-op instead.
-    this.gatherBefore(); // proposes a barrier, which shortens later dependency lists
+    this.onTooManyDependencies(); // proposes a barrier, which shortens later dependency lists
     this.#propose(instanceNumber, this.#newNoOp());
   }
 
@@ -327,7 +332,7 @@ export class Leaderless extends Instances {
   }
 
   #propose(instanceNumber: number, proposal: EpaxosLink): void {
-    const accept = this.instance(instanceNumber).proposer.accept(proposal);
+    const accept = this.getOrCreateInstance(instanceNumber).proposer.accept(proposal);
     if (accept !== null) this.ask({ ...accept, instanceNumber });
   }
 
@@ -335,23 +340,24 @@ export class Leaderless extends Instances {
    * Records that an instance is committed, and executes the commands that are now ready. Rule 2: a
    * fast-path commit is saved at once. Any other commit is already durable and is saved later.
    */
-  #commit(link: EpaxosLink, decision: Decision & { event: 'chosen' | 'told' }): void {
+  #commit(link: EpaxosLink, decision: ReplicaEvent & { event: 'chosen' | 'told' }): void {
     const { instanceNumber: number } = decision;
-    const instance = this.instance(number);
+    const instance = this.getOrCreateInstance(number);
     instance.chosen = link;
-    this.hasChanged(number);
+    this.markInstanceChanged(number);
     const isFastPathCommit = decision.event === 'chosen' && instance.learner.state.chosen === null;
     if (isFastPathCommit) this.save();
     else this.saveSoon();
     this.environment.trace(decision);
-    if (link.placed !== null) this.places.open(number, link.placed);
-    this.closed(number, link);
+    if (link.placed !== null) this.conflictIndex.addUnexecuted(number, link.placed);
+    this.onCommitted(number, link);
     this.#executeWhenReady(number, link);
   }
 
   #executeWhenReady(instanceNumber: number, link: EpaxosLink): void {
     const after = [...this.#dependenciesOf(instanceNumber, link)];
-    for (const number of after) if (!this.finished.has(number)) this.instance(number);
+    for (const number of after)
+      if (!this.executedInstances.has(number)) this.getOrCreateInstance(number);
     // `isMoment` marks a barrier, which is executed last in its component.
     const node = { after, isMoment: isBarrier(link.placed) };
     this.#readyComponents.push(...this.#order.add(instanceNumber, node));
@@ -364,7 +370,7 @@ export class Leaderless extends Instances {
     ) {
       for (const number of component) this.#execute(number);
       this.#readyComponents.shift();
-      this.circleIsDone();
+      this.onComponentExecuted();
     }
     this.#isExecuting = false;
     this.pursue();
@@ -378,38 +384,43 @@ export class Leaderless extends Instances {
     if (!isBarrier(command)) return yield* after;
     for (const last of after) {
       const step = this.uids.length;
-      for (let next = this.finished.upTo(last) + step; next <= last; next += step) {
+      for (
+        let next = this.executedInstances.contiguousPrefixEnd(last) + step;
+        next <= last;
+        next += step
+      ) {
         if (next !== number) yield next;
       }
     }
   }
 
   #execute(number: number): void {
-    const command = this.known(number)?.chosen?.placed ?? null;
-    this.finished.add(number);
+    const command = this.findInstance(number)?.chosen?.placed ?? null;
+    this.executedInstances.add(number);
     this.#markNotOpen(number);
     // The conflict index records the execution, and returns the command's version.
-    if (command !== null) this.carryOut(number, command, this.places.carryOut(number, command));
+    if (command !== null)
+      this.executeCommand(number, command, this.conflictIndex.recordExecution(number, command));
   }
 
   #isScheduled(number: number): boolean {
     return (
-      this.finished.has(number) ||
+      this.executedInstances.has(number) ||
       this.#readyComponents.some((component) => component.includes(number))
     );
   }
 
   /** Starts tracking an instance that was created or restored from disk. */
-  protected override added(number: number, { state }: LeaderlessInstance): void {
-    if (this.finished.has(number)) return;
+  protected override onInstanceAdded(number: number, { state }: LeaderlessInstance): void {
+    if (this.executedInstances.has(number)) return;
     this.#unexecuted.add(number);
     const command = (state.chosen ?? state.seen?.link)?.placed ?? null;
-    if (command !== null) this.places.open(number, command);
+    if (command !== null) this.conflictIndex.addUnexecuted(number, command);
   }
 
   #markNotOpen(number: number): void {
     this.#unexecuted.delete(number);
-    this.places.close(number);
+    this.conflictIndex.removeUnexecuted(number);
   }
 
   #sendCommit(to: readonly Uid[], instanceNumber: number, link: EpaxosLink): void {
@@ -434,13 +445,13 @@ export class Leaderless extends Instances {
     instanceNumber: number,
     update: (instance: LeaderlessInstance) => Answer,
   ): Answer {
-    const instance = this.instance(instanceNumber);
+    const instance = this.getOrCreateInstance(instanceNumber);
     const { state } = instance;
     const answer = update(instance);
     if (instance.state === state) return answer; // a repeated message changes nothing
-    this.hasChanged(instanceNumber);
+    this.markInstanceChanged(instanceNumber);
     this.save();
-    this.heardIn(instanceNumber);
+    this.onInstanceActivity(instanceNumber);
     return answer;
   }
 }

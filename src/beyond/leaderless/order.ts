@@ -33,11 +33,11 @@ export class ExecutedSet {
   }
 
   has(number: number): boolean {
-    return number <= this.upTo(number) || this.#beyond.has(number);
+    return number <= this.contiguousPrefixEnd(number) || this.#beyond.has(number);
   }
 
   /** Returns the number up to which all instances of this instance's owner are executed. */
-  upTo(number: number): number {
+  contiguousPrefixEnd(number: number): number {
     return this.#upTo[(number - 1) % this.#upTo.length] ?? 0;
   }
 
@@ -49,19 +49,19 @@ export class ExecutedSet {
   /** Adds this instance, and all earlier ones of its owner. */
   addUpTo(number: number): void {
     const owner = (number - 1) % this.#upTo.length;
-    this.include([this.#upTo.map((limit, index) => (index === owner ? number : limit)), []]);
+    this.merge([this.#upTo.map((limit, index) => (index === owner ? number : limit)), []]);
   }
 
   /** The set as JSON data, for a snapshot. */
-  get piece(): readonly [upTo: readonly number[], beyond: readonly number[]] {
+  get serialized(): readonly [upTo: readonly number[], beyond: readonly number[]] {
     return [[...this.#upTo], [...this.#beyond]];
   }
 
-  /** Adds all instances of another set, given as its `piece`. */
-  include([upTo, beyond]: ExecutedSet['piece']): void {
+  /** Adds all instances of another set, given as its `serialized`. */
+  merge([upTo, beyond]: ExecutedSet['serialized']): void {
     this.#upTo = this.#upTo.map((limit, index) => Math.max(limit, upTo[index] ?? limit));
     const merged = [...this.#beyond, ...beyond];
-    this.#beyond = new Set(merged.filter((number) => number > this.upTo(number)));
+    this.#beyond = new Set(merged.filter((number) => number > this.contiguousPrefixEnd(number)));
     this.#advance();
   }
 

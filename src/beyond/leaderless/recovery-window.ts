@@ -38,31 +38,31 @@ export class RecoveryWindow {
   }
 
   /** The number of rounds that may begin now. */
-  get room(): number {
+  get freeSlots(): number {
     return Math.max(0, this.#window - this.#inFlight.size);
   }
 
-  /** Notes that a round begins. The caller checks `room` first. */
-  begin(instanceNumber: number): void {
+  /** Notes that a round begins. The caller checks `freeSlots` first. */
+  onRoundStarted(instanceNumber: number): void {
     this.#inFlight.set(instanceNumber, false);
     this.#backoffs.set(instanceNumber, Math.min(MAX_BACKOFF, 2 * this.backoffOf(instanceNumber)));
   }
 
   /** Notes that a message was retransmitted. Each round halves the window only once. */
-  late(instanceNumber: number): void {
+  onRetransmitted(instanceNumber: number): void {
     if (this.#inFlight.get(instanceNumber) !== false) return;
     this.#inFlight.set(instanceNumber, true);
     this.#window = Math.max(MIN_WINDOW, Math.floor(this.#window / 2));
   }
 
   /** Notes that another server has preempted the round. */
-  refused(instanceNumber: number): void {
-    this.late(instanceNumber);
+  onPreempted(instanceNumber: number): void {
+    this.onRetransmitted(instanceNumber);
     this.#inFlight.delete(instanceNumber);
   }
 
   /** Notes that the instance is chosen, or replaced by a snapshot. */
-  end(instanceNumber: number): void {
+  onInstanceClosed(instanceNumber: number): void {
     const wasInTime = this.#inFlight.get(instanceNumber) === false;
     if (wasInTime) this.#window = Math.min(MAX_WINDOW, this.#window + 1);
     this.#inFlight.delete(instanceNumber);
@@ -70,7 +70,7 @@ export class RecoveryWindow {
   }
 
   /** Notes that no recovery is due. Resets an unused window: disks may be slower next time. */
-  rest(): void {
+  resetIfIdle(): void {
     if (this.#inFlight.size === 0) this.#window = MIN_WINDOW;
   }
 }

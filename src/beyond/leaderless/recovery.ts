@@ -10,11 +10,11 @@
  * An owner waits a few measured round-trip times for a fast quorum before it takes the slow path.
  * So the timeout is milliseconds on a local network, and longer between continents.
  *
- * `Question` is the type of a prepare or accept message.
+ * `PrepareOrAccept` is the type of a prepare or accept message.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
-import type { PeerMessage, Prepare, Question } from '../../messages.ts';
+import type { PeerMessage, Prepare, PrepareOrAccept } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
 import type { Leaderless } from './leaderless.ts';
 import type { EpaxosLink } from './links.ts';
@@ -40,7 +40,7 @@ const RTT_SAMPLE_WEIGHT = 0.2;
 
 /** The timeout of an instance. On expiry, `request` is retransmitted; if null, recovery starts. */
 interface Timeout {
-  readonly request: Question | PreAccept | null;
+  readonly request: PrepareOrAccept | PreAccept | null;
   readonly deadlineMs: number;
 }
 
@@ -68,12 +68,12 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     override receive(from: Uid, message: PeerMessage): void {
-      if (message.type === 'pre_accepted') this.measure(from, message.instanceNumber);
+      if (message.type === 'pre_accepted') this.updateRoundTripTime(from, message.instanceNumber);
       super.receive(from, message);
     }
 
     /** Sends a pre-accept, prepare or accept, and sets its retransmission timeout. */
-    protected override ask(request: Question | PreAccept): void {
+    protected override ask(request: PrepareOrAccept | PreAccept): void {
       if (request.type === 'prepare' && this.#batchedPrepares !== null) {
         this.#batchedPrepares.push(request);
         return;
@@ -81,70 +81,70 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
       const { type, instanceNumber } = request;
       const now = this.environment.clock.now();
       if (type === 'pre_accept') this.#preAcceptSentAtMs.set(instanceNumber, now);
-      this.#startTimer(instanceNumber, this.patienceFor(request), request);
+      this.#startTimer(instanceNumber, this.retransmitTimeoutMsFor(request), request);
       super.ask(request);
     }
 
     /** Restarts the recovery timeout, because another server is working on the instance. */
-    protected override heardIn(instanceNumber: number): void {
-      super.heardIn(instanceNumber);
+    protected override onInstanceActivity(instanceNumber: number): void {
+      super.onInstanceActivity(instanceNumber);
       const hasOwnRound = (this.#timeouts.get(instanceNumber)?.request ?? null) !== null;
       if (!hasOwnRound) this.#setRecoveryTimeout(instanceNumber);
     }
 
     /** Starts recovery, or postpones it until the window of recoveries has room. */
     protected override recover(instanceNumber: number): void {
-      const isChosen = this.instance(instanceNumber).chosen !== null;
+      const isChosen = this.getOrCreateInstance(instanceNumber).chosen !== null;
       if (isChosen || this.#window.has(instanceNumber)) return;
-      if (this.#window.room === 0) return this.#startTimer(instanceNumber, 0);
-      this.#window.begin(instanceNumber);
+      if (this.#window.freeSlots === 0) return this.#startTimer(instanceNumber, 0);
+      this.#window.onRoundStarted(instanceNumber);
       super.recover(instanceNumber);
     }
 
     /** Backs off after a nack has ended this server's round. */
-    protected override preemptedIn(instanceNumber: number): void {
-      super.preemptedIn(instanceNumber);
-      this.#window.refused(instanceNumber);
+    protected override onInstancePreempted(instanceNumber: number): void {
+      super.onInstancePreempted(instanceNumber);
+      this.#window.onPreempted(instanceNumber);
       this.#setRecoveryTimeout(instanceNumber);
     }
 
     /** Cancels the timeouts of an instance that has been committed. */
-    protected override closed(instanceNumber: number, link: EpaxosLink): void {
-      super.closed(instanceNumber, link);
+    protected override onCommitted(instanceNumber: number, link: EpaxosLink): void {
+      super.onCommitted(instanceNumber, link);
       this.#stopTracking(instanceNumber);
     }
 
     /** Cancels the timeouts of an instance that a snapshot has replaced. */
-    protected override drop(instanceNumber: number): void {
-      super.drop(instanceNumber);
+    protected override discardInstance(instanceNumber: number): void {
+      super.discardInstance(instanceNumber);
       this.#stopTracking(instanceNumber);
     }
 
     #stopTracking(instanceNumber: number): void {
       this.#timeouts.delete(instanceNumber);
       this.#preAcceptSentAtMs.delete(instanceNumber);
-      this.#window.end(instanceNumber);
+      this.#window.onInstanceClosed(instanceNumber);
     }
 
     /** A randomized timeout after which this server recovers a silent instance. */
-    protected get silenceMs(): number {
+    protected get recoveryTimeoutMs(): number {
       return RECOVERY_TIMEOUT_MS * (1 + this.environment.random());
     }
 
     /** Returns the timeout before the first retransmission of a message, in milliseconds. */
-    protected patienceFor({ type }: Question | PreAccept): number {
-      return type === 'pre_accept' ? this.patienceMs : RETRANSMIT_MS;
+    protected retransmitTimeoutMsFor({ type }: PrepareOrAccept | PreAccept): number {
+      return type === 'pre_accept' ? this.fastPathTimeoutMs : RETRANSMIT_MS;
     }
 
     /** The fast-path timeout: long enough for the slowest peer that has answered so far. */
-    protected get patienceMs(): number {
+    protected get fastPathTimeoutMs(): number {
       const slowestMs = Math.max(0, ...this.roundTripMs.values());
       const timeoutMs = slowestMs === 0 ? MAX_TIMEOUT_MS : TIMEOUT_ROUND_TRIPS * slowestMs;
       return Math.min(MAX_TIMEOUT_MS, Math.max(MIN_TIMEOUT_MS, timeoutMs));
     }
 
     /** Updates the round-trip time to a server that has answered pre-accept. */
-    protected measure(from: Uid, instanceNumber: number): void {
+    protected updateRoundTripTime(from: Uid, instanceNumber: number): void {
       const sentAtMs = this.#preAcceptSentAtMs.get(instanceNumber);
       if (sentAtMs === undefined || from === this.uid) return;
       const sampleMs = this.environment.clock.now() - sentAtMs;
@@ -155,14 +155,17 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
     #startTimer(
       instanceNumber: number,
       delayMs: number,
-      request: Question | PreAccept | null = null,
+      request: PrepareOrAccept | PreAccept | null = null,
     ): void {
       const deadlineMs = this.environment.clock.now() + delayMs;
       this.#timeouts.set(instanceNumber, { request, deadlineMs });
     }
 
     #setRecoveryTimeout(instanceNumber: number): void {
-      this.#startTimer(instanceNumber, this.silenceMs * this.#window.backoffOf(instanceNumber));
+      this.#startTimer(
+        instanceNumber,
+        this.recoveryTimeoutMs * this.#window.backoffOf(instanceNumber),
+      );
     }
 
     #scheduleCheck(): void {
@@ -175,19 +178,19 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
     #checkTimeouts(now: number): void {
       if (now - this.#progressSentAtMs >= PROGRESS_INTERVAL_MS) {
         this.#progressSentAtMs = now;
-        this.sayHowFar(); // announces this server's latest instances
+        this.onHeartbeatTimer(); // announces this server's latest instances
       }
       const silent: number[] = [];
-      // `unfinished` lists the uncommitted instances.
-      for (const number of this.unfinished.slice(0, MAX_INSTANCES_PER_CHECK)) {
+      // `uncommittedInstances` lists the uncommitted instances.
+      for (const number of this.uncommittedInstances.slice(0, MAX_INSTANCES_PER_CHECK)) {
         const timeout = this.#timeouts.get(number);
         if (timeout === undefined) this.#setRecoveryTimeout(number);
         else if (timeout.deadlineMs > now) continue;
         else if (timeout.request === null) silent.push(number);
         else this.#retransmit(number, timeout.request);
       }
-      if (silent.length === 0) this.#window.rest(); // resets an unused window
-      this.#recoverAll(silent.slice(0, this.#window.room));
+      if (silent.length === 0) this.#window.resetIfIdle(); // resets an unused window
+      this.#recoverAll(silent.slice(0, this.#window.freeSlots));
     }
 
     /**
@@ -200,20 +203,21 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
       for (const number of numbers) this.recover(number);
       this.#batchedPrepares = null;
       for (const prepare of prepares) {
-        this.instance(prepare.instanceNumber).receivePrepare(prepare);
-        this.hasChanged(prepare.instanceNumber);
+        this.getOrCreateInstance(prepare.instanceNumber).receivePrepare(prepare);
+        this.markInstanceChanged(prepare.instanceNumber);
       }
       if (prepares.length > 0) this.save();
       for (const prepare of prepares) this.ask(prepare);
     }
 
-    #retransmit(number: number, request: Question | PreAccept): void {
+    #retransmit(number: number, request: PrepareOrAccept | PreAccept): void {
       // Recovery has preempted the pre-accept. If that recovery stalls, this server starts its own.
-      const isPreempted = request.type === 'pre_accept' && this.instance(number).hasPromised;
+      const isPreempted =
+        request.type === 'pre_accept' && this.getOrCreateInstance(number).hasPromised;
       if (isPreempted) return this.#setRecoveryTimeout(number);
-      this.#window.late(number); // halves the window
+      this.#window.onRetransmitted(number); // halves the window
       this.#startTimer(number, RETRANSMIT_MS, request);
-      if (request.type === 'pre_accept') this.hurry(number); // gives up the fast path
+      if (request.type === 'pre_accept') this.fallBackToSlowPath(number); // gives up the fast path
       if (this.#timeouts.get(number)?.request === request) this.sendToPeers(request);
     }
   };

@@ -36,7 +36,7 @@ class RescuedServer extends LeaderlessReplica {
 
   override start(): void {
     super.start();
-    for (const page of Object.values(this.states satisfies InstancePages)) {
+    for (const page of Object.values(this.instancePages satisfies InstancePages)) {
       for (const [number, state] of Object.entries(page)) {
         this.savedInstances.set(Number(number), state);
       }
@@ -45,18 +45,18 @@ class RescuedServer extends LeaderlessReplica {
 
   /** The `set` commands that recreate all keys. */
   get commands(): Iterable<string> {
-    return toSetCommands(this.takeState());
+    return toSetCommands(this.captureStatePieces());
   }
 
   /** A measure of how many instances this server has executed, for comparing servers. */
   get progress(): number {
     // The executed instances: all up to a number for each owner, and single ones beyond that.
-    const [upTo, beyond] = this.finished.piece;
+    const [upTo, beyond] = this.executedInstances.serialized;
     return upTo.reduce((sum, number) => sum + number, beyond.length * this.uids.length);
   }
 
   /** Proposes no barrier (the command that triggers a snapshot): no server would answer. */
-  protected override beginMoment(): boolean {
+  protected override proposeBarrier(): boolean {
     return true;
   }
 
@@ -65,12 +65,13 @@ class RescuedServer extends LeaderlessReplica {
     for (const { savedInstances, uid } of disks) {
       for (const [instanceNumber, { chosen: link }] of savedInstances) {
         if (link !== null) this.receive(uid, { type: 'commit', instanceNumber, link });
-        else if (!this.finished.has(instanceNumber)) this.instance(instanceNumber);
+        else if (!this.executedInstances.has(instanceNumber))
+          this.getOrCreateInstance(instanceNumber);
       }
     }
     const decided = new Set<number>();
-    // `unfinished` lists the uncommitted instances.
-    const undecided = () => this.unfinished.filter((number) => !decided.has(number));
+    // `uncommittedInstances` lists the uncommitted instances.
+    const undecided = () => this.uncommittedInstances.filter((number) => !decided.has(number));
     // Deciding an instance may reveal further dependencies that are still undecided.
     for (let batch = undecided(); batch.length > 0; batch = undecided()) {
       for (const instanceNumber of batch) {
@@ -105,8 +106,8 @@ class RescuedServer extends LeaderlessReplica {
       recovery.receivePromise(uid, { ...promise, ...NOT_ACCEPTED, seen: answer });
     }
     const isQuorum = answers.size >= quorumOf(serverCount);
-    // `rescued` returns the command if the fast path may have committed it, or else its argument.
-    return recovery.rescued(isQuorum ? noOp : { ...preAccept.link, after: preAccept.after });
+    // `recoverValue` returns the command if the fast path may have committed it, or else its argument.
+    return recovery.recoverValue(isQuorum ? noOp : { ...preAccept.link, after: preAccept.after });
   }
 }
 

@@ -30,7 +30,7 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
     readonly #effects = new Map<RequestId, { readonly command: number; readonly isNew: boolean }>();
 
     override get cluster(): string {
-      return `${clusterName(this.servers, false)} with no leader`;
+      return `${clusterName(this.configuredServers, false)} with no leader`;
     }
 
     /** Commands have no common order, so there is no log, and nothing to watch. */
@@ -55,8 +55,8 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
 
     /** The first version at which a request that is made now can take effect. */
     get reached(): number {
-      // `places.floor` is the last executed barrier, which all later commands are ordered after.
-      return this.places.floor.version + 1;
+      // `conflictIndex.floor` is the last executed barrier, which all later commands are ordered after.
+      return this.conflictIndex.lastBarrier.version + 1;
     }
 
     override receiveFromClient(client: ClientAddress, message: ClientMessage): void {
@@ -75,15 +75,18 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
         case 'found':
           return super.reply(client, { ...message, instanceNumber: this.reached });
         case 'status_report':
-          return super.reply(client, { ...message, instanceNumber: Math.max(1, ...this.latest) });
+          return super.reply(client, {
+            ...message,
+            instanceNumber: Math.max(1, ...this.highestInstances),
+          });
         default:
           return super.reply(client, message);
       }
     }
 
     /** Records a request's effect for `effectOf`, since there is no log to look it up in. */
-    protected override changed(changes: readonly Change[], link: UpdateLink): void {
-      super.changed(changes, link);
+    protected override onCommandApplied(changes: readonly Change[], link: UpdateLink): void {
+      super.onCommandApplied(changes, link);
       if (!('request' in link)) return;
       const isNew = changes.some((change) => change.isNew === true);
       const command = mixText(FNV_OFFSET, link.update);

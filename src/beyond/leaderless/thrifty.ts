@@ -10,7 +10,7 @@
  * decides for itself, so servers with and without this layer work together.
  */
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
-import type { PeerMessage, Question } from '../../messages.ts';
+import type { PeerMessage, PrepareOrAccept } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
 import { fastQuorumSlack } from './instance.ts';
 import type { Leaderless } from './leaderless.ts';
@@ -44,7 +44,7 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
       const isOpen = request !== undefined && this.#sentRequests.get(instanceNumber) === request;
       // No other answer will come, so waiting longer cannot complete a fast quorum.
       if (isOpen && type === 'pre_accepted' && request.missing.size === 0) {
-        this.hurry(instanceNumber); // takes the slow path
+        this.fallBackToSlowPath(instanceNumber); // takes the slow path
       }
     }
 
@@ -81,32 +81,35 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
     }
 
     /** Gives up the fast path, and marks the servers that have not answered as silent. */
-    protected override hurry(instanceNumber: number): void {
+    protected override fallBackToSlowPath(instanceNumber: number): void {
       this.#markSilent(instanceNumber);
-      super.hurry(instanceNumber);
+      super.fallBackToSlowPath(instanceNumber);
     }
 
     /** Uses the short timeout for accept, too: one silent server is enough to stall the round. */
-    protected override patienceFor(request: Question | PreAccept): number {
-      // `patienceMs` is the fast-path timeout, a few round trips.
-      return request.type === 'accept' ? this.patienceMs : super.patienceFor(request);
+    protected override retransmitTimeoutMsFor(request: PrepareOrAccept | PreAccept): number {
+      // `fastPathTimeoutMs` is the fast-path timeout, a few round trips.
+      return request.type === 'accept'
+        ? this.fastPathTimeoutMs
+        : super.retransmitTimeoutMsFor(request);
     }
 
     /** Skips servers that got only a retransmission, whose round-trip time would look too long. */
-    protected override measure(from: Uid, instanceNumber: number): void {
+    protected override updateRoundTripTime(from: Uid, instanceNumber: number): void {
       const request = this.#sentRequests.get(instanceNumber);
-      if (request === undefined || request.missing.has(from)) super.measure(from, instanceNumber);
+      if (request === undefined || request.missing.has(from))
+        super.updateRoundTripTime(from, instanceNumber);
     }
 
     /** Forgets the request of an instance that has been committed. */
-    protected override closed(instanceNumber: number, link: EpaxosLink): void {
-      super.closed(instanceNumber, link);
+    protected override onCommitted(instanceNumber: number, link: EpaxosLink): void {
+      super.onCommitted(instanceNumber, link);
       this.#sentRequests.delete(instanceNumber);
     }
 
     /** Forgets the request of an instance that a snapshot has replaced. */
-    protected override drop(instanceNumber: number): void {
-      super.drop(instanceNumber);
+    protected override discardInstance(instanceNumber: number): void {
+      super.discardInstance(instanceNumber);
       this.#sentRequests.delete(instanceNumber);
     }
   };

@@ -64,7 +64,7 @@ export class FullServer extends PlainServer<ServerOptions> {
   }
 
   /** Binds the HTTP port, once the UDP port is bound. */
-  protected override async opened(turns: Turns): Promise<void> {
+  protected override async onPortBound(turns: Turns): Promise<void> {
     const { http } = this.options;
     if (http === null) return;
     this.#httpServer = await HttpServer.open(http, { ...this.options, turns });
@@ -81,7 +81,7 @@ export class FullServer extends PlainServer<ServerOptions> {
     listenAddress: Address,
   ): Promise<ClusterMembers> {
     const joined = await this.#findMembers(file, listenAddress);
-    this.#messenger?.meet(joined.cluster); // registers the members' addresses
+    this.#messenger?.setAddresses(joined.cluster); // registers the members' addresses
     return joined;
   }
 
@@ -123,7 +123,7 @@ export class FullServer extends PlainServer<ServerOptions> {
 
   /** Routes the replies to HTTP clients through the HTTP server. */
   protected override wrapMessenger(messenger: Messenger): Messenger {
-    return this.#httpServer?.around(messenger) ?? messenger;
+    return this.#httpServer?.wrapMessenger(messenger) ?? messenger;
   }
 
   // The HTTP server follows the replica's startup and shutdown.
@@ -133,12 +133,12 @@ export class FullServer extends PlainServer<ServerOptions> {
     this.lines.write(`server ${this.options.uid} answers HTTP at ${this.#httpServer.url}`);
   }
 
-  protected override started(replica: ReplicatedValue): void {
+  protected override onStarted(replica: ReplicatedValue): void {
     this.#httpServer?.serve(replica);
   }
 
   protected override beforeShutdown(): void {
-    this.#httpServer?.retire(); // stops listening, and lets open requests finish
+    this.#httpServer?.beginShutdown(); // stops listening, and lets open requests finish
   }
 
   protected override beforeExit(): void {

@@ -14,7 +14,7 @@ export const KIND_FLAGS: readonly Flag[] = TRAITS.map(({ flag, help }) => {
 });
 
 /** Returns `kind` unchanged. Throws a `UsageError` if its traits are incompatible. */
-export function checkedKind(kind: Kind): Kind {
+export function validateKind(kind: Kind): Kind {
   const why = findTraitConflict(kind);
   if (why !== null) throw new UsageError(why);
   return kind;

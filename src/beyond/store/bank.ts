@@ -1,19 +1,19 @@
 /** A small bank: a second example of the `StateMachine` interface, besides the key-value store. */
 import {
-  type Form,
-  matchForm,
-  PairsDigest,
+  IncrementalDigest,
+  matchSyntax,
   parseSafeInteger,
   type StateMachine,
+  type Syntax,
 } from './state-machine.ts';
 
 /** The syntax of each command. Words in capitals are placeholders. */
-const COMMANDS: readonly Form[] = [
+const COMMANDS: readonly Syntax[] = [
   'open ACCOUNT',
   'deposit ACCOUNT AMOUNT',
   'transfer FROM TO AMOUNT',
 ];
-const QUERIES: readonly Form[] = ['balance ACCOUNT', 'total'];
+const QUERIES: readonly Syntax[] = ['balance ACCOUNT', 'total'];
 
 const MAX_NAME_LENGTH = 60;
 
@@ -24,14 +24,14 @@ const MAX_NAME_LENGTH = 60;
  */
 export class Bank implements StateMachine {
   readonly #balances = new Map<string, number>();
-  readonly #digest = new PairsDigest();
+  readonly #digest = new IncrementalDigest();
   #total = 0;
 
   /**
    * Validates a command. Its messages and all answers are replicated state, and must not change.
    */
   whyNoCommand(line: string): string | null {
-    const match = matchForm(line, COMMANDS);
+    const match = matchSyntax(line, COMMANDS);
     if ('why' in match) return match.why;
     const [verb, ...args] = match.words;
     const names = verb === 'open' ? args : args.slice(0, -1);
@@ -44,13 +44,13 @@ export class Bank implements StateMachine {
 
   /** Validates a query. Returns an error message or null. */
   whyNoQuery(line: string): string | null {
-    const match = matchForm(line, QUERIES);
+    const match = matchSyntax(line, QUERIES);
     return 'why' in match ? match.why : null;
   }
 
   apply(line: string): string {
     const error = this.whyNoCommand(line);
-    const match = matchForm(line, COMMANDS);
+    const match = matchSyntax(line, COMMANDS);
     if (error !== null || 'why' in match) return error ?? '';
     const [verb, ...args] = match.words;
     const [first = '', second = ''] = args;
@@ -66,7 +66,7 @@ export class Bank implements StateMachine {
   }
 
   query(line: string): string | null {
-    const match = matchForm(line, QUERIES);
+    const match = matchSyntax(line, QUERIES);
     if ('why' in match) return match.why;
     const [verb, account = ''] = match.words;
     if (verb === 'total') return String(this.#total);

@@ -16,8 +16,8 @@ import {
   type RequestStatus,
   requestStatusFromLatest,
 } from '../../chain.ts';
-import { compactCopy } from './memory.ts';
-import { MAX_ANSWER_LENGTH, PairsDigest } from './state-machine.ts';
+import { detachString } from './memory.ts';
+import { IncrementalDigest, MAX_ANSWER_LENGTH } from './state-machine.ts';
 
 /** The maximum number of clients in the table. */
 export const MAX_CLIENT_TABLE_SIZE = 10_000;
@@ -47,14 +47,14 @@ export class ClientTable {
   readonly #entries = new Map<string, ClientEntry>();
   /** The highest instance number of any evicted request; 0 if none was evicted. */
   #evictedUpTo = 0;
-  readonly #digest = new PairsDigest();
+  readonly #digest = new IncrementalDigest();
 
   constructor(maxClients: number) {
     this.#maxClients = maxClients;
   }
 
   /** Classifies a request against the table. Only a request that is `'new'` may take effect. */
-  standingOf(request: RequestId): RequestStatus {
+  statusOf(request: RequestId): RequestStatus {
     return requestStatusFromLatest(
       this.#entries.get(parseRequestId(request).client),
       this.#evictedUpTo,
@@ -73,7 +73,7 @@ export class ClientTable {
   remember(request: RequestId, instanceNumber: number, answer: string): void {
     const { client, number } = parseRequestId(request);
     this.#remove(client);
-    this.#put(client, { number, instanceNumber, answer: compactCopy(answer) });
+    this.#put(client, { number, instanceNumber, answer: detachString(answer) });
     if (this.#entries.size <= this.#maxClients) return;
     for (const [oldest, { instanceNumber: evictedInstance }] of this.#entries) {
       this.#remove(oldest);
@@ -82,7 +82,7 @@ export class ClientTable {
   }
 
   /** Evicts the least recently active clients until at most `maxClients` remain. */
-  forgetAllBut(maxClients: number): void {
+  evictAllBut(maxClients: number): void {
     const count = this.#entries.size - maxClients;
     if (count <= 0) return;
     const oldestFirst = [...this.#entries].sort(([clientA, entryA], [clientB, entryB]) => {

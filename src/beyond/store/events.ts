@@ -1,9 +1,9 @@
 /** The trace events of part II. `../../wire/decisions.ts` explains the table format. */
 import { type EventsOf, isText } from '../../wire/decisions.ts';
-import { isRequestId, isStoredNumber } from '../../wire/fields.ts';
+import { isLargePositiveInteger, isRequestId } from '../../wire/fields.ts';
 import { isListOf, isOneOf, isStringMatching, isUid, orNull } from '../../wire/shapes.ts';
 
-const inInstance = { instanceNumber: isStoredNumber };
+const inInstance = { instanceNumber: isLargePositiveInteger };
 /** The digest of a state. */
 const isDigest = isStringMatching(/^[0-9a-f]+$/);
 
@@ -48,7 +48,7 @@ export const STORE_EVENT_SCHEMAS = {
 
 type StoreEvents = EventsOf<typeof STORE_EVENT_SCHEMAS>;
 declare module '../../wire/decisions.ts' {
-  interface Decisions extends StoreEvents {}
+  interface ReplicaEvents extends StoreEvents {}
 }
 
 export type StoreEvent = StoreEvents['apply' | 'snapshot'];

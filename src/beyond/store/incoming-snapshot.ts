@@ -10,9 +10,14 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { KnownServers } from '../../wire/shapes.ts';
 import { WRONG_INSTANCE_MESSAGE } from './log.ts';
 import type { SnapshotChunk } from './messages.ts';
-import { type NewState, type Snapshot, type SnapshotHead, SnapshotReader } from './snapshot.ts';
+import {
+  type Snapshot,
+  type SnapshotHeader,
+  SnapshotReader,
+  type StateBuilder,
+} from './snapshot.ts';
 
-export class IncomingSnapshot<State extends NewState = NewState> {
+export class IncomingSnapshot<State extends StateBuilder = StateBuilder> {
   /** The server that sends it. */
   readonly from: Uid;
   readonly instanceNumber: number;
@@ -43,16 +48,16 @@ export class IncomingSnapshot<State extends NewState = NewState> {
   }
 
   /** The number of characters parsed so far. */
-  get read(): number {
+  get parsedLength(): number {
     return Math.min(this.total, this.#parts.length * this.#partLength);
   }
 
   /** Returns whether this part was requested and has not arrived yet. */
-  awaits({ instanceNumber, total, offset, text }: SnapshotChunk): boolean {
+  isExpected({ instanceNumber, total, offset, text }: SnapshotChunk): boolean {
     return (
       instanceNumber === this.instanceNumber &&
       total === this.total &&
-      offset >= this.read &&
+      offset >= this.parsedLength &&
       offset < this.#requestedUntil &&
       offset % this.#partLength === 0 &&
       text.length === Math.min(this.#partLength, total - offset) &&
@@ -61,44 +66,48 @@ export class IncomingSnapshot<State extends NewState = NewState> {
   }
 
   /**
-   * Adds a part for which `awaits` is true, and parses up to the first missing part. Returns the
+   * Adds a part for which `isExpected` is true, and parses up to the first missing part. Returns the
    * snapshot's head once it is complete, and null before. Throws if the snapshot is invalid.
    */
-  add({ offset, text }: SnapshotChunk): SnapshotHead | null {
+  add({ offset, text }: SnapshotChunk): SnapshotHeader | null {
     this.#outOfOrder.set(offset, text);
     for (;;) {
-      const next = this.#outOfOrder.get(this.read);
+      const next = this.#outOfOrder.get(this.parsedLength);
       if (next === undefined) break;
-      this.#outOfOrder.delete(this.read);
+      this.#outOfOrder.delete(this.parsedLength);
       this.#reader.add(next);
       this.#parts.push(next);
     }
-    if (this.read < this.total) return null;
+    if (this.parsedLength < this.total) return null;
     const head = this.#reader.end();
     if (head.instanceNumber === this.instanceNumber) return head;
     throw new Error(WRONG_INSTANCE_MESSAGE);
   }
 
   /** Returns the offsets to request now, keeping at most `window` parts in flight. */
-  askForMore(window: number): readonly number[] {
+  takeOffsetsToRequest(window: number): readonly number[] {
     const offsets: number[] = [];
-    const until = Math.min(this.total, this.read + window * this.#partLength);
+    const until = Math.min(this.total, this.parsedLength + window * this.#partLength);
     for (; this.#requestedUntil < until; this.#requestedUntil += this.#partLength)
       offsets.push(this.#requestedUntil);
     return offsets;
   }
 
   /** The offsets of the parts that were requested and have not arrived. */
-  get missing(): readonly number[] {
+  get missingOffsets(): readonly number[] {
     const offsets: number[] = [];
-    for (let offset = this.read; offset < this.#requestedUntil; offset += this.#partLength) {
+    for (
+      let offset = this.parsedLength;
+      offset < this.#requestedUntil;
+      offset += this.#partLength
+    ) {
       if (!this.#outOfOrder.has(offset)) offsets.push(offset);
     }
     return offsets;
   }
 
   /** The prefix of the snapshot that has been parsed so far. */
-  get soFar(): Snapshot {
+  get parsedPrefix(): Snapshot {
     return { instanceNumber: this.instanceNumber, parts: [...this.#parts] };
   }
 
@@ -108,12 +117,12 @@ export class IncomingSnapshot<State extends NewState = NewState> {
   }
 
   /**
-   * Returns `soFar` and marks it as saved, if at least `characters` have been parsed since the last
+   * Returns `parsedPrefix` and marks it as saved, if at least `characters` have been parsed since the last
    * save. Otherwise returns null.
    */
-  toSave(characters: number): Snapshot | null {
+  takePrefixToSave(characters: number): Snapshot | null {
     if ((this.#parts.length - this.#savedParts) * this.#partLength < characters) return null;
     this.#savedParts = this.#parts.length;
-    return this.soFar;
+    return this.parsedPrefix;
   }
 }

@@ -71,11 +71,11 @@ export type JournalSource = Uint8Array | ReadChunk;
 /** The error for a line with zeros that is not the last one: kind 2 above. */
 export class JournalGapError extends Error {
   /** The number of the line, counted from 1. */
-  readonly entry: number;
+  readonly lineNumber: number;
 
   constructor(entry: number) {
     super(corruptLineMessage(entry));
-    this.entry = entry;
+    this.lineNumber = entry;
   }
 }
 
@@ -95,26 +95,26 @@ const MAX_LINE_BYTES = 3 * MAX_LINE_LENGTH;
 /** Encodes the lines of one journal. Each checksum continues from the previous line's. */
 export class JournalLineEncoder {
   /** The number of the last line. */
-  entry = 0;
+  lineNumber = 0;
   /** The checksum of the last line. */
   checksum = 0;
   /** The size of all lines so far. */
   bytes = 0;
 
   /** Resumes encoding after a line that was read from an existing journal. */
-  goOnFrom({ entry, checksum, endsAt }: JournalEntry): void {
-    this.entry = entry;
+  resumeAfter({ entry, checksum, endsAt }: JournalEntry): void {
+    this.lineNumber = entry;
     this.checksum = checksum;
     this.bytes = endsAt;
   }
 
   /** Encodes `body` as the next line, with its number, checksum and newline. */
-  write(body: object): Uint8Array {
-    this.entry += 1;
+  encode(body: object): Uint8Array {
+    this.lineNumber += 1;
     const rest = JSON.stringify(body).slice(1); // drop the `{`; an empty body leaves only `}`
     const comma = rest.length > 1 ? ',' : '';
     const bytes = encoder.encode(
-      `${CHECKSUM_PREFIX}01234567","entry":${this.entry}${comma}${rest}\n`,
+      `${CHECKSUM_PREFIX}01234567","entry":${this.lineNumber}${comma}${rest}\n`,
     );
     this.checksum = crc32(bytes.subarray(HEAD_BYTES, -1), this.checksum);
     const digits = formatChecksum(this.checksum);

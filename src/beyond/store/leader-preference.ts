@@ -31,13 +31,13 @@ export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: 
     #isLeaseFree = false;
 
     /** The server that should be master; null if any will do. */
-    protected get preferred(): Uid | null {
+    protected get preferredMaster(): Uid | null {
       return null;
     }
 
     override receive(from: Uid, message: PeerMessage): void {
       super.receive(from, message);
-      if (from !== this.preferred || from === this.uid) return;
+      if (from !== this.preferredMaster || from === this.uid) return;
       // Allow a lag of one: the slowest acceptor answers for an instance that is already closed.
       const isCaughtUp = message.instanceNumber >= this.instanceNumber - 1;
       if (isCaughtUp) this.#handOver();
@@ -47,13 +47,13 @@ export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: 
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       const holder = this.chain.lease?.holder ?? null;
-      if (holder === this.preferred) this.#backoffMs = INITIAL_BACKOFF_MS;
+      if (holder === this.preferredMaster) this.#backoffMs = INITIAL_BACKOFF_MS;
       this.#isLeaseFree = holder === null;
     }
 
     /** Called whenever the server may have something to propose. */
     protected override pursue(): void {
-      const isOurTurn = this.#isLeaseFree && this.preferred === this.uid;
+      const isOurTurn = this.#isLeaseFree && this.preferredMaster === this.uid;
       this.#isLeaseFree = false;
       if (isOurTurn) this.stand(); // run for master
       super.pursue();
@@ -67,7 +67,7 @@ export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: 
       }
       this.#resignedAtMs = now;
       const { instanceNumber } = this;
-      const why = `${this.preferred} is preferred: the lease goes back`;
+      const why = `${this.preferredMaster} is preferred: the lease goes back`;
       this.environment.trace({ event: 'timer', instanceNumber, why });
       this.resign(() => {});
     }
@@ -80,7 +80,7 @@ export function withPreferredMaster<TBase extends Constructor<MasterLeases>>(
   uid: Uid,
 ) {
   return class PreferringReplica extends LeaderPreference(Base) {
-    protected override get preferred(): Uid {
+    protected override get preferredMaster(): Uid {
       return uid;
     }
   };

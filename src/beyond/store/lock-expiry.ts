@@ -107,15 +107,15 @@ export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
         this.#deadlines.set(deadline.name, { ...deadline, atMs: nowMs + RETRY_MS });
       }
       this.#scheduleTimer();
-      for (const deadline of overdue) this.endLock(deadline);
+      for (const deadline of overdue) this.proposeExpiry(deadline);
     }
 
     /** Queues the `expire` command, unless it is already queued or this server may not propose. */
-    protected endLock(expiry: Expiry): void {
+    protected proposeExpiry(expiry: Expiry): void {
       const update = formatExpireCommand(expiry);
-      // `line` is the queue of links. `whyNot` returns a refusal if this server may not propose.
-      const isWaiting = this.line.some((link) => 'update' in link && link.update === update);
-      if (isWaiting || this.whyNot() !== null) return;
+      // `queuedLinks` is the queue of links. `reasonToRefuse` returns a refusal if this server may not propose.
+      const isWaiting = this.queuedLinks.some((link) => 'update' in link && link.update === update);
+      if (isWaiting || this.reasonToRefuse() !== null) return;
       this.enqueue({ update, id: this.newLinkId() });
     }
   };

@@ -12,10 +12,15 @@
  * rejects a token older than one it has seen. In this store, `set KEY VALUE if-token NAME TOKEN`
  * makes that check. Without tokens, a lock is only advisory.
  */
-import { compactCopy } from './memory.ts';
+import { detachString } from './memory.ts';
 import { formatResult, parseResult } from './results.ts';
 import { entriesFrom, getValue, sizeOf, type Tree, withKey, withoutKey } from './sorted-map.ts';
-import { type Lock, type PairsDigest, parseSafeInteger, splitWords } from './state-machine.ts';
+import {
+  type IncrementalDigest,
+  type Lock,
+  parseSafeInteger,
+  splitWords,
+} from './state-machine.ts';
 
 /**
  * Valid lock and owner names. They are restricted because they appear in answers and environment
@@ -39,10 +44,10 @@ export const NOT_HELD = formatResult('notHeld');
 /** The locks of one state machine. Methods for commands return a result: see `results.ts`. */
 export class Locks {
   #held: Tree<Lock> = null;
-  readonly #digest: PairsDigest;
+  readonly #digest: IncrementalDigest;
 
   /** `digest` belongs to the state machine; this class keeps the locks' share of it up to date. */
-  constructor(digest: PairsDigest) {
+  constructor(digest: IncrementalDigest) {
     this.#digest = digest;
   }
 
@@ -55,14 +60,14 @@ export class Locks {
    * Acquires the lock for `owner`, for at least `forMs` from when the owner sent the command. An
    * owner that already holds the lock gets the same token again.
    */
-  take(name: string, owner: string, forMs: number, instanceNumber: number): string {
+  acquire(name: string, owner: string, forMs: number, instanceNumber: number): string {
     const lock = getValue(this.#held, name);
     if (lock !== undefined && lock.owner !== owner) return heldBy(lock);
     if (lock === undefined && sizeOf(this.#held) >= MAX_LOCKS) {
       return formatResult('manyLocks', { count: MAX_LOCKS });
     }
     const token = lock?.token ?? instanceNumber;
-    this.#replace(name, { owner: compactCopy(owner), token, since: instanceNumber, forMs });
+    this.#replace(name, { owner: detachString(owner), token, since: instanceNumber, forMs });
     return formatResult('token', { token });
   }
 
@@ -75,7 +80,7 @@ export class Locks {
   }
 
   /** Releases a lock, after an `unlock` or `expire` command. */
-  end(name: string): string {
+  release(name: string): string {
     this.#remove(name);
     return formatResult('done');
   }
@@ -85,7 +90,7 @@ export class Locks {
    * not valid in the instance that acquires the lock, where a client can only have guessed it.
    * Otherwise one batch could release the lock and acquire it again with the same token.
    */
-  whyNotHeld(name: string, token: number, instanceNumber: number): string | null {
+  checkHeld(name: string, token: number, instanceNumber: number): string | null {
     const lock = getValue(this.#held, name);
     if (lock === undefined) return NOT_HELD;
     return lock.token === token && token < instanceNumber ? null : heldBy(lock);
@@ -95,14 +100,14 @@ export class Locks {
    * Checks the precondition of `expire`. Returns null if the lock was last acquired or renewed in
    * instance `since`, and otherwise the failure result.
    */
-  whyNotOver(name: string, since: number): string | null {
+  checkCanExpire(name: string, since: number): string | null {
     const lock = getValue(this.#held, name);
     if (lock === undefined) return NOT_HELD;
     return lock.since === since ? null : formatResult('renewed');
   }
 
   /** Answers the `lock` query: returns a description of the holder, or null if there is none. */
-  find(name: string): string | null {
+  describe(name: string): string | null {
     const lock = getValue(this.#held, name);
     if (lock === undefined) return null;
     const { owner, token, forMs: ms, since } = lock;
@@ -122,7 +127,7 @@ export class Locks {
 
   #replace(name: string, lock: Lock): void {
     this.#remove(name);
-    this.#put(compactCopy(name), lock);
+    this.#put(detachString(name), lock);
   }
 
   #put(name: string, lock: Lock): void {

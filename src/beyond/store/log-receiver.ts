@@ -11,7 +11,7 @@
  * crashed, taken a newer snapshot, or sent an invalid part.
  *
  * A *jump* is the catch-up of part I, which skips links; a store must never do that. The strings
- * passed to `ignore` are the server's terminal lines. `window` is the number of datagrams that may
+ * passed to `ignore` are the server's terminal lines. `maxDatagramsInFlight` is the number of datagrams that may
  * be in flight.
  */
 
@@ -69,7 +69,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     #retryTimer: Timer | null = null;
 
     /** Returns whether an instance is ahead of this server's. See rule 1 in `log.ts`. */
-    protected isNews(instanceNumber: number): boolean {
+    protected isLaterInstance(instanceNumber: number): boolean {
       return instanceNumber > this.instanceNumber;
     }
 
@@ -81,7 +81,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     /** The data to save: the log, and the downloaded prefix of a snapshot. */
     protected override get kept(): LogOnDisk {
       // `read` is the saved log's field for an incomplete download.
-      const partial = this.#download.onDisk;
+      const partial = this.#download.prefixToSave;
       return partial === null ? super.kept : { ...super.kept, read: partial };
     }
 
@@ -107,7 +107,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       const { instanceNumber = 0 } = this.#download.incoming ?? {};
-      if (!this.isNews(instanceNumber)) this.#download.end(); // links made the snapshot obsolete
+      if (!this.isLaterInstance(instanceNumber)) this.#download.discard(); // links made the snapshot obsolete
     }
 
     // Links.
@@ -136,7 +136,8 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     /** Buffers an out-of-order message. The buffer is bounded by what two peers send at a time. */
     #buffer(message: LinksMessage): void {
       this.ignore('there is a gap before these links');
-      if (this.#outOfOrder.size < 4 * this.window) this.#outOfOrder.set(message.first, message);
+      if (this.#outOfOrder.size < 4 * this.maxDatagramsInFlight)
+        this.#outOfOrder.set(message.first, message);
     }
 
     /** Closes instances with these links, and with any buffered links that follow without a gap. */
@@ -148,7 +149,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
         const open = this.instanceNumber + links.length;
         next = [...this.#outOfOrder.values()].find((buffered) => containsInstance(open, buffered));
       }
-      this.close(links);
+      this.applyChosenLinks(links);
       for (const buffered of this.#outOfOrder.values()) {
         if (!this.#hasNewLinks(buffered)) this.#outOfOrder.delete(buffered.first);
       }
@@ -164,18 +165,19 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
 
     #receiveSnapshotChunk(from: Uid, chunk: SnapshotChunk): void {
       if (this.isImplausible(chunk)) return;
-      if (!this.isNews(chunk.instanceNumber)) return this.ignore('we have got there already');
+      if (!this.isLaterInstance(chunk.instanceNumber))
+        return this.ignore('we have got there already');
       if (chunk.offset === 0) this.#startDownload(from, chunk);
       const { incoming } = this.#download;
-      const outcome = this.#download.take(from, chunk);
+      const outcome = this.#download.addChunk(from, chunk);
       if (outcome === null || incoming === null)
         return this.ignore('I am not waiting for this part');
       this.#progress = { ...this.#progress, lastReceivedAtMs: this.environment.clock.now() };
       // `wrong` is the error message for an invalid snapshot. `head` is set once it is complete.
       if (outcome.wrong !== undefined) return this.#rejectSnapshot(from, outcome.wrong);
       if (outcome.head !== undefined) return this.#install(incoming, outcome.head.chain);
-      // Save whenever another `stepLength` characters have arrived.
-      if (this.#download.isToSave(this.stepLength)) this.save();
+      // Save whenever another `charactersPerStep` characters have arrived.
+      if (this.#download.markForSaveIfDue(this.charactersPerStep)) this.save();
       this.#requestParts(incoming);
     }
 
@@ -188,7 +190,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       const isSameSnapshot = current?.from === from && current.instanceNumber === instanceNumber;
       if (isSameSnapshot || (current !== null && current.from !== from) || text.length > total)
         return;
-      this.#download.begin(from, chunk, this.newState(), this.knownServers);
+      this.#download.begin(from, chunk, this.createStateBuilder(), this.knownServers);
       const senderInstance = Math.max(this.#progress.senderInstance, instanceNumber);
       const highest = Math.max(this.#progress.highest, instanceNumber);
       this.#progress = { ...this.#progress, senderInstance, highest };
@@ -206,18 +208,18 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
           offset,
         };
       };
-      for (const offset of incoming.askForMore(this.window)) {
+      for (const offset of incoming.takeOffsetsToRequest(this.maxDatagramsInFlight)) {
         this.environment.messenger.send([from], requestAt(offset));
       }
-      this.#startRetryTimer(from, incoming.missing.map(requestAt));
+      this.#startRetryTimer(from, incoming.missingOffsets.map(requestAt));
     }
 
     #install(incoming: IncomingSnapshot, chain: ChainState): void {
       const { from, instanceNumber, state } = incoming;
-      if (incoming.isPartlySaved && this.#download.isToSave(0)) this.save();
+      if (incoming.isPartlySaved && this.#download.markForSaveIfDue(0)) this.save();
       // Reuse the saved object: the journal diffs by identity, so it will not write the text again.
-      const snapshot = this.#download.onDisk ?? incoming.soFar;
-      this.#download.end();
+      const snapshot = this.#download.prefixToSave ?? incoming.parsedPrefix;
+      this.#download.discard();
       this.install(snapshot, state, chain);
       this.traceSnapshot('installed', instanceNumber, from, this.stateDigest);
       this.#continueCatchUp(from);
@@ -231,7 +233,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       this.ignore(`${IMPLAUSIBLE_PREFIX}: ${why}`);
       this.#retryTimer?.cancel();
       this.#retryTimer = this.environment.clock.after(RETRY_MS, () => {
-        if (this.isNews(this.#progress.highest)) this.#requestLinks(this.#peerAfter(from));
+        if (this.isLaterInstance(this.#progress.highest)) this.#requestLinks(this.#peerAfter(from));
       });
       this.pursue();
     }
@@ -242,7 +244,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     #continueCatchUp(from: Uid): void {
       if (this.#download.incoming !== null) return; // a snapshot download has its own retry timer
       this.#retryTimer?.cancel();
-      if (!this.isNews(this.#progress.highest)) return this.#sendSuppressedRequest(from);
+      if (!this.isLaterInstance(this.#progress.highest)) return this.#sendSuppressedRequest(from);
       if (this.instanceNumber >= this.#progress.until) return this.#requestLinks(from);
       this.#startRetryTimer(from, [this.#syncRequest]); // more links are in flight
     }
@@ -251,7 +253,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     protected override get isCatchingUp(): boolean {
       const { lastReceivedAtMs: atMs, senderInstance } = this.#progress;
       const isRecent = this.environment.clock.now() < atMs + RETRY_MS;
-      return isRecent && this.isNews(senderInstance);
+      return isRecent && this.isLaterInstance(senderInstance);
     }
 
     /** Suppresses the request while a transfer is in progress, to avoid fetching links twice. */
@@ -280,12 +282,12 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     #startRetryTimer(peer: Uid, requests: readonly PeerMessage[], attempt = 1): void {
       this.#retryTimer?.cancel();
       this.#retryTimer = this.environment.clock.after(RETRY_MS, () => {
-        if (!this.isNews(this.#progress.highest)) return;
+        if (!this.isLaterInstance(this.#progress.highest)) return;
         if (attempt < ATTEMPTS_PER_PEER) {
           for (const request of requests) this.environment.messenger.send([peer], request);
           this.#startRetryTimer(peer, requests, attempt + 1);
         } else {
-          this.#download.end(); // the sender may be down: start over with the next peer
+          this.#download.discard(); // the sender may be down: start over with the next peer
           this.#requestLinks(this.#peerAfter(peer));
         }
         this.pursue(); // resume proposals that were held back during catch-up

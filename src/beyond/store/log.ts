@@ -40,11 +40,11 @@ import { MAX_PART_BYTES } from './messages.ts';
 import {
   combineDigests,
   isSnapshot,
-  type NewState,
   type Snapshot,
   SnapshotReader,
   type SnapshotSource,
   SnapshotWriter,
+  type StateBuilder,
   snapshotTextLength,
 } from './snapshot.ts';
 
@@ -103,7 +103,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     }
 
     /** The number of characters of a snapshot to write in one turn. */
-    protected get stepLength(): number {
+    protected get charactersPerStep(): number {
       return STEP_LENGTH;
     }
 
@@ -126,7 +126,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     }
 
     /** The first instance that the snapshot does not include. */
-    get snapshotAt(): number {
+    get snapshotInstance(): number {
       return this.#snapshot.instanceNumber;
     }
 
@@ -146,7 +146,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     protected apply(_link: Link, _instanceNumber: number): void {}
 
     /** Traces the answers of an instance. A request is null if its client does not wait. */
-    protected applied(
+    protected traceApplied(
       instanceNumber: number,
       requests: readonly (RequestId | null)[],
       answers: readonly string[],
@@ -157,12 +157,12 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     }
 
     /** Returns the current state as JSON pieces. Later changes must not affect the result. */
-    protected takeState(): Iterable<unknown> {
+    protected captureStatePieces(): Iterable<unknown> {
       return [];
     }
 
-    /** Creates an empty state, to be filled with the pieces from `takeState`. */
-    protected newState(): NewState {
+    /** Creates an empty state, to be filled with the pieces from `captureStatePieces`. */
+    protected createStateBuilder(): StateBuilder {
       return NO_STATE;
     }
 
@@ -174,7 +174,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     /** Captures the current state for a `SnapshotWriter`. */
     protected takeSnapshot(): SnapshotSource {
       const { instanceNumber, chain, digest } = this;
-      return { head: { instanceNumber, chain, digest }, pieces: this.takeState() };
+      return { head: { instanceNumber, chain, digest }, pieces: this.captureStatePieces() };
     }
 
     override start(): void {
@@ -193,7 +193,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       const snapshot = this.#snapshot;
       const written = this.#partialSnapshot;
       const first = this.firstKept;
-      const { blocks, links } = this.#links.kept;
+      const { blocks, links } = this.#links.savedForm;
       if (written === null) return { snapshot, first, blocks, links };
       return { snapshot, written, first, blocks, links };
     }
@@ -204,12 +204,15 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
         if (this.instanceNumber > 1) throw new FatalStateError(NOT_A_STORE_MESSAGE);
         this.#links = new LinkList(this.#blockLength);
         const head = { instanceNumber: 1, chain: EMPTY_CHAIN, digest: this.digest };
-        const writer = new SnapshotWriter({ head, pieces: this.takeState() }, this.partLength);
+        const writer = new SnapshotWriter(
+          { head, pieces: this.captureStatePieces() },
+          this.partLength,
+        );
         this.#snapshot = writer.write(Number.POSITIVE_INFINITY) as Snapshot;
         return;
       }
       const { snapshot, first, blocks, links } = this.#validate(saved);
-      const state = this.newState();
+      const state = this.createStateBuilder();
       const reader = new SnapshotReader(this.knownServers, state);
       for (const part of snapshot.parts) reader.add(part);
       let { chain, instanceNumber } = reader.end();
@@ -234,7 +237,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     }
 
     /** Replaces the state and the links with this snapshot. */
-    protected install(snapshot: Snapshot, state: NewState, chain: ChainState): void {
+    protected install(snapshot: Snapshot, state: StateBuilder, chain: ChainState): void {
       this.#writeTimer?.cancel();
       this.#writeTimer = null;
       this.#partialSnapshot = null;
@@ -246,7 +249,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     }
 
     /** Whether a lagging server is downloading the snapshot. */
-    protected get isBeingRead(): boolean {
+    protected get isSnapshotBeingDownloaded(): boolean {
       return false;
     }
 
@@ -256,7 +259,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
      * snapshot, so that a few large values do not cause a large state to be rewritten.
      */
     get #isTooLong(): boolean {
-      const factor = this.isBeingRead ? 4 : 2;
+      const factor = this.isSnapshotBeingDownloaded ? 4 : 2;
       const { length, bytes } = this.#links;
       if (length >= factor * this.keepLinks) return true;
       return bytes >= factor * this.#targetBytes;
@@ -285,10 +288,10 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       this.#writeTimer = this.environment.clock.after(STEP_PAUSE_MS, () => {
         // Large links may arrive faster than normal steps write, and would exhaust the memory.
         const newBytes = this.#isFarTooLong ? this.#links.bytes - bytesBefore : 0;
-        const snapshot = writer.write(Math.max(this.stepLength, 2 * newBytes));
+        const snapshot = writer.write(Math.max(this.charactersPerStep, 2 * newBytes));
         if (snapshot === null || this.#partialSnapshot !== null) {
           // Save the text written so far. A snapshot that needs only one step skips this.
-          this.#partialSnapshot = snapshot ?? writer.soFar;
+          this.#partialSnapshot = snapshot ?? writer.writtenPrefix;
           this.save();
         }
         if (snapshot === null) return this.#scheduleWriteStep(writer, digest);
@@ -305,8 +308,11 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     #compact(snapshot: Snapshot): void {
       this.#snapshot = snapshot;
       const linksAfterSnapshot = this.instanceNumber - snapshot.instanceNumber;
-      const recentLinks = Math.min(this.keepLinks, this.#links.latestWithin(this.keepBytes));
-      this.#links.forget(this.#links.length - Math.max(recentLinks, linksAfterSnapshot));
+      const recentLinks = Math.min(
+        this.keepLinks,
+        this.#links.countNewestWithinBytes(this.keepBytes),
+      );
+      this.#links.dropOldest(this.#links.length - Math.max(recentLinks, linksAfterSnapshot));
     }
 
     get #blockLength(): number {
@@ -350,7 +356,7 @@ export const WRONG_INSTANCE_MESSAGE =
   'the snapshot header has a different instance number than expected';
 
 /** The empty state, used when no layer above the log builds one. */
-const NO_STATE: NewState = {
+const NO_STATE: StateBuilder = {
   digest: '00000000',
   add() {
     throw new Error('the snapshot has application state, but this server has no state machine');

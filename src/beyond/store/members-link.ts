@@ -86,7 +86,7 @@ export function formatRoster(members: Roster): string {
 }
 
 /** The members, split into voters and non-voters. */
-export interface MembersByVote {
+export interface VotersAndNonVoters {
   /** The membership that the lists were derived from; undefined for the cluster file. */
   readonly membership: Membership | undefined;
   readonly voters: readonly Uid[];
@@ -94,10 +94,10 @@ export interface MembersByVote {
 }
 
 /** Splits the members into voters and non-voters. Until the first change, the `founders` vote. */
-export function membersByVote(
+export function splitByVotingRight(
   membership: Membership | undefined,
   founders: readonly Uid[],
-): MembersByVote {
+): VotersAndNonVoters {
   if (membership === undefined) return { membership, voters: founders, others: [] };
   const voters = votersOf(membership.members);
   const others = Object.keys(membership.members).filter((uid) => !voters.includes(uid));

@@ -13,7 +13,7 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { PeerMessage } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
 import type { CatchUp } from '../../sync-strategy.ts';
-import type { LevelReply, LevelRequest } from './messages.ts';
+import type { ProgressReply, ProgressRequest } from './messages.ts';
 
 const MAX_REPORT_AGE_MS = 2_000;
 
@@ -41,7 +41,7 @@ export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>
       }
     }
 
-    #receiveLevelRequest(from: Uid, message: LevelRequest): void {
+    #receiveLevelRequest(from: Uid, message: ProgressRequest): void {
       if (this.isImplausible(message)) return;
       // `question` is the poll's id. `requestFrom` asks a peer that is ahead for missing links.
       const { instanceNumber, question } = message;
@@ -53,17 +53,17 @@ export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>
       });
     }
 
-    #receiveLevel(from: Uid, message: LevelReply): void {
+    #receiveLevel(from: Uid, message: ProgressReply): void {
       if (this.isImplausible(message)) return;
       const { instanceNumber, question } = message;
       if (question !== this.#pollId) return this.ignore('this run has not asked that');
       this.#reports.set(from, { instanceNumber, atMs: this.environment.clock.now() });
       if (instanceNumber > this.instanceNumber) this.requestFrom(from);
-      this.levelHeard();
+      this.onProgressReport();
     }
 
     /** Polls these servers, skipping this one. */
-    protected askLevels(uids: readonly Uid[]): void {
+    protected pollProgress(uids: readonly Uid[]): void {
       const others = uids.filter((uid) => uid !== this.uid);
       if (others.length === 0) return;
       this.#pollId ??= this.newLinkId();
@@ -76,16 +76,16 @@ export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>
      * Marks all answers as stale, and ignores late answers to earlier polls. Those may have been
      * queued for a long time if this process was paused.
      */
-    protected forgetLevels(): void {
+    protected invalidateProgressReports(): void {
       this.#pollId = null;
       for (const report of this.#reports.values()) report.atMs = Number.NEGATIVE_INFINITY;
     }
 
     /** Hook: called after a peer has answered a poll. */
-    protected levelHeard(): void {}
+    protected onProgressReport(): void {}
 
     /** Returns the open instance of `uid`, or null if it has not answered since `sinceMs`. */
-    protected levelOf(
+    protected reportedInstanceOf(
       uid: Uid,
       sinceMs = this.environment.clock.now() - MAX_REPORT_AGE_MS,
     ): number | null {
@@ -95,7 +95,7 @@ export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>
     }
 
     /** Returns whether `uid` last reported an open instance above `since`. True for this server. */
-    protected isPast(uid: Uid, since: number): boolean {
+    protected hasAdvancedPast(uid: Uid, since: number): boolean {
       return uid === this.uid || (this.#reports.get(uid)?.instanceNumber ?? 0) > since;
     }
   };

@@ -1,14 +1,14 @@
 /** The query table of the key-value store, and the code that parses and answers queries. */
 import type { Refusal } from '../../update-queue.ts';
-import { formConflictKeys, type KeyValueState } from './commands.ts';
-import { type Form, matchForm, parseSafeInteger, quoteWord } from './state-machine.ts';
+import { argumentConflictKeys, type KeyValueState } from './commands.ts';
+import { matchSyntax, parseSafeInteger, quoteWord, type Syntax } from './state-machine.ts';
 
 interface QuerySpec {
   /**
    * The syntax. A query with a KEY or a lock's NAME reads only that; others may read all keys. A
    * trailing `?` marks an optional argument.
    */
-  readonly form: Form;
+  readonly form: Syntax;
   /** Returns the answer, or null if the key or lock does not exist. */
   readonly find: (words: readonly string[], state: KeyValueState) => string | null;
 }
@@ -31,14 +31,14 @@ export const QUERIES: Readonly<Record<string, QuerySpec>> = {
   entries: {
     form: 'entries PREFIX LIMIT AFTER?',
     find: ([, prefix = '', limit, after = null], { keys }) =>
-      keys.entries(prefix, Number(limit), after),
+      keys.listEntries(prefix, Number(limit), after),
   },
   keys: {
     form: 'keys PREFIX?',
-    find: ([, prefix = ''], { keys }) => keys.names(prefix),
+    find: ([, prefix = ''], { keys }) => keys.listKeys(prefix),
   },
   size: { form: 'size', find: (_, { keys }) => `${keys.size}` },
-  lock: { form: 'lock NAME', find: ([, name = ''], { locks }) => locks.find(name) },
+  lock: { form: 'lock NAME', find: ([, name = ''], { locks }) => locks.describe(name) },
 };
 
 const FORMS = Object.values(QUERIES).map(({ form }) => form);
@@ -50,7 +50,7 @@ interface Query {
 
 /** Parses a line into a query, or returns an error message in `why`. */
 function parseQuery(line: string): Query | { readonly why: string } {
-  const match = matchForm(line, FORMS);
+  const match = matchSyntax(line, FORMS);
   if ('why' in match) return match;
   const { words } = match;
   const [verb = '', , limit = ''] = words;
@@ -77,7 +77,7 @@ export function answerQuery(line: string, state: KeyValueState): string | null {
 export function queryConflictKey(line: string): string | null {
   const query = parseQuery(line);
   if ('why' in query) return null;
-  return formConflictKeys(query.spec.form, query.words)[0] ?? null;
+  return argumentConflictKeys(query.spec.form, query.words)[0] ?? null;
 }
 
 /** Nearly every query is shorter. Thousands of these may wait, but only a few longer ones. */

@@ -42,7 +42,7 @@ import type { ClientMessage, PeerMessage } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
 import type { CatchUp } from '../../sync-strategy.ts';
 import { MAX_WAITING } from '../../update-queue.ts';
-import type { ExtentReply, ExtentRequest } from './messages.ts';
+import type { QuorumReadPoll, QuorumReadReport } from './messages.ts';
 import { checkLongQuery } from './queries.ts';
 import type { Store } from './store.ts';
 
@@ -91,7 +91,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
 
     /** Creates the initial fields of a read, with a new id and only this server's own answer. */
     get #newRead(): Pick<QuorumRead, 'question' | 'voters' | 'extents'> {
-      const extents = new Map(this.votes ? [[this.uid, this.extent]] : []);
+      const extents = new Map(this.canVote ? [[this.uid, this.firstUnacceptedInstance]] : []);
       return { question: this.newLinkId(), voters: this.uids, extents };
     }
 
@@ -106,26 +106,26 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
     override receive(from: Uid, message: PeerMessage): void {
       switch (message.type) {
         case 'extent_request':
-          return this.receiveExtentRequest(from, message);
+          return this.receiveQuorumReadPoll(from, message);
         case 'extent':
-          return this.receiveExtent(from, message);
+          return this.receiveQuorumReadReport(from, message);
         default:
           return super.receive(from, message);
       }
     }
 
     /** The first instance in which this server has accepted nothing. */
-    protected get extent(): number {
+    protected get firstUnacceptedInstance(): number {
       return this.instanceNumber + Number(this.acceptorState.acceptedId !== null);
     }
 
-    protected receiveExtentRequest(from: Uid, { question }: ExtentRequest): void {
-      if (!this.votes) return this.ignore('I have no vote here');
-      const { extent: instanceNumber } = this;
+    protected receiveQuorumReadPoll(from: Uid, { question }: QuorumReadPoll): void {
+      if (!this.canVote) return this.ignore('I have no vote here');
+      const { firstUnacceptedInstance: instanceNumber } = this;
       this.environment.messenger.send([from], { type: 'extent', instanceNumber, question });
     }
 
-    protected receiveExtent(from: Uid, message: ExtentReply): void {
+    protected receiveQuorumReadReport(from: Uid, message: QuorumReadReport): void {
       if (this.isImplausible(message)) return;
       const { question, instanceNumber } = message;
       const requestId = this.#requestIds.get(question) ?? '';
@@ -146,13 +146,13 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
     }
 
     /** The number of servers that must answer, including this one. */
-    protected get extentsWanted(): number {
+    protected get requiredReports(): number {
       return this.quorum;
     }
 
     #isReady({ extents }: QuorumRead): boolean {
       const highestExtent = Math.max(...extents.values());
-      return extents.size >= this.extentsWanted && highestExtent <= this.instanceNumber;
+      return extents.size >= this.requiredReports && highestExtent <= this.instanceNumber;
     }
 
     /** Answers the read if this server has caught up with a quorum, so its state is up to date. */
@@ -172,7 +172,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
     #answer(requestId: RequestId, read: QuorumRead): void {
       const { client, query } = read;
       this.#remove(requestId, read);
-      this.tellNewest(client, requestId, query); // answers from memory
+      this.answerFromMemory(client, requestId, query); // answers from memory
     }
 
     #dropAbandoned(): void {

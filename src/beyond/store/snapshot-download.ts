@@ -7,18 +7,18 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { KnownServers } from '../../wire/shapes.ts';
 import { IncomingSnapshot } from './incoming-snapshot.ts';
 import type { SnapshotChunk } from './messages.ts';
-import type { NewState, Snapshot, SnapshotHead } from './snapshot.ts';
+import type { Snapshot, SnapshotHeader, StateBuilder } from './snapshot.ts';
 
 /**
  * The outcome of a part: `head` if the snapshot is complete, `wrong` if it is invalid, or neither.
  */
 interface ChunkOutcome {
-  readonly head?: SnapshotHead;
+  readonly head?: SnapshotHeader;
   /** The error message. */
   readonly wrong?: string;
 }
 
-export class SnapshotDownload<State extends NewState = NewState> {
+export class SnapshotDownload<State extends StateBuilder = StateBuilder> {
   #incoming: IncomingSnapshot<State> | null = null;
   #onDisk: Snapshot | null = null;
 
@@ -28,44 +28,44 @@ export class SnapshotDownload<State extends NewState = NewState> {
   }
 
   /** The prefix of the download to include in the saved state; null if there is none. */
-  get onDisk(): Snapshot | null {
+  get prefixToSave(): Snapshot | null {
     return this.#onDisk;
   }
 
-  /** Starts a new download, discarding any other. The caller must still pass `first` to `take`. */
+  /** Starts a new download, discarding any other. The caller must still pass `first` to `addChunk`. */
   begin(
     from: Uid,
     first: SnapshotChunk,
     state: State,
     knownServers: KnownServers,
   ): IncomingSnapshot<State> {
-    this.end();
+    this.discard();
     this.#incoming = new IncomingSnapshot(from, first, state, knownServers);
     return this.#incoming;
   }
 
   /** Discards the current download, if any. */
-  end(): void {
+  discard(): void {
     this.#incoming = null;
     this.#onDisk = null;
   }
 
   /** Adds a part. Returns null if it was not requested from that server, or is a duplicate. */
-  take(from: Uid, chunk: SnapshotChunk): ChunkOutcome | null {
+  addChunk(from: Uid, chunk: SnapshotChunk): ChunkOutcome | null {
     const incoming = this.#incoming;
-    if (incoming?.from !== from || !incoming.awaits(chunk)) return null;
+    if (incoming?.from !== from || !incoming.isExpected(chunk)) return null;
     try {
       const head = incoming.add(chunk);
       return head === null ? {} : { head };
     } catch (error) {
-      this.end();
+      this.discard();
       return { wrong: error instanceof Error ? error.message : String(error) };
     }
   }
 
-  /** Returns whether `characters` have arrived since the last save, and if so updates `onDisk`. */
-  isToSave(characters: number): boolean {
-    const snapshot = this.#incoming?.toSave(characters) ?? null;
+  /** Returns whether `characters` have arrived since the last save, and if so updates `prefixToSave`. */
+  markForSaveIfDue(characters: number): boolean {
+    const snapshot = this.#incoming?.takePrefixToSave(characters) ?? null;
     this.#onDisk = snapshot ?? this.#onDisk;
     return snapshot !== null;
   }

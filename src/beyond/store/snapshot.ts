@@ -13,7 +13,7 @@ import { CHAIN_SCHEMA, isDigest } from '../../wire/fields.ts';
 import { isRecord, type KnownServers, validateFields } from '../../wire/shapes.ts';
 import { checkVersion } from '../../wire/version.ts';
 import { digestOf } from './links.ts';
-import { compactCopy } from './memory.ts';
+import { detachString } from './memory.ts';
 import { MAX_PART_BYTES, SNAPSHOT_TEXT, type SnapshotChunk } from './messages.ts';
 
 /** The state after all links before `instanceNumber`. It never changes. */
@@ -24,7 +24,7 @@ export interface Snapshot {
 }
 
 /** The first line of a snapshot. */
-export interface SnapshotHead {
+export interface SnapshotHeader {
   readonly instanceNumber: number;
   readonly chain: ChainState;
   /** The digest of the chain and of the state: see `combineDigests`. */
@@ -33,12 +33,12 @@ export interface SnapshotHead {
 
 /** The source of a snapshot. The pieces are JSON data, and are read later. */
 export interface SnapshotSource {
-  readonly head: SnapshotHead;
+  readonly head: SnapshotHeader;
   readonly pieces: Iterable<unknown>;
 }
 
 /** A state that is being restored from a snapshot, separate from the live one. */
-export interface NewState {
+export interface StateBuilder {
   /** Adds a piece. Throws if it is invalid. */
   add(piece: unknown): void;
   /** The digest of everything that was added so far. */
@@ -108,7 +108,7 @@ export class SnapshotWriter {
   }
 
   /** The parts that are written so far. */
-  get soFar(): Snapshot {
+  get writtenPrefix(): Snapshot {
     return { instanceNumber: this.#instanceNumber, parts: [...this.#parts] };
   }
 
@@ -116,22 +116,22 @@ export class SnapshotWriter {
     const length = this.#partLength;
     let from = 0;
     for (; from + length <= text.length; from += length) {
-      this.#parts.push(compactCopy(text.slice(from, from + length)));
+      this.#parts.push(detachString(text.slice(from, from + length)));
     }
     this.#text = text.slice(from);
-    if (isComplete && this.#text !== '') this.#parts.push(compactCopy(this.#text));
+    if (isComplete && this.#text !== '') this.#parts.push(detachString(this.#text));
   }
 }
 
 /** Parses the text of a snapshot incrementally into a new state. */
 export class SnapshotReader {
   readonly #uids: KnownServers;
-  readonly #state: NewState;
-  #head: SnapshotHead | null = null;
+  readonly #state: StateBuilder;
+  #head: SnapshotHeader | null = null;
   /** The incomplete last line of the text so far. */
   #rest = '';
 
-  constructor(uids: KnownServers, state: NewState) {
+  constructor(uids: KnownServers, state: StateBuilder) {
     this.#uids = uids;
     this.#state = state;
   }
@@ -148,7 +148,7 @@ export class SnapshotReader {
   /**
    * Finishes parsing and returns the head. Throws if the text is incomplete or the digest is wrong.
    */
-  end(): SnapshotHead {
+  end(): SnapshotHeader {
     const head = this.#head;
     if (head === null || this.#rest !== '')
       throw new Error('the snapshot ends in the middle of a line');
@@ -203,7 +203,7 @@ function parseLine(line: string): unknown {
   }
 }
 
-function isHead(value: unknown, uids: KnownServers): value is SnapshotHead {
+function isHead(value: unknown, uids: KnownServers): value is SnapshotHeader {
   if (!isRecord(value) || Object.keys(value).length !== 3) return false;
   const { chain, instanceNumber, digest } = value;
   if (!isRecord(chain) || !isDigest(digest)) return false;

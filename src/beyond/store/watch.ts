@@ -57,7 +57,7 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
     readonly #watchers = new Set<() => void>();
 
     /** Maximum number of changes to keep. */
-    protected get keepChanges(): number {
+    protected get maxBufferedChanges(): number {
       return MAX_CHANGES;
     }
 
@@ -101,8 +101,8 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
     }
 
     /** Collects the changes that one command has made. */
-    protected override changed(changes: readonly Change[], link: UpdateLink): void {
-      super.changed(changes, link);
+    protected override onCommandApplied(changes: readonly Change[], link: UpdateLink): void {
+      super.onCommandApplied(changes, link);
       this.#currentChanges.push(...changes);
     }
 
@@ -141,7 +141,7 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
       this.#buffer.push(changed);
       this.#updateTotals(changed, 1);
       const maxBytes = budgetBytes(MEMORY_BUDGETS.changes, this.environment);
-      while (this.#count > this.keepChanges || this.#bytes > maxBytes) {
+      while (this.#count > this.maxBufferedChanges || this.#bytes > maxBytes) {
         const oldest = this.#buffer[this.#first];
         if (!oldest) break;
         this.#buffer[this.#first] = null; // frees its values now

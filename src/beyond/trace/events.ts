@@ -9,7 +9,7 @@
  */
 import '../register-all.ts';
 import { REJOIN_EVENTS } from '../../trouble/rejoin-strategy.ts';
-import { DECISIONS, isMs } from '../../wire/decisions.ts';
+import { isMs, REPLICA_EVENTS } from '../../wire/decisions.ts';
 import { ENVIRONMENT_EVENTS, type TraceEvent } from '../../wire/events.ts';
 import { isCount } from '../../wire/fields.ts';
 import { excerpt } from '../../wire/mismatch.ts';
@@ -17,7 +17,7 @@ import { ANY_UID, type Fields, isRecord, isUid, validateFields } from '../../wir
 import * as leaderless from '../leaderless/events.ts';
 import * as store from '../store/events.ts';
 
-export type { Decision } from '../../wire/decisions.ts';
+export type { ReplicaEvent } from '../../wire/decisions.ts';
 export { savedEvent } from '../../wire/digest.ts';
 export type {
   DiskLoss,
@@ -28,9 +28,9 @@ export type {
 } from '../../wire/events.ts';
 export type { MembersEvent, StoreEvent } from '../store/events.ts';
 
-/** The schemas of all events. A module that extends `Decisions` must add its table here. */
+/** The schemas of all events. A module that extends `ReplicaEvents` must add its table here. */
 const EVENTS: { readonly [Name in TraceEvent['event']]: Fields } = {
-  ...DECISIONS,
+  ...REPLICA_EVENTS,
   ...REJOIN_EVENTS,
   ...store.STORE_EVENT_SCHEMAS,
   ...leaderless.LEADERLESS_EVENT_SCHEMAS,

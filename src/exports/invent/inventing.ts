@@ -3,15 +3,20 @@
  * Compatibility entry point: the state of "Invent it" when the page had no guided tour.
  *
  * On that page, the user answers design questions, and the resulting protocol runs through trials.
- * A `Fault` is a run in which it fails, and its moments are the steps of the replay.
+ * A `Counterexample` is a run in which it fails, and its moments are the steps of the replay.
  */
 import { explainWrongAnswer } from '../../learn/invent/blame.ts';
-import { answerOf, type Decision, formatChoice, PAXOS } from '../../learn/invent/choices.ts';
-import { buildMoments, type Moment } from '../../learn/invent/moments.ts';
+import {
+  answerOf,
+  type DesignDecision,
+  formatDesign,
+  PAXOS_DESIGN,
+} from '../../learn/invent/choices.ts';
+import { counterexampleFrames, type Frame } from '../../learn/invent/moments.ts';
 import { rulesView } from '../../learn/invent/page/finale-views.ts';
 import { InventState } from '../../learn/invent/page/invent-state.ts';
-import { trialsView } from '../../learn/invent/page/invent-views.ts';
-import { type Fault, TRIALS } from '../../learn/invent/trials.ts';
+import { checkerProgressView } from '../../learn/invent/page/invent-views.ts';
+import { type Counterexample, TRIALS } from '../../learn/invent/trials.ts';
 
 /** @deprecated Use `InventState`, and its `panel` and `screen`. */
 export class Inventing extends InventState {
@@ -19,7 +24,7 @@ export class Inventing extends InventState {
     super(onChange, onChange);
   }
 
-  get fault(): Fault | null {
+  get fault(): Counterexample | null {
     return this.panel.outcomes.at(-1)?.fault ?? null;
   }
 
@@ -28,11 +33,11 @@ export class Inventing extends InventState {
     return this.panel.outcomes.length === TRIALS.length && this.fault === null;
   }
 
-  get moments(): readonly Moment[] {
-    return this.fault === null ? [] : buildMoments(this.fault);
+  get moments(): readonly Frame[] {
+    return this.fault === null ? [] : counterexampleFrames(this.fault);
   }
 
-  get moment(): Moment | null {
+  get moment(): Frame | null {
     return this.moments[Math.min(this.panel.index, this.moments.length - 1)] ?? null;
   }
 
@@ -42,20 +47,20 @@ export class Inventing extends InventState {
   }
 
   /** The design questions whose answers caused the failure. */
-  get blamed(): readonly Decision[] {
-    return this.panel.blamed;
+  get blamed(): readonly DesignDecision[] {
+    return this.panel.blamedDecisions;
   }
 
   /** The explanation of why those answers are wrong. */
   get objection(): string {
-    return this.blamed.map((decision) => explainWrongAnswer(this.panel.choice, decision)).join(' ');
+    return this.blamed.map((decision) => explainWrongAnswer(this.panel.design, decision)).join(' ');
   }
 
   /** A suggestion of the right answer; empty while a hint is still available. */
   get advice(): string {
     const [decision] = this.blamed;
     if (decision === undefined || this.hasHint) return '';
-    return `Try “${answerOf(PAXOS, decision).label}”.`;
+    return `Try “${answerOf(PAXOS_DESIGN, decision).label}”.`;
   }
 
   get hasHint(): boolean {
@@ -63,12 +68,12 @@ export class Inventing extends InventState {
   }
 
   override open(protocolName: string): void {
-    super.open(protocolName === '' ? formatChoice(this.panel.choice) : protocolName);
+    super.open(protocolName === '' ? formatDesign(this.panel.design) : protocolName);
   }
 
   /** Skips the replay of the previous failure, so that presses count from the first moment. */
-  override choose(decision: Decision, key: string): void {
-    this.open(formatChoice({ ...this.panel.choice, [decision]: key }));
+  override choose(decision: DesignDecision, key: string): void {
+    this.open(formatDesign({ ...this.panel.design, [decision]: key }));
   }
 
   /** Shows the step of the replay with this index. */
@@ -82,11 +87,11 @@ export class Inventing extends InventState {
   }
 
   #showScreen(index: number): void {
-    this.open(`${formatChoice(this.panel.choice)}:${index}`);
+    this.open(`${formatDesign(this.panel.design)}:${index}`);
   }
 }
 
-/** @deprecated Use `rulesView` or `trialsView`. */
+/** @deprecated Use `rulesView` or `checkerProgressView`. */
 export function endView(app: Inventing): Node[] {
-  return [app.holds ? rulesView() : trialsView(app)];
+  return [app.holds ? rulesView() : checkerProgressView(app)];
 }

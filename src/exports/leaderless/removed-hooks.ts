@@ -48,8 +48,8 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
         existing.askedAtMs = askedAtMs;
         return this.sendToPeers(existing.request);
       }
-      // `latest` has the highest known instance of each server.
-      const instanceNumber = Math.max(1, ...this.latest);
+      // `highestInstances` has the highest known instance of each server.
+      const instanceNumber = Math.max(1, ...this.highestInstances);
       // A unique id, which matches the replies to this request.
       const question = this.newLinkId();
       const request = { type: 'writers_request', instanceNumber, question, place } as const;
@@ -67,7 +67,7 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
     override receive(from: Uid, message: PeerMessage): void {
       if (message.type === 'writers_request') {
         const { instanceNumber, question, place } = message;
-        const after = this.writersAt(place);
+        const after = this.instancesWriting(place);
         return this.respond(from, { type: 'writers', instanceNumber, question, after });
       }
       if (message.type !== 'writers') return super.receive(from, message);
@@ -76,7 +76,7 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
       );
       if (read === undefined) return super.receive(from, message);
       // Makes this server learn the outcomes of those instances.
-      this.hearOf(message.after);
+      this.trackInstancesUpTo(message.after);
       for (const number of message.after) read.after.add(number);
       read.responders.add(from);
       this.#answerFinishedReads();
@@ -92,8 +92,8 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
      * Called periodically. Retransmits unanswered requests, and drops reads that their caller has
      * stopped repeating.
      */
-    protected override sayHowFar(): void {
-      super.sayHowFar();
+    protected override onHeartbeatTimer(): void {
+      super.onHeartbeatTimer();
       const expiredBeforeMs = this.environment.clock.now() - REQUEST_EXPIRY_MS;
       for (const [requestId, { request, responders, askedAtMs }] of this.#reads) {
         if (askedAtMs < expiredBeforeMs) this.#reads.delete(requestId);
@@ -103,7 +103,7 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
 
     #answerFinishedReads(): void {
       for (const [requestId, { responders, after, answer }] of this.#reads) {
-        const isExecuted = [...after].every((number) => this.finished.has(number));
+        const isExecuted = [...after].every((number) => this.executedInstances.has(number));
         if (responders.size < quorumOf(this.uids.length) || !isExecuted) continue;
         this.#reads.delete(requestId);
         answer();
@@ -126,7 +126,7 @@ export function StoreSize<TBase extends Constructor<Store>>(Base: TBase) {
      */
     protected get size(): string {
       // Answers the query from memory, through `reply` below. The request id is a placeholder.
-      this.tellNewest(SIZE_CLIENT, '0000000000000000-1-1', 'size');
+      this.answerFromMemory(SIZE_CLIENT, '0000000000000000-1-1', 'size');
       return `${this.#keyCount} ${this.#keyCount === '1' ? 'key' : 'keys'}`;
     }
 

@@ -42,7 +42,7 @@ export class LocalPost extends UdpTransport {
       },
     });
     await transport.openSockets();
-    const bindError = transport.whyNot(own);
+    const bindError = transport.whyUnreachable(own);
     if (bindError !== null) {
       transport.close();
       throw new Failure(bindError);

@@ -118,8 +118,8 @@ for (const [oldName, name] of Object.entries(RENAMED_MEMBERS)) {
 }
 
 UdpMessenger.prototype.isSought = function (uid) {
-  // `book` is the transport's table of peer addresses.
-  return this['transport'].book.isSought(uid);
+  // `addressBook` is the transport's table of peer addresses.
+  return this['transport'].addressBook.isResolving(uid);
 };
 
 // Connects the witness to this messenger. If this server has no state, also polls the peers, and
@@ -127,7 +127,7 @@ UdpMessenger.prototype.isSought = function (uid) {
 UdpMessenger.prototype.callWitness = async function (witness, peers) {
   this.checkPeersWith({
     // A trailing space in a datagram says that its sender has a state.
-    suffix: () => (witness.hasState ? ' ' : ''),
+    messageSuffix: () => (witness.hasState ? ' ' : ''),
     receiveControl: (from, datagram) => {
       // `take` handles the poll's questions and answers, and returns null for other datagrams.
       const result = witness.take(from, datagram);

@@ -8,7 +8,7 @@ import type { Uid } from '../../composable-paxos.ts';
 import { StoryActions as CurrentStoryActions } from '../../learn/simulation/story/actions.ts';
 import { unescapeStoryValue } from '../../learn/simulation/story/escaping.ts';
 import { parseMembersChange } from '../../learn/simulation/story/grammar.ts';
-import { StoryTeller as CurrentStoryTeller } from '../../learn/simulation/story/story.ts';
+import { StoryInterpreter as CurrentStoryTeller } from '../../learn/simulation/story/story.ts';
 import type { Constructor } from '../../replicated-value.ts';
 
 export * from '../../learn/simulation/story/story.ts';
@@ -16,28 +16,32 @@ export * from '../../learn/simulation/story/story.ts';
 function WithRequestMethods<TBase extends Constructor<CurrentStoryActions>>(Base: TBase) {
   return class extends Base {
     request(uid: Uid, client: string, text: string): void {
-      this.ask(uid, client, { type: 'request', value: unescapeStoryValue(text) });
+      this.sendRequest(uid, client, { type: 'request', value: unescapeStoryValue(text) });
     }
 
     /** Sends a read. It is local, and so may be stale, unless `locally` is empty. */
     read(uid: Uid, client: string, locally: string): void {
-      this.ask(uid, client, { type: 'read', isLocal: locally !== '' });
+      this.sendRequest(uid, client, { type: 'read', isLocal: locally !== '' });
     }
 
     query(uid: Uid, client: string, text: string): void {
-      this.ask(uid, client, { type: 'query', query: unescapeStoryValue(text), isLocal: false });
+      this.sendRequest(uid, client, {
+        type: 'query',
+        query: unescapeStoryValue(text),
+        isLocal: false,
+      });
     }
 
     quorumQuery(uid: Uid, client: string, text: string): void {
-      this.ask(uid, client, { type: 'quorum_query', query: unescapeStoryValue(text) });
+      this.sendRequest(uid, client, { type: 'quorum_query', query: unescapeStoryValue(text) });
     }
 
     transfer(uid: Uid, client: string, to: Uid): void {
-      this.ask(uid, client, { type: 'transfer', to });
+      this.sendRequest(uid, client, { type: 'transfer', to });
     }
 
     change(uid: Uid, client: string, text: string): void {
-      this.ask(uid, client, { type: 'change', ...parseMembersChange(text) });
+      this.sendRequest(uid, client, { type: 'change', ...parseMembersChange(text) });
     }
   };
 }
@@ -47,4 +51,8 @@ export class StoryTeller extends WithRequestMethods(CurrentStoryTeller) {}
 export type {
   /** @deprecated Use `StoryResult`. */
   StoryResult as Told,
+} from '../../learn/simulation/story/story.ts';
+export {
+  /** @deprecated Use `executeStory`. */
+  executeStory as tellStory,
 } from '../../learn/simulation/story/story.ts';

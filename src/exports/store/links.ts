@@ -7,6 +7,10 @@ export {
   formatRoster as textOfRoster,
   /** @deprecated Use `isMembersLink`. */
   isMembersLink as isMembers,
+  /** @deprecated Use `splitByVotingRight`. */
+  splitByVotingRight as membersByVote,
+  /** @deprecated Use `VotersAndNonVoters`. */
+  type VotersAndNonVoters as MembersByVote,
 } from '../../beyond/store/members-link.ts';
 export {
   isChangeInEffect,

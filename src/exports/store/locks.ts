@@ -16,16 +16,16 @@ export class Locks extends CurrentLocks {
   /** Applies `lock NAME OWNER MS`, `renew NAME TOKEN MS` or `unlock NAME TOKEN`. */
   apply(words: readonly string[], instanceNumber: number): string {
     const [verb, name = '', second = '', third = ''] = words;
-    if (verb === 'lock') return this.take(name, second, Number(third), instanceNumber);
-    const whyNot = this.whyNotHeld(name, Number(second), instanceNumber);
+    if (verb === 'lock') return this.acquire(name, second, Number(third), instanceNumber);
+    const whyNot = this.checkHeld(name, Number(second), instanceNumber);
     if (whyNot !== null) return whyNot;
-    return verb === 'renew' ? this.renew(name, Number(third), instanceNumber) : this.end(name);
+    return verb === 'renew' ? this.renew(name, Number(third), instanceNumber) : this.release(name);
   }
 
   /** Releases an expired lock, unless it has since been renewed or acquired again. */
   expire({ name, since }: Expiry): string {
-    // `whyNotOver` returns the failure result in that case, and otherwise null. `end` releases.
-    return this.whyNotOver(name, since) ?? this.end(name);
+    // `checkCanExpire` returns the failure result in that case, and otherwise null. `release` releases.
+    return this.checkCanExpire(name, since) ?? this.release(name);
   }
 }
 export {

@@ -5,10 +5,6 @@ export * from '../../beyond/store/messages.ts';
 export {
   /** @deprecated Use `AddressesByUid`. */
   type AddressesByUid as Places,
-  /** @deprecated Use `ExtentReply`. */
-  type ExtentReply as Extent,
-  /** @deprecated Use `LevelReply`. */
-  type LevelReply as Level,
   /** @deprecated Use `MAX_BATCH_LINKS`. */
   MAX_BATCH_LINKS as MAX_IN_BATCH,
   /** @deprecated Use `MAX_NON_VOTERS`. */
@@ -17,6 +13,14 @@ export {
   MAX_PART_BYTES as MAX_PART,
   /** @deprecated Use `MAX_USED_NAMES`. */
   MAX_USED_NAMES as MAX_USED,
+  /** @deprecated Use `ProgressReply`. */
+  type ProgressReply as Level,
+  /** @deprecated Use `ProgressRequest`. */
+  type ProgressRequest as LevelRequest,
+  /** @deprecated Use `QuorumReadPoll`. */
+  type QuorumReadPoll as ExtentRequest,
+  /** @deprecated Use `QuorumReadReport`. */
+  type QuorumReadReport as Extent,
   /** @deprecated Use `STORE_CLIENT_SCHEMAS`. */
   STORE_CLIENT_SCHEMAS as CLIENTS,
   /** @deprecated Use `STORE_PEER_SCHEMAS`. */

@@ -19,19 +19,23 @@ export function operationOf(
   outcome: Outcome,
 ): Operation {
   const normalized = request.type === 'read' ? { ...request, isLocal: false } : request;
-  // `ask` records the start of the request, and returns a function that records its end.
-  return new HistoryRecorder(false).ask(client, normalized, startMs)(endMs, outcome) as Operation;
+  // `recordCall` records the start of the request, and returns a function that records its end.
+  return new HistoryRecorder(false).recordCall(
+    client,
+    normalized,
+    startMs,
+  )(endMs, outcome) as Operation;
 }
 
 /** Builds the history entry for an update whose client did not wait for the outcome. */
 export function firedOf(client: string, value: string, startMs: number): Operation {
-  return new HistoryRecorder(false).fire(client, value, startMs) as Operation;
+  return new HistoryRecorder(false).recordFireAndForget(client, value, startMs) as Operation;
 }
 export {
-  /** @deprecated Use `CompleteRequest`. */
-  type CompleteRequest as End,
   /** @deprecated Use `findHistoryContradiction`. */
   findHistoryContradiction as contradictionIn,
   /** @deprecated Use `HistoryRecorder`. */
   HistoryRecorder as Recorder,
+  /** @deprecated Use `RecordOutcome`. */
+  type RecordOutcome as End,
 } from '../../learn/checker/history.ts';

@@ -2,8 +2,8 @@
 
 export * from '../../trace/event-text.ts';
 export {
-  /** @deprecated Use `DecisionCause`. */
-  type DecisionCause as Occasion,
+  /** @deprecated Use `EventCause`. */
+  type EventCause as Occasion,
   /** @deprecated Use `eventContent`. */
   eventContent as sayEvent,
 } from '../../trace/event-text.ts';
@@ -18,6 +18,8 @@ export {
   lastAcceptedText as acceptedBefore,
   /** @deprecated Use `lostMessageContent`. */
   lostMessageContent as sayLost,
+  /** @deprecated Use `MESSAGE_LABELS`. */
+  MESSAGE_LABELS as VERBS,
   /** @deprecated Use `messageContent`. */
   messageContent as sayMessage,
   /** @deprecated Use `replyContent`. */

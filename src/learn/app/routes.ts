@@ -11,7 +11,7 @@ import { createExpertPage, type ExpertPage } from '../playground/page/expert-pag
 import type { NamedStory } from '../playground/page/expert-state.ts';
 import { LessonPage } from '../playground/page/lesson-page.ts';
 import { readStorage, writeStorage } from '../playground/page/storage.ts';
-import { readScript, writeScript } from '../playground/script.ts';
+import { formatScript, parseScript } from '../playground/script.ts';
 import { decompressStory, type PlaygroundRoute, parseFragment } from '../playground/share.ts';
 
 export async function showPage(): Promise<void> {
@@ -79,17 +79,17 @@ class Router {
 
   onKeyDown(event: KeyboardEvent): void {
     const { ctrlKey, altKey, metaKey, defaultPrevented } = event;
-    if (document.body.dataset['mode'] === 'free') return this.#expertPage?.press(event);
+    if (document.body.dataset['mode'] === 'free') return this.#expertPage?.handleKey(event);
     if (ctrlKey || altKey || metaKey || defaultPrevented) return;
     if (this.#handleKey(event)) event.preventDefault();
   }
 
   /** Passes a key press to the visible page. Returns true if the page handled it. */
   #handleKey(event: KeyboardEvent): boolean {
-    if (document.body.dataset['mode'] === 'invent') return this.#invent.press(event);
+    if (document.body.dataset['mode'] === 'invent') return this.#invent.handleKey(event);
     return this.#stageContent === 'exercise'
-      ? this.#exercises.key(event)
-      : this.#lessons.press(event);
+      ? this.#exercises.handleKey(event)
+      : this.#lessons.handleKey(event);
   }
 
   /** Saves the open run, so that it survives a reload of the page. */
@@ -98,7 +98,7 @@ class Router {
     const session = isExpertView ? this.#expertPage?.app.session : this.#exercises.exercise.session;
     if (session === undefined || (!isExpertView && this.#stageContent !== 'exercise')) return;
     const { script, place } = session;
-    const story = writeScript(script.slice(0, place.item));
+    const story = formatScript(script.slice(0, place.item));
     writeStorage(RUN_STORAGE_KEY, `${location.hash}\n${story}`, 'sessionStorage');
   }
 
@@ -111,7 +111,7 @@ class Router {
     if (this.#stageContent === 'exercise') return this.#exercises.resume(story);
     const app = this.#expertPage?.app;
     const goal = app?.goal ?? null;
-    void app?.paste(story).then(() => app.show({ goal }));
+    void app?.paste(story).then(() => app.update({ goal }));
   }
 
   resize(): void {
@@ -133,13 +133,13 @@ class Router {
       case 'lesson':
         return app.openNamed(route.name, route.pressed);
       case 'lie':
-        return app.openTale(route.text);
+        return app.openSharedRun(route.text);
       case 'exercise':
         this.#stageContent = 'exercise';
         return this.#exercises.openGoal(route.name);
       case 'play':
         this.#stageContent = 'exercise';
-        return this.#exercises.openPlay(readScript(THREE_SERVERS));
+        return this.#exercises.openFreePlay(parseScript(THREE_SERVERS));
       default:
         return this.#showExpertPage().app.open(route);
     }
@@ -147,8 +147,8 @@ class Router {
 
   #showInvent(protocol: string): void {
     this.#stageContent = 'lesson';
-    this.#lessons.app.stay();
-    this.#invent.app.open(protocol);
+    this.#lessons.app.cancelAnimation();
+    this.#invent.state.open(protocol);
   }
 
   #showExpertPage(): ExpertPage {
@@ -156,7 +156,7 @@ class Router {
     // keys.
     elementById('lesson-stage').replaceChildren();
     this.#stageContent = 'lesson';
-    this.#lessons.app.stay();
+    this.#lessons.app.cancelAnimation();
     document.body.dataset['mode'] = 'free';
     this.#expertPage ??= createExpertPage(this.#stories);
     return this.#expertPage;
@@ -167,7 +167,7 @@ class Router {
     const { session } = this.#lessons.app.lesson;
     history.pushState(null, '', '#play');
     this.#stageContent = 'exercise';
-    this.#exercises.openPlay(session.script.slice(0, session.place.item));
+    this.#exercises.openFreePlay(session.script.slice(0, session.place.item));
   }
 
   /** Switches to the expert view, from the exercise's current state. */
@@ -175,6 +175,6 @@ class Router {
     const { story, goal } = this.#exercises.exercise;
     history.pushState(null, '', '#free');
     const { app } = this.#showExpertPage();
-    void app.paste(story).then(() => app.show({ goal }));
+    void app.paste(story).then(() => app.update({ goal }));
   }
 }

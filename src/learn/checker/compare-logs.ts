@@ -5,7 +5,7 @@
  * A *link* is one entry of the log (the chain). Each is chosen in one numbered *instance* of Paxos.
  */
 
-import type { Decision, TraceEvent } from '../../beyond/trace/events.ts';
+import type { ReplicaEvent, TraceEvent } from '../../beyond/trace/events.ts';
 import type { Link } from '../../chain.ts';
 import { formatValue } from '../../trace/event-text.ts';
 
@@ -15,7 +15,7 @@ export class TracedLog {
   /** The reported links, by instance number. */
   readonly links = new Map<number, Link>();
   /** The digest of the server's state just before each instance. */
-  readonly states = new Map<number, string>();
+  readonly digests = new Map<number, string>();
   /** The first instance that the server has not decided yet. */
   end = 1;
   /**
@@ -28,7 +28,7 @@ export class TracedLog {
   }
 
   /** Records the links and digests of an event. Pass the events in order. */
-  observe(event: Decision | TraceEvent): void {
+  observe(event: ReplicaEvent | TraceEvent): void {
     if (event.event === 'apply') return this.#recordDigest(event.instanceNumber + 1, event.digest);
     if (event.event === 'snapshot') {
       const { what, instanceNumber, digest } = event;
@@ -46,9 +46,9 @@ export class TracedLog {
    * Returns the digest before this instance, or null if it is unknown. Looks back over links
    * without commands, which change nothing. A killed server may not have traced its last digests.
    */
-  stateAt(instanceNumber: number): string | null {
+  digestBefore(instanceNumber: number): string | null {
     for (let before = instanceNumber; before > 0; before -= 1) {
-      const digest = this.states.get(before);
+      const digest = this.digests.get(before);
       if (digest !== undefined) return digest;
       const link = this.links.get(before - 1);
       if (link === undefined || 'update' in link || 'batch' in link) return null;
@@ -66,7 +66,7 @@ export class TracedLog {
 
   /** Records a digest. If an instance has several, the last one counts. */
   #recordDigest(instanceNumber: number, digest: string): void {
-    this.states.set(instanceNumber, digest);
+    this.digests.set(instanceNumber, digest);
   }
 }
 
@@ -96,7 +96,7 @@ export function compareLogs(logs: readonly TracedLog[]): Comparison {
   const end = Math.max(...logs.map((log) => log.end));
   const lagging = logs.filter((log) => log.end < end);
   if (lagging.length === 0) {
-    const digest = logs.map((log) => log.stateAt(end)).find((state) => state !== null);
+    const digest = logs.map((log) => log.digestBefore(end)).find((state) => state !== null);
     const sentence = `${names} have the same log and the same state: they are at instance ${end}`;
     return { isSame: true, isLevel: true, sentence: `${sentence}, digest ${digest ?? 'unknown'}` };
   }
@@ -128,10 +128,10 @@ function findLinkDifference(log: TracedLog, otherLog: TracedLog): Difference | n
 }
 
 function findStateDifference(log: TracedLog, otherLog: TracedLog): Difference | null {
-  const instanceNumbers = new Set([...log.states.keys(), ...otherLog.states.keys()]);
+  const instanceNumbers = new Set([...log.digests.keys(), ...otherLog.digests.keys()]);
   for (const instanceNumber of [...instanceNumbers].sort((a, b) => a - b)) {
-    const ownDigest = log.stateAt(instanceNumber);
-    const otherDigest = otherLog.stateAt(instanceNumber);
+    const ownDigest = log.digestBefore(instanceNumber);
+    const otherDigest = otherLog.digestBefore(instanceNumber);
     if (ownDigest === null || otherDigest === null || ownDigest === otherDigest) continue;
     const digests = `${ownDigest} at ${log.name}, and ${otherDigest} at ${otherLog.name}`;
     return {

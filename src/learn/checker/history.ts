@@ -37,7 +37,7 @@ interface PendingRequest {
 }
 
 /** Completes a request. Returns the recorded operation, or null if none is recorded. */
-export type CompleteRequest = (endMs: number, result: Outcome) => Operation | StoreOperation | null;
+export type RecordOutcome = (endMs: number, result: Outcome) => Operation | StoreOperation | null;
 
 /** Collects the operations of clients as they are called and completed. */
 export class HistoryRecorder implements History {
@@ -68,13 +68,17 @@ export class HistoryRecorder implements History {
   /**
    * Records a fire-and-forget value or command, which may take effect at any later time, or never.
    */
-  fire(client: string, text: string, call: number): Operation | StoreOperation | null {
+  recordFireAndForget(
+    client: string,
+    text: string,
+    call: number,
+  ): Operation | StoreOperation | null {
     const inquiry = { type: 'request', value: text } as const;
-    return this.ask(client, inquiry, call)(call, UNKNOWN_OUTCOME);
+    return this.recordCall(client, inquiry, call)(call, UNKNOWN_OUTCOME);
   }
 
   /** Records the call of a request. Call the returned function when the request ends. */
-  ask(client: string, inquiry: SessionRequest, call: number): CompleteRequest {
+  recordCall(client: string, inquiry: SessionRequest, call: number): RecordOutcome {
     const request = { client, inquiry, call };
     this.#pending.add(request);
     return (endMs, result) => {

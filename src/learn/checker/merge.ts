@@ -77,7 +77,7 @@ export class Merge {
    * yet. That trace was copied or read while its server was still running. From this event on, some
    * causes are missing from the traces.
    */
-  cutAt: TraceEvent | null = null;
+  firstReceiveWithoutSend: TraceEvent | null = null;
   readonly #isSettled: ((event: TraceEvent) => boolean) | null;
   readonly #sources: readonly Source[];
   readonly #sourceByServer = new Map<Uid, Source>();
@@ -110,7 +110,7 @@ export class Merge {
     const mayWait = isAnyExhausted || ready === null;
     if (mayWait && this.#isSettled?.(event) === false) return undefined;
     // The sender's trace was cut off before it sent this datagram.
-    if (this.#findTruncatedSender(event) !== null) this.cutAt ??= event;
+    if (this.#findTruncatedSender(event) !== null) this.firstReceiveWithoutSend ??= event;
     source.take();
     if (event.event === 'send') this.#markSent(datagramKey(event.server, event.seq, event.message));
     return event;
@@ -169,7 +169,7 @@ export class Merge {
     if (source?.isAtEnd !== true) return null;
     if (event.seq > source.latestSeq) return source;
     // The server may have started again, and count from the beginning.
-    return source.next === undefined && !this.#emittedSends.hasForgotten ? source : null;
+    return source.next === undefined && !this.#emittedSends.hasEvicted ? source : null;
   }
 }
 

@@ -59,7 +59,7 @@ export function replayChanges(links: ReadonlyMap<number, Link>): LoggedChange[] 
     for (const single of unbatchLink(link).filter(isUpdate)) {
       const request = 'request' in single ? single.request : null;
       // Skip a request whose status in the deduplication table shows that it is a repeat.
-      if (request !== null && clientTable.standingOf(request) !== 'new') continue;
+      if (request !== null && clientTable.statusOf(request) !== 'new') continue;
       const answer = machine.apply(single.update, instanceNumber);
       changes.push(...machine.changes);
       if (request !== null) clientTable.remember(request, instanceNumber, answer);

@@ -12,23 +12,30 @@ import type {
   Accepted,
   CatchUpMessage,
   PeerMessage,
+  PrepareOrAccept,
   Promised,
-  Question,
   SyncRequest,
 } from '../../messages.ts';
 import { formatId } from '../../trace/line-content.ts';
 import { shorten } from '../../trace/printable.ts';
 import { MAX_NUMBER_LEAP } from '../../trouble/plausibility.ts';
 import { digestOf } from '../../wire/digest.ts';
-import { findDenial, isSameJson, knownChain, votesIn } from './knowledge.ts';
+import { findPromiseRulingOutVote, isSameJson, knownChain, votesIn } from './knowledge.ts';
 import { Mistake } from './mistake.ts';
-import { type Entry, inInstance, received, sent, TESTED, type Transcript } from './transcript.ts';
+import {
+  inInstance,
+  receivedByServer,
+  sentByServer,
+  TESTED_UID,
+  type Transcript,
+  type TranscriptEntry,
+} from './transcript.ts';
 
 const MAX_EVIDENCE = 4;
 const MAX_JSON_COLUMNS = 160;
 
 /** Returns the rule that the server breaks by sending `message` after `transcript`, or null. */
-export function judge(
+export function checkSafety(
   transcript: Transcript,
   message: PeerMessage,
   quorum: number,
@@ -60,10 +67,10 @@ export function judge(
 function checkAnswer(transcript: Transcript, answer: Promised | Accepted): Mistake | null {
   const { proposalId, instanceNumber } = answer;
   const instance = inInstance(transcript, instanceNumber);
-  const isOwnProposal = proposalId.uid === TESTED;
+  const isOwnProposal = proposalId.uid === TESTED_UID;
   const questionType = answer.type === 'promise' ? 'prepare' : 'accept';
   // The server's vote for its own proposal is caused by a peer's promise.
-  const cause = received(instance, isOwnProposal ? 'promise' : questionType).find(
+  const cause = receivedByServer(instance, isOwnProposal ? 'promise' : questionType).find(
     hasId(proposalId),
   );
   if (cause === undefined) {
@@ -71,10 +78,10 @@ function checkAnswer(transcript: Transcript, answer: Promised | Accepted): Mista
     const why =
       `An answer repeats the id and the instance of its question:\n` +
       `no server has sent ${questionType} ${formatId(proposalId)} in #${instanceNumber}.`;
-    return new Mistake('roles', why, received(transcript, questionType).slice(-2));
+    return new Mistake('roles', why, receivedByServer(transcript, questionType).slice(-2));
   }
   const earlier = instance.slice(0, instance.indexOf(cause));
-  const binding = withHighestId(sent(earlier, 'promise', 'accepted'));
+  const binding = withHighestId(sentByServer(earlier, 'promise', 'accepted'));
   if (binding === undefined || !isBelow(proposalId, binding.message.proposalId)) return null;
   return brokenPromise(transcript, proposalId, binding, cause);
 }
@@ -82,8 +89,8 @@ function checkAnswer(transcript: Transcript, answer: Promised | Accepted): Mista
 function brokenPromise(
   transcript: Transcript,
   id: ProposalId,
-  binding: Entry & { readonly message: Promised | Accepted },
-  cause?: Entry,
+  binding: TranscriptEntry & { readonly message: Promised | Accepted },
+  cause?: TranscriptEntry,
 ): Mistake {
   const { type, proposalId } = binding.message;
   const comparison = `${formatId(id)} is below ${formatId(proposalId)}`;
@@ -99,19 +106,20 @@ function brokenPromise(
 function checkReport(transcript: Transcript, promise: Promised): Mistake | null {
   const { proposalId, lastAcceptedId, lastAcceptedValue } = promise;
   const instance = inInstance(transcript, promise.instanceNumber);
-  const question = received(instance, 'prepare').find(hasId(proposalId));
-  const vote = withHighestId(sent(instance, 'accepted').filter(hasIdBelow(proposalId)));
+  const question = receivedByServer(instance, 'prepare').find(hasId(proposalId));
+  const vote = withHighestId(sentByServer(instance, 'accepted').filter(hasIdBelow(proposalId)));
   const rule = 'A promise reports the last proposal that was accepted in its instance';
   if (vote !== undefined && isBelow(lastAcceptedId, vote.message.proposalId)) {
     const why = `${rule}:\nhere that is ${formatId(vote.message.proposalId)}.`;
     const wasKilled = wasKilledAfter(transcript, vote);
     return new Mistake(wasKilled ? 'save' : 'highest-id', why, [vote, question]);
   }
-  const proposal = [...received(instance, 'accept'), ...sent(instance, 'accept')].find(
-    hasId(lastAcceptedId),
-  );
+  const proposal = [
+    ...receivedByServer(instance, 'accept'),
+    ...sentByServer(instance, 'accept'),
+  ].find(hasId(lastAcceptedId));
   // The server's own accept may still be on its way to another peer.
-  if (proposal === undefined && lastAcceptedId?.uid === TESTED) return null;
+  if (proposal === undefined && lastAcceptedId?.uid === TESTED_UID) return null;
   const isKnownId = lastAcceptedId === null || proposal !== undefined;
   const link = proposal?.message.proposalValue ?? null;
   if (isKnownId && isSameJson(lastAcceptedValue, link)) return null;
@@ -123,33 +131,37 @@ function checkReport(transcript: Transcript, promise: Promised): Mistake | null 
 function checkVote(transcript: Transcript, vote: Accepted): Mistake | null {
   const { proposalId, proposalValue } = vote;
   const instance = inInstance(transcript, vote.instanceNumber);
-  const accept = [...received(instance, 'accept'), ...sent(instance, 'accept')].find(
-    hasId(proposalId),
-  );
+  const accept = [
+    ...receivedByServer(instance, 'accept'),
+    ...sentByServer(instance, 'accept'),
+  ].find(hasId(proposalId));
   if (accept !== undefined && !isSameJson(accept.message.proposalValue, proposalValue)) {
     const why = describeDifference('proposalValue', accept.message.proposalValue, proposalValue);
     return new Mistake('roles', `An acceptor passes the link on unchanged.\n${why}`, [accept]);
   }
-  const denial = findDenial(instance, proposalId);
+  const denial = findPromiseRulingOutVote(instance, proposalId);
   return denial === undefined ? null : brokenPromise(transcript, proposalId, denial, accept);
 }
 
 // The proposer.
 
 /** Checks that a proposal id is the server's own, and serves one round and one link. */
-function checkProposalId(transcript: Transcript, question: Question): Mistake | null {
+function checkProposalId(transcript: Transcript, question: PrepareOrAccept): Mistake | null {
   const { proposalId } = question;
   const id = formatId(proposalId);
-  if (proposalId.uid !== TESTED) {
+  if (proposalId.uid !== TESTED_UID) {
     return new Mistake('unique-id', `A proposer puts its own name into its ids: ${id} lacks it.`);
   }
   const instance = inInstance(transcript, question.instanceNumber);
-  const highest = withHighestId([...sent(instance, 'prepare'), ...received(instance, 'prepare')]);
+  const highest = withHighestId([
+    ...sentByServer(instance, 'prepare'),
+    ...receivedByServer(instance, 'prepare'),
+  ]);
   if (proposalId.number > (highest?.message.proposalId.number ?? 0) + MAX_NUMBER_LEAP) {
     const why = `Servers ignore a number more than ${MAX_NUMBER_LEAP} above all earlier ones.`;
     return new Mistake('datagrams', `${why} Count up from the highest that you have seen.`);
   }
-  const earlier = sent(instance, 'accept').find(hasId(proposalId));
+  const earlier = sentByServer(instance, 'accept').find(hasId(proposalId));
   if (earlier === undefined) return null;
   if (question.type === 'prepare') {
     if (!wasKilledAfter(transcript, earlier)) return null;
@@ -157,7 +169,7 @@ function checkProposalId(transcript: Transcript, question: Question): Mistake | 
     return new Mistake('unique-id', why, [earlier]);
   }
   if (isSameJson(earlier.message.proposalValue, question.proposalValue)) return null;
-  const promises = received(instance, 'promise').filter(hasId(proposalId));
+  const promises = receivedByServer(instance, 'promise').filter(hasId(proposalId));
   const why = `An id carries one link: ${id} has had another one.`;
   return new Mistake('unique-id', why, [earlier, ...promises.slice(-MAX_EVIDENCE)]);
 }
@@ -166,17 +178,17 @@ function checkProposalId(transcript: Transcript, question: Question): Mistake | 
 function checkPromises(transcript: Transcript, accept: Accept, quorum: number): Mistake | null {
   const { proposalId, proposalValue } = accept;
   const instance = inInstance(transcript, accept.instanceNumber);
-  const promises = received(instance, 'promise')
+  const promises = receivedByServer(instance, 'promise')
     .filter(hasId(proposalId))
     .filter((entry, index, all) => all.findIndex(({ peer }) => peer === entry.peer) === index);
   const count = promises.length + 1;
   if (count < quorum) {
     const why =
       `A proposer needs promises for this id from ${quorum} different servers:\n` +
-      `${formatId(proposalId)} has ${count}, including that of ${TESTED}.`;
-    return new Mistake('quorum', why, received(transcript, 'promise').slice(-MAX_EVIDENCE));
+      `${formatId(proposalId)} has ${count}, including that of ${TESTED_UID}.`;
+    return new Mistake('quorum', why, receivedByServer(transcript, 'promise').slice(-MAX_EVIDENCE));
   }
-  const ownVote = withHighestId(sent(instance, 'accepted').filter(hasIdBelow(proposalId)));
+  const ownVote = withHighestId(sentByServer(instance, 'accepted').filter(hasIdBelow(proposalId)));
   const reportedIds = promises.map(({ message }) => message.lastAcceptedId);
   // The server may have used any quorum of these promises. Assume the one that binds it least.
   const ids = [ownVote?.message.proposalId ?? null, ...reportedIds].sort(compareProposalIds);
@@ -196,20 +208,20 @@ function checkOrigin(transcript: Transcript, accept: Accept, quorum: number): Mi
   const votes = votesIn(inInstance(transcript, instanceNumber));
   if (votes.some((vote) => isSameJson(vote.link, link))) return null;
 
-  if (askerOf(link) !== TESTED || !isRequested(transcript, link)) {
+  if (askerOf(link) !== TESTED_UID || !isRequested(transcript, link)) {
     const why =
       'A proposer proposes a link that it has found in this instance, ' +
-      `or a client's value under a link id that begins with ${TESTED}. Got ${formatJson(link)}.`;
+      `or a client's value under a link id that begins with ${TESTED_UID}. Got ${formatJson(link)}.`;
     return new Mistake('queue', why, transcript.filter(isPropose).slice(-MAX_EVIDENCE));
   }
-  const earlier = sent(transcript, 'accept').findLast(({ message }) => {
+  const earlier = sentByServer(transcript, 'accept').findLast(({ message }) => {
     return message.proposalValue.id === link.id;
   });
   if (earlier !== undefined && !isSameJson(earlier.message.proposalValue, link)) {
     return new Mistake('queue', `Each link needs its own id: ${link.id} has two.`, [earlier]);
   }
   const chain = knownChain(transcript, instanceNumber, quorum);
-  if (chain?.latestUpdateIds[TESTED] !== link.id) return null;
+  if (chain?.latestUpdateIds[TESTED_UID] !== link.id) return null;
   const why = `A value is chosen once: latestUpdateIds shows that ${link.id} is in the chain.`;
   return new Mistake('queue', why, [earlier]);
 }
@@ -220,7 +232,9 @@ function isRequested(transcript: Transcript, link: Link): boolean {
   return transcript.filter(isPropose).some(({ message }) => message.value === link.update);
 }
 
-function isPropose(entry: Entry): entry is Entry & { message: { value: string } } {
+function isPropose(
+  entry: TranscriptEntry,
+): entry is TranscriptEntry & { message: { value: string } } {
   return entry.kind === 'received' && entry.message.type === 'propose';
 }
 
@@ -234,11 +248,11 @@ function checkChain(
 ): Mistake | null {
   const previous = message.instanceNumber - 1;
   const chain = knownChain(transcript, message.instanceNumber, quorum);
-  const votes = received(transcript, 'accepted').slice(-MAX_EVIDENCE);
+  const votes = receivedByServer(transcript, 'accepted').slice(-MAX_EVIDENCE);
   if (chain === null) {
     const why =
       `A link is chosen when ${quorum} different servers have accepted it under one id in one ` +
-      `instance:\n${TESTED} cannot know that #${previous} is closed.`;
+      `instance:\n${TESTED_UID} cannot know that #${previous} is closed.`;
     const claims = inInstance(transcript, message.instanceNumber).slice(0, 1);
     return new Mistake('quorum', why, [...votes, ...claims]);
   }
@@ -281,7 +295,7 @@ export function withHighestId<E extends HasProposalId>(entries: readonly E[]): E
     .at(-1);
 }
 
-function wasKilledAfter(transcript: Transcript, entry: Entry): boolean {
+function wasKilledAfter(transcript: Transcript, entry: TranscriptEntry): boolean {
   return transcript.findLastIndex(({ kind }) => kind === 'kill') > transcript.indexOf(entry);
 }
 

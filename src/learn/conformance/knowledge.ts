@@ -2,7 +2,14 @@
 import { applyLink, type ChainState, chainOf, EMPTY_CHAIN, type Link } from '../../chain.ts';
 import { compareProposalIds, type ProposalId, type Uid } from '../../composable-paxos.ts';
 import { isRecord } from '../../wire/shapes.ts';
-import { type EntryOf, inInstance, received, sent, TESTED, type Transcript } from './transcript.ts';
+import {
+  type EntryOf,
+  inInstance,
+  receivedByServer,
+  sentByServer,
+  TESTED_UID,
+  type Transcript,
+} from './transcript.ts';
 
 /** A proposal that `voter` has accepted, or may have accepted. */
 export interface Vote {
@@ -16,13 +23,16 @@ export interface Vote {
  * accepted any proposal that it has seen in an `accept`, without telling anyone.
  */
 export function votesIn(instance: Transcript): Vote[] {
-  const proposals = [...received(instance, 'accept', 'accepted'), ...sent(instance, 'accept')];
+  const proposals = [
+    ...receivedByServer(instance, 'accept', 'accepted'),
+    ...sentByServer(instance, 'accept'),
+  ];
   const announced = proposals.map(({ peer, message }) => ({
-    voter: message.type === 'accept' ? TESTED : peer,
+    voter: message.type === 'accept' ? TESTED_UID : peer,
     id: message.proposalId,
     link: message.proposalValue,
   }));
-  const reported = received(instance, 'promise').flatMap(({ peer, message }) => {
+  const reported = receivedByServer(instance, 'promise').flatMap(({ peer, message }) => {
     const { lastAcceptedId: id, lastAcceptedValue: link } = message;
     return id === null || link === null ? [] : [{ voter: peer, id, link }];
   });
@@ -30,8 +40,11 @@ export function votesIn(instance: Transcript): Vote[] {
 }
 
 /** Returns a promise in which the server has stated that it has no vote for this id, if any. */
-export function findDenial(instance: Transcript, id: ProposalId): EntryOf<'promise'> | undefined {
-  return sent(instance, 'promise').find(({ message }) => {
+export function findPromiseRulingOutVote(
+  instance: Transcript,
+  id: ProposalId,
+): EntryOf<'promise'> | undefined {
+  return sentByServer(instance, 'promise').find(({ message }) => {
     const isLater = compareProposalIds(id, message.proposalId) < 0;
     return isLater && compareProposalIds(message.lastAcceptedId, id) < 0;
   });
@@ -44,7 +57,10 @@ export function findDenial(instance: Transcript, id: ProposalId): EntryOf<'promi
  */
 export function chosenLink(instance: Transcript, quorum: number): Link | null {
   const votes = votesIn(instance)
-    .filter(({ voter, id }) => voter !== TESTED || findDenial(instance, id) === undefined)
+    .filter(
+      ({ voter, id }) =>
+        voter !== TESTED_UID || findPromiseRulingOutVote(instance, id) === undefined,
+    )
     .sort((a, b) => compareProposalIds(b.id, a.id));
   const chosen = votes.find(({ id }) => {
     const sameId = votes.filter((vote) => compareProposalIds(vote.id, id) === 0);
@@ -60,7 +76,7 @@ export function knownChain(
   quorum: number,
 ): ChainState | null {
   if (instanceNumber === 1) return EMPTY_CHAIN;
-  const [catchUp] = received(inInstance(transcript, instanceNumber), 'catchup');
+  const [catchUp] = receivedByServer(inInstance(transcript, instanceNumber), 'catchup');
   if (catchUp !== undefined) return chainOf(catchUp.message);
 
   const previous = instanceNumber - 1;

@@ -1,8 +1,8 @@
 /** A mistake of the server under test, and the places in the book that explain each rule. */
-import type { Entry, Transcript } from './transcript.ts';
+import type { Transcript, TranscriptEntry } from './transcript.ts';
 
 /** The section of the book for each rule, as a path from the root of the package. */
-export const RULE_LINKS = {
+export const RULE_DOC_PATHS = {
   quorum: 'src/README.adoc#rule-quorum',
   promise: 'src/README.adoc#rule-promise',
   'highest-id': 'src/README.adoc#rule-highest-id',
@@ -19,7 +19,7 @@ export const RULE_LINKS = {
   program: 'src/learn/conformance/README.adoc#program',
 } as const;
 
-export type Rule = keyof typeof RULE_LINKS;
+export type Rule = keyof typeof RULE_DOC_PATHS;
 
 /** A broken rule or a missing answer. Throwing it ends the stage. */
 export class Mistake extends Error {
@@ -28,7 +28,11 @@ export class Mistake extends Error {
   readonly evidence: Transcript;
 
   /** `explanation` may have several lines. Missing entries of `evidence` are left out. */
-  constructor(rule: Rule, explanation: string, evidence: readonly (Entry | undefined)[] = []) {
+  constructor(
+    rule: Rule,
+    explanation: string,
+    evidence: readonly (TranscriptEntry | undefined)[] = [],
+  ) {
     super(explanation);
     this.rule = rule;
     this.evidence = evidence.filter((entry) => entry !== undefined);

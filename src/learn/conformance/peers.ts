@@ -6,13 +6,20 @@
  */
 import { type ChainState, chainOf, EMPTY_CHAIN, isUpdate, type Link } from '../../chain.ts';
 import { compareProposalIds, type ProposalId, quorumOf, type Uid } from '../../composable-paxos.ts';
-import type { Accept, PeerMessage, Question } from '../../messages.ts';
+import type { Accept, PeerMessage, PrepareOrAccept } from '../../messages.ts';
 import { shorten } from '../../trace/printable.ts';
 import { digestOf } from '../../wire/digest.ts';
 import { withHighestId } from './judge.ts';
 import { chosenLink } from './knowledge.ts';
 import type { Session } from './session.ts';
-import { CLIENT, inInstance, received, sent, TESTED, type Transcript } from './transcript.ts';
+import {
+  CLIENT,
+  inInstance,
+  receivedByServer,
+  sentByServer,
+  TESTED_UID,
+  type Transcript,
+} from './transcript.ts';
 
 /** The gap between the numbers of the peers' ids. It leaves room for lower ids. */
 const NUMBER_STEP = 10;
@@ -30,7 +37,7 @@ export class Peers {
   /** The instance that the peers have open. Their messages belong to it by default. */
   instanceNumber = 1;
   /** Called for each prepare or accept of the server. By default all of them are lost. */
-  onQuestion: (peer: Uid, question: Question) => void = () => {};
+  onRequest: (peer: Uid, question: PrepareOrAccept) => void = () => {};
   /** The chain before `instanceNumber`. */
   #chain: ChainState = EMPTY_CHAIN;
   /** The highest proposal numbers so far, of the peers and of the server under test. */
@@ -45,9 +52,9 @@ export class Peers {
   #receive(peer: Uid, message: PeerMessage): void {
     if (message.type === 'prepare' || message.type === 'accept') {
       this.#highestTestedNumber = Math.max(this.#highestTestedNumber, message.proposalId.number);
-      this.onQuestion(peer, message);
+      this.onRequest(peer, message);
     } else if (message.type === 'sync_request' && message.instanceNumber < this.instanceNumber) {
-      this.catchUp(peer);
+      this.sendCatchUp(peer);
     }
   }
 
@@ -59,110 +66,124 @@ export class Peers {
   }
 
   /** Moves the peers to a later instance, without telling the server. */
-  advance(instanceNumber: number, chain: ChainState): void {
+  moveToInstance(instanceNumber: number, chain: ChainState): void {
     this.instanceNumber = instanceNumber;
     this.#chain = chain;
   }
 
   // Single messages.
 
-  propose(value: string): void {
+  sendClientValue(value: string): void {
     this.session.send(CLIENT, { type: 'propose', value });
   }
 
-  prepare(proposalId: ProposalId, instanceNumber = this.instanceNumber): void {
+  sendPrepare(proposalId: ProposalId, instanceNumber = this.instanceNumber): void {
     this.session.send(proposalId.uid, { type: 'prepare', instanceNumber, proposalId });
   }
 
-  accept({ id, link }: Proposal, instanceNumber = this.instanceNumber): void {
+  sendAccept({ id, link }: Proposal, instanceNumber = this.instanceNumber): void {
     const fields = { instanceNumber, proposalId: id, proposalValue: link };
     this.session.send(id.uid, { type: 'accept', ...fields });
   }
 
-  accepted(from: Uid, { id, link }: Proposal, instanceNumber = this.instanceNumber): void {
+  sendAccepted(from: Uid, { id, link }: Proposal, instanceNumber = this.instanceNumber): void {
     const fields = { instanceNumber, proposalId: id, proposalValue: link };
     this.session.send(from, { type: 'accepted', ...fields });
   }
 
   /** Answers a prepare with a promise, which reports `vote`. */
-  promise(from: Uid, { instanceNumber, proposalId }: Question, vote: Proposal | null = null): void {
+  sendPromise(
+    from: Uid,
+    { instanceNumber, proposalId }: PrepareOrAccept,
+    vote: Proposal | null = null,
+  ): void {
     const report = { lastAcceptedId: vote?.id ?? null, lastAcceptedValue: vote?.link ?? null };
     this.session.send(from, { type: 'promise', instanceNumber, proposalId, ...report });
   }
 
-  nack(from: Uid, { instanceNumber, proposalId }: Question, promisedProposalId: ProposalId): void {
+  sendNack(
+    from: Uid,
+    { instanceNumber, proposalId }: PrepareOrAccept,
+    promisedProposalId: ProposalId,
+  ): void {
     this.session.send(from, { type: 'nack', instanceNumber, proposalId, promisedProposalId });
   }
 
   /** Sends a sync request for the peers' own instance, or for the first one. */
-  sync(from: Uid, position: 'current' | 'behind'): void {
+  sendSyncRequest(from: Uid, position: 'current' | 'behind'): void {
     const instanceNumber = position === 'current' ? this.instanceNumber : 1;
     const digest = digestOf(position === 'current' ? this.#chain : EMPTY_CHAIN);
     this.session.send(from, { type: 'sync_request', instanceNumber, digest });
   }
 
-  catchUp(from: Uid, instanceNumber = this.instanceNumber, chain = this.#chain): void {
+  sendCatchUp(from: Uid, instanceNumber = this.instanceNumber, chain = this.#chain): void {
     this.session.send(from, { type: 'catchup', instanceNumber, ...chain });
   }
 
   /** Answers a question as a correct acceptor would, given all that this peer has sent so far. */
-  answer(peer: Uid, question: Question): void {
+  replyAsAcceptor(peer: Uid, question: PrepareOrAccept): void {
     const { instanceNumber, proposalId } = question;
     const instance = inInstance(this.session.transcript, instanceNumber);
     const own = instance.filter((entry) => 'peer' in entry && entry.peer === peer);
-    const promised = withHighestId(received(own, 'prepare', 'promise', 'accepted'))?.message;
+    const promised = withHighestId(
+      receivedByServer(own, 'prepare', 'promise', 'accepted'),
+    )?.message;
     if (promised !== undefined && compareProposalIds(proposalId, promised.proposalId) < 0) {
-      this.nack(peer, question, promised.proposalId);
+      this.sendNack(peer, question, promised.proposalId);
     } else if (question.type === 'accept') {
-      this.accepted(peer, proposalOf(question), instanceNumber);
+      this.sendAccepted(peer, proposalOf(question), instanceNumber);
     } else {
-      const vote = withHighestId(received(own, 'accepted'))?.message;
-      this.promise(peer, question, vote === undefined ? null : proposalOf(vote));
+      const vote = withHighestId(receivedByServer(own, 'accepted'))?.message;
+      this.sendPromise(peer, question, vote === undefined ? null : proposalOf(vote));
     }
   }
 
   /** Lets these peers answer like correct acceptors from now on. The others are down. */
-  answerAs(...uids: readonly Uid[]): void {
-    this.onQuestion = (peer, question) => {
-      if (uids.includes(peer)) this.answer(peer, question);
+  autoReplyAs(...uids: readonly Uid[]): void {
+    this.onRequest = (peer, question) => {
+      if (uids.includes(peer)) this.replyAsAcceptor(peer, question);
     };
   }
 
   // Exchanges. Each one repeats its messages until the server answers.
 
   /** Gets a promise for a new id of `uid`, and returns that id. Calls `before` for each attempt. */
-  getPromise(uid: Uid, before: () => void = () => {}): Promise<ProposalId> {
+  prepareUntilPromised(uid: Uid, before: () => void = () => {}): Promise<ProposalId> {
     let id: ProposalId | null = null;
     return this.session.expect({
       description: `a promise to ${uid} in #${this.instanceNumber}, in answer to its prepare`,
       rule: 'roles',
-      ask: () => {
+      sendRequest: () => {
         before();
         id = this.#unbeatenId(uid, id);
-        this.prepare(id);
+        this.sendPrepare(id);
       },
       find: (recent) => this.#findAnswer(recent, 'promise', id),
     });
   }
 
   /** Sends messages that the server may ignore, and waits until it has read them. */
-  async provoke(send: () => void): Promise<void> {
-    await this.getPromise('A', send);
+  async sendAndWaitUntilRead(send: () => void): Promise<void> {
+    await this.prepareUntilPromised('A', send);
   }
 
   /** Gets the server's vote for a link under a new id of `uid`, and returns that proposal. */
-  async getVote(uid: Uid, link: Link, options = { skipsPrepare: false }): Promise<Proposal> {
+  async proposeUntilAccepted(
+    uid: Uid,
+    link: Link,
+    options = { skipsPrepare: false },
+  ): Promise<Proposal> {
     let id: ProposalId | null = null;
     let attempts = 0;
     const acceptedId = await this.session.expect({
       description: `an accepted to ${uid} in #${this.instanceNumber}, in answer to its accept`,
       rule: 'roles',
-      ask: () => {
+      sendRequest: () => {
         id = this.#unbeatenId(uid, id);
         attempts += 1;
         // An acceptor that votes only for the id that it has promised is also correct.
-        if (!options.skipsPrepare || attempts > MAX_BARE_ACCEPTS) this.prepare(id);
-        this.accept({ id, link });
+        if (!options.skipsPrepare || attempts > MAX_BARE_ACCEPTS) this.sendPrepare(id);
+        this.sendAccept({ id, link });
       },
       find: (recent) => this.#findAnswer(recent, 'accepted', id),
     });
@@ -170,9 +191,9 @@ export class Peers {
   }
 
   /** Lets all peers accept a proposal, and waits until the server has learned that it is chosen. */
-  async choose(proposal: Proposal): Promise<void> {
+  async makeChosen(proposal: Proposal): Promise<void> {
     for (const uid of this.session.uids) {
-      if (uid !== TESTED) this.accepted(uid, proposal);
+      if (uid !== TESTED_UID) this.sendAccepted(uid, proposal);
     }
     await this.expectInstance(this.instanceNumber + 1);
   }
@@ -182,23 +203,23 @@ export class Peers {
     const { message } = await this.session.expect({
       description: `a catchup with instance ${instanceNumber}, in answer to a sync_request for #1`,
       rule: 'catch-up',
-      ask: () => this.sync('B', 'behind'),
+      sendRequest: () => this.sendSyncRequest('B', 'behind'),
       find: (recent) => {
-        return sent(recent, 'catchup').find(({ peer, message }) => {
+        return sentByServer(recent, 'catchup').find(({ peer, message }) => {
           return peer === 'B' && message.instanceNumber >= instanceNumber;
         });
       },
     });
-    this.advance(message.instanceNumber, chainOf(message));
+    this.moveToInstance(message.instanceNumber, chainOf(message));
   }
 
   /** Waits for the server's next prepare to a peer in the open instance. */
-  async expectPrepare(to: Uid): Promise<Question> {
+  async expectPrepare(to: Uid): Promise<PrepareOrAccept> {
     const { message } = await this.session.expect({
       description: `a prepare to ${to} in #${this.instanceNumber}, since a client's value waits`,
       rule: 'retry',
       find: (recent) => {
-        const prepares = sent(inInstance(recent, this.instanceNumber), 'prepare');
+        const prepares = sentByServer(inInstance(recent, this.instanceNumber), 'prepare');
         return prepares.find(({ peer }) => peer === to);
       },
     });
@@ -212,7 +233,8 @@ export class Peers {
         `an accept in #${this.instanceNumber}, ` +
         'once a quorum has promised (its own promise counts)',
       rule: 'roles',
-      find: () => sent(inInstance(this.session.transcript, this.instanceNumber), 'accept').at(0),
+      find: () =>
+        sentByServer(inInstance(this.session.transcript, this.instanceNumber), 'accept').at(0),
     });
     return proposalOf(message);
   }
@@ -224,7 +246,7 @@ export class Peers {
       description: `one round after the other, until "${shorten(value, 20)}" is chosen`,
       rule: 'queue',
       find: () => {
-        return received(transcript, 'accepted').find(({ message }) => {
+        return receivedByServer(transcript, 'accepted').find(({ message }) => {
           const instance = inInstance(transcript, message.instanceNumber);
           const link = chosenLink(instance, quorumOf(uids.length));
           return link !== null && isUpdate(link) && link.update === value;
@@ -245,9 +267,11 @@ export class Peers {
     type: 'promise' | 'accepted',
     id: ProposalId | null,
   ): ProposalId | undefined {
-    const answer = sent(inInstance(recent, this.instanceNumber), type).find(({ peer, message }) => {
-      return peer === id?.uid && compareProposalIds(message.proposalId, id) === 0;
-    });
+    const answer = sentByServer(inInstance(recent, this.instanceNumber), type).find(
+      ({ peer, message }) => {
+        return peer === id?.uid && compareProposalIds(message.proposalId, id) === 0;
+      },
+    );
     return answer?.message.proposalId;
   }
 }

@@ -14,9 +14,15 @@ import {
   isPeerMessage,
   UPGRADE_HINT,
 } from '../../wire/datagrams.ts';
-import { judge } from './judge.ts';
+import { checkSafety } from './judge.ts';
 import { Mistake, type Rule } from './mistake.ts';
-import { CLIENT, type Entry, type MessageEntry, TESTED, type Transcript } from './transcript.ts';
+import {
+  CLIENT,
+  type MessageEntry,
+  TESTED_UID,
+  type Transcript,
+  type TranscriptEntry,
+} from './transcript.ts';
 
 /** A stage needs a few hundred datagrams at most. A server that sends more is in a loop. */
 export const MAX_DATAGRAMS = 3_000;
@@ -30,9 +36,9 @@ export interface Wait {
   /** What the stage waits for, as a noun phrase. */
   readonly description: string;
   /** Called after every datagram. The wait ends when it returns true. */
-  readonly isOver: () => boolean;
+  readonly isSatisfied: () => boolean;
   /** Called at once, and then at growing intervals: the server may not be listening yet. */
-  readonly ask: () => void;
+  readonly sendRequest: () => void;
   /** Whether a correct server may stay silent, so that a short wait is enough. */
   readonly isOptional: boolean;
 }
@@ -58,7 +64,7 @@ export interface Expectation<Result> {
   readonly rule: Rule;
   /** Returns undefined until the expectation is met. Gets the entries since the wait began. */
   readonly find: (recent: Transcript) => Result | undefined;
-  readonly ask?: () => void;
+  readonly sendRequest?: () => void;
 }
 
 export class Session {
@@ -66,14 +72,14 @@ export class Session {
   /** Called for every message of the server that the judge has passed. */
   onMessage: (entry: MessageEntry<PeerMessage>) => void = () => {};
   readonly #testbed: Testbed;
-  readonly #onEntry: (entry: Entry) => void;
-  readonly #transcript: Entry[] = [];
+  readonly #onEntry: (entry: TranscriptEntry) => void;
+  readonly #transcript: TranscriptEntry[] = [];
   /** The peers that have sent a storage id query, as a server without a state does. */
   readonly #newPeers = new Set<Uid>();
   #mistake: Mistake | null = null;
   #datagramCount = 0;
 
-  constructor(uids: readonly Uid[], testbed: Testbed, onEntry: (entry: Entry) => void) {
+  constructor(uids: readonly Uid[], testbed: Testbed, onEntry: (entry: TranscriptEntry) => void) {
     this.uids = uids;
     this.#testbed = testbed;
     this.#onEntry = onEntry;
@@ -114,7 +120,7 @@ export class Session {
     this.#datagramCount += 1;
     if (this.#datagramCount > MAX_DATAGRAMS) {
       const why =
-        `${TESTED} floods its peers: it has sent more than ${MAX_DATAGRAMS} datagrams in this ` +
+        `${TESTED_UID} floods its peers: it has sent more than ${MAX_DATAGRAMS} datagrams in this ` +
         'stage. Wait before you send a message again.';
       return this.fail(new Mistake('retry', why, this.#transcript.slice(-3)));
     }
@@ -134,7 +140,7 @@ export class Session {
     if (!isPeerMessage(message)) {
       return this.#reject(datagram, `${message.type} is not a message between servers`);
     }
-    const mistake = judge(this.#transcript, message, quorumOf(this.uids.length));
+    const mistake = checkSafety(this.#transcript, message, quorumOf(this.uids.length));
     const entry = { kind: 'sent', peer: to, message } as const;
     this.#record(entry);
     if (mistake === null) this.onMessage(entry);
@@ -157,7 +163,7 @@ export class Session {
   }
 
   /** Gives the server a moment to meet the expectation. It may also stay silent, or exit. */
-  async allow(expectation: Expectation<unknown>): Promise<void> {
+  async waitBriefly(expectation: Expectation<unknown>): Promise<void> {
     await this.#wait(expectation, true);
   }
 
@@ -175,14 +181,19 @@ export class Session {
   }
 
   async #wait<Result>(expectation: Expectation<Result>, isOptional: boolean) {
-    const { description, find, ask = () => {} } = expectation;
+    const { description, find, sendRequest: ask = () => {} } = expectation;
     const start = this.#transcript.length;
     let result: Result | undefined;
     const isOver = () => {
       result ??= find(this.#transcript.slice(start));
       return result !== undefined || this.#mistake !== null;
     };
-    const failure = await this.#testbed.wait({ description, isOver, ask, isOptional });
+    const failure = await this.#testbed.wait({
+      description,
+      isSatisfied: isOver,
+      sendRequest: ask,
+      isOptional,
+    });
     if (this.#mistake !== null) throw this.#mistake;
     return { result, failure };
   }
@@ -191,7 +202,7 @@ export class Session {
   #checkStorageReply(to: Uid, reply: Uint8Array): void {
     if (this.#newPeers.has(to) && reply[1] === 0) return;
     const why =
-      `${TESTED} has sent ${to} the bytes ${reply.subarray(0, 2).join(' ')}. Answer only ` +
+      `${TESTED_UID} has sent ${to} the bytes ${reply.subarray(0, 2).join(' ')}. Answer only ` +
       'the byte 4, and with the bytes 5 0: any other answer keeps a new server from starting.';
     const evidence = withoutRepeats(this.#transcript.filter(({ kind }) => kind === 'bytes'));
     this.fail(new Mistake('binary', why, evidence));
@@ -199,11 +210,11 @@ export class Session {
 
   #reject(datagram: Uint8Array, reason: string): void {
     const text = shorten(new TextDecoder().decode(datagram).trimEnd(), MAX_DATAGRAM_COLUMNS);
-    const why = `A server would reject this datagram of ${TESTED}: ${reason}\n${text}`;
+    const why = `A server would reject this datagram of ${TESTED_UID}: ${reason}\n${text}`;
     this.fail(new Mistake('datagrams', why));
   }
 
-  #record(entry: Entry): void {
+  #record(entry: TranscriptEntry): void {
     this.#transcript.push(entry);
     this.#onEntry(entry);
   }

@@ -19,14 +19,14 @@ export interface Stage {
   /** The servers of the cluster, including the one under test. */
   readonly uids: readonly Uid[];
   /** Plays the stage. Rejects with a `Mistake`. */
-  readonly play: (peers: Peers) => Promise<void>;
+  readonly run: (peers: Peers) => Promise<void>;
 }
 
 const THREE = ['A', 'B', 'C'];
 /** Among three servers, one promise besides the server's own is a quorum: a miscount is hidden. */
 const FIVE = ['A', 'B', 'C', 'D', 'E'];
 
-const TABLE: readonly (readonly [string, string, Stage['play'], (readonly Uid[])?])[] = [
+const TABLE: readonly (readonly [string, string, Stage['run'], (readonly Uid[])?])[] = [
   ['acceptor', 'Promise, then accept', acceptor.promiseAndAccept],
   ['acceptor', 'Refuse lower ids', acceptor.refuseLowerIds],
   ['acceptor', 'Treat a vote as a promise', acceptor.treatVoteAsPromise],
@@ -42,15 +42,15 @@ const TABLE: readonly (readonly [string, string, Stage['play'], (readonly Uid[])
   ['proposer', 'Use each id for one link', proposer.useIdOnce],
   ['chain', 'Get each value chosen once', proposer.chooseEachValueOnce],
   ['chain', 'Apply reads and requests', learner.applyLinks],
-  ['catch-up', 'Help a server that is behind', catchUp.helpLaggard],
-  ['catch-up', 'Catch up, and never go back', catchUp.jumpForward],
-  ['catch-up', 'Continue from a catch-up', catchUp.continueChain],
+  ['catch-up', 'Help a server that is behind', catchUp.helpLaggingPeer],
+  ['catch-up', 'Catch up, and never go back', catchUp.catchUpWhenBehind],
+  ['catch-up', 'Continue from a catch-up', catchUp.continueAfterCatchUp],
   ['network', 'Ignore what is not for you', catchUp.ignoreStrayDatagrams],
   ['optional', 'Reject invalid values', catchUp.rejectInvalidValues],
 ];
 
-export const STAGES: readonly Stage[] = TABLE.map(([topic, title, play, uids = THREE], index) => {
-  return { number: index + 1, topic, title, uids, play };
+export const STAGES: readonly Stage[] = TABLE.map(([topic, title, run, uids = THREE], index) => {
+  return { number: index + 1, topic, title, uids, run };
 });
 
 /** The stages that run by default. A server that trusts its clients is still a correct one. */

@@ -1,13 +1,13 @@
 /** The transcript of one stage: all that the server under test has received, sent and suffered. */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Message, PeerMessage, PeerMessages } from '../../messages.ts';
-import { formatLine, type Paint, plainPaint } from '../../trace/line.ts';
+import { type ColourScheme, formatLine, NO_COLOURS } from '../../trace/line.ts';
 import { type LineContent, lineContent } from '../../trace/line-content.ts';
 import { messageContent, sentMessageContent } from '../../trace/message-text.ts';
 import { isPeerMessage } from '../../wire/datagrams.ts';
 
 /** The name under which the server under test runs. */
-export const TESTED: Uid = 'C';
+export const TESTED_UID: Uid = 'C';
 /** The sender of datagrams that come from a port outside the cluster. */
 export const CLIENT = 'client';
 
@@ -24,13 +24,13 @@ export interface FaultEntry {
   readonly text: string;
 }
 
-export type Entry = MessageEntry | FaultEntry;
-export type Transcript = readonly Entry[];
+export type TranscriptEntry = MessageEntry | FaultEntry;
+export type Transcript = readonly TranscriptEntry[];
 export type MessageType = keyof PeerMessages;
 export type EntryOf<Type extends MessageType> = MessageEntry<Extract<PeerMessage, { type: Type }>>;
 
 /** Returns the messages of these types that the server under test has sent. */
-export function sent<Type extends MessageType>(
+export function sentByServer<Type extends MessageType>(
   transcript: Transcript,
   ...types: readonly Type[]
 ): EntryOf<Type>[] {
@@ -38,7 +38,7 @@ export function sent<Type extends MessageType>(
 }
 
 /** Returns the messages of these types that its peers have sent to the server under test. */
-export function received<Type extends MessageType>(
+export function receivedByServer<Type extends MessageType>(
   transcript: Transcript,
   ...types: readonly Type[]
 ): EntryOf<Type>[] {
@@ -71,7 +71,7 @@ export function inInstance(transcript: Transcript, instanceNumber: number): Tran
 export function excerptOf(transcript: Transcript, evidence: Transcript): Transcript {
   const first = transcript.findIndex((entry) => evidence.includes(entry));
   const last = transcript.findLastIndex((entry) => evidence.includes(entry));
-  const catchUps: Transcript = received(transcript, 'catchup');
+  const catchUps: Transcript = receivedByServer(transcript, 'catchup');
   return transcript.filter((entry, index) => {
     if (evidence.includes(entry)) return true;
     if (entry.kind === 'disk') return index < last;
@@ -84,23 +84,23 @@ const FAULT_VERBS = { kill: 'kill -9', disk: 'disk', bytes: 'bytes' } as const;
 const TIME_COLUMNS = 10;
 
 /** Formats an entry as a line of a server's terminal, without the time. */
-export function formatEntry(entry: Entry, paint: Paint = plainPaint): string {
+export function formatEntry(entry: TranscriptEntry, paint: ColourScheme = NO_COLOURS): string {
   const [line = ''] = formatLine(
-    { at: 0, server: TESTED, turn: 0 },
+    { at: 0, server: TESTED_UID, turn: 0 },
     directionOf(entry),
     { ...contentOf(entry), mood: 'plain' },
-    { paint: { ...paint, tag: plainPaint.tag }, time: 'short', tagColumns: 3, directionColumns: 3 },
+    { paint: { ...paint, tag: NO_COLOURS.tag }, time: 'short', tagColumns: 3, directionColumns: 3 },
   );
   return line.slice(TIME_COLUMNS);
 }
 
-function directionOf(entry: Entry): string {
+function directionOf(entry: TranscriptEntry): string {
   if (!('message' in entry)) return '✗';
   if (entry.peer === CLIENT) return '←';
   return `${entry.kind === 'sent' ? '→' : '←'}${entry.peer}`;
 }
 
-function contentOf(entry: Entry): LineContent {
+function contentOf(entry: TranscriptEntry): LineContent {
   if (!('message' in entry)) {
     return lineContent(FAULT_VERBS[entry.kind], { words: { before: entry.text } });
   }

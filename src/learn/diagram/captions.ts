@@ -45,7 +45,7 @@ export class CaptionWriter {
   /**
    * Returns a turn's captions. `isMaster`: the server's own view after the turn; null if unknown.
    */
-  tell(turn: Turn, isMaster: boolean | null = null): readonly Caption[] {
+  captionsFor(turn: Turn, isMaster: boolean | null = null): readonly Caption[] {
     if (turn.events.length === 0) {
       // A killed server traces nothing, so its turn was inferred from its restart.
       return [alarm('KILLED by now, without a last word')];

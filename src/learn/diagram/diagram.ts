@@ -74,7 +74,7 @@ export interface Row {
  * `late`: it arrived and changed nothing. `unknown`: no trace says what became of it. `cut`: the
  * sending is not in the trace.
  */
-export type ArrowEnd = 'arrived' | 'late' | 'lost' | 'unknown' | 'cut';
+export type ArrowOutcome = 'arrived' | 'late' | 'lost' | 'unknown' | 'cut';
 
 export interface Arrow {
   readonly type: Message['type'];
@@ -86,7 +86,7 @@ export interface Arrow {
   /** Rows. A lost datagram ends below its last row. */
   readonly fromRow: number;
   readonly toRow: number;
-  readonly end: ArrowEnd;
+  readonly end: ArrowOutcome;
 }
 
 /** A range of rows in which a server keeps one role. `toRow` is exclusive. */
@@ -247,7 +247,7 @@ class RowBuilder {
     const captionWriter = new CaptionWriter(past.standings.keys(), past.chosenUpTo);
     const candidates = new Map<Turn, Candidate>();
     for (const turn of turns.turns) {
-      const captions = [...captionWriter.tell(turn, believesItIsMaster(turn, beliefs))];
+      const captions = [...captionWriter.captionsFor(turn, believesItIsMaster(turn, beliefs))];
       candidates.set(turn, { turn, phrases: captions, hasArrow: false, undeliveredKey: '' });
     }
     const last = turns.turns.at(-1);

@@ -9,7 +9,7 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { Arrow, Diagram, RoleSpan } from './diagram.ts';
 import { arrowKindOf } from './filter.ts';
 import type { Layout } from './layout.ts';
-import type { Paints } from './palette.ts';
+import type { Palette } from './palette.ts';
 import {
   drawArrowhead,
   drawCross,
@@ -37,7 +37,7 @@ interface LegendItem {
 }
 
 /** Draws the legend, with only the lines, stripes and icons that the diagram uses. */
-export function drawLegend(layout: Layout, paints: Paints): SvgPart {
+export function drawLegend(layout: Layout, paints: Palette): SvgPart {
   const parts: string[] = [];
   let x = LEFT_PX;
   let y = 14;
@@ -55,7 +55,7 @@ export function drawLegend(layout: Layout, paints: Paints): SvgPart {
   return { svg: parts.join('\n'), height: y + 14 };
 }
 
-function legendItems(layout: Layout, paints: Paints): LegendItem[] {
+function legendItems(layout: Layout, paints: Palette): LegendItem[] {
   const { arrows } = layout;
   const types = new Set(arrows.map(({ arrow }) => arrow.type));
   const ends = new Set(arrows.map(({ arrow }) => arrow.end));
@@ -111,7 +111,7 @@ function sampleLine(
   x: number,
   y: number,
   { diagram }: Layout,
-  paints: Paints,
+  paints: Palette,
 ): string {
   const { width, dash, head } = lineStyleOf(type);
   const isOwned = PROPOSAL_MESSAGE_TYPES.includes(type) && diagram.hued.length > 0;
@@ -128,7 +128,7 @@ const ROLE_CAPTIONS = [
   ['down', 'down'],
 ] as const;
 
-function stripeItems({ diagram }: Layout, paints: Paints): LegendItem[] {
+function stripeItems({ diagram }: Layout, paints: Palette): LegendItem[] {
   const [uid = ''] = diagram.hued;
   return ROLE_CAPTIONS.flatMap(([role, caption]) => {
     if (!diagram.stretches.some((stretch) => stretch.condition === role)) return [];
@@ -140,7 +140,7 @@ function stripeItems({ diagram }: Layout, paints: Paints): LegendItem[] {
   });
 }
 
-function iconItems({ rows, diagram }: Layout, paints: Paints): LegendItem[] {
+function iconItems({ rows, diagram }: Layout, paints: Palette): LegendItem[] {
   const icons = rows.flatMap(({ lines }) => lines.flatMap(({ icon }) => icon ?? []));
   const items: LegendItem[] = [];
   const square = icons.find((icon) => typeof icon === 'object');
@@ -163,7 +163,7 @@ const STRIP_LEFT_PX = 84;
 const TICKS = 5;
 
 /** Draws the whole run on a linear time axis. Draws nothing if the run took under 1 ms. */
-export function drawOverview(layout: Layout, paints: Paints): SvgPart {
+export function drawOverview(layout: Layout, paints: Palette): SvgPart {
   const { diagram, width, rows } = layout;
   const { durationMs, endMs, uids } = diagram;
   const startMs = endMs - durationMs;
@@ -201,7 +201,7 @@ function drawStrip(
   y: number,
   height: number,
   diagram: Diagram,
-  paints: Paints,
+  paints: Palette,
   timeToX: TimeToX,
 ): string {
   const { rows, stretches, endMs } = diagram;
@@ -227,7 +227,7 @@ function drawStrip(
 function drawWindow(
   { rows, diagram }: Layout,
   bottom: number,
-  paints: Paints,
+  paints: Palette,
   timeToX: TimeToX,
 ): string[] {
   if (rows.length === diagram.rows.length) return [];
@@ -242,7 +242,7 @@ function drawWindow(
 function drawTicks(
   y: number,
   { durationMs, endMs }: Diagram,
-  paints: Paints,
+  paints: Palette,
   timeToX: TimeToX,
 ): string {
   const step = roundStep(durationMs / TICKS);

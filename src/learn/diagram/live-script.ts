@@ -81,7 +81,7 @@ class LivePage {
   /** Returns the first visible row and its position, to restore the scroll after an update. */
   #firstVisibleRow(): { readonly number: number; readonly y: number } | null {
     // `heads` is the element with the lane headers, which covers the top of the picture.
-    const { picture, heads, data } = this.#page;
+    const { picture, laneHeaders: heads, data } = this.#page;
     const { top } = picture.getBoundingClientRect();
     const y = heads.getBoundingClientRect().bottom - top;
     const row = data.rows[this.#page.rowAt(Math.max(0, y))];
@@ -96,23 +96,23 @@ class LivePage {
     const wasFollowing = this.#isFollowing;
     const anchor = wasFollowing ? null : this.#firstVisibleRow();
     // `page.current` is the index of the selected row, or -1 before the first update.
-    const isFirst = page.current < 0;
-    const wasLast = page.current === before.rows.length - 1;
-    const selectedRow = (before.rows[page.current]?.number ?? 0) + before.before;
+    const isFirst = page.selectedIndex < 0;
+    const wasLast = page.selectedIndex === before.rows.length - 1;
+    const selectedRow = (before.rows[page.selectedIndex]?.number ?? 0) + before.before;
     const next = new DOMParser().parseFromString(html, 'text/html');
     this.#patch(document.head, next.head);
     this.#patch(document.body, next.body);
     // Reload the row data from the patched document.
-    page.readAgain();
-    if (isFirst) page.showLanes();
+    page.reloadData();
+    if (isFirst) page.scrollToLanes();
     // The index of the row that the URL fragment names, or -1.
-    const { linked: linkedIndex, data } = page;
+    const { fragmentRowIndex: linkedIndex, data } = page;
     if (isFirst && linkedIndex >= 0) {
       this.#setFollowing(false);
-      return page.moveTo(linkedIndex, true);
+      return page.moveCursorTo(linkedIndex, true);
     }
     const shouldFollow = linkedIndex < 0 && (wasFollowing || wasLast);
-    page.moveTo(
+    page.moveCursorTo(
       shouldFollow ? data.rows.length - 1 : page.indexOf(selectedRow - data.before),
       false,
     );

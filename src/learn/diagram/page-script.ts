@@ -12,7 +12,7 @@
 export interface PageData {
   readonly rows: RowData[];
   /** Every change of a server's state, in row order. */
-  readonly standings: StandingData[];
+  readonly standings: ServerStateData[];
   readonly violations: ViolationData[];
   /** The number of rows of the run that precede this page's first row. */
   readonly before: number;
@@ -38,7 +38,7 @@ export interface RowData {
 }
 
 /** A server's state from `row` on. Each text is shown in the panel field of the same name. */
-export interface StandingData {
+export interface ServerStateData {
   readonly row: number;
   readonly server: string;
   /** The number of its open instance. */
@@ -65,9 +65,9 @@ export class DiagramPage {
   data = this.#readData();
   readonly picture = this.byId('rows');
   /** The lane headers. */
-  readonly heads = this.byId('heads');
+  readonly laneHeaders = this.byId('heads');
   /** The index of the row under the cursor, or -1. */
-  current = -1;
+  selectedIndex = -1;
   #highlighted: readonly Element[] = [];
   /** Whether the cursor is pinned to its row, and so does not follow the mouse. */
   #isPinned = false;
@@ -77,8 +77,8 @@ export class DiagramPage {
   /** The scroll containers of the picture's parts. They scroll horizontally together. */
   readonly #scrollers = [...document.querySelectorAll('.across')];
   readonly #keys: Readonly<Record<string, () => void>> = {
-    j: () => this.#selectRow(this.current + 1),
-    k: () => this.#selectRow(this.current - 1),
+    j: () => this.#selectRow(this.selectedIndex + 1),
+    k: () => this.#selectRow(this.selectedIndex - 1),
     n: () => this.#jumpToViolation(1),
     p: () => this.#jumpToViolation(-1),
     c: () => this.#jumpToMark('chosen'),
@@ -95,10 +95,10 @@ export class DiagramPage {
     addEventListener('hashchange', () => this.#followFragment());
     if (innerWidth < 700) this.#togglePanel();
     if (this.data.rows.length === 0) return;
-    this.showLanes();
+    this.scrollToLanes();
     const [first] = this.shownViolations();
     this.#isPinned = first !== undefined;
-    this.moveTo(first === undefined ? 0 : this.indexOf(first.row), first !== undefined);
+    this.moveCursorTo(first === undefined ? 0 : this.indexOf(first.row), first !== undefined);
     this.#followFragment();
   }
 
@@ -111,11 +111,11 @@ export class DiagramPage {
   }
 
   /** Reloads the embedded data after a live update has replaced the page's content. */
-  readAgain(): void {
+  reloadData(): void {
     this.data = this.#readData();
-    this.current = -1;
-    this.showColumn();
-    this.show();
+    this.selectedIndex = -1;
+    this.fillLeftColumn();
+    this.applyFilters();
   }
 
   shownViolations(): readonly ViolationData[] {
@@ -132,7 +132,7 @@ export class DiagramPage {
   }
 
   /** The index of the row that the URL fragment names, or -1. */
-  get linked(): number {
+  get fragmentRowIndex(): number {
     return this.indexOf(Number(location.hash.slice(1)) - this.rowsBefore);
   }
 
@@ -148,12 +148,12 @@ export class DiagramPage {
     return from;
   }
 
-  moveTo(index: number, shouldScroll: boolean): void {
+  moveCursorTo(index: number, shouldScroll: boolean): void {
     const { rows } = this.data;
     const clamped = Math.max(0, Math.min(rows.length - 1, index));
     const row = rows[clamped];
     if (row === undefined) return;
-    this.current = clamped;
+    this.selectedIndex = clamped;
     const cursor = this.byId('cursor');
     cursor.setAttribute('y', `${row.top}`);
     cursor.setAttribute('height', `${row.bottom - row.top}`);
@@ -170,7 +170,7 @@ export class DiagramPage {
     const top = this.picture.getBoundingClientRect().top + row.top;
     const bottom = top + row.bottom - row.top;
     const aside = document.querySelector('aside')?.getBoundingClientRect();
-    const visibleTop = this.heads.getBoundingClientRect().height + 20;
+    const visibleTop = this.laneHeaders.getBoundingClientRect().height + 20;
     const visibleBottom = (aside?.left === 0 ? aside.top : innerHeight) - 20;
     if (top < visibleTop || bottom > visibleBottom)
       scrollBy(0, top - (visibleTop + visibleBottom) / 2);
@@ -181,7 +181,7 @@ export class DiagramPage {
     const times = row.clock === '' ? row.time : `${row.time} \u00b7 ${row.clock} UTC`;
     const where = `row ${row.number + this.rowsBefore} \u00b7 ${times} \u00b7 ${row.server}`;
     this.byId('where').textContent = where + caption;
-    const latest = new Map<string, StandingData>();
+    const latest = new Map<string, ServerStateData>();
     for (const standing of this.data.standings) {
       if (standing.row > row.number) break;
       latest.set(standing.server, standing);
@@ -195,9 +195,9 @@ export class DiagramPage {
     this.byId('violation').textContent = violations.map((violation) => violation.words).join(' ');
   }
 
-  #showCard(card: HTMLElement, standing: StandingData | undefined, row: RowData): void {
+  #showCard(card: HTMLElement, standing: ServerStateData | undefined, row: RowData): void {
     for (const field of card.querySelectorAll<HTMLElement>('[data-field]')) {
-      const name = field.dataset['field'] as keyof StandingData | 'lease';
+      const name = field.dataset['field'] as keyof ServerStateData | 'lease';
       if (name === 'lease') {
         const leftMs = (standing?.leaseUntil ?? 0) - row.at;
         const hasLease = standing !== undefined && leftMs > 0;
@@ -210,16 +210,16 @@ export class DiagramPage {
   #selectRow(index: number): void {
     if (this.data.rows.length === 0) return;
     this.#isPinned = this.#isStatic;
-    this.moveTo(index, true);
-    const number = this.data.rows[this.current]?.number ?? 0;
+    this.moveCursorTo(index, true);
+    const number = this.data.rows[this.selectedIndex]?.number ?? 0;
     history.replaceState(null, '', `#${number + this.rowsBefore}`);
   }
 
   /** Jumps to the next violation, or to the previous one if `step` is negative. Wraps around. */
   #jumpToViolation(step: number): void {
     const rows = this.shownViolations().map((violation) => this.indexOf(violation.row));
-    const later = rows.find((row) => row > this.current) ?? rows[0];
-    const earlier = rows.findLast((row) => row < this.current) ?? rows.at(-1);
+    const later = rows.find((row) => row > this.selectedIndex) ?? rows[0];
+    const earlier = rows.findLast((row) => row < this.selectedIndex) ?? rows.at(-1);
     const next = step > 0 ? later : earlier;
     if (next !== undefined) this.#selectRow(next);
   }
@@ -239,18 +239,18 @@ export class DiagramPage {
       mark === 'instance'
         ? this.#newInstances().filter((index) => index >= 0)
         : this.data.rows.flatMap((row, index) => (row.marks.includes(mark) ? [index] : []));
-    const next = rows.find((row) => row > this.current) ?? rows[0];
+    const next = rows.find((row) => row > this.selectedIndex) ?? rows[0];
     if (next !== undefined) this.#selectRow(next);
   }
 
   #followFragment(): void {
-    if (this.linked < 0) return;
+    if (this.fragmentRowIndex < 0) return;
     this.#isPinned = this.#isStatic;
-    this.moveTo(this.linked, true);
+    this.moveCursorTo(this.fragmentRowIndex, true);
   }
 
   /** Applies the checkboxes: hides the unticked kinds of arrows and the unticked servers. */
-  show(): void {
+  applyFilters(): void {
     const boxes = [...document.querySelectorAll<HTMLInputElement>('#shown input')];
     const hidden = new Set(boxes.filter((box) => !box.checked).map(({ value }) => value));
     for (const arrow of this.picture.querySelectorAll<SVGElement>('.arrow')) {
@@ -266,7 +266,7 @@ export class DiagramPage {
   }
 
   /** Fills the left column with the selected label: elapsed time, time of day or row number. */
-  showColumn(): void {
+  fillLeftColumn(): void {
     const choice = document.querySelector<HTMLSelectElement>('#column')?.value ?? '';
     for (const [index, text] of this.picture.querySelectorAll('.time').entries()) {
       const row = this.data.rows[index];
@@ -294,7 +294,7 @@ export class DiagramPage {
       const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
       if (step === undefined || hasModifier(event)) return;
       event.preventDefault();
-      this.#selectRow(this.current + step);
+      this.#selectRow(this.selectedIndex + step);
     });
   }
 
@@ -302,7 +302,7 @@ export class DiagramPage {
     const rowOf = (y: number) => this.rowAt(y - this.picture.getBoundingClientRect().top);
     this.picture.addEventListener('mousemove', ({ clientY }) => {
       this.#mouseY = clientY;
-      if (!this.#isPinned) this.moveTo(rowOf(clientY), false);
+      if (!this.#isPinned) this.moveCursorTo(rowOf(clientY), false);
     });
     this.picture.addEventListener('click', (event) => {
       event.preventDefault();
@@ -311,7 +311,10 @@ export class DiagramPage {
     // While scrolling, select the row under the mouse, or else the first visible row.
     addEventListener('scroll', () => {
       if (!this.#isStatic || this.#isPinned) return;
-      this.moveTo(rowOf(this.#mouseY ?? this.heads.getBoundingClientRect().bottom + 20), false);
+      this.moveCursorTo(
+        rowOf(this.#mouseY ?? this.laneHeaders.getBoundingClientRect().bottom + 20),
+        false,
+      );
     });
     for (const box of this.#scrollers) {
       const follow = () => {
@@ -328,16 +331,16 @@ export class DiagramPage {
       const jump = () => (isMark ? this.#jumpToMark(to) : this.#jumpToViolation(Number(to)));
       button.addEventListener('click', jump);
     }
-    this.byId('shown').addEventListener('change', () => this.show());
+    this.byId('shown').addEventListener('change', () => this.applyFilters());
     document.addEventListener('change', ({ target }) => {
-      if ((target as Element).id === 'column') this.showColumn();
+      if ((target as Element).id === 'column') this.fillLeftColumn();
     });
     this.byId('fold').addEventListener('click', () => this.#togglePanel());
   }
 
   /** On a narrow screen, scrolls horizontally so that the lanes are visible. */
-  showLanes(): void {
-    const lane = this.heads.querySelector('rect')?.getBoundingClientRect();
+  scrollToLanes(): void {
+    const lane = this.laneHeaders.querySelector('rect')?.getBoundingClientRect();
     if (innerWidth >= 700 || lane === undefined) return;
     for (const box of this.#scrollers) box.scrollLeft += lane.left - innerWidth / 3;
   }

@@ -24,7 +24,7 @@ import type { LatestPart } from './live-run.ts';
 import { LIVE_SCRIPT } from './live-script.ts';
 import { PAGE_SCRIPT, type PageData } from './page-script.ts';
 import { pageStyle } from './page-style.ts';
-import { declareVariables, THEMES, type ThemeName, variablePaints } from './palette.ts';
+import { cssVariablePalette, declareVariables, THEMES, type ThemeName } from './palette.ts';
 import {
   defaultWindow,
   describeRowRange,
@@ -35,7 +35,7 @@ import { NOT_STARTED_VIEW, type ServerView } from './server-view.ts';
 import { drawLaneHeaders, drawLayers, drawPatterns, px, type SvgPart } from './svg.ts';
 import { escapeXml, FONT_FAMILY, formatLabel } from './text.ts';
 
-const PAINTS = variablePaints();
+const PAINTS = cssVariablePalette();
 /** A longer value is cut off in the panel. */
 const VALUE_COLUMNS = 200;
 

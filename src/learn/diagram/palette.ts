@@ -71,7 +71,7 @@ export const THEMES: Readonly<Record<ThemeName, Theme>> = {
 };
 
 /** The colours to draw with: either literal colours or references to CSS variables. */
-export interface Paints extends Omit<Theme, 'hues' | 'paleness'> {
+export interface Palette extends Omit<Theme, 'hues' | 'paleness'> {
   /** A hue, its pale form, and a text colour that is readable on it. Index -1 is `quiet`. */
   hue(index: number): string;
   pale(index: number): string;
@@ -79,7 +79,7 @@ export interface Paints extends Omit<Theme, 'hues' | 'paleness'> {
 }
 
 /** Returns literal colours, for standalone SVG files. */
-export function literalPaints(theme: Theme): Paints {
+export function literalPalette(theme: Theme): Palette {
   const hue = (index: number) => theme.hues[index] ?? theme.quiet;
   return {
     ...theme,
@@ -104,7 +104,7 @@ const FIXED_COLOUR_NAMES = [
 ] as const;
 
 /** Returns references to CSS variables, so that a page can switch between light and dark. */
-export function variablePaints(): Paints {
+export function cssVariablePalette(): Palette {
   const fixed = Object.fromEntries(FIXED_COLOUR_NAMES.map((name) => [name, `var(--${name})`]));
   return {
     ...(fixed as Record<(typeof FIXED_COLOUR_NAMES)[number], string>),
@@ -116,7 +116,7 @@ export function variablePaints(): Paints {
 
 /** Returns the CSS declarations of all colour variables. */
 export function declareVariables(theme: Theme): string {
-  const paints = literalPaints(theme);
+  const paints = literalPalette(theme);
   const lines = FIXED_COLOUR_NAMES.map((name) => `--${name}: ${paints[name]};`);
   for (let index = NO_HUE; index < MAX_HUES; index += 1) {
     lines.push(`--hue${index}: ${paints.hue(index)};`);

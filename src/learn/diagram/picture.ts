@@ -3,7 +3,7 @@
 import type { Diagram } from './diagram.ts';
 import { layOut, type RowRange } from './layout.ts';
 import { drawLegend, drawOverview } from './legend-and-overview.ts';
-import { literalPaints, type Theme } from './palette.ts';
+import { literalPalette, type Theme } from './palette.ts';
 import { drawLaneHeaders, drawPatterns, drawRows, drawText, px, type SvgPart } from './svg.ts';
 import { escapeXml, FONT_FAMILY } from './text.ts';
 
@@ -39,7 +39,7 @@ export function formatDiagramTitle({ uids }: Diagram): string {
 /** Returns the content of the SVG file. */
 export function renderSvg(diagram: Diagram, theme: Theme, window = defaultWindow(diagram)): string {
   const layout = layOut(diagram, window);
-  const paints = literalPaints(theme);
+  const paints = literalPalette(theme);
   const notice = describeRowRange(diagram, window);
   const noticePart: SvgPart = {
     svg: drawText(notice ?? '', 20, 10, { sizePx: 11, fill: paints.quiet }),

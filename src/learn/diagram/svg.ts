@@ -20,7 +20,7 @@ import {
   textStyleOf,
   timeColumnHeading,
 } from './layout.ts';
-import type { Paints } from './palette.ts';
+import type { Palette } from './palette.ts';
 import { escapeXml, fitLine, formatLabel, hasKnownWidth, measureText } from './text.ts';
 
 /** A part of a picture: its elements, and how high it is. */
@@ -61,7 +61,7 @@ export function drawText(text: string, x: number, y: number, options: TextOption
 }
 
 /** Defines the hatch patterns that every diagram uses. */
-export function drawPatterns({ uids, hued: colouredUids }: Diagram, paints: Paints): string {
+export function drawPatterns({ uids, hued: colouredUids }: Diagram, paints: Palette): string {
   const hueIndexes = new Set(uids.map((uid) => colouredUids.indexOf(uid)));
   const hatches = [...hueIndexes].map((hueIndex) =>
     hatch(`hatch${hueIndex}`, paints.pale(hueIndex), paints.hue(hueIndex)),
@@ -81,7 +81,7 @@ function hatch(id: string, background: string, line: string): string {
 export function stripeFill(
   { condition: role, owner }: RoleSpan,
   { hued: colouredUids }: Diagram,
-  paints: Paints,
+  paints: Palette,
 ) {
   const index = colouredUids.indexOf(owner);
   switch (role) {
@@ -101,7 +101,7 @@ export function stripeFill(
 /** Draws the lane headers. */
 export function drawLaneHeaders(
   { lanes, clientX, timesTo: timeColumnRightPx, diagram, width }: Layout,
-  paints: Paints,
+  paints: Palette,
 ): SvgPart {
   const quiet = { sizePx: 11, fill: paints.quiet };
   const parts = [
@@ -124,7 +124,7 @@ export function drawLaneHeaders(
 }
 
 /** Draws everything below the lane headers. */
-export function drawRows(layout: Layout, paints: Paints): SvgPart {
+export function drawRows(layout: Layout, paints: Palette): SvgPart {
   const { violated, lanes, arrows, rows } = drawLayers(layout, paints);
   const svg = [...lanes, ...arrows, ...rows, ...violated].join('\n');
   return { svg, height: layout.height };
@@ -137,7 +137,7 @@ export function drawRows(layout: Layout, paints: Paints): SvgPart {
  */
 export function drawLayers(
   layout: Layout,
-  paints: Paints,
+  paints: Palette,
   rowsBefore: number | null = null,
 ): Readonly<Record<'lanes' | 'arrows' | 'rows' | 'violated', readonly string[]>> {
   return {
@@ -149,7 +149,7 @@ export function drawLayers(
 }
 
 /** A tint over rows in which an invariant is violated. */
-function drawViolationTint({ rows, diagram, width }: Layout, paints: Paints): string[] {
+function drawViolationTint({ rows, diagram, width }: Layout, paints: Palette): string[] {
   return rows.flatMap(({ row, top, bottom }) => {
     if (!diagram.violations.some((violated) => violated.row === row.number)) return [];
     const position = `y="${px(top)}" width="${px(width)}" height="${px(bottom - top)}"`;
@@ -159,7 +159,7 @@ function drawViolationTint({ rows, diagram, width }: Layout, paints: Paints): st
 
 const STRIPE_PX = { master: 11, candidate: 11, follows: 7, down: 13, idle: 0, absent: 0 } as const;
 
-function drawLanes(layout: Layout, paints: Paints): string[] {
+function drawLanes(layout: Layout, paints: Palette): string[] {
   const { lanes, diagram, height, clientX, yOf } = layout;
   const parts: string[] = [];
   if (clientX !== null) {
@@ -191,7 +191,7 @@ function drawLanes(layout: Layout, paints: Paints): string[] {
   return parts;
 }
 
-function hueOf(uid: Uid | null, { hued: colouredUids }: Diagram, paints: Paints): string {
+function hueOf(uid: Uid | null, { hued: colouredUids }: Diagram, paints: Palette): string {
   return uid === null ? paints.quiet : paints.hue(colouredUids.indexOf(uid));
 }
 
@@ -237,7 +237,7 @@ export function lineStyleOf(type: Arrow['type']): LineStyle {
 const LATE_OPACITY = 0.28;
 const INCOMPLETE_OPACITY = 0.55;
 
-function drawArrow(placed: PlacedArrow, { diagram }: Layout, paints: Paints): string {
+function drawArrow(placed: PlacedArrow, { diagram }: Layout, paints: Palette): string {
   const { arrow, x1, y1, x2, y2, bends, isStub } = placed;
   const { type, owner, end, fromRow, toRow } = arrow;
   const style = lineStyleOf(type);
@@ -295,7 +295,7 @@ export function drawArrowhead(
   head: LineStyle['head'],
   { x1, y1, x2, y2 }: Pick<PlacedArrow, 'x1' | 'y1' | 'x2' | 'y2'>,
   hue: string,
-  paints: Paints,
+  paints: Palette,
 ): string {
   const degrees = (Math.atan2(y2 - y1, x2 - x1) * 180) / Math.PI;
   const transform = `transform="translate(${px(x2)} ${px(y2)}) rotate(${px(degrees)})"`;
@@ -317,7 +317,7 @@ export function drawArrowhead(
 function drawRow(
   placed: PlacedRow,
   layout: Layout,
-  paints: Paints,
+  paints: Palette,
   rowsBefore: number | null,
 ): string {
   const { row, y, lines, foldY, lane, time } = placed;
@@ -351,7 +351,7 @@ function drawClientRequest(
   placed: PlacedRow,
   requestLabel: LineText,
   layout: Layout,
-  paints: Paints,
+  paints: Palette,
 ): string {
   const x = layout.clientX ?? 0;
   const y = placed.y - 12;
@@ -369,7 +369,7 @@ function drawClientRequest(
 const FOLD_STEP_PX = 12;
 
 /** Draws a fold: a zigzag line that stands for a pause or for omitted repeats. */
-function drawFold(y: number, row: Row, width: number, paints: Paints): string {
+function drawFold(y: number, row: Row, width: number, paints: Palette): string {
   const label = formatFoldLabel(row);
   const style = { sizePx: 10.5, isBold: false };
   const left = 20 + measureText(label, style) + 8;
@@ -393,7 +393,7 @@ function formatSilence(ms: number): string {
 }
 
 /** Returns attributes that outline text in the background colour, to hide lines behind it. */
-export function textHalo({ background }: Paints): string {
+export function textHalo({ background }: Palette): string {
   return ` paint-order="stroke" stroke="${background}" stroke-width="4" stroke-linejoin="round"`;
 }
 
@@ -405,7 +405,7 @@ function drawLabelLine(
   line: PlacedLine,
   placed: PlacedRow,
   layout: Layout,
-  paints: Paints,
+  paints: Palette,
 ): string {
   const { text, whole: fullText, mood: emphasis, icon, iconX, x, y } = line;
   const { lane } = placed;
@@ -446,7 +446,7 @@ export function drawIcon(
   x: number,
   y: number,
   diagram: Diagram,
-  paints: Paints,
+  paints: Palette,
 ): string {
   const transform = `transform="translate(${px(x)} ${px(y)})"`;
   const edge = `stroke="${paints.background}" stroke-width="1.5" paint-order="stroke"`;

@@ -3,27 +3,27 @@
  * replayed with one answer replaced by that of Paxos. If the replay diverges, the replaced answer
  * is to blame, at the step where it diverges.
  */
-import { World } from './checker.ts';
+import { ClusterModel } from './checker.ts';
 import {
   answerOf,
   buildProtocol,
-  type Choice,
-  type Decision,
-  PAXOS,
-  QUESTIONS,
+  DESIGN_QUESTIONS,
+  type Design,
+  type DesignDecision,
+  PAXOS_DESIGN,
 } from './choices.ts';
-import type { Fault } from './trials.ts';
+import type { Counterexample } from './trials.ts';
 
 export interface Blame {
   /** One decision, or several that prevent the failure only if they are changed together. */
-  readonly decisions: readonly Decision[];
+  readonly decisions: readonly DesignDecision[];
   /** The index of the step. The schedule's length stands for what happens after the last step. */
   readonly step: number;
 }
 
-export function findBlame(choice: Choice, fault: Fault): Blame {
-  const wrongDecisions = QUESTIONS.map(({ decision }) => decision).filter(
-    (decision) => choice[decision] !== PAXOS[decision],
+export function findBlame(choice: Design, fault: Counterexample): Blame {
+  const wrongDecisions = DESIGN_QUESTIONS.map(({ decision }) => decision).filter(
+    (decision) => choice[decision] !== PAXOS_DESIGN[decision],
   );
   const pairs = wrongDecisions.flatMap((first, index) =>
     wrongDecisions.slice(index + 1).map((second) => [first, second]),
@@ -48,27 +48,34 @@ export function findBlame(choice: Choice, fault: Fault): Blame {
  * that differs, or null if the failure still occurs.
  */
 function firstDivergence(
-  choice: Choice,
-  decisions: readonly Decision[],
-  fault: Fault,
+  choice: Design,
+  decisions: readonly DesignDecision[],
+  fault: Counterexample,
 ): number | null {
-  const paxosAnswers = Object.fromEntries(decisions.map((decision) => [decision, PAXOS[decision]]));
-  const world = new World(buildProtocol({ ...choice, ...paxosAnswers }), fault.world.proposers);
-  let state = world.start;
+  const paxosAnswers = Object.fromEntries(
+    decisions.map((decision) => [decision, PAXOS_DESIGN[decision]]),
+  );
+  const world = new ClusterModel(
+    buildProtocol({ ...choice, ...paxosAnswers }),
+    fault.world.proposers,
+  );
+  let state = world.initialState;
   for (const [index, { step, state: originalState }] of fault.schedule.entries()) {
-    const hasQuorum = !('asked' in step) || step.asked.length >= world.quorum;
-    const next = hasQuorum ? world.after(state, step) : null;
+    const hasQuorum = !('asked' in step) || step.asked.length >= world.acceptQuorum;
+    const next = hasQuorum ? world.applyStep(state, step) : null;
     const value = originalState.rounds[step.round]?.value;
     if (next === null || next.rounds[step.round]?.value !== value) return index;
     state = next;
   }
   const stillFails =
-    fault.down === null ? world.chosen(state).length > 1 : world.missed(state) !== null;
+    fault.down === null
+      ? world.chosenValues(state).length > 1
+      : world.findBlockingCrash(state) !== null;
   return stillFails ? null : fault.schedule.length;
 }
 
 /** Why each wrong answer fails. The answers of Paxos have no entry. */
-const EXPLANATIONS: Readonly<Record<Decision, Readonly<Record<string, string>>>> = {
+const EXPLANATIONS: Readonly<Record<DesignDecision, Readonly<Record<string, string>>>> = {
   prepare: {
     yes: 'This yes costs nothing: the server goes on to accept what older proposals ask for.',
     first: 'If the first proposer goes down, nobody else may ever propose.',
@@ -91,6 +98,6 @@ const EXPLANATIONS: Readonly<Record<Decision, Readonly<Record<string, string>>>>
 };
 
 /** Explains why the chosen answer to this question fails. Returns '' for Paxos's answer. */
-export function explainWrongAnswer(choice: Choice, decision: Decision): string {
+export function explainWrongAnswer(choice: Design, decision: DesignDecision): string {
   return EXPLANATIONS[decision][answerOf(choice, decision).key] ?? '';
 }

@@ -67,10 +67,10 @@ export type Step = { readonly round: number } & (
 
 export const SERVERS: readonly Uid[] = ['A', 'B', 'C'];
 /** The value that each server wants to get chosen. */
-export const OWN_VALUES: Readonly<Record<Uid, string>> = { A: 'plum', B: 'pear', C: 'fig' };
+export const VALUE_BY_PROPOSER: Readonly<Record<Uid, string>> = { A: 'plum', B: 'pear', C: 'fig' };
 export const INITIAL_MEMORY: Memory = { promised: 0, accepted: null };
 
-export interface WorldOptions {
+export interface ModelOptions {
   /** The default is A, B and C. */
   readonly servers?: readonly Uid[];
   /** The id of the first round. The default is 2. */
@@ -78,7 +78,7 @@ export interface WorldOptions {
 }
 
 /** The model: a few servers that follow one protocol, and a fixed list of possible rounds. */
-export class World {
+export class ClusterModel {
   readonly protocol: Protocol;
   /** The proposer of each round. In `ABA`, A runs 2.A and 4.A, and B 3.B. Rounds may overlap. */
   readonly proposers: string;
@@ -87,32 +87,32 @@ export class World {
   /** How many servers must promise before a value is proposed. */
   readonly prepareQuorum: number;
   /** How many servers must accept a value for it to be chosen. */
-  readonly quorum: number;
-  readonly start: State;
+  readonly acceptQuorum: number;
+  readonly initialState: State;
 
-  constructor(protocol: Protocol, proposers: string, options: WorldOptions = {}) {
+  constructor(protocol: Protocol, proposers: string, options: ModelOptions = {}) {
     this.protocol = protocol;
     this.proposers = proposers;
     this.servers = options.servers ?? SERVERS;
     this.firstId = options.firstId ?? 2;
     this.prepareQuorum = protocol.quorum(this.servers.length, 1);
-    this.quorum = protocol.quorum(this.servers.length, 2);
+    this.acceptQuorum = protocol.quorum(this.servers.length, 2);
     const memories = Object.fromEntries(this.servers.map((uid) => [uid, INITIAL_MEMORY]));
-    this.start = { memories, rounds: [...proposers].map(() => null) };
+    this.initialState = { memories, rounds: [...proposers].map(() => null) };
   }
 
-  idOf(round: number): ProposalId {
+  idOfRound(round: number): ProposalId {
     return { number: round + this.firstId, uid: this.proposers.charAt(round) };
   }
 
   /** Returns the same model with one more round, whose id is the highest. */
-  withRound(proposer: Uid): World {
+  withExtraRound(proposer: Uid): ClusterModel {
     const { servers, firstId } = this;
-    return new World(this.protocol, this.proposers + proposer, { servers, firstId });
+    return new ClusterModel(this.protocol, this.proposers + proposer, { servers, firstId });
   }
 
   /** Returns every step that could come next, provided that the servers say yes. */
-  steps({ rounds }: State): Step[] {
+  possibleSteps({ rounds }: State): Step[] {
     return rounds.flatMap((roundState, round): Step[] => {
       if (roundState === null)
         return subsets(this.servers, this.prepareQuorum).map((asked) => ({ round, asked }));
@@ -122,8 +122,8 @@ export class World {
   }
 
   /** Returns the state after this step, or null if a server refuses. */
-  after({ memories, rounds }: State, step: Step): State | null {
-    const { number, uid } = this.idOf(step.round);
+  applyStep({ memories, rounds }: State, step: Step): State | null {
+    const { number, uid } = this.idOfRound(step.round);
     const roundState = rounds[step.round] ?? null;
     const servers = 'asked' in step ? step.asked : [step.acceptor];
     const nextMemories = { ...memories };
@@ -139,15 +139,18 @@ export class World {
     const accepted = servers.flatMap((server) => memories[server]?.accepted ?? []);
     const round =
       roundState === null
-        ? { value: this.protocol.propose(OWN_VALUES[uid] as string, accepted), acceptedBy: [] }
+        ? {
+            value: this.protocol.propose(VALUE_BY_PROPOSER[uid] as string, accepted),
+            acceptedBy: [],
+          }
         : { ...roundState, acceptedBy: [...roundState.acceptedBy, ...servers].sort() };
     return { memories: nextMemories, rounds: rounds.with(step.round, round) };
   }
 
   /** Returns the values that a quorum has accepted under one id. There must never be two. */
-  chosen({ rounds }: State): string[] {
+  chosenValues({ rounds }: State): string[] {
     const chosenRounds = rounds.filter(
-      (round) => round !== null && round.acceptedBy.length >= this.quorum,
+      (round) => round !== null && round.acceptedBy.length >= this.acceptQuorum,
     );
     return [...new Set(chosenRounds.map((round) => (round as Round).value))];
   }
@@ -156,8 +159,8 @@ export class World {
    * Returns a server whose crash would prevent any value from being chosen, or null. The others
    * get every chance: one proposes, alone and under the highest id, and no message is lost.
    */
-  missed(state: State): Uid | null {
-    if (this.chosen(state).length > 0) return null;
+  findBlockingCrash(state: State): Uid | null {
+    if (this.chosenValues(state).length > 0) return null;
     const isStuckWithout = (down: Uid) => {
       const up = this.servers.filter((uid) => uid !== down);
       return !up.some((uid) => this.#canFinish(state, uid, up));
@@ -166,13 +169,17 @@ export class World {
   }
 
   #canFinish({ memories, rounds }: State, proposer: Uid, up: readonly Uid[]): boolean {
-    const extendedWorld = this.withRound(proposer);
+    const extendedWorld = this.withExtraRound(proposer);
     const round = rounds.length;
     return subsets(up, this.prepareQuorum).some((asked) => {
-      let state = extendedWorld.after({ memories, rounds: [...rounds, null] }, { round, asked });
+      let state = extendedWorld.applyStep(
+        { memories, rounds: [...rounds, null] },
+        { round, asked },
+      );
       if (state === null) return false;
-      for (const acceptor of up) state = extendedWorld.after(state, { round, acceptor }) ?? state;
-      return extendedWorld.chosen(state).length > 0;
+      for (const acceptor of up)
+        state = extendedWorld.applyStep(state, { round, acceptor }) ?? state;
+      return extendedWorld.chosenValues(state).length > 0;
     });
   }
 }
@@ -193,7 +200,7 @@ export interface SearchOptions {
 
 /** Searches all reachable states, breadth first, for one in which `isViolation` holds. */
 export function search(
-  world: World,
+  world: ClusterModel,
   isViolation: (state: State) => boolean,
   { keyOf = stateKey, maxStates = Number.POSITIVE_INFINITY }: SearchOptions = {},
 ): SearchResult {
@@ -201,14 +208,14 @@ export function search(
   const pathTo = ({ state, step, from }: SearchNode): { step: Step; state: State }[] =>
     step === null || from === null ? [] : [...pathTo(from), { step, state }];
 
-  const seen = new Set([keyOf(world.start)]);
-  const queue: SearchNode[] = [{ state: world.start, step: null, from: null }];
+  const seen = new Set([keyOf(world.initialState)]);
+  const queue: SearchNode[] = [{ state: world.initialState, step: null, from: null }];
   // The queue grows while this loop reads it.
   for (const node of queue) {
     if (isViolation(node.state)) return { states: seen.size, schedule: pathTo(node) };
     if (seen.size >= maxStates) continue;
-    for (const step of world.steps(node.state)) {
-      const state = world.after(node.state, step);
+    for (const step of world.possibleSteps(node.state)) {
+      const state = world.applyStep(node.state, step);
       if (state === null) continue;
       const key = keyOf(state);
       if (seen.has(key)) continue;

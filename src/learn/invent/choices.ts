@@ -5,30 +5,30 @@
 import { quorumOf } from '../../composable-paxos.ts';
 import type { Accepted, Memory, Protocol } from './checker.ts';
 
-export type Decision = keyof Protocol;
+export type DesignDecision = keyof Protocol;
 
-export interface Answer<Name extends Decision = Decision> {
+export interface Answer<Name extends DesignDecision = DesignDecision> {
   /** The answer's name in URLs. */
   readonly key: string;
   readonly label: string;
   readonly decide: Protocol[Name];
 }
 
-export interface Question<Name extends Decision = Decision> {
+export interface DesignQuestion<Name extends DesignDecision = DesignDecision> {
   readonly decision: Name;
   readonly text: string;
   readonly answers: readonly Answer<Name>[];
 }
 
 /** The key of one answer to each question. */
-export type Choice = Readonly<Record<Decision, string>>;
+export type Design = Readonly<Record<DesignDecision, string>>;
 
 const withAccepted = (memory: Memory, id: number, value: string): Memory => ({
   ...memory,
   accepted: { id, value },
 });
 
-const PREPARE: Question<'prepare'> = {
+const PREPARE: DesignQuestion<'prepare'> = {
   decision: 'prepare',
   text: 'A server is asked: “May I propose?”',
   answers: [
@@ -47,7 +47,7 @@ const PREPARE: Question<'prepare'> = {
   ],
 };
 
-const ACCEPT: Question<'accept'> = {
+const ACCEPT: DesignQuestion<'accept'> = {
   decision: 'accept',
   text: 'A server is asked: “Please accept this value”',
   answers: [
@@ -73,7 +73,7 @@ const ACCEPT: Question<'accept'> = {
   ],
 };
 
-const QUORUM: Question<'quorum'> = {
+const QUORUM: DesignQuestion<'quorum'> = {
   decision: 'quorum',
   text: 'How many servers must say yes?',
   answers: [
@@ -86,7 +86,7 @@ const QUORUM: Question<'quorum'> = {
 const highestAccepted = (accepted: readonly Accepted[]) =>
   accepted.toSorted((a, b) => b.id - a.id)[0];
 
-const PROPOSE: Question<'propose'> = {
+const PROPOSE: DesignQuestion<'propose'> = {
   decision: 'propose',
   text: 'Which value does the proposer propose?',
   answers: [
@@ -104,34 +104,38 @@ const PROPOSE: Question<'propose'> = {
   ],
 };
 
-export const QUESTIONS = [PREPARE, ACCEPT, QUORUM, PROPOSE] as readonly Question[];
+export const DESIGN_QUESTIONS = [PREPARE, ACCEPT, QUORUM, PROPOSE] as readonly DesignQuestion[];
 
 /** The starting protocol: every server says yes to everything. */
-export const PLAIN_VOTE: Choice = {
+export const NAIVE_DESIGN: Design = {
   prepare: 'yes',
   accept: 'always',
   quorum: 'one',
   propose: 'own',
 };
-export const PAXOS: Choice = {
+export const PAXOS_DESIGN: Design = {
   prepare: 'promise',
   accept: 'promise',
   quorum: 'majority',
   propose: 'highest',
 };
 
-export const ALL_CHOICES: readonly Choice[] = QUESTIONS.reduce<Choice[]>(
+export const ALL_DESIGNS: readonly Design[] = DESIGN_QUESTIONS.reduce<Design[]>(
   (choices, { decision, answers }) =>
     choices.flatMap((choice) => answers.map(({ key }) => ({ ...choice, [decision]: key }))),
-  [PLAIN_VOTE],
+  [NAIVE_DESIGN],
 );
 
-export function answerOf<Name extends Decision>(choice: Choice, decision: Name): Answer<Name> {
-  const answers = QUESTIONS.find((question) => question.decision === decision)?.answers ?? [];
+export function answerOf<Name extends DesignDecision>(
+  choice: Design,
+  decision: Name,
+): Answer<Name> {
+  const answers =
+    DESIGN_QUESTIONS.find((question) => question.decision === decision)?.answers ?? [];
   return answers.find(({ key }) => key === choice[decision]) as Answer<Name>;
 }
 
-export function buildProtocol(choice: Choice): Protocol {
+export function buildProtocol(choice: Design): Protocol {
   return {
     prepare: answerOf(choice, 'prepare').decide,
     accept: answerOf(choice, 'accept').decide,
@@ -140,11 +144,11 @@ export function buildProtocol(choice: Choice): Protocol {
   };
 }
 
-export function formatChoice(choice: Choice): string {
-  return QUESTIONS.map(({ decision }) => choice[decision]).join(',');
+export function formatDesign(choice: Design): string {
+  return DESIGN_QUESTIONS.map(({ decision }) => choice[decision]).join(',');
 }
 
-/** Parses the output of `formatChoice`. Returns null if the text names no protocol. */
-export function parseChoice(text: string): Choice | null {
-  return ALL_CHOICES.find((choice) => formatChoice(choice) === text) ?? null;
+/** Parses the output of `formatDesign`. Returns null if the text names no protocol. */
+export function parseDesign(text: string): Design | null {
+  return ALL_DESIGNS.find((choice) => formatDesign(choice) === text) ?? null;
 }

@@ -6,10 +6,10 @@ import {
   type Accepted,
   INITIAL_MEMORY,
   type Memory,
-  OWN_VALUES,
   type Protocol,
+  VALUE_BY_PROPOSER,
 } from './checker.ts';
-import { buildProtocol, PAXOS } from './choices.ts';
+import { buildProtocol, PAXOS_DESIGN } from './choices.ts';
 import { memoryKey } from './scenarios.ts';
 
 export type Comparison =
@@ -26,8 +26,8 @@ export const MAX_ACCEPTOR_STATES = 2_000;
 /** Longer lists of promises are tried only in ascending and descending order. */
 const MAX_PROMISES_IN_EVERY_ORDER = 4;
 
-const REFERENCE = buildProtocol(PAXOS);
-const VALUES = Object.values(OWN_VALUES);
+const REFERENCE = buildProtocol(PAXOS_DESIGN);
+const VALUES = Object.values(VALUE_BY_PROPOSER);
 
 /** A prepare request if `value` is null, and otherwise an accept request. */
 interface Request {

@@ -67,7 +67,7 @@ export function* replayMessages(
     SERVERS.map((uid, index) => {
       const rounds = index < PROPOSERS ? 1 : 0;
       const server = new ExploredServer(uid, SERVERS, rulesOf(protocol), rounds, false);
-      return [uid, { server, state: server.fresh() }];
+      return [uid, { server, state: server.initialState() }];
     }),
   );
   // The explorer reports a step only as text, so each message is filed under that text.

@@ -4,7 +4,7 @@
  */
 import type { ProposalId, Uid } from '../../composable-paxos.ts';
 import type { Memory } from './checker.ts';
-import type { Fault } from './trials.ts';
+import type { Counterexample } from './trials.ts';
 
 export interface FinalAttempt {
   readonly down: Uid;
@@ -17,12 +17,12 @@ export interface FinalAttempt {
   readonly acceptedBy: readonly Uid[];
 }
 
-export function simulateFinalAttempt({ world, schedule }: Fault, down: Uid): FinalAttempt {
+export function simulateFinalAttempt({ world, schedule }: Counterexample, down: Uid): FinalAttempt {
   const up = world.servers.filter((uid) => uid !== down);
-  const state = schedule.at(-1)?.state ?? world.start;
-  const extendedWorld = world.withRound(up[0] as Uid);
+  const state = schedule.at(-1)?.state ?? world.initialState;
+  const extendedWorld = world.withExtraRound(up[0] as Uid);
   const round = state.rounds.length;
-  const id = extendedWorld.idOf(round);
+  const id = extendedWorld.idOfRound(round);
   const promisedBy = up.filter((uid) => {
     return world.protocol.prepare(state.memories[uid] as Memory, id.number) !== null;
   });
@@ -30,10 +30,10 @@ export function simulateFinalAttempt({ world, schedule }: Fault, down: Uid): Fin
   if (promisedBy.length < world.prepareQuorum) return withoutProposal;
   const beforePrepare = { ...state, rounds: [...state.rounds, null] };
   const asked = promisedBy.slice(0, world.prepareQuorum);
-  const afterPrepare = extendedWorld.after(beforePrepare, { round, asked });
+  const afterPrepare = extendedWorld.applyStep(beforePrepare, { round, asked });
   if (afterPrepare === null) return withoutProposal;
   const acceptedBy = up.filter(
-    (acceptor) => extendedWorld.after(afterPrepare, { round, acceptor }) !== null,
+    (acceptor) => extendedWorld.applyStep(afterPrepare, { round, acceptor }) !== null,
   );
   return { ...withoutProposal, value: afterPrepare.rounds[round]?.value ?? null, acceptedBy };
 }

@@ -1,32 +1,36 @@
 /** The end of "Invent it": Paxos survives every failure of the tour, and its rules are listed. */
-import { ALL_CHOICES } from './choices.ts';
+import { ALL_DESIGNS } from './choices.ts';
 import { FULL_DETAIL } from './narration.ts';
 import { type Playback, play } from './playback.ts';
 import { illustratedScreen, playbackScreens, type Screen } from './screens.ts';
-import { CHAPTERS, type Failure, rulesAfter } from './tour-chapters.ts';
+import { CHAPTERS, type FailingSchedule, rulesAfterChapters } from './tour-chapters.ts';
 
 /** A schedule of the tour, played under the protocol that it broke and under the final one. */
-export interface Rematch {
+export interface ScheduleComparison {
   readonly name: string;
-  readonly before: Playback;
-  readonly now: Playback;
+  readonly underBrokenProtocol: Playback;
+  readonly underPaxos: Playback;
 }
 
 /** Plays every schedule of the tour again, including those that follow wrong answers. */
-export function playRematches(): Rematch[] {
-  const finalProtocol = rulesAfter(CHAPTERS.length).protocol;
-  const rematches = new Map<Failure, Rematch>();
+export function compareAllSchedules(): ScheduleComparison[] {
+  const finalProtocol = rulesAfterChapters(CHAPTERS.length).protocol;
+  const rematches = new Map<FailingSchedule, ScheduleComparison>();
   for (const [index, chapter] of CHAPTERS.entries()) {
     for (const { failure, rules } of [{ ...chapter, rules: {} }, ...chapter.answers]) {
       if (failure === undefined || rematches.has(failure)) continue;
-      const before = play({ ...rulesAfter(index).protocol, ...rules }, failure);
-      rematches.set(failure, { name: failure.name, before, now: play(finalProtocol, failure) });
+      const before = play({ ...rulesAfterChapters(index).protocol, ...rules }, failure);
+      rematches.set(failure, {
+        name: failure.name,
+        underBrokenProtocol: before,
+        underPaxos: play(finalProtocol, failure),
+      });
     }
   }
   return [...rematches.values()];
 }
 
-export function rematchScreens({ name, now }: Rematch): Screen[] {
+export function paxosReplayScreens({ name, underPaxos: now }: ScheduleComparison): Screen[] {
   const opening = 'This schedule broke an earlier protocol. Now the servers follow all your rules.';
   const captions = { title: name, opening, takeaway: '', next: 'Back to all schedules' };
   return playbackScreens(now, FULL_DETAIL, captions);
@@ -40,7 +44,7 @@ export const FINALE_SCREENS: readonly Screen[] = [
       'Each of these schedules breaks a simpler protocol. Pick one to watch it under your rules. ' +
       'A model checker also finds no failure in any order of events, with three servers and up ' +
       'to four attempts.',
-    takeaway: `Of the ${ALL_CHOICES.length} ways to vote, only this one passes.`,
+    takeaway: `Of the ${ALL_DESIGNS.length} ways to vote, only this one passes.`,
     next: 'See what you built',
   }),
   illustratedScreen('solved', {

@@ -1,13 +1,13 @@
 /** Divides a playback into button presses, each of which delivers at most one message. */
 import type { Scene } from '../playground/scene.ts';
-import type { World } from './checker.ts';
-import { type Detail, describeEvent, FULL_DETAIL, labelEvent } from './narration.ts';
+import type { ClusterModel } from './checker.ts';
+import { type DetailLevel, describeEvent, FULL_DETAIL, labelEvent } from './narration.ts';
 import { type Playback, type PlaybackEvent, play, scheduleOf } from './playback.ts';
 import { buildPlaybackScene, isDelivery } from './scenes.ts';
-import type { Fault } from './trials.ts';
+import type { Counterexample } from './trials.ts';
 
 /** What the page shows between two button presses. */
-export interface Moment {
+export interface Frame {
   readonly scene: Scene;
   /** The events of the last press. Empty at the beginning. */
   readonly events: readonly PlaybackEvent[];
@@ -20,16 +20,16 @@ export interface Moment {
 }
 
 /** Returns the moments of a counterexample that the checker has found. */
-export function buildMoments(fault: Fault): readonly Moment[] {
-  return playbackMoments(play(fault.world.protocol, scheduleOf(fault)), FULL_DETAIL);
+export function counterexampleFrames(fault: Counterexample): readonly Frame[] {
+  return playbackFrames(play(fault.world.protocol, scheduleOf(fault)), FULL_DETAIL);
 }
 
 /** Returns the moment before the first press, and the moment after each press. */
-export function playbackMoments(playback: Playback, detail: Detail): readonly Moment[] {
-  const { world, events } = playback;
+export function playbackFrames(playback: Playback, detail: DetailLevel): readonly Frame[] {
+  const { model: world, events } = playback;
   const shown = events.filter(({ kind }) => detail.showsPrepare || kind !== 'prepare');
   const presses = groupIntoPresses(world, shown);
-  return [[], ...presses].map((press, index): Moment => {
+  return [[], ...presses].map((press, index): Frame => {
     const last = press.at(-1);
     const past = last === undefined ? [] : events.slice(0, events.indexOf(last) + 1);
     const next = presses[index]?.[0] ?? null;
@@ -39,13 +39,16 @@ export function playbackMoments(playback: Playback, detail: Detail): readonly Mo
       events: press,
       told: sentences.filter((sentence) => sentence !== '').join(' '),
       next: next === null ? null : labelEvent(playback, next),
-      steps: next?.step ?? (last?.step ?? -1) + 1,
+      steps: next?.stepIndex ?? (last?.stepIndex ?? -1) + 1,
     };
   });
 }
 
 /** Groups the events, so that what a proposer does on its own needs no extra press. */
-function groupIntoPresses(world: World, events: readonly PlaybackEvent[]): PlaybackEvent[][] {
+function groupIntoPresses(
+  world: ClusterModel,
+  events: readonly PlaybackEvent[],
+): PlaybackEvent[][] {
   const presses: PlaybackEvent[][] = [];
   for (const [index, event] of events.entries()) {
     const previous = events[index - 1];

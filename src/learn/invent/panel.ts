@@ -2,14 +2,14 @@
 import { type Blame, explainWrongAnswer, findBlame } from './blame.ts';
 import {
   buildProtocol,
-  type Choice,
-  type Decision,
-  formatChoice,
-  PAXOS,
-  PLAIN_VOTE,
-  parseChoice,
-  QUESTIONS,
-  type Question,
+  DESIGN_QUESTIONS,
+  type Design,
+  type DesignDecision,
+  type DesignQuestion,
+  formatDesign,
+  NAIVE_DESIGN,
+  PAXOS_DESIGN,
+  parseDesign,
 } from './choices.ts';
 import { FINALE_SCREENS } from './finale.ts';
 import { FULL_DETAIL } from './narration.ts';
@@ -22,10 +22,13 @@ import {
   type Screen,
   type Walkthrough,
 } from './screens.ts';
-import { type Fault, type Outcome, TRIALS } from './trials.ts';
+import { type Counterexample, TRIALS, type TrialOutcome } from './trials.ts';
 
 /** Checks a protocol, and reports each trial. Returns a function that cancels the check. */
-export type StartTrials = (choice: Choice, onOutcome: (outcome: Outcome) => void) => () => void;
+export type StartTrials = (
+  choice: Design,
+  onOutcome: (outcome: TrialOutcome) => void,
+) => () => void;
 
 const CHECKING_SCREEN = illustratedScreen('checking', {
   title: 'Checking your rules …',
@@ -34,9 +37,9 @@ const CHECKING_SCREEN = illustratedScreen('checking', {
 });
 
 export class Panel implements Walkthrough {
-  choice: Choice = PLAIN_VOTE;
+  design: Design = NAIVE_DESIGN;
   /** The outcome of each finished trial, in order. */
-  outcomes: readonly Outcome[] = [];
+  outcomes: readonly TrialOutcome[] = [];
   /** The screens that replay the previous protocol's failure under this protocol. */
   #replay: readonly Screen[] = [];
   /** The screens that follow the replay: this protocol's own failure, or the finale. */
@@ -57,7 +60,7 @@ export class Panel implements Walkthrough {
   /** Goes to a position such as `yes,always,one,own:2`. Returns false if it names no protocol. */
   open(address: string): boolean {
     const [, name = '', index = '0'] = /^([^:]*)(?::(\d+))?$/.exec(address) ?? [];
-    const choice = parseChoice(name);
+    const choice = parseDesign(name);
     if (choice === null) return false;
     this.#replay = [];
     this.#check(choice, Number(index));
@@ -72,11 +75,11 @@ export class Panel implements Walkthrough {
     return Math.min(this.#index, this.screens.length - 1);
   }
 
-  get address(): string {
+  get urlPosition(): string {
     // A URL does not name the previous protocol, so it cannot point into the replay.
     const isChecking = this.#verdict[0] === CHECKING_SCREEN;
     const index = (isChecking ? this.#index : this.index) - this.#replay.length;
-    return `${formatChoice(this.choice)}${index > 0 ? `:${index}` : ''}`;
+    return `${formatDesign(this.design)}${index > 0 ? `:${index}` : ''}`;
   }
 
   get canGoBack(): boolean {
@@ -84,15 +87,15 @@ export class Panel implements Walkthrough {
   }
 
   /** The decisions that caused the failure. Empty until the failure is on the screen. */
-  get blamed(): readonly Decision[] {
+  get blamedDecisions(): readonly DesignDecision[] {
     const isRevealed = this.index >= this.screens.length - 2;
     return isRevealed ? (this.#failure?.blame.decisions ?? []) : [];
   }
 
   advance(): void {
-    const [decision] = this.blamed;
+    const [decision] = this.blamedDecisions;
     if (this.index < this.screens.length - 1) this.#index = this.index + 1;
-    else if (decision !== undefined) this.choose(decision, PAXOS[decision]);
+    else if (decision !== undefined) this.changeAnswer(decision, PAXOS_DESIGN[decision]);
   }
 
   back(): void {
@@ -100,14 +103,14 @@ export class Panel implements Walkthrough {
   }
 
   answer(key: string): void {
-    const [decision] = this.blamed;
-    if (decision !== undefined) this.choose(decision, key);
+    const [decision] = this.blamedDecisions;
+    if (decision !== undefined) this.changeAnswer(decision, key);
   }
 
   /** Changes one answer, and replays the failure of the previous protocol under the new one. */
-  choose(decision: Decision, key: string): void {
-    if (this.choice[decision] === key) return;
-    const choice = { ...this.choice, [decision]: key };
+  changeAnswer(decision: DesignDecision, key: string): void {
+    if (this.design[decision] === key) return;
+    const choice = { ...this.design, [decision]: key };
     const original = this.#failure?.playback;
     this.#replay = [];
     if (original !== undefined) {
@@ -119,9 +122,9 @@ export class Panel implements Walkthrough {
     this.#check(choice, 0);
   }
 
-  #check(choice: Choice, index: number): void {
+  #check(choice: Design, index: number): void {
     this.#cancelTrials();
-    this.choice = choice;
+    this.design = choice;
     this.outcomes = [];
     this.#index = index;
     this.#verdict = [CHECKING_SCREEN];
@@ -136,8 +139,8 @@ export class Panel implements Walkthrough {
     isInBackground = true;
   }
 
-  #showFault(fault: Fault): void {
-    const { choice } = this;
+  #showFault(fault: Counterexample): void {
+    const { design: choice } = this;
     const playback = play(fault.world.protocol, scheduleOf(fault));
     const blame = findBlame(choice, fault);
     this.#failure = { playback, blame };
@@ -149,9 +152,9 @@ export class Panel implements Walkthrough {
       takeaway: blame.decisions.map((decision) => explainWrongAnswer(choice, decision)).join(' '),
       next: 'Change an answer',
     });
-    const { decision, text, answers } = QUESTIONS.find((question) => {
+    const { decision, text, answers } = DESIGN_QUESTIONS.find((question) => {
       return question.decision === blame.decisions[0];
-    }) as Question;
+    }) as DesignQuestion;
     const options = answers.map(({ key, label }) => {
       return { key, label, hasFailed: key === choice[decision] };
     });

@@ -4,16 +4,23 @@
  * where a changed protocol stops a schedule that broke the old one.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import { type Memory, type Protocol, SERVERS, type State, type Step, World } from './checker.ts';
-import type { Fault } from './trials.ts';
+import {
+  ClusterModel,
+  type Memory,
+  type Protocol,
+  SERVERS,
+  type State,
+  type Step,
+} from './checker.ts';
+import type { Counterexample } from './trials.ts';
 
 /** An order of events that does not depend on a protocol. */
 export interface Schedule {
-  /** The proposer of each round: see `World`. */
+  /** The proposer of each round: see `ClusterModel`. */
   readonly proposers: string;
   readonly steps: readonly Step[];
   /** The server that crashes after the last step, or null. */
-  readonly down: Uid | null;
+  readonly crashedServer: Uid | null;
 }
 
 /** One thing that one server does. */
@@ -27,9 +34,9 @@ export interface PlaybackEvent {
   readonly server: Uid;
   readonly isRefused: boolean;
   /** The index in the schedule. The number of steps stands for everything after the last step. */
-  readonly step: number;
-  readonly before: State;
-  readonly after: State;
+  readonly stepIndex: number;
+  readonly stateBefore: State;
+  readonly stateAfter: State;
 }
 
 /** How a playback ends: with one chosen value, with two, or with none and no way to choose one. */
@@ -38,13 +45,17 @@ export type Ending = 'agreed' | 'conflict' | 'stuck';
 export interface Playback {
   readonly schedule: Schedule;
   /** The schedule's model, with one extra round for a final attempt. */
-  readonly world: World;
+  readonly model: ClusterModel;
   readonly events: readonly PlaybackEvent[];
   readonly ending: Ending;
 }
 
-export function scheduleOf({ world, schedule, down }: Fault): Schedule {
-  return { proposers: world.proposers, steps: schedule.map(({ step }) => step), down };
+export function scheduleOf({ world, schedule, down }: Counterexample): Schedule {
+  return {
+    proposers: world.proposers,
+    steps: schedule.map(({ step }) => step),
+    crashedServer: down,
+  };
 }
 
 /**
@@ -52,38 +63,40 @@ export function scheduleOf({ world, schedule, down }: Fault): Schedule {
  * choose one: each may make a final attempt, and the first that succeeds is returned.
  */
 export function play(protocol: Protocol, schedule: Schedule): Playback {
-  const playbacks = SERVERS.filter((uid) => uid !== schedule.down).map((finalProposer) =>
+  const playbacks = SERVERS.filter((uid) => uid !== schedule.crashedServer).map((finalProposer) =>
     new Player(protocol, schedule, finalProposer).play(),
   );
   return playbacks.find(({ ending }) => ending !== 'stuck') ?? (playbacks[0] as Playback);
 }
 
 /** Returns the values that these events have chosen, in the order they were chosen. */
-export function chosenValues(world: World, events: readonly PlaybackEvent[]): string[] {
-  return [...new Set(events.flatMap(({ after }) => world.chosen(after)))];
+export function chosenValues(world: ClusterModel, events: readonly PlaybackEvent[]): string[] {
+  return [...new Set(events.flatMap(({ stateAfter: after }) => world.chosenValues(after)))];
 }
 
 /** Returns whether this event is the vote that completes a quorum. */
-export function isDecidingVote(world: World, event: PlaybackEvent): boolean {
-  const { kind, isRefused, after, round } = event;
-  return kind === 'accept' && !isRefused && after.rounds[round]?.acceptedBy.length === world.quorum;
+export function completesQuorum(world: ClusterModel, event: PlaybackEvent): boolean {
+  const { kind, isRefused, stateAfter: after, round } = event;
+  return (
+    kind === 'accept' && !isRefused && after.rounds[round]?.acceptedBy.length === world.acceptQuorum
+  );
 }
 
 class Player {
   readonly #schedule: Schedule;
-  readonly #world: World;
+  readonly #world: ClusterModel;
   readonly #events: PlaybackEvent[] = [];
   #state: State;
   #step = 0;
 
   constructor(protocol: Protocol, schedule: Schedule, finalProposer: Uid) {
     this.#schedule = schedule;
-    this.#world = new World(protocol, schedule.proposers + finalProposer);
-    this.#state = this.#world.start;
+    this.#world = new ClusterModel(protocol, schedule.proposers + finalProposer);
+    this.#state = this.#world.initialState;
   }
 
   play(): Playback {
-    const { steps, down, proposers } = this.#schedule;
+    const { steps, crashedServer: down, proposers } = this.#schedule;
     for (const step of steps) {
       if ('asked' in step) this.#prepare(step.round, this.#resizeQuorum(step.round, step.asked));
       else this.#accept(step.round, step.acceptor);
@@ -99,11 +112,11 @@ class Player {
     if (this.#chosenCount === 0) this.#prepare(finalRound, up);
     this.#finishRound(finalRound, up);
     const ending = (['stuck', 'agreed'] as const)[this.#chosenCount] ?? 'conflict';
-    return { schedule: this.#schedule, world: this.#world, events: this.#events, ending };
+    return { schedule: this.#schedule, model: this.#world, events: this.#events, ending };
   }
 
   get #chosenCount(): number {
-    return this.#world.chosen(this.#state).length;
+    return this.#world.chosenValues(this.#state).length;
   }
 
   /** Adds or drops servers, because the schedule may come from a protocol with another quorum. */
@@ -112,17 +125,17 @@ class Player {
       ...this.#proposerFirst(round, asked),
       ...this.#proposerFirst(round, SERVERS),
     ];
-    return [...new Set(preferred)].slice(0, this.#world.quorum);
+    return [...new Set(preferred)].slice(0, this.#world.acceptQuorum);
   }
 
   #proposerFirst(round: number, servers: readonly Uid[]): Uid[] {
-    const { uid } = this.#world.idOf(round);
+    const { uid } = this.#world.idOfRound(round);
     return servers.toSorted((a, b) => Number(b === uid) - Number(a === uid));
   }
 
   /** Asks the servers until a quorum has said yes. The proposer answers its own request last. */
   #prepare(round: number, servers: readonly Uid[]): void {
-    const { number, uid } = this.#world.idOf(round);
+    const { number, uid } = this.#world.idOfRound(round);
     const start = this.#state;
     const asked: Uid[] = [];
     for (const server of servers.toSorted((a, b) => Number(a === uid) - Number(b === uid))) {
@@ -131,8 +144,8 @@ class Player {
       const after = memory && { memories: { ...memories, [server]: memory }, rounds };
       this.#record('prepare', round, server, after);
       if (after !== null) asked.push(server);
-      if (asked.length === this.#world.quorum) {
-        const proposed = this.#world.after(start, { round, asked: asked.toSorted() });
+      if (asked.length === this.#world.acceptQuorum) {
+        const proposed = this.#world.applyStep(start, { round, asked: asked.toSorted() });
         return this.#record('propose', round, uid, proposed);
       }
     }
@@ -145,7 +158,12 @@ class Player {
       (event) => event.kind === 'accept' && event.round === round && event.server === acceptor,
     );
     if (this.#state.rounds[round] === null || hasAnswered) return;
-    this.#record('accept', round, acceptor, this.#world.after(this.#state, { round, acceptor }));
+    this.#record(
+      'accept',
+      round,
+      acceptor,
+      this.#world.applyStep(this.#state, { round, acceptor }),
+    );
   }
 
   /** Delivers a round's proposal until some value is chosen: to C before any rival proposer. */
@@ -165,9 +183,9 @@ class Player {
       round,
       server,
       isRefused,
-      step: this.#step,
-      before,
-      after: this.#state,
+      stepIndex: this.#step,
+      stateBefore: before,
+      stateAfter: this.#state,
     });
   }
 }

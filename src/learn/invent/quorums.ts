@@ -3,10 +3,10 @@
  * a chosen value only if its phase 1 quorum shares a server with the phase 2 quorum that chose the
  * value. That is guaranteed exactly if the two sizes add up to more than the number of servers.
  */
-import { type Protocol, SERVERS, type State, type Step, World } from './checker.ts';
+import { ClusterModel, type Protocol, SERVERS, type State, type Step } from './checker.ts';
 import { serverNames } from './scenarios.ts';
 import { formatNameList } from './transcript.ts';
-import type { Fault } from './trials.ts';
+import type { Counterexample } from './trials.ts';
 
 export interface QuorumSizes {
   readonly servers: number;
@@ -18,7 +18,7 @@ export interface QuorumProblem {
   readonly description: string;
   readonly explanation: readonly string[];
   /** A schedule in which two values are chosen, if the direct attempt to build one succeeds. */
-  readonly fault: Fault | null;
+  readonly counterexample: Counterexample | null;
 }
 
 /** The smallest clusters come last, because a failure in a larger one teaches more. */
@@ -45,7 +45,7 @@ export function findQuorumProblem(protocol: Protocol): QuorumProblem | null {
     return {
       description: `with ${servers} servers, one crash blocks the others`,
       explanation: [`The quorums intersect, but phase ${phase} needs all ${servers} servers.`],
-      fault: null,
+      counterexample: null,
     };
   }
   return null;
@@ -62,13 +62,13 @@ function describeDisjointQuorums(protocol: Protocol, sizes: QuorumSizes): Quorum
       `Phase 1 needs ${prepare} of ${servers} servers, and phase 2 needs ${accept}.`,
       `A proposer that asks only ${promisers} does not hear of a value chosen by ${acceptors}.`,
     ],
-    fault: chooseAtBothEnds(new World(protocol, 'AB', { servers: uids })),
+    counterexample: chooseAtBothEnds(new ClusterModel(protocol, 'AB', { servers: uids })),
   };
 }
 
 /** Runs one round with the first servers and one with the last. Returns null if both agree. */
-function chooseAtBothEnds(world: World): Fault | null {
-  const { servers, prepareQuorum, quorum } = world;
+function chooseAtBothEnds(world: ClusterModel): Counterexample | null {
+  const { servers, prepareQuorum, acceptQuorum: quorum } = world;
   const steps: Step[] = [
     { round: 0, asked: servers.slice(0, prepareQuorum) },
     ...servers.slice(0, quorum).map((acceptor) => ({ round: 0, acceptor })),
@@ -76,13 +76,13 @@ function chooseAtBothEnds(world: World): Fault | null {
     ...servers.slice(-quorum).map((acceptor) => ({ round: 1, acceptor })),
   ];
   const schedule: { step: Step; state: State }[] = [];
-  let state = world.start;
+  let state = world.initialState;
   for (const step of steps) {
-    const next = world.after(state, step);
+    const next = world.applyStep(state, step);
     if (next === null) return null;
     state = next;
     schedule.push({ step, state });
   }
-  const chosen = world.chosen(state);
+  const chosen = world.chosenValues(state);
   return chosen.length > 1 ? { world, schedule, chosen, down: null } : null;
 }

@@ -4,19 +4,19 @@
  * on anything but the arguments, such as a module-level variable.
  */
 import type { Memory, Protocol } from './checker.ts';
-import type { DecisionName } from './own-protocol.ts';
+import type { ProtocolFunctionName } from './own-protocol.ts';
 import { memoryKey } from './scenarios.ts';
 
 /** A call that has given two different answers. All fields but `decision` are text for the user. */
 export interface Inconsistency {
-  readonly decision: DecisionName;
+  readonly functionName: ProtocolFunctionName;
   readonly call: string;
   readonly first: string;
   readonly second: string;
 }
 
 export interface RecordedCall {
-  readonly decision: DecisionName;
+  readonly functionName: ProtocolFunctionName;
   readonly args: readonly unknown[];
   /** The result as JSON, or `THROWS`. */
   readonly answer: string;
@@ -61,7 +61,7 @@ export class RecordedProtocol implements Protocol {
     return calls;
   }
 
-  #call<Result>(decision: DecisionName, argsKey: string, args: readonly unknown[]): Result {
+  #call<Result>(decision: ProtocolFunctionName, argsKey: string, args: readonly unknown[]): Result {
     const key = `${decision} ${argsKey}`;
     const known = this.#results.get(key);
     if (known !== undefined) return known as Result;
@@ -72,14 +72,14 @@ export class RecordedProtocol implements Protocol {
       this.#results.set(key, result);
       return result;
     } finally {
-      this.#newCalls.push({ decision, args, answer });
+      this.#newCalls.push({ functionName: decision, args, answer });
     }
   }
 }
 
 /** Repeats a recorded call on `protocol`. Returns null if the answer is the same. */
 export function repeatCall(protocol: Protocol, recorded: RecordedCall): Inconsistency | null {
-  const { decision, args, answer: first } = recorded;
+  const { functionName: decision, args, answer: first } = recorded;
   let second: string;
   try {
     second = JSON.stringify(Reflect.apply(protocol[decision], protocol, args));
@@ -88,5 +88,5 @@ export function repeatCall(protocol: Protocol, recorded: RecordedCall): Inconsis
   }
   if (second === first) return null;
   const call = `${decision}(${args.map((arg) => JSON.stringify(arg)).join(', ')})`;
-  return { decision, call, first, second };
+  return { functionName: decision, call, first, second };
 }

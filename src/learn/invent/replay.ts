@@ -1,19 +1,19 @@
 /** Compares two playbacks of one schedule, to find where a changed protocol stops a failure. */
-import { isDecidingVote, type Playback, type PlaybackEvent } from './playback.ts';
+import { completesQuorum, type Playback, type PlaybackEvent } from './playback.ts';
 
 /** The first event that goes differently under the changed protocol. */
-export interface TurningPoint {
+export interface Divergence {
   readonly event: PlaybackEvent;
   /** A sentence on what happened instead under the old protocol. */
-  readonly before: string;
+  readonly oldBehaviourText: string;
 }
 
 /** Returns the turning point of `replay`, or null if `replay` also fails. */
-export function findTurningPoint(original: Playback, replay: Playback): TurningPoint | null {
+export function findDivergence(original: Playback, replay: Playback): Divergence | null {
   if (replay.ending !== 'agreed') return null;
   for (const event of replay.events) {
     const before = describeDifference(original, replay, event);
-    if (before !== null) return { event, before };
+    if (before !== null) return { event, oldBehaviourText: before };
   }
   return null;
 }
@@ -30,22 +30,22 @@ function describeDifference(
   if (old === undefined) {
     if (isRefused) return `Before, ${server} was not asked.`;
     if (kind === 'propose') return `Before, ${server} did not get this far.`;
-    return isDecidingVote(replay.world, event) ? 'Before, this vote never took place.' : null;
+    return completesQuorum(replay.model, event) ? 'Before, this vote never took place.' : null;
   }
-  const oldValue = old.after.rounds[round]?.value;
+  const oldValue = old.stateAfter.rounds[round]?.value;
   if (old.isRefused !== isRefused) {
     if (old.isRefused) return `Before, ${server} refused here.`;
     if (kind === 'accept') return `Before, ${server} accepted “${oldValue}” here.`;
-    const proposer = replay.world.idOf(round).uid;
+    const proposer = replay.model.idOfRound(round).uid;
     return server === proposer
       ? `Before, ${server} counted its own answer here.`
       : `Before, ${server} told ${proposer} what it had accepted.`;
   }
-  if (kind === 'propose' && oldValue !== event.after.rounds[round]?.value) {
+  if (kind === 'propose' && oldValue !== event.stateAfter.rounds[round]?.value) {
     return `Before, ${server} proposed “${oldValue}” here.`;
   }
-  const wasDeciding = isDecidingVote(original.world, old);
-  if (wasDeciding === isDecidingVote(replay.world, event)) return null;
+  const wasDeciding = completesQuorum(original.model, old);
+  if (wasDeciding === completesQuorum(replay.model, event)) return null;
   return wasDeciding
     ? `Before, “${oldValue}” already had enough votes at this point.`
     : 'Before, this was too few votes.';

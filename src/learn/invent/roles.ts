@@ -20,7 +20,7 @@ import {
   type Uid,
 } from '../../composable-paxos.ts';
 import type { Accepted, Memory, Protocol } from './checker.ts';
-import { InvalidDecisionError } from './own-protocol.ts';
+import { InvalidFunctionError } from './own-protocol.ts';
 
 /** A placeholder for the proposer's own value. It is not JSON, so no real value equals it. */
 const OWN_VALUE_PLACEHOLDER = 'its own value';
@@ -131,7 +131,7 @@ class ProposalIdCodec {
     } catch {
       // The error below covers an altered value, too.
     }
-    throw new InvalidDecisionError(
+    throw new InvalidFunctionError(
       'accept',
       `stores ${JSON.stringify(accepted)} in memory.accepted, which a server cannot send: ` +
         'store the id and the value unchanged',

@@ -4,23 +4,23 @@
  */
 import type { Uid } from '../../composable-paxos.ts';
 import {
+  ClusterModel,
   type Memory,
+  type ModelOptions,
   type Protocol,
   type State,
   type Step,
   search,
-  World,
-  type WorldOptions,
 } from './checker.ts';
-import type { Fault, Trial } from './trials.ts';
+import type { Counterexample, Trial } from './trials.ts';
 
-export type Scenario = Trial & WorldOptions;
+export type Scenario = Trial & ModelOptions;
 
 export interface ScenarioOutcome {
-  readonly states: number;
+  readonly stateCount: number;
   /** False if the search gave up at its limit. */
   readonly isComplete: boolean;
-  readonly fault: Fault | null;
+  readonly counterexample: Counterexample | null;
 }
 
 /** Bounds each search, because a protocol's own fields can multiply the number of states. */
@@ -48,12 +48,12 @@ export const LARGER_SCENARIOS: readonly Scenario[] = [
 
 /**
  * A model in which the promises of a quorum arrive in every order. A search that ignores the names
- * of the servers needs this, because `World` delivers promises in the order of those names.
+ * of the servers needs this, because `ClusterModel` delivers promises in the order of those names.
  */
-class AnyOrderWorld extends World {
-  override steps(state: State): Step[] {
+class AnyOrderWorld extends ClusterModel {
+  override possibleSteps(state: State): Step[] {
     const reportOf = (uid: Uid) => JSON.stringify(state.memories[uid]?.accepted);
-    return super.steps(state).flatMap((step): Step[] => {
+    return super.possibleSteps(state).flatMap((step): Step[] => {
       if (!('asked' in step)) return [step];
       // `propose` sees only the promises that report a value, so only their order matters.
       const silent = step.asked.filter((uid) => state.memories[uid]?.accepted === null);
@@ -78,27 +78,27 @@ function distinctOrders(servers: readonly Uid[], keyOf: (uid: Uid) => string): U
 /** Searches one scenario for a shortest counterexample. */
 export function runScenario(protocol: Protocol, scenario: Scenario): ScenarioOutcome {
   const isLargerCluster = scenario.servers !== undefined;
-  const Model = isLargerCluster ? AnyOrderWorld : World;
+  const Model = isLargerCluster ? AnyOrderWorld : ClusterModel;
   const world = new Model(protocol, scenario.proposers, scenario);
-  const hasTwoChosen = (state: State) => world.chosen(state).length > 1;
+  const hasTwoChosen = (state: State) => world.chosenValues(state).length > 1;
   const isViolation = (state: State) =>
-    hasTwoChosen(state) || (scenario.isOneDown && world.missed(state) !== null);
+    hasTwoChosen(state) || (scenario.isOneDown && world.findBlockingCrash(state) !== null);
   const keyOf = createStateKey(world, isLargerCluster);
   const { states, schedule } = search(world, isViolation, { keyOf, maxStates: MAX_STATES });
   const isComplete = states < MAX_STATES;
-  if (schedule === null) return { states, isComplete, fault: null };
+  if (schedule === null) return { stateCount: states, isComplete, counterexample: null };
 
-  const state = schedule.at(-1)?.state ?? world.start;
-  const chosen = [...new Set(schedule.flatMap((entry) => world.chosen(entry.state)))];
-  const down = hasTwoChosen(state) ? null : world.missed(state);
-  return { states, isComplete, fault: { world, schedule, chosen, down } };
+  const state = schedule.at(-1)?.state ?? world.initialState;
+  const chosen = [...new Set(schedule.flatMap((entry) => world.chosenValues(entry.state)))];
+  const down = hasTwoChosen(state) ? null : world.findBlockingCrash(state);
+  return { stateCount: states, isComplete, counterexample: { world, schedule, chosen, down } };
 }
 
 /**
  * Returns a function that serialises states. With `usesSymmetry`, states that differ only in the
  * names of the servers get the same key, which makes five servers small enough to search.
  */
-function createStateKey(world: World, usesSymmetry: boolean): (state: State) => string {
+function createStateKey(world: ClusterModel, usesSymmetry: boolean): (state: State) => string {
   const shortKeys = new Map<string, number>();
   return ({ memories, rounds }) => {
     const servers = world.servers.map((uid) => {

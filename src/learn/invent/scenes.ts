@@ -3,20 +3,26 @@ import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/line-content.ts';
 import {
   EMPTY_SCENE,
-  type Group,
   IDLE_SERVER,
-  type MessageOnStage,
   type Scene,
-  type ServerOnStage,
+  type SceneMessage,
+  type SceneServer,
+  type VoteGroup,
   type Votes,
 } from '../playground/scene.ts';
-import { type Memory, OWN_VALUES, SERVERS, type State, type World } from './checker.ts';
-import { type Detail, idOfNumber } from './narration.ts';
+import {
+  type ClusterModel,
+  type Memory,
+  SERVERS,
+  type State,
+  VALUE_BY_PROPOSER,
+} from './checker.ts';
+import { type DetailLevel, idOfNumber } from './narration.ts';
 import { chosenValues, type Playback, type PlaybackEvent } from './playback.ts';
 
 /** The server that each value was submitted to, which gives the value its colour. */
-export const VALUE_OWNERS: ReadonlyMap<string, Uid> = new Map(
-  SERVERS.map((uid) => [OWN_VALUES[uid] as string, uid]),
+export const PROPOSER_BY_VALUE: ReadonlyMap<string, Uid> = new Map(
+  SERVERS.map((uid) => [VALUE_BY_PROPOSER[uid] as string, uid]),
 );
 /** More groups would be hard to tell apart on the stage. */
 const MAX_GROUPS = 2;
@@ -24,7 +30,7 @@ const MAX_GROUPS = 2;
 /** A point of a playback. */
 interface Point {
   readonly playback: Playback;
-  readonly detail: Detail;
+  readonly detail: DetailLevel;
   readonly past: readonly PlaybackEvent[];
   readonly state: State;
 }
@@ -32,12 +38,12 @@ interface Point {
 /** Returns the scene after the events `past`. `next` is the event that the next press plays. */
 export function buildPlaybackScene(
   playback: Playback,
-  detail: Detail,
+  detail: DetailLevel,
   past: readonly PlaybackEvent[],
   next: PlaybackEvent | null,
 ): Scene {
-  const { world } = playback;
-  const point = { playback, detail, past, state: past.at(-1)?.after ?? world.start };
+  const { model: world } = playback;
+  const point = { playback, detail, past, state: past.at(-1)?.stateAfter ?? world.initialState };
   const arriving = next !== null && isDelivery(world, next) ? [toMessage(point, next)] : [];
   const waiting = proposalsInFlight(point).filter(({ name }) => name !== arriving[0]?.name);
   return {
@@ -48,7 +54,7 @@ export function buildPlaybackScene(
     next: arriving[0]?.name ?? null,
     groups: groupsAt(point),
     enough: 'enough',
-    owners: VALUE_OWNERS,
+    owners: PROPOSER_BY_VALUE,
   };
 }
 
@@ -56,18 +62,18 @@ export function buildPlaybackScene(
  * Returns the scene with the answer to `event` in place of the next message: a nack if the server
  * has refused, and otherwise nothing.
  */
-export function withAnswerTo(
-  { world }: Playback,
-  { showsIds, showsPromises }: Detail,
+export function withReplyInFlight(
+  { model: world }: Playback,
+  { showsIds, showsPromises }: DetailLevel,
   scene: Scene,
   event: PlaybackEvent,
 ): Scene {
   const paused = withoutNextMessage(scene);
   if (!event.isRefused || !isDelivery(world, event)) return paused;
-  const id = world.idOf(event.round);
-  const value = event.before.rounds[event.round]?.value;
+  const id = world.idOfRound(event.round);
+  const value = event.stateBefore.rounds[event.round]?.value;
   const prepareRefusal = showsPromises ? 'no, you may not' : 'I will not answer';
-  const nack: MessageOnStage = {
+  const nack: SceneMessage = {
     name: 'nack',
     from: event.server,
     to: id.uid,
@@ -88,15 +94,15 @@ export function withoutNextMessage(scene: Scene): Scene {
 }
 
 /** Returns whether the event answers a message from another server. */
-export function isDelivery(world: World, { kind, round, server }: PlaybackEvent): boolean {
-  return (kind === 'prepare' || kind === 'accept') && server !== world.idOf(round).uid;
+export function isDelivery(world: ClusterModel, { kind, round, server }: PlaybackEvent): boolean {
+  return (kind === 'prepare' || kind === 'accept') && server !== world.idOfRound(round).uid;
 }
 
 function toMessage(
   { playback, detail, state }: Point,
   { kind, round, server }: Pick<PlaybackEvent, 'kind' | 'round' | 'server'>,
-): MessageOnStage {
-  const id = playback.world.idOf(round);
+): SceneMessage {
+  const id = playback.model.idOfRound(round);
   const question = detail.showsPromises ? 'may I propose?' : 'anything accepted?';
   return {
     name: `${kind} ${formatId(id)} ${server}`,
@@ -112,7 +118,7 @@ function toMessage(
 }
 
 /** Returns the accept requests that have been sent, and neither answered nor lost in a crash. */
-function proposalsInFlight(point: Point): MessageOnStage[] {
+function proposalsInFlight(point: Point): SceneMessage[] {
   const crashIndex = point.past.findIndex(({ kind }) => kind === 'crash');
   const down = point.past[crashIndex]?.server;
   const recent = point.past.slice(crashIndex + 1);
@@ -125,13 +131,13 @@ function proposalsInFlight(point: Point): MessageOnStage[] {
   });
 }
 
-function serverAt(point: Point, uid: Uid): ServerOnStage {
+function serverAt(point: Point, uid: Uid): SceneServer {
   const { playback, detail, past, state } = point;
-  const { world } = playback;
+  const { model: world } = playback;
   const { promised, accepted } = state.memories[uid] as Memory;
   const isDown = past.some(({ kind, server }) => kind === 'crash' && server === uid);
   const round = past.findLast((event) => {
-    return event.kind === 'prepare' && world.idOf(event.round).uid === uid;
+    return event.kind === 'prepare' && world.idOfRound(event.round).uid === uid;
   })?.round;
   const isBusy = round !== undefined && !isDown;
   const showsId = accepted !== null && detail.showsIds;
@@ -156,11 +162,13 @@ function serverAt(point: Point, uid: Uid): ServerOnStage {
 function headlineOf({ playback, past, state }: Point, uid: Uid, round: number | undefined): string {
   const isBlocked = past.some((event) => event.kind === 'blocked' && event.round === round);
   if (isBlocked) return 'cannot propose';
-  const lastDelivery = past.findLast((event) => isDelivery(playback.world, event));
+  const lastDelivery = past.findLast((event) => isDelivery(playback.model, event));
   const isRecent = lastDelivery?.round === past.at(-1)?.round;
   if (lastDelivery?.server === uid && lastDelivery.isRefused && isRecent) return 'refuses';
   if (round === undefined) {
-    return playback.schedule.proposers.includes(uid) ? `wants “${OWN_VALUES[uid]}”` : 'only votes';
+    return playback.schedule.proposers.includes(uid)
+      ? `wants “${VALUE_BY_PROPOSER[uid]}”`
+      : 'only votes';
   }
   const value = state.rounds[round]?.value;
   return value === undefined ? 'asks first' : `proposes “${value}”`;
@@ -173,7 +181,7 @@ function votesIn({ playback, detail, past, state }: Point, round: number): Votes
     return event.kind === 'prepare' && event.round === round && !event.isRefused;
   });
   const by = proposal?.acceptedBy ?? promises.map(({ server }) => server);
-  const missing = Math.max(0, playback.world.quorum - by.length);
+  const missing = Math.max(0, playback.model.acceptQuorum - by.length);
   const prepareLabel = detail.showsPromises ? 'said yes' : 'answered';
   const label = proposal === null ? prepareLabel : 'accepted by';
   return { label, by, servers: SERVERS.length, missing };
@@ -184,13 +192,13 @@ function votesIn({ playback, detail, past, state }: Point, round: number): Votes
  * two quorums if there are that many. The labels are in the past tense, because a server may have
  * replaced its vote since, and name the attempt, because two attempts may propose the same value.
  */
-function groupsAt({ playback: { world }, detail, state }: Point): Group[] {
-  const groups = state.rounds.flatMap((proposal, round): Group[] => {
+function groupsAt({ playback: { model: world }, detail, state }: Point): VoteGroup[] {
+  const groups = state.rounds.flatMap((proposal, round): VoteGroup[] => {
     if (proposal === null || proposal.acceptedBy.length === 0) return [];
     const { value, acceptedBy: uids } = proposal;
-    const owner = VALUE_OWNERS.get(value) as Uid;
-    const isQuorum = uids.length >= world.quorum;
-    const id = world.idOf(round);
+    const owner = PROPOSER_BY_VALUE.get(value) as Uid;
+    const isQuorum = uids.length >= world.acceptQuorum;
+    const id = world.idOfRound(round);
     const name = detail.showsIds ? `“${value}” under ${formatId(id)}` : `${id.uid}’s “${value}”`;
     return [{ kind: 'accepted', uids, owner, label: `${name} got votes from`, isQuorum }];
   });

@@ -2,28 +2,28 @@
 import type { Uid } from '../../composable-paxos.ts';
 import type { Scene } from '../playground/scene.ts';
 import type { Round } from './checker.ts';
-import { type Moment, playbackMoments } from './moments.ts';
-import type { Detail } from './narration.ts';
+import { type Frame, playbackFrames } from './moments.ts';
+import type { DetailLevel } from './narration.ts';
 import {
   chosenValues,
+  completesQuorum,
   type Ending,
-  isDecidingVote,
   type Playback,
   type PlaybackEvent,
 } from './playback.ts';
-import { findTurningPoint } from './replay.ts';
-import { withAnswerTo, withoutNextMessage } from './scenes.ts';
+import { findDivergence } from './replay.ts';
+import { withoutNextMessage, withReplyInFlight } from './scenes.ts';
 import { formatNameList } from './transcript.ts';
 
 export type Tone = 'neutral' | 'good' | 'bad';
 
-export interface StagePicture {
+export interface ClusterPicture {
   readonly kind: 'stage';
   readonly scene: Scene;
   /** How the schedule has ended, or null while it is still playing. */
   readonly ending: Ending | null;
   /** The server at which a changed rule has just taken effect, or null. */
-  readonly turningServer: Uid | null;
+  readonly divergingServer: Uid | null;
 }
 
 /** The pictures other than the stage. */
@@ -47,7 +47,7 @@ export interface Screen {
   readonly takeaway: string;
   /** Explains a term, or a part of the picture. May be empty. */
   readonly note: string;
-  readonly picture: StagePicture | Illustration;
+  readonly picture: ClusterPicture | Illustration;
   /** The answers to choose from, if the title is a question. */
   readonly answers: readonly AnswerOnScreen[];
   /** The label of the main button, or null if the reader has to wait. */
@@ -60,7 +60,7 @@ export interface Walkthrough {
   /** The index of the current screen. */
   readonly index: number;
   /** The position as written in URLs, after `#invent=`. A final `:3` is the index. */
-  readonly address: string;
+  readonly urlPosition: string;
   readonly canGoBack: boolean;
   advance(): void;
   back(): void;
@@ -82,9 +82,13 @@ const NO_EXTRAS = { tone: 'neutral', takeaway: '', note: '', answers: [] } as co
 const NACK_NOTE = 'A refusal is called a *nack*, short for negative acknowledgement.';
 
 /** Returns one screen per press. The title reveals the ending only when the picture shows it. */
-export function playbackScreens(playback: Playback, detail: Detail, captions: Captions): Screen[] {
+export function playbackScreens(
+  playback: Playback,
+  detail: DetailLevel,
+  captions: Captions,
+): Screen[] {
   const { title, opening, takeaway, next } = captions;
-  return playbackMoments(playback, detail).map((moment) => {
+  return playbackFrames(playback, detail).map((moment) => {
     if (moment.next === null) return { ...endingScreen(playback, moment), takeaway, next };
     const narration = moment.told === '' ? opening : moment.told;
     return { ...NO_EXTRAS, title, narration, picture: stagePicture(moment), next: moment.next };
@@ -106,18 +110,18 @@ export interface ReplayCaptions {
 export function replayScreens(
   original: Playback,
   replay: Playback,
-  detail: Detail,
+  detail: DetailLevel,
   { opening, takeaway, next }: ReplayCaptions,
 ): Screen[] {
-  const moments = playbackMoments(replay, detail);
-  const last = moments.at(-1) as Moment;
+  const moments = playbackFrames(replay, detail);
+  const last = moments.at(-1) as Frame;
   const ending = { ...endingScreen(replay, last), takeaway, next };
-  const turningPoint = findTurningPoint(original, replay);
+  const turningPoint = findDivergence(original, replay);
   if (turningPoint === null) {
     return [{ ...ending, narration: `The same schedule still fails. ${last.told}` }];
   }
   const index = moments.findIndex(({ events }) => events.includes(turningPoint.event));
-  const [before, after] = moments.slice(index - 1) as [Moment, Moment];
+  const [before, after] = moments.slice(index - 1) as [Frame, Frame];
   const where = index === 1 ? 'from its start' : 'paused just before your rule takes effect';
   const paused: Screen = {
     ...NO_EXTRAS,
@@ -126,14 +130,14 @@ export function replayScreens(
     picture: stagePicture(before),
     next: before.next,
   };
-  const scene = withAnswerTo(replay, detail, after.scene, turningPoint.event);
+  const scene = withReplyInFlight(replay, detail, after.scene, turningPoint.event);
   const turned: Screen = {
     title: 'Your rule makes the difference',
     tone: 'good',
     narration: after.told,
-    takeaway: turningPoint.before,
+    takeaway: turningPoint.oldBehaviourText,
     note: scene.messages.some(({ type }) => type === 'nack') ? NACK_NOTE : '',
-    picture: { ...stagePicture(after), scene, turningServer: turningPoint.event.server },
+    picture: { ...stagePicture(after), scene, divergingServer: turningPoint.event.server },
     answers: [],
     next: after === last ? 'See the result' : 'Play the rest',
   };
@@ -163,12 +167,12 @@ export function illustratedScreen(
   return { ...NO_EXTRAS, ...texts, picture: { kind } };
 }
 
-function stagePicture({ scene }: Moment): StagePicture {
-  return { kind: 'stage', scene, ending: null, turningServer: null };
+function stagePicture({ scene }: Frame): ClusterPicture {
+  return { kind: 'stage', scene, ending: null, divergingServer: null };
 }
 
-function endingScreen(playback: Playback, last: Moment): Omit<Screen, 'next'> {
-  const { ending, world, events } = playback;
+function endingScreen(playback: Playback, last: Frame): Omit<Screen, 'next'> {
+  const { ending, model: world, events } = playback;
   const titles: Record<Ending, string> = {
     agreed: `Only “${chosenValues(world, events)[0]}” gets the seat`,
     conflict: 'The seat is sold twice',
@@ -183,8 +187,10 @@ function endingScreen(playback: Playback, last: Moment): Omit<Screen, 'next'> {
   };
 }
 
-function describeAgreement({ world, events }: Playback): string {
-  const { after, round } = events.find((event) => isDecidingVote(world, event)) as PlaybackEvent;
+function describeAgreement({ model: world, events }: Playback): string {
+  const { stateAfter: after, round } = events.find((event) =>
+    completesQuorum(world, event),
+  ) as PlaybackEvent;
   const { value, acceptedBy } = after.rounds[round] as Round;
   const voters = formatNameList(acceptedBy);
   return `In the end “${value}” is chosen, by ${voters}, and no other value is.`;

@@ -2,17 +2,17 @@
  * The content of the guided tour from a plain vote to Paxos. Each chapter shows one failure and
  * asks one question about it. The schedules are fixed, so that each isolates one idea,
  * but what happens in them is computed by playing them under the reader's rules. After changing a
- * schedule, check the screen indexes in `texts` and `questionPicture`.
+ * schedule, check the screen indexes in `texts` and `questionPictureIndex`.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Protocol, Step } from './checker.ts';
-import { answerOf, buildProtocol, type Decision, PLAIN_VOTE } from './choices.ts';
-import { type Detail, FULL_DETAIL } from './narration.ts';
+import { answerOf, buildProtocol, type DesignDecision, NAIVE_DESIGN } from './choices.ts';
+import { type DetailLevel, FULL_DETAIL } from './narration.ts';
 import type { Schedule } from './playback.ts';
 import type { Screen } from './screens.ts';
 
 /** A schedule that breaks a protocol, with the texts around it. */
-export interface Failure extends Schedule {
+export interface FailingSchedule extends Schedule {
   readonly name: string;
   readonly opening: string;
   readonly takeaway: string;
@@ -28,46 +28,46 @@ export interface TourAnswer {
   /** The decisions that the answer replaces. */
   readonly rules: Partial<Protocol>;
   /** What the page must show from now on, to explain these rules. */
-  readonly detail: Detail;
+  readonly detail: DetailLevel;
   /** Introduces the terms that the replay uses. */
   readonly opening?: string;
   /** The conclusion of the replay. */
   readonly takeaway: string;
   /** For a wrong answer that stops the chapter's failure: the failure that it causes instead. */
-  readonly failure?: Failure;
+  readonly failure?: FailingSchedule;
   readonly texts?: ScreenTexts;
 }
 
 export interface Chapter {
   /** The chapter's name in URLs. */
   readonly key: string;
-  readonly failure: Failure;
+  readonly failure: FailingSchedule;
   readonly question: string;
   /** The index of the screen whose picture the question is about. Defaults to the last one. */
-  readonly questionPicture?: number;
+  readonly questionPictureIndex?: number;
   readonly texts?: ScreenTexts;
   readonly answers: readonly TourAnswer[];
   /** The key of the answer that leads to the next chapter. */
   readonly solution: string;
 }
 
-const VOTES_ONLY: Detail = { showsPrepare: false, showsIds: false, showsPromises: false };
-const WITHOUT_IDS: Detail = { showsPrepare: true, showsIds: false, showsPromises: false };
-const WITHOUT_PROMISES: Detail = { showsPrepare: true, showsIds: true, showsPromises: false };
+const VOTES_ONLY: DetailLevel = { showsPrepare: false, showsIds: false, showsPromises: false };
+const WITHOUT_IDS: DetailLevel = { showsPrepare: true, showsIds: false, showsPromises: false };
+const WITHOUT_PROMISES: DetailLevel = { showsPrepare: true, showsIds: true, showsPromises: false };
 
 const ask = (round: number, ...asked: Uid[]): Step => ({ round, asked });
 const accept = (round: number, acceptor: Uid): Step => ({ round, acceptor });
 
 /** Returns one of the answers of `choices.ts` as a change to a protocol. */
-function rule(decision: Decision, key: string): Partial<Protocol> {
-  return { [decision]: answerOf({ ...PLAIN_VOTE, [decision]: key }, decision).decide };
+function rule(decision: DesignDecision, key: string): Partial<Protocol> {
+  return { [decision]: answerOf({ ...NAIVE_DESIGN, [decision]: key }, decision).decide };
 }
 
-const SERVER_DOWN: Failure = {
+const SERVER_DOWN: FailingSchedule = {
   name: 'A server is down',
   proposers: 'AB',
   steps: [],
-  down: 'C',
+  crashedServer: 'C',
   opening: 'Every server must now take part. But servers crash.',
   takeaway: 'One crash stops all sales. The point of three servers is to survive the loss of one.',
 };
@@ -82,7 +82,7 @@ const QUORUM: Chapter = {
     name: 'One vote is enough',
     proposers: 'AB',
     steps: [ask(0, 'A'), accept(0, 'A'), ask(1, 'B'), accept(1, 'B')],
-    down: null,
+    crashedServer: null,
     opening:
       'A server *proposes* its customer’s name as the value to agree on. The simplest rule: a ' +
       'value is *chosen*, and gets the seat, as soon as one server accepts it.',
@@ -138,7 +138,7 @@ const ASK_FIRST: Chapter = {
       ...[ask(0, 'A', 'C'), accept(0, 'A'), accept(0, 'C')],
       ...[ask(1, 'B', 'C'), accept(1, 'B'), accept(1, 'C')],
     ],
-    down: null,
+    crashedServer: null,
     opening: 'A value now needs two votes. This time A is quick, and B hears nothing of it.',
     takeaway: 'C was in both majorities. It knew about “plum”, but B never found out.',
   },
@@ -159,7 +159,7 @@ const ASK_FIRST: Chapter = {
         name: 'A split vote',
         proposers: 'AB',
         steps: [ask(0, 'A', 'C'), accept(0, 'A'), ask(1, 'B', 'C'), accept(1, 'B')],
-        down: 'C',
+        crashedServer: 'C',
         opening: 'No server ever changes its vote. What if the votes are split?',
         takeaway: 'A and B are tied for ever. Servers must be able to change their votes.',
       },
@@ -192,12 +192,12 @@ const PROMISE: Chapter = {
       ...[ask(0, 'A', 'C'), accept(0, 'A'), ask(1, 'B', 'C'), accept(1, 'B')],
       ...[accept(0, 'C'), accept(1, 'C')],
     ],
-    down: null,
+    crashedServer: null,
     opening: 'Proposers now ask first. But the network may delay a message for any length of time.',
     takeaway: 'C told B that it had accepted nothing. Then the late “plum” made that answer false.',
   },
   question: 'Rewind: C told B it had no value, then accepted “plum”. How do you prevent that?',
-  questionPicture: 3,
+  questionPictureIndex: 3,
   texts: {
     5: {
       narration:
@@ -219,7 +219,7 @@ const PROMISE: Chapter = {
         name: 'The proposer crashes',
         proposers: 'AB',
         steps: [ask(0, 'A', 'C')],
-        down: 'A',
+        crashedServer: 'A',
         opening: 'C answers one proposer only. What if that proposer never finishes?',
         takeaway: 'C waits for A for ever. A newer attempt must be able to take over.',
       },
@@ -256,12 +256,12 @@ const HIGHEST_ID: Chapter = {
       ...[ask(1, 'B', 'C'), accept(1, 'B'), accept(1, 'C')],
       ...[ask(2, 'A', 'C'), accept(2, 'A'), accept(2, 'C')],
     ],
-    down: null,
+    crashedServer: null,
     opening: 'Servers now keep their promises. This time A’s first attempt stalls, and A retries.',
     takeaway: '“pear” was already chosen. A found both values, and adopted the wrong one.',
   },
   question: 'Rewind: A finds “plum” 2.A and “pear” 3.B. Which one must it propose?',
-  questionPicture: 3,
+  questionPictureIndex: 3,
   texts: {
     0: {
       note:
@@ -336,12 +336,12 @@ const ACCEPT_PROMISES: Chapter = {
       ...[ask(0, 'A', 'B'), ask(1, 'A', 'B'), accept(1, 'B'), accept(1, 'C'), accept(0, 'C')],
       ...[ask(2, 'A', 'C'), accept(2, 'A'), accept(2, 'C')],
     ],
-    down: null,
+    crashedServer: null,
     opening: 'One gap is left. Watch C: nobody asks it at first, so it promises nothing.',
     takeaway: 'Earlier, C let the late “plum” overwrite “pear”, so A never found the chosen value.',
   },
   question: 'Rewind: C replaced “pear” 3.B with the older “plum” 2.A. How do you prevent that?',
-  questionPicture: 4,
+  questionPictureIndex: 4,
   texts: {
     1: {
       note:
@@ -399,8 +399,8 @@ export const CHAPTERS: readonly Chapter[] = [
 ];
 
 /** Returns the protocol and the detail after the first `solved` chapters. */
-export function rulesAfter(solved: number): { protocol: Protocol; detail: Detail } {
-  let rules = { protocol: buildProtocol(PLAIN_VOTE), detail: VOTES_ONLY };
+export function rulesAfterChapters(solved: number): { protocol: Protocol; detail: DetailLevel } {
+  let rules = { protocol: buildProtocol(NAIVE_DESIGN), detail: VOTES_ONLY };
   for (const { answers, solution } of CHAPTERS.slice(0, solved)) {
     const answer = answers.find(({ key }) => key === solution) as TourAnswer;
     rules = { protocol: { ...rules.protocol, ...answer.rules }, detail: answer.detail };

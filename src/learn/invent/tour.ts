@@ -1,5 +1,5 @@
 /** The reader's position in the guided tour, and the screens around it. */
-import { ALL_CHOICES } from './choices.ts';
+import { ALL_DESIGNS } from './choices.ts';
 import { FINALE_SCREENS } from './finale.ts';
 import { play } from './playback.ts';
 import {
@@ -14,7 +14,7 @@ import {
 import {
   CHAPTERS,
   type Chapter,
-  rulesAfter,
+  rulesAfterChapters,
   type ScreenTexts,
   type TourAnswer,
 } from './tour-chapters.ts';
@@ -24,7 +24,7 @@ const PROBLEM_SCREEN = illustratedScreen('problem', {
   narration:
     '“plum” and “pear” book the last seat at the same moment, through different servers. The ' +
     'three servers must agree on who gets it, even if messages are late or one server crashes.',
-  takeaway: `There are ${ALL_CHOICES.length} ways for them to vote. One works. Can you find it?`,
+  takeaway: `There are ${ALL_DESIGNS.length} ways for them to vote. One works. Can you find it?`,
   next: 'Try the simplest way',
 });
 
@@ -58,14 +58,14 @@ export class Tour implements Walkthrough {
     this.#goTo(START, null, 0);
   }
 
-  get address(): string {
+  get urlPosition(): string {
     const answer = this.#answer === null ? '' : `/${this.#answer.key}`;
     const index = this.index === 0 ? '' : `:${this.index}`;
     return `tour/${SECTION_KEYS[this.#chapterIndex - START]}${answer}${index}`;
   }
 
   /** The number of chapters solved. A solution counts once its replay has ended. */
-  get solved(): number {
+  get solvedChapterCount(): number {
     const isJustSolved = this.#isSolution && this.index === this.screens.length - 1;
     return Math.max(0, this.#chapterIndex) + Number(isJustSolved);
   }
@@ -118,8 +118,14 @@ export class Tour implements Walkthrough {
 
 /** Returns the screens that play a chapter's failure, followed by its question. */
 function failureScreens(chapterIndex: number, failedAnswers: ReadonlySet<TourAnswer>): Screen[] {
-  const { failure, question, questionPicture, answers, texts } = CHAPTERS[chapterIndex] as Chapter;
-  const { protocol, detail } = rulesAfter(chapterIndex);
+  const {
+    failure,
+    question,
+    questionPictureIndex: questionPicture,
+    answers,
+    texts,
+  } = CHAPTERS[chapterIndex] as Chapter;
+  const { protocol, detail } = rulesAfterChapters(chapterIndex);
   const captions = { ...failure, title: failure.name, next: 'Fix it' };
   const screens = playbackScreens(play(protocol, failure), detail, captions);
   const options = answers.map((answer) => {
@@ -133,7 +139,7 @@ function failureScreens(chapterIndex: number, failedAnswers: ReadonlySet<TourAns
 /** Returns the screens that replay the failure with an answer, and then any failure it causes. */
 function answerScreens(chapterIndex: number, answer: TourAnswer): Screen[] {
   const chapter = CHAPTERS[chapterIndex] as Chapter;
-  const { protocol } = rulesAfter(chapterIndex);
+  const { protocol } = rulesAfterChapters(chapterIndex);
   const { rules, detail, opening = '', takeaway, failure, texts } = answer;
   const changed = { ...protocol, ...rules };
   const retry = 'Try another answer';

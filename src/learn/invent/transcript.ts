@@ -3,9 +3,9 @@
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/line-content.ts';
-import type { Memory, State, Step, World } from './checker.ts';
+import type { ClusterModel, Memory, State, Step } from './checker.ts';
 import { type FinalAttempt, simulateFinalAttempt } from './final-attempt.ts';
-import type { Fault } from './trials.ts';
+import type { Counterexample } from './trials.ts';
 
 /** One line of output from one server. */
 export interface TranscriptLine {
@@ -44,16 +44,16 @@ export function formatNameList(names: readonly string[]): string {
 }
 
 /** Describes the failure in one sentence. */
-export function describeFault({ chosen, down }: Fault): string {
+export function describeCounterexample({ chosen, down }: Counterexample): string {
   if (down !== null) return `${down} is down, and nothing can be chosen any more`;
   const [first, second] = chosen;
   return `"${first}" is chosen, and then "${second}"`;
 }
 
 /** Returns the lines of each step. If a server is down, appends the others' failed last attempt. */
-export function faultTranscript(fault: Fault): TranscriptLine[][] {
+export function counterexampleTranscript(fault: Counterexample): TranscriptLine[][] {
   const { world, schedule, down } = fault;
-  let before = world.start;
+  let before = world.initialState;
   const lines = schedule.map(({ step, state }) => {
     const stepLines = stepTranscript(world, before, step, state);
     before = state;
@@ -65,12 +65,12 @@ export function faultTranscript(fault: Fault): TranscriptLine[][] {
 }
 
 export function stepTranscript(
-  world: World,
+  world: ClusterModel,
   before: State,
   step: Step,
   after: State,
 ): TranscriptLine[] {
-  const proposalId = world.idOf(step.round);
+  const proposalId = world.idOfRound(step.round);
   const { uid } = proposalId;
   const id = formatId(proposalId);
   const value = after.rounds[step.round]?.value;
@@ -98,13 +98,13 @@ export function stepTranscript(
     words: `yes: I accept "${value}"`,
   };
   const acceptedBy = after.rounds[step.round]?.acceptedBy ?? [];
-  if (acceptedBy.length !== world.quorum) return [accepted];
+  if (acceptedBy.length !== world.acceptQuorum) return [accepted];
   const words = `★ "${value}" is CHOSEN: ${formatNameList(acceptedBy)} accepted it`;
   return [accepted, { uid: acceptor, direction: '·', verb: 'chosen', id, words }];
 }
 
 function promiseLine(
-  world: World,
+  world: ClusterModel,
   { memories }: State,
   uid: Uid,
   proposer: Uid,
@@ -120,9 +120,9 @@ function promiseLine(
 }
 
 /** Explains why the other servers cannot finish without the one that is down. */
-export function explainLivenessFailure(fault: Fault, down: Uid): string {
+export function explainLivenessFailure(fault: Counterexample, down: Uid): string {
   const { up, id, promisedBy, value, acceptedBy } = simulateFinalAttempt(fault, down);
-  const { quorum } = fault.world;
+  const { acceptQuorum: quorum } = fault.world;
   const survivorsText = `${formatNameList(up)} are left`;
   if (quorum > up.length) return `${survivorsText}, and ${quorum} must say yes.`;
   const agreeing = value === null ? promisedBy : acceptedBy;
@@ -134,7 +134,11 @@ export function explainLivenessFailure(fault: Fault, down: Uid): string {
   return `${survivorsText}. ${id.uid} ${attemptText}, but ${refusal}.`;
 }
 
-function finalAttemptLines(world: World, state: State, attempt: FinalAttempt): TranscriptLine[] {
+function finalAttemptLines(
+  world: ClusterModel,
+  state: State,
+  attempt: FinalAttempt,
+): TranscriptLine[] {
   const { down, up, promisedBy, value, acceptedBy } = attempt;
   const { uid } = attempt.id;
   const id = formatId(attempt.id);
@@ -176,10 +180,11 @@ function finalAttemptLines(world: World, state: State, attempt: FinalAttempt): T
 }
 
 /** Formats a number as a proposal id. A user's protocol may store a number that is not an id. */
-function formatIdNumber(world: World, number: number): string {
-  const id = world.idOf(number - world.firstId);
+function formatIdNumber(world: ClusterModel, number: number): string {
+  const id = world.idOfRound(number - world.firstId);
   return id.uid === '' ? `${number}` : formatId(id);
 }
 
-const otherServers = (world: World, uid: Uid) => world.servers.filter((other) => other !== uid);
+const otherServers = (world: ClusterModel, uid: Uid) =>
+  world.servers.filter((other) => other !== uid);
 const formatRecipients = (uids: readonly Uid[]) => (uids.length === 0 ? '·' : `→${uids.join('')}`);

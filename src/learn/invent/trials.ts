@@ -3,12 +3,12 @@
  * Passing them is not a proof: it covers only the states that were explored.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import { type Protocol, type State, type Step, search, World } from './checker.ts';
+import { ClusterModel, type Protocol, type State, type Step, search } from './checker.ts';
 
 /** One model to check, and the properties to check in it. */
 export interface Trial {
   readonly name: string;
-  /** The proposer of each round: see `World`. */
+  /** The proposer of each round: see `ClusterModel`. */
   readonly proposers: string;
   /** Whether to check, too, that a value can still be chosen with any one server down. */
   readonly isOneDown: boolean;
@@ -23,8 +23,8 @@ export const TRIALS: readonly Trial[] = [
 ];
 
 /** A failed trial: two values are chosen (safety), or none can be (liveness). */
-export interface Fault {
-  readonly world: World;
+export interface Counterexample {
+  readonly world: ClusterModel;
   /** A shortest counterexample: each step, and the state after it. */
   readonly schedule: readonly { readonly step: Step; readonly state: State }[];
   /** The two chosen values, in the order they were chosen. Empty for a liveness failure. */
@@ -33,30 +33,30 @@ export interface Fault {
   readonly down: Uid | null;
 }
 
-export interface Outcome {
+export interface TrialOutcome {
   readonly trial: Trial;
   /** The number of distinct states that the search has seen. */
   readonly states: number;
-  readonly fault: Fault | null;
+  readonly fault: Counterexample | null;
 }
 
 /** Model-checks the protocol in one trial. */
-export function runTrial(protocol: Protocol, trial: Trial): Outcome {
-  const world = new World(protocol, trial.proposers);
-  const hasTwoChosen = (state: State) => world.chosen(state).length > 1;
+export function runTrial(protocol: Protocol, trial: Trial): TrialOutcome {
+  const world = new ClusterModel(protocol, trial.proposers);
+  const hasTwoChosen = (state: State) => world.chosenValues(state).length > 1;
   const isViolation = (state: State) =>
-    hasTwoChosen(state) || (trial.isOneDown && world.missed(state) !== null);
+    hasTwoChosen(state) || (trial.isOneDown && world.findBlockingCrash(state) !== null);
   const { states, schedule } = search(world, isViolation);
   if (schedule === null) return { trial, states, fault: null };
 
-  const state = schedule.at(-1)?.state ?? world.start;
-  const chosen = [...new Set(schedule.flatMap((entry) => world.chosen(entry.state)))];
-  const down = hasTwoChosen(state) ? null : world.missed(state);
+  const state = schedule.at(-1)?.state ?? world.initialState;
+  const chosen = [...new Set(schedule.flatMap((entry) => world.chosenValues(entry.state)))];
+  const down = hasTwoChosen(state) ? null : world.findBlockingCrash(state);
   return { trial, states, fault: { world, schedule, chosen, down } };
 }
 
 /** Runs the trials in order, and stops after the first failure. */
-export function* runAllTrials(protocol: Protocol): Generator<Outcome> {
+export function* runAllTrials(protocol: Protocol): Generator<TrialOutcome> {
   for (const trial of TRIALS) {
     const outcome = runTrial(protocol, trial);
     yield outcome;

@@ -2,13 +2,13 @@
  * Automatic play. Each message in flight is delivered after a pseudo-random delay, and timers fire
  * in between. The output is ordinary story commands, the same that a user would have given.
  *
- * A `Stage` is a snapshot of the simulated cluster, and a `Flight` is a message in flight.
+ * A `ClusterSnapshot` is a snapshot of the simulated cluster, and a `InFlightMessage` is a message in flight.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { Random } from '../simulation/random.ts';
-import type { Flight, Stage } from './stage.ts';
+import type { ClusterSnapshot, InFlightMessage } from './stage.ts';
 
 const MIN_DELAY_MS = 20;
 const MAX_DELAY_MS = 80;
@@ -26,10 +26,10 @@ export class Autopilot {
    * Returns the commands for the next step: a `wait`, a `deliver`, or both. Returns none if no
    * message is in flight and no timer is pending.
    */
-  next(stage: Stage): readonly string[] {
+  next(stage: ClusterSnapshot): readonly string[] {
     const { flights, nowMs, nextTimerMs } = stage;
     this.#drawDelays(flights, nowMs);
-    const dueMs = (flight: Flight) => this.#dueMs.get(flightKey(flight)) ?? nowMs;
+    const dueMs = (flight: InFlightMessage) => this.#dueMs.get(flightKey(flight)) ?? nowMs;
     const [first] = flights.toSorted((a, b) => dueMs(a) - dueMs(b));
     const timerMs = nextTimerMs === null ? Number.POSITIVE_INFINITY : Math.ceil(nextTimerMs);
     const waitMs = first === undefined ? timerMs : Math.ceil(dueMs(first) - nowMs);
@@ -40,7 +40,7 @@ export class Autopilot {
     return waitMs > 0 ? [`wait ${waitMs}`, deliver] : [deliver];
   }
 
-  #drawDelays(flights: readonly Flight[], nowMs: number): void {
+  #drawDelays(flights: readonly InFlightMessage[], nowMs: number): void {
     const dueMs = new Map<string, number>();
     for (const flight of flights) {
       const key = flightKey(flight);
@@ -53,7 +53,7 @@ export class Autopilot {
   }
 }
 
-function flightKey({ from, to, seq }: Flight): string {
+function flightKey({ from, to, seq }: InFlightMessage): string {
   return `${from ?? ''}->${to} ${seq}`;
 }
 

@@ -12,13 +12,16 @@ import { type ProposalId, quorumOf, type Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/event-text.ts';
 import { formatUnquotedValue } from './labels.ts';
 import type { ChosenSlot } from './scene.ts';
-import type { Stage } from './stage.ts';
+import type { ClusterSnapshot } from './stage.ts';
 
 /**
  * Returns one slot for each instance in which a value is chosen, followed by the next instance
  * once a server has opened it. A leaderless cluster gets an open slot only at the start.
  */
-export function findChosenSlots(events: readonly TraceEvent[], stage: Stage): ChosenSlot[] {
+export function findChosenSlots(
+  events: readonly TraceEvent[],
+  stage: ClusterSnapshot,
+): ChosenSlot[] {
   const slots = [...findChosenLinks(events, stage)]
     .map(([number, links]) => ({ number, values: links.map(formatChosenLink) }))
     .sort((a, b) => a.number - b.number);
@@ -36,7 +39,7 @@ export function findChosenSlots(events: readonly TraceEvent[], stage: Stage): Ch
  */
 function findChosenLinks(
   events: readonly TraceEvent[],
-  { uids, hasMembers }: Stage,
+  { uids, hasMembers }: ClusterSnapshot,
 ): ReadonlyMap<number, readonly Link[]> {
   const chosen = new Map<number, readonly Link[]>();
   const acceptorsByProposal = new Map<string, Set<Uid>>();

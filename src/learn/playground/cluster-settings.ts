@@ -1,12 +1,12 @@
 /**
  * The cluster configuration of a story, including any rule that is broken on purpose.
  *
- * A story is a script of simulator commands. A `Break` is a variant of the server with one rule
+ * A story is a script of simulator commands. A `Bug` is a variant of the server with one rule
  * disabled.
  */
-import { findBreak } from '../simulation/broken/all.ts';
-import type { Break } from '../simulation/broken/layers.ts';
-import type { Item } from './script.ts';
+import { findBug } from '../simulation/broken/all.ts';
+import type { Bug } from '../simulation/broken/layers.ts';
+import type { ScriptItem } from './script.ts';
 
 export interface ClusterSettings {
   readonly servers: number;
@@ -24,11 +24,11 @@ export interface ClusterSettings {
   /** The random seed for timers and delays, or null if the story does not set one. */
   readonly seed: string | null;
   /** The rule that is broken on purpose, or null. */
-  readonly broken: Break | null;
+  readonly broken: Bug | null;
 }
 
 /** Reads the configuration from a script. Returns null if it has no `cluster` command. */
-export function parseClusterSettings(script: readonly Item[]): ClusterSettings | null {
+export function parseClusterSettings(script: readonly ScriptItem[]): ClusterSettings | null {
   const commands = script.flatMap(({ kind, text }) => (kind === 'command' ? [text] : []));
   const cluster = commands.find((text) => text.startsWith('cluster '));
   if (cluster === undefined) return null;
@@ -44,7 +44,7 @@ export function parseClusterSettings(script: readonly Item[]): ClusterSettings |
     leases: cluster.includes(' with leases'),
     members: founders !== null,
     seed: / seed ([0-9]+)$/.exec(cluster)?.[1] ?? null,
-    broken: findBreak(breakName),
+    broken: findBug(breakName),
   };
 }
 

@@ -8,22 +8,22 @@
  * simulation. In that case the result has a seed but no story.
  *
  * A story is a script of simulator commands. A schedule is the list of client actions and faults
- * that a seed generates. A `Break` is a variant of the server with one rule disabled. A turn is a
+ * that a seed generates. A `Bug` is a variant of the server with one rule disabled. A turn is a
  * server's handling of one message or timer.
  */
 
 import type { MembersChange } from '../../beyond/store/messages.ts';
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import type { Break } from '../simulation/broken/layers.ts';
+import type { Bug } from '../simulation/broken/layers.ts';
 import { generateScheduleFor } from '../simulation/generate-schedule.ts';
 import { minimise } from '../simulation/minimise.ts';
 import { storyCommandsFor } from '../simulation/nemesis.ts';
 import { run, type Variant } from '../simulation/run.ts';
 import type { Schedule } from '../simulation/schedule.ts';
 import { escapeStoryValue } from '../simulation/story/escaping.ts';
-import { StoryTeller } from '../simulation/story/story.ts';
-import { readScript, writeScript } from './script.ts';
+import { StoryInterpreter } from '../simulation/story/story.ts';
+import { formatScript, parseScript } from './script.ts';
 import { ordinal } from './stage.ts';
 
 const RUN_SECONDS = 60;
@@ -42,11 +42,7 @@ export interface FoundViolation {
  * is violated. Calls `onViolation` as soon as a violation is found, before the schedule is
  * minimised, which may take longer than the whole search so far.
  */
-export function trySeed(
-  broken: Break,
-  seed: number,
-  onViolation = () => {},
-): FoundViolation | null {
+export function trySeed(broken: Bug, seed: number, onViolation = () => {}): FoundViolation | null {
   const { servers, faults, invariants } = broken;
   const fullSchedule = generateScheduleFor(broken, seed, servers, RUN_SECONDS, faults);
   const findViolation = (schedule: Schedule) => {
@@ -72,13 +68,13 @@ export function trySeed(
 
 /** Cuts a story off after it first violates one of `invariants`. Returns null if it never does. */
 function truncateAfterViolation(story: string, invariants: readonly number[]): string | null {
-  const teller = new StoryTeller();
-  const items = readScript(story);
+  const teller = new StoryInterpreter();
+  const items = parseScript(story);
   for (const [index, { text }] of items.entries()) {
     // Executes the command.
-    teller.obey(text);
+    teller.execute(text);
     if (teller.violations.some(({ invariant }) => invariants.includes(invariant))) {
-      return writeScript(items.slice(0, index + 1));
+      return formatScript(items.slice(0, index + 1));
     }
   }
   return null;

@@ -6,7 +6,7 @@
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
 import { commands, eventsOfKind, type Goal } from './goal.ts';
 
-export const PART_THREE_GOALS: readonly Goal[] = [
+export const LEADERLESS_GOALS: readonly Goal[] = [
   {
     name: 'circle',
     level: 2,

@@ -112,7 +112,7 @@ function isUpdateAfter(
   );
 }
 
-export const PART_TWO_GOALS: readonly Goal[] = [
+export const STORE_GOALS: readonly Goal[] = [
   {
     name: 'snapshot',
     level: 2,

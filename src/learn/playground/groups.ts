@@ -11,13 +11,13 @@ import { askerOf } from '../../chain.ts';
 import { compareProposalIds, type ProposalId, quorumOf, type Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/event-text.ts';
 import { formatShortValue, withCurlyQuotes } from './labels.ts';
-import type { Group } from './scene.ts';
+import type { VoteGroup } from './scene.ts';
 
 /** More groups would be hard to tell apart on the stage. */
 const MAX_GROUPS = 2;
 
 /** One server's promise or acceptance. */
-interface Answer extends Pick<Group, 'kind' | 'owner' | 'label'> {
+interface Answer extends Pick<VoteGroup, 'kind' | 'owner' | 'label'> {
   readonly instanceNumber: number;
   readonly uid: Uid;
   /** Null in a leaderless cluster, where several instances run at the same time. */
@@ -25,13 +25,13 @@ interface Answer extends Pick<Group, 'kind' | 'owner' | 'label'> {
 }
 
 /** A group that is still being collected, with the id of its latest answer. */
-type PendingGroup = Omit<Group, 'isQuorum'> & Pick<Answer, 'id'>;
+type PendingGroup = Omit<VoteGroup, 'isQuorum'> & Pick<Answer, 'id'>;
 
 /** Returns the groups to draw. `uids` are all servers of the cluster. */
 export function findVoteGroups(
   events: readonly TraceEvent[],
   uids: readonly Uid[],
-): readonly Group[] {
+): readonly VoteGroup[] {
   const groups = new Map<string, PendingGroup>();
   const answers = latestAnswers(events);
   let latest: ProposalId | null = null; // the highest id under which a value was accepted

@@ -2,15 +2,15 @@
  * Detects idle traffic: the sync requests that servers keep exchanging when all are caught up. A
  * user should not have to step through them.
  *
- * A sync request asks a peer whether it is ahead. A `Stage` is a snapshot of the cluster, with one
- * card per server, and a `Flight` is a message in flight.
+ * A sync request asks a peer whether it is ahead. A `ClusterSnapshot` is a snapshot of the cluster, with one
+ * card per server, and a `InFlightMessage` is a message in flight.
  */
-import type { Flight, Stage } from './stage.ts';
+import type { ClusterSnapshot, InFlightMessage } from './stage.ts';
 
 /** Returns true for a sync request whose receiver is not ahead of the sender. */
 export function isIdleSyncRequest(
-  { message, to }: Flight,
-  { cards }: Pick<Stage, 'cards'>,
+  { message, to }: InFlightMessage,
+  { cards }: Pick<ClusterSnapshot, 'cards'>,
 ): boolean {
   if (message.type !== 'sync_request') return false;
   const receiver = cards.find(({ uid }) => uid === to);
@@ -18,7 +18,10 @@ export function isIdleSyncRequest(
 }
 
 /** Returns true for a sync request that can change nothing: no server would answer or act on it. */
-export function isPointlessSyncRequest({ message, to }: Flight, { cards }: Stage): boolean {
+export function isNoOpSyncRequest(
+  { message, to }: InFlightMessage,
+  { cards }: ClusterSnapshot,
+): boolean {
   if (message.type !== 'sync_request') return false;
   const receiver = cards.find(({ uid }) => uid === to);
   return receiver?.condition !== 'running' || receiver.instanceNumber === message.instanceNumber;
@@ -28,12 +31,12 @@ export function isPointlessSyncRequest({ message, to }: Flight, { cards }: Stage
  * Returns the oldest message in flight that is not idle traffic, or null if there is none. A step
  * delivers this message and all idle traffic before it.
  */
-export function oldestRelevantFlight(stage: Stage): Flight | null {
+export function oldestRelevantMessage(stage: ClusterSnapshot): InFlightMessage | null {
   return stage.flights.find((flight) => !isIdleSyncRequest(flight, stage)) ?? null;
 }
 
 /** Returns true if no message is in flight and the timers will produce only idle traffic. */
-export function isIdle({ cards, flights, hasLeases }: Stage): boolean {
+export function isIdle({ cards, flights, hasLeases }: ClusterSnapshot): boolean {
   const running = cards.filter(({ condition }) => condition === 'running');
   const instances = new Set(running.map(({ instanceNumber }) => instanceNumber));
   // `round` is the id of the server's own round, and `waiting` the length of its queue.

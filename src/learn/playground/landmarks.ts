@@ -2,10 +2,10 @@
  * Finds the points in a long run that the user can jump to.
  *
  * These landmarks are the first choice of a value in an instance, the start of an instance, and the
- * violation of an invariant. A moment is a snapshot of the run, and a `Place` is its position.
+ * violation of an invariant. A moment is a snapshot of the run, and a `Position` is its position.
  */
 import type { TraceEvent } from '../../beyond/trace/events.ts';
-import type { Place, StorySession } from './story-session.ts';
+import type { Position, StorySession } from './story-session.ts';
 
 export type Landmark = 'chosen' | 'instance' | 'violation';
 
@@ -13,12 +13,12 @@ export type Landmark = 'chosen' | 'instance' | 'violation';
  * Returns the position of the next such landmark after the current moment, wrapping around to the
  * first. Returns null if the run has none.
  */
-export function landmarkAfter(session: StorySession, landmark: Landmark): Place | null {
+export function landmarkAfter(session: StorySession, landmark: Landmark): Position | null {
   const { allEvents, moment } = session;
   const indices = landmarkIndices(session, landmark, allEvents);
   // `moment.events` is the number of events up to the moment that is shown.
   const next = indices.find((index) => index >= moment.events) ?? indices[0];
-  return next === undefined ? null : session.placeOf(next);
+  return next === undefined ? null : session.positionOfEvent(next);
 }
 
 function landmarkIndices(

@@ -11,14 +11,14 @@ import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
 import { formatUnquotedValue } from './labels.ts';
 import type { Instance, Votes } from './scene.ts';
-import type { Card } from './stage.ts';
+import type { ServerSnapshot } from './stage.ts';
 
 /** The number of commands that fit on the widest card. */
 const MAX_SHOWN_COMMANDS = 3;
 
 /** Returns the latest commands that a server has seen, sorted by instance number. */
 export function leaderlessChain(
-  { unfinished = [] }: Pick<Card, 'unfinished'>,
+  { unfinished = [] }: Pick<ServerSnapshot, 'unfinished'>,
   serverEvents: readonly TraceEvent[],
 ): readonly Instance[] {
   const instances = new Map<number, Instance>();
@@ -50,7 +50,10 @@ export function countVotes(
 }
 
 /** Returns the server's latest unfinished command of its own, and its accept if it has sent one. */
-function findOwnInstance({ uid, unfinished = [] }: Card, serverEvents: readonly TraceEvent[]) {
+function findOwnInstance(
+  { uid, unfinished = [] }: ServerSnapshot,
+  serverEvents: readonly TraceEvent[],
+) {
   const preAccept = serverEvents.findLast(
     (event): event is EventOf<'seen'> =>
       event.event === 'seen' && event.from === uid && unfinished.includes(event.instanceNumber),
@@ -65,7 +68,10 @@ function findOwnInstance({ uid, unfinished = [] }: Card, serverEvents: readonly 
 }
 
 /** Returns what a running server is doing, in a few words. */
-export function leaderlessHeadline(card: Card, serverEvents: readonly TraceEvent[]): string {
+export function leaderlessHeadline(
+  card: ServerSnapshot,
+  serverEvents: readonly TraceEvent[],
+): string {
   const instance = findOwnInstance(card, serverEvents);
   if (instance === null) return 'ready';
   return instance.proposed === undefined ? 'wants answers' : 'asks to accept';
@@ -76,7 +82,7 @@ export function leaderlessHeadline(card: Card, serverEvents: readonly TraceEvent
  * vote counts from the start, and the others count as their messages arrive.
  */
 export function leaderlessVotes(
-  card: Card,
+  card: ServerSnapshot,
   servers: number,
   serverEvents: readonly TraceEvent[],
 ): Votes | null {

@@ -9,7 +9,7 @@
 
 import type { Uid } from '../../composable-paxos.ts';
 import { formatMessageType } from './message-labels.ts';
-import type { Flight, Stage } from './stage.ts';
+import type { ClusterSnapshot, InFlightMessage } from './stage.ts';
 
 /** Command patterns and their button labels. The first pattern that matches wins. */
 const STEP_LABELS: readonly (readonly [RegExp, (a: string, b: string) => string])[] = [
@@ -57,21 +57,21 @@ export function formatStepLabel(commands: readonly string[]): string {
 }
 
 /** Returns the message that these commands deliver first, or null if something else comes first. */
-export function firstDeliveredFlight(
+export function firstDeliveredMessage(
   commands: readonly string[],
-  stage: Stage | null,
-): Flight | null {
+  stage: ClusterSnapshot | null,
+): InFlightMessage | null {
   const isDelivery = (command: string) => /^deliver [A-Z]/.test(command);
   const command = commands.find((text) => isDelivery(text) || /^(?:submit|start|wait) /.test(text));
   if (command === undefined || !isDelivery(command)) return null;
   const [, from, to, type] = /^deliver ([A-Z\d]+)->([A-Z\d]+) ([a-z_]+)/.exec(command) ?? [];
-  const matchesCommand = (flight: Flight) =>
+  const matchesCommand = (flight: InFlightMessage) =>
     flight.from === from && to?.includes(flight.to) === true && flight.message.type === type;
   return stage?.flights.find(matchesCommand) ?? null;
 }
 
 /** Maps each value that a client submits in these commands to the server that receives it. */
-export function parseValueOwners(commands: readonly string[]): ReadonlyMap<string, Uid> {
+export function parseSubmittedValues(commands: readonly string[]): ReadonlyMap<string, Uid> {
   return new Map(
     commands.flatMap((command) => {
       const [, uid, value] = /^(?:submit|request) ([A-Z]\d*) (?:c\d )?(.+)$/.exec(command) ?? [];

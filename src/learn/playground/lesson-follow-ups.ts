@@ -77,7 +77,7 @@ export const LESSON_FOLLOW_UPS: Readonly<Record<string, LessonFollowUp>> = {
 };
 
 /** For exercises with a broken rule: maps each goal's name to the goal that follows it. */
-export const NEXT_BROKEN_RULE_GOALS: Readonly<Record<string, string>> = {
+export const NEXT_GOAL_BY_GOAL: Readonly<Record<string, string>> = {
   'broken-word': 'two-values',
   'two-values': 'old-news',
 };

@@ -11,10 +11,10 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
 import { formatId } from '../../trace/event-text.ts';
 import { formatShortValue, withCurlyQuotes } from './labels.ts';
-import type { MessageOnStage } from './scene.ts';
-import type { Flight } from './stage.ts';
+import type { SceneMessage } from './scene.ts';
+import type { InFlightMessage } from './stage.ts';
 
-export function flightToStageMessage({ message, name, from, to }: Flight): MessageOnStage {
+export function toSceneMessage({ message, name, from, to }: InFlightMessage): SceneMessage {
   const [says, carries] = describeMessage(message);
   const id = formatMessageId(message);
   const number = 'instanceNumber' in message ? `#${message.instanceNumber}` : '';
@@ -28,7 +28,7 @@ export function flightToStageMessage({ message, name, from, to }: Flight): Messa
     // A leaderless message without a proposal id already shows its instance as its id.
     instance: id.startsWith('#') ? '' : number,
     says: withCurlyQuotes(says),
-    owner: proposalOwner({ message, from, to }),
+    owner: proposerOf({ message, from, to }),
   };
 }
 
@@ -90,7 +90,11 @@ function formatMessageId(message: Message): string {
 }
 
 /** Returns the server whose proposal the message is about, or null if it is about no proposal. */
-export function proposalOwner({ message, from, to }: Omit<Flight, 'seq' | 'name'>): Uid | null {
+export function proposerOf({
+  message,
+  from,
+  to,
+}: Omit<InFlightMessage, 'seq' | 'name'>): Uid | null {
   if ('proposalId' in message) return message.proposalId.uid;
   // In a leaderless cluster, the owner of an instance sends pre-accepts without a proposal id.
   if (message.type === 'pre_accept') return from;

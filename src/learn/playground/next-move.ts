@@ -1,21 +1,21 @@
 /**
  * Decides which move keeps a simulated cluster going, so that the main button is never useless.
  *
- * The main button of an exercise always offers a next move. A `Stage` is a snapshot of the cluster,
- * with one `Card` per server, and a `Flight` is a message in flight.
+ * The main button of an exercise always offers a next move. A `ClusterSnapshot` is a snapshot of the cluster,
+ * with one `ServerSnapshot` per server, and a `InFlightMessage` is a message in flight.
  */
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
-import { isPointlessSyncRequest } from './idle-traffic.ts';
-import type { Card, Flight, Stage } from './stage.ts';
+import { isNoOpSyncRequest } from './idle-traffic.ts';
+import type { ClusterSnapshot, InFlightMessage, ServerSnapshot } from './stage.ts';
 
-export function runningCards({ cards }: Stage): readonly Card[] {
+export function runningServers({ cards }: ClusterSnapshot): readonly ServerSnapshot[] {
   return cards.filter(({ condition }) => condition === 'running');
 }
 
 /** Returns the messages worth delivering, oldest first, with those to stopped servers last. */
-export function flightsToDeliver(stage: Stage): readonly Flight[] {
-  const running = runningCards(stage).map(({ uid }) => uid);
-  const flights = stage.flights.filter((flight) => !isPointlessSyncRequest(flight, stage));
+export function messagesToDeliver(stage: ClusterSnapshot): readonly InFlightMessage[] {
+  const running = runningServers(stage).map(({ uid }) => uid);
+  const flights = stage.flights.filter((flight) => !isNoOpSyncRequest(flight, stage));
   return [
     ...flights.filter(({ to }) => running.includes(to)),
     ...flights.filter(({ to }) => !running.includes(to)),
@@ -23,8 +23,8 @@ export function flightsToDeliver(stage: Stage): readonly Flight[] {
 }
 
 /** Returns the running servers that will act when one of their timers fires. */
-export function serversWithWork(stage: Stage): readonly Card[] {
-  const running = runningCards(stage);
+export function serversWithWork(stage: ClusterSnapshot): readonly ServerSnapshot[] {
+  const running = runningServers(stage);
   const latestInstance = Math.max(...running.map(({ instanceNumber }) => instanceNumber));
   const needsMaster = stage.hasLeases && !running.some(({ isMaster }) => isMaster);
   // `round` is the id of the server's own round, and `waiting` the length of its queue. Only
@@ -40,9 +40,9 @@ export function serversWithWork(stage: Stage): readonly Card[] {
  * Returns a command that repairs a fault, if waiting cannot help: no server is running, or a server
  * has work to do and cannot reach a quorum. Otherwise returns null.
  */
-export function repairCommand(stage: Stage): string | null {
+export function repairCommand(stage: ClusterSnapshot): string | null {
   const { cards, cuts, uids } = stage;
-  const running = runningCards(stage).map(({ uid }) => uid);
+  const running = runningServers(stage).map(({ uid }) => uid);
   const cutsOf = (uid: Uid) =>
     cuts.filter((ends) => ends.includes(uid) && ends.every((end) => running.includes(end)));
   const blocked = serversWithWork(stage).find(({ uid }) => {
@@ -62,7 +62,7 @@ export function reconnectCommand(a: Uid, b: Uid): string {
 }
 
 /** Returns the command that makes a server run again. */
-export function reviveCommand({ uid, condition }: Card): string {
+export function reviveCommand({ uid, condition }: ServerSnapshot): string {
   if (condition === 'paused') return `resume ${uid}`;
   return condition === 'asleep' ? `wake ${uid}` : `start ${uid}`;
 }

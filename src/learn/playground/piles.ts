@@ -9,10 +9,10 @@
 import type { Uid } from '../../composable-paxos.ts';
 import { measureText } from '../diagram/text.ts';
 import { type Box, type ConnectionLabel, type Point, placeBeside, type Size } from './geometry.ts';
-import { formatStageMessage, type MessageOnStage, type Scene } from './scene.ts';
+import { formatSceneMessage, type Scene, type SceneMessage } from './scene.ts';
 
 /** The height of a message and the gap below it. */
-export const PILE_ROW_PX = 28;
+export const STACK_ROW_PX = 28;
 /** The padding around the text of a message. */
 const PADDING_PX = 28;
 /** The width of the counter of hidden messages. */
@@ -44,32 +44,32 @@ interface SizedPile extends Size {
   readonly from: Uid | null;
   readonly to: Uid;
   /** Oldest first. */
-  readonly shown: readonly MessageOnStage[];
+  readonly shown: readonly SceneMessage[];
   /** The messages that are only counted. */
-  readonly rest: readonly MessageOnStage[];
+  readonly rest: readonly SceneMessage[];
 }
 
 /** The messages in flight from one sender to one receiver, with their position. */
-export type Pile = SizedPile & Box;
+export type MessageStack = SizedPile & Box;
 
-export interface Piles {
-  readonly piles: readonly Pile[];
+export interface StackLayout {
+  readonly piles: readonly MessageStack[];
   /** Whether payloads are omitted. */
   readonly isBrief: boolean;
   /** The messages whose piles did not fit, and the position of their counter, or null. */
-  readonly others: { readonly messages: readonly MessageOnStage[]; readonly at: Box } | null;
+  readonly others: { readonly messages: readonly SceneMessage[]; readonly at: Box } | null;
   /** The positions of the "cut" labels that fit, keyed by the two uids in sorted order. */
   readonly cuts: ReadonlyMap<string, Box>;
 }
 
 /** Lays out everything between the cards. `cards` has their centres, and `card` their size. */
-export function layOutPiles(
-  messages: readonly MessageOnStage[],
+export function layOutMessageStacks(
+  messages: readonly SceneMessage[],
   cuts: Scene['cuts'],
   cards: ReadonlyMap<Uid, Point>,
   card: Size,
   stage: Size,
-): Piles {
+): StackLayout {
   const obstacles = [...cards.values()].map((at) => ({ ...at, ...card }));
   const place: PlaceLabel = (label, occupied) => placeBeside(label, cards, occupied, stage);
   const routes = groupByRoute(messages);
@@ -89,11 +89,11 @@ type PlaceLabel = (label: ConnectionLabel, occupied: readonly Box[]) => Box | nu
 
 /** The fallback if not all piles fit: shows the oldest, and counts the rest near the centre. */
 function layOutCrowded(
-  routes: readonly (readonly MessageOnStage[])[],
+  routes: readonly (readonly SceneMessage[])[],
   stage: Size,
   obstacles: readonly Box[],
   place: PlaceLabel,
-): Piles {
+): StackLayout {
   const at = place({ from: '', to: '', ...OVERFLOW_COUNTER_SIZE }, obstacles);
   const occupied = at === null ? obstacles : [...obstacles, at];
   const sized = routes.map((messages) => sizedPile(messages, MIN_DETAIL, stage));
@@ -104,8 +104,8 @@ function layOutCrowded(
 }
 
 /** Groups messages by sender and receiver, oldest first. */
-function groupByRoute(messages: readonly MessageOnStage[]): readonly (readonly MessageOnStage[])[] {
-  const groups = new Map<string, MessageOnStage[]>();
+function groupByRoute(messages: readonly SceneMessage[]): readonly (readonly SceneMessage[])[] {
+  const groups = new Map<string, SceneMessage[]>();
   for (const message of messages) {
     const key = `${message.from} ${message.to}`;
     groups.set(key, [...(groups.get(key) ?? []), message]);
@@ -114,15 +114,15 @@ function groupByRoute(messages: readonly MessageOnStage[]): readonly (readonly M
 }
 
 function sizedPile(
-  messages: readonly MessageOnStage[],
+  messages: readonly SceneMessage[],
   { maxMessages, isBrief }: Detail,
   stage: Size,
 ): SizedPile {
   const shown = messages.slice(0, maxMessages);
   const rest = messages.slice(maxMessages);
-  const { from, to } = messages[0] as MessageOnStage;
+  const { from, to } = messages[0] as SceneMessage;
   const widths = shown.map(
-    (message) => measureText(formatStageMessage(message, isBrief), MESSAGE_FONT) + PADDING_PX,
+    (message) => measureText(formatSceneMessage(message, isBrief), MESSAGE_FONT) + PADDING_PX,
   );
   const width = Math.min(stage.width - 16, MAX_WIDTH_PX, Math.max(...widths));
   const counterWidth = rest.length > 0 ? COUNTER_WIDTH_PX : 0;
@@ -132,7 +132,7 @@ function sizedPile(
     shown,
     rest,
     width: Math.ceil(width) + counterWidth,
-    height: shown.length * PILE_ROW_PX,
+    height: shown.length * STACK_ROW_PX,
   };
 }
 
@@ -141,8 +141,8 @@ function placePiles(
   piles: readonly SizedPile[],
   obstacles: readonly Box[],
   place: PlaceLabel,
-): readonly Pile[] {
-  const placed: Pile[] = [];
+): readonly MessageStack[] {
+  const placed: MessageStack[] = [];
   for (const pile of piles) {
     const box = place({ ...pile, from: pile.from ?? '' }, [...obstacles, ...placed]);
     if (box === null) return placed;

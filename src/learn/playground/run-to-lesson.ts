@@ -6,7 +6,7 @@
  */
 import { INVARIANTS } from '../checker/invariants/all.ts';
 import { summarizeMove } from './event-summary.ts';
-import { type Item, writeScript } from './script.ts';
+import { formatScript, type ScriptItem } from './script.ts';
 import type { StorySession } from './story-session.ts';
 
 /**
@@ -19,7 +19,7 @@ export function runToLesson(
   moveStarts: readonly number[] = [...session.steps.keys()].slice(setupLength),
 ): string {
   const { steps, violations } = session;
-  const heading = (text: string): Item => ({ kind: 'paragraph', text, isHeading: true });
+  const heading = (text: string): ScriptItem => ({ kind: 'paragraph', text, isHeading: true });
   // One violation often causes others. The lowest invariant number is the most informative.
   const [worst] = violations.toSorted((a, b) => a.invariant - b.invariant);
   const invariant = INVARIANTS.find(({ number }) => number === worst?.invariant);
@@ -31,7 +31,7 @@ export function runToLesson(
   const title = `I made Paxos lie in ${moveStarts.length} moves`;
   const [cluster, ...others] = steps.slice(0, setupLength).map(({ item }) => item);
   const invariantText = invariant === undefined ? '' : ` The invariant: ${invariant.sentence}.`;
-  return writeScript([
+  return formatScript([
     heading(title),
     ...(cluster === undefined ? [] : [cluster]),
     ...others,

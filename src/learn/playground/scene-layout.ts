@@ -16,8 +16,8 @@ import {
   placeCards,
   type Size,
 } from './geometry.ts';
-import { layOutPiles, type Pile, type Piles } from './piles.ts';
-import type { MessageOnStage, Scene } from './scene.ts';
+import { layOutMessageStacks, type MessageStack, type StackLayout } from './piles.ts';
+import type { Scene, SceneMessage } from './scene.ts';
 
 export type Density = 'calm' | 'full';
 
@@ -54,8 +54,8 @@ const MARK_PX = 15;
 const MARK_OFFSET_PX = 8;
 
 /** The mark for a message in flight, with its direction as an angle. */
-export interface Mark extends Point {
-  readonly message: MessageOnStage;
+export interface MessageMarker extends Point {
+  readonly message: SceneMessage;
   readonly degrees: number;
 }
 
@@ -65,15 +65,15 @@ export interface SceneLayout {
   /** The size class of the cards. */
   readonly form: CardSizeClass;
   /** On a calm stage, the message that arrives next. Null if there is none. */
-  readonly letter: (Box & { readonly message: MessageOnStage }) | null;
+  readonly letter: (Box & { readonly message: SceneMessage }) | null;
   /** On a calm stage: the other messages. */
-  readonly marks: readonly Mark[];
+  readonly marks: readonly MessageMarker[];
   /** On a full stage: every message. */
-  readonly piles: readonly Pile[];
+  readonly piles: readonly MessageStack[];
   /** Whether the messages in the piles omit their payloads. */
   readonly isBrief: boolean;
   /** The messages whose piles did not fit, and the position of their counter, or null. */
-  readonly others: Piles['others'];
+  readonly others: StackLayout['others'];
   /** The positions of the "cut" labels, keyed by the two uids in sorted order. */
   readonly cuts: ReadonlyMap<string, Point>;
 }
@@ -131,7 +131,7 @@ function layOutFull({ servers, messages, cuts }: Scene, stage: Size): SceneLayou
     form,
     letter: null,
     marks: [],
-    ...layOutPiles(messages, cuts, centres, size, stage),
+    ...layOutMessageStacks(messages, cuts, centres, size, stage),
   };
 }
 
@@ -156,7 +156,7 @@ function layOutCalm(scene: Scene, stage: Size): SceneLayout {
   const arriving = messages.find(({ name }) => name === next);
   const letter = arriving === undefined ? null : placeNextMessage(arriving, cards, size, stage);
   const occupied: Box[] = [...cards.values(), ...(letter === null ? [] : [letter])];
-  const marks: Mark[] = [];
+  const marks: MessageMarker[] = [];
   for (const message of messages) {
     if (message === arriving) continue;
     const mark = placeMark(message, cards, [...occupied, ...marks.map(boxOfMark)]);
@@ -207,7 +207,7 @@ function stretchHorizontally(
 
 /** Places the next message at the midpoint of its connection, or nearby if a card is there. */
 function placeNextMessage(
-  message: MessageOnStage,
+  message: SceneMessage,
   cards: ReadonlyMap<Uid, Box>,
   size: Size,
   stage: Size,
@@ -229,10 +229,10 @@ function boxOfMark({ x, y }: Point): Box {
 
 /** Places a mark beside its connection, at the free position nearest to the sender. */
 function placeMark(
-  message: MessageOnStage,
+  message: SceneMessage,
   cards: ReadonlyMap<Uid, Box>,
   occupied: readonly Box[],
-): Mark | null {
+): MessageMarker | null {
   const a = cards.get(message.from ?? '');
   const b = cards.get(message.to);
   if (a === undefined || b === undefined) return null;

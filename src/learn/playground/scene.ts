@@ -10,7 +10,7 @@
  *     drawStage(element, { ...EMPTY_SCENE, servers, chosen, owners: new Map([['plum', 'A']]) });
  */
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
-import type { Card, Membership } from './stage.ts';
+import type { Membership, ServerSnapshot } from './stage.ts';
 
 /** An instance of the chain, as one server knows it. */
 export interface Instance {
@@ -35,9 +35,9 @@ export interface Votes {
 }
 
 /** The content of one server's card. */
-export interface ServerOnStage {
+export interface SceneServer {
   readonly uid: Uid;
-  readonly condition: Card['condition'];
+  readonly condition: ServerSnapshot['condition'];
   /** What the server is doing, in a few words. */
   readonly headline: string;
   /** `busy`: the server is running a round of its own. `calm`: it is not. */
@@ -54,7 +54,7 @@ export interface ServerOnStage {
 }
 
 /** A message in flight. */
-export interface MessageOnStage {
+export interface SceneMessage {
   /** A unique name. */
   readonly name: string;
   /** Null if a client sent the message. */
@@ -75,19 +75,19 @@ export interface MessageOnStage {
 }
 
 /** Formats a message as one line. `isBrief` omits the instance and the payload. */
-export function formatStageMessage(message: MessageOnStage, isBrief = false): string {
+export function formatSceneMessage(message: SceneMessage, isBrief = false): string {
   const { type, id, instance, carries } = message;
   const fields = [formatMessageRoute(message), type, id, ...(isBrief ? [] : [instance, carries])];
   return fields.filter((field) => field !== '').join(' ');
 }
 
 /** Formats sender and receiver as `A → B`, or as `→ B` for a client's message. */
-export function formatMessageRoute({ from, to }: MessageOnStage): string {
+export function formatMessageRoute({ from, to }: SceneMessage): string {
   return `${from ?? ''} → ${to}`.trim();
 }
 
 /** The servers that have promised or accepted the same proposal. */
-export interface Group {
+export interface VoteGroup {
   readonly kind: 'promised' | 'accepted';
   readonly uids: readonly Uid[];
   /** The server whose colour the group has. */
@@ -111,13 +111,13 @@ export interface Scene {
   /** The strip of chosen values, in order. If not all slots fit, the oldest are left out. */
   readonly chosen: readonly ChosenSlot[];
   /** The first is at the top, and the others follow clockwise. The first four get a colour each. */
-  readonly servers: readonly ServerOnStage[];
+  readonly servers: readonly SceneServer[];
   /** Oldest first. */
-  readonly messages: readonly MessageOnStage[];
+  readonly messages: readonly SceneMessage[];
   /** The name of the message that arrives next, or null if the next step is not a delivery. */
   readonly next: string | null;
   /** At most two groups: more would be hard to tell apart. */
-  readonly groups: readonly Group[];
+  readonly groups: readonly VoteGroup[];
   /** The stage's term for enough servers, such as `a quorum`. Empty until a lesson defines it. */
   readonly enough: string;
   /** The cut connections, as pairs of sender and receiver. */
@@ -129,7 +129,7 @@ export interface Scene {
 }
 
 /** The defaults for an idle server. Add `uid` and `headline`. */
-export const IDLE_SERVER: Omit<ServerOnStage, 'uid' | 'headline'> = {
+export const IDLE_SERVER: Omit<SceneServer, 'uid' | 'headline'> = {
   condition: 'running',
   role: 'calm',
   membership: 'voting',
@@ -155,7 +155,7 @@ export const EMPTY_SCENE: Scene = {
  * Returns the servers that are in every group. Returns none if there are fewer than two groups, or
  * if all servers are in every group.
  */
-export function sharedServers({ groups, servers }: Pick<Scene, 'groups' | 'servers'>): Uid[] {
+export function serversInBothGroups({ groups, servers }: Pick<Scene, 'groups' | 'servers'>): Uid[] {
   const [first, ...others] = groups;
   if (first === undefined || others.length === 0) return [];
   const shared = first.uids.filter((uid) => others.every(({ uids }) => uids.includes(uid)));

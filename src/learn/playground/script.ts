@@ -21,14 +21,14 @@ import {
  * A paragraph or a command. Adjacent `#` lines form one paragraph, which ends at an empty line or a
  * lone `#`.
  */
-export type Item = Paragraph | { readonly kind: 'command'; readonly text: string };
+export type ScriptItem = Paragraph | { readonly kind: 'command'; readonly text: string };
 
 /** The maximum number of commands in a story. */
 export const MAX_STORY_COMMANDS = 10_000;
 
 /** An item, and the number of the line on which it starts. */
 export interface NumberedItem {
-  readonly item: Item;
+  readonly item: ScriptItem;
   readonly lineNumber: number;
 }
 
@@ -36,12 +36,12 @@ export interface NumberedItem {
  * Parses a story, skipping any recorded output. Throws an `Error` with a message for the user if
  * the story is invalid.
  */
-export function readScript(story: string): readonly Item[] {
-  return readNumberedScript(story).map(({ item }) => item);
+export function parseScript(story: string): readonly ScriptItem[] {
+  return parseNumberedScript(story).map(({ item }) => item);
 }
 
-/** Like `readScript`, but returns line numbers too. */
-export function readNumberedScript(story: string): readonly NumberedItem[] {
+/** Like `parseScript`, but returns line numbers too. */
+export function parseNumberedScript(story: string): readonly NumberedItem[] {
   const items: NumberedItem[] = [];
   const isFirstFormat = parseFormatVersion(story) === 1;
   let paragraph: string[] = [];
@@ -83,16 +83,16 @@ export function readNumberedScript(story: string): readonly NumberedItem[] {
 }
 
 /** Returns the length of the common prefix of two scripts. */
-export function commonPrefixLength(a: readonly Item[], b: readonly Item[]): number {
-  const differs = ({ kind, text }: Item, index: number) =>
+export function commonPrefixLength(a: readonly ScriptItem[], b: readonly ScriptItem[]): number {
+  const differs = ({ kind, text }: ScriptItem, index: number) =>
     b[index]?.kind !== kind || b[index]?.text !== text;
   const index = a.findIndex(differs);
   return index < 0 ? a.length : index;
 }
 
 /** Formats a script as a story. If `outputFor` is given, it supplies the output of each command. */
-export function writeScript(
-  items: readonly Item[],
+export function formatScript(
+  items: readonly ScriptItem[],
   outputFor: ((index: number) => readonly string[]) | null = null,
 ): string {
   const blocks = items.map((item, index) => {

@@ -4,7 +4,7 @@
 export const PLAYGROUND_PAGE = 'playground.html';
 
 /** The book URL of a playground that is part of the site: the book is in the same directory. */
-export const SAME_SITE = '.';
+export const SAME_DIRECTORY_BOOK_URL = '.';
 
 /**
  * Returns the site path of a page or image, given its path in the project. The site mirrors the

@@ -22,7 +22,7 @@ export interface OnDisk {
 }
 
 /** The state of one server. */
-export interface Card {
+export interface ServerSnapshot {
   readonly uid: Uid;
   /**
    * `absent`: never started. `paused`: its process is stopped. `asleep`: its machine is suspended.
@@ -69,7 +69,7 @@ export interface Card {
 export type Membership = 'voting' | 'passive' | 'removed' | 'unknown';
 
 /** A message that is in flight or held back. */
-export interface Flight {
+export interface InFlightMessage {
   /** Null if a client sent the message. */
   readonly from: Uid | null;
   readonly to: Uid;
@@ -81,7 +81,7 @@ export interface Flight {
 }
 
 /** The snapshot of the whole cluster. */
-export interface Stage {
+export interface ClusterSnapshot {
   readonly uids: readonly Uid[];
   /** Whether the servers are key-value stores, whose values are commands. */
   readonly isStore: boolean;
@@ -90,11 +90,11 @@ export interface Stage {
   readonly hasLeases: boolean;
   readonly hasJournals: boolean;
   readonly nowMs: number;
-  readonly cards: readonly Card[];
+  readonly cards: readonly ServerSnapshot[];
   /** The messages in flight, oldest first. */
-  readonly flights: readonly Flight[];
+  readonly flights: readonly InFlightMessage[];
   /** The messages that are held back, oldest first. */
-  readonly kept: readonly Flight[];
+  readonly kept: readonly InFlightMessage[];
   /** The cut connections, as pairs of sender and receiver. */
   readonly cuts: readonly (readonly [Uid, Uid])[];
   /** The time until the next timer fires, or null if no timer is pending. */
@@ -102,18 +102,18 @@ export interface Stage {
 }
 
 /** Takes a snapshot. `standings` has each server's state as derived from its trace events. */
-export function snapshotStage(
+export function snapshotCluster(
   world: World,
   heldBack: readonly Datagram[],
   standings: ReadonlyMap<Uid, ServerView>,
-  { isStore, hasMembers }: Pick<Stage, 'isStore' | 'hasMembers'>,
-): Stage {
+  { isStore, hasMembers }: Pick<ClusterSnapshot, 'isStore' | 'hasMembers'>,
+): ClusterSnapshot {
   const { uids, nowMs, nextAtMs } = world;
   // Name the messages lazily: many snapshots are kept, but few are ever shown.
   const inFlightDatagrams = [...world.inFlight];
   const heldBackDatagrams = [...heldBack];
-  let flights: readonly Flight[] | null = null;
-  let heldBackFlights: readonly Flight[] | null = null;
+  let flights: readonly InFlightMessage[] | null = null;
+  let heldBackFlights: readonly InFlightMessage[] | null = null;
   const connections = uids.flatMap((from) => uids.map((to) => [from, to] as const));
   const cards = uids.map((uid) => buildCard(world, uid, standings.get(uid) ?? NOT_STARTED_VIEW));
   return {
@@ -137,7 +137,7 @@ export function snapshotStage(
   };
 }
 
-function buildCard(world: World, uid: Uid, standing: ServerView): Card {
+function buildCard(world: World, uid: Uid, standing: ServerView): ServerSnapshot {
   const machine = world.machine(uid);
   const { replica } = machine;
   const { condition, holder, chain, ...traced } = standing;
@@ -150,16 +150,16 @@ function buildCard(world: World, uid: Uid, standing: ServerView): Card {
     ...acceptor,
     uid,
     currentValue: chain.currentValue,
-    condition: condition === 'absent' ? 'absent' : machine.condition,
-    dies: machine.dies,
+    condition: condition === 'absent' ? 'absent' : machine.processState,
+    dies: machine.pendingCrashPoint,
     isMaster,
     master: isMaster ? uid : (replica?.master ?? null),
     leaseLeft: Math.min(1, (replica?.leaseLeftMs ?? 0) / LEASE_WINDOW_MS),
-    waiting: replica?.waiting ?? 0,
+    waiting: replica?.waitingCount ?? 0,
     disk,
     isDurable: acceptor === null || isOnDisk(traced.instanceNumber, acceptor, disk),
     membership: membershipOf(uid, replica?.chain ?? chain, machine.members),
-    ...(replica instanceof Leaderless ? { unfinished: replica.unfinished } : {}),
+    ...(replica instanceof Leaderless ? { unfinished: replica.uncommittedInstances } : {}),
   };
 }
 
@@ -190,7 +190,7 @@ function isOnDisk(
 }
 
 /** Gives each datagram the unique name by which story commands refer to it. */
-function nameFlights(datagrams: readonly Datagram[]): Flight[] {
+function nameFlights(datagrams: readonly Datagram[]): InFlightMessage[] {
   const counts = new Map<string, number>();
   return datagrams.map(({ from, to, seq, message }) => {
     const kind = `${from ?? ''}->${to} ${message.type}`;

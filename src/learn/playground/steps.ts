@@ -7,12 +7,12 @@
  * a moment within it.
  */
 
-import { isIdle, isIdleSyncRequest, oldestRelevantFlight } from './idle-traffic.ts';
-import { firstDeliveredFlight } from './lesson-commands.ts';
-import { flightToStageMessage } from './message-labels.ts';
-import { formatStageMessage } from './scene.ts';
-import type { Flight } from './stage.ts';
-import type { Place, StorySession } from './story-session.ts';
+import { isIdle, isIdleSyncRequest, oldestRelevantMessage } from './idle-traffic.ts';
+import { firstDeliveredMessage } from './lesson-commands.ts';
+import { toSceneMessage } from './message-labels.ts';
+import { formatSceneMessage } from './scene.ts';
+import type { InFlightMessage } from './stage.ts';
+import type { Position, StorySession } from './story-session.ts';
 
 /** The notice for a step that has nothing to do. */
 const IDLE_NOTICE = 'no message is in flight: give a value to a server, or crash one';
@@ -22,7 +22,7 @@ const IDLE_NOTICE = 'no message is in flight: give a value to a server, or crash
  */
 export function describeNextStep(session: StorySession): {
   readonly words: string;
-  readonly flight: Flight | null;
+  readonly flight: InFlightMessage | null;
 } {
   const { stage } = session;
   const { item, moment } = session.place;
@@ -31,14 +31,14 @@ export function describeNextStep(session: StorySession): {
   const next = session.script[item];
   if (next !== undefined) {
     if (next.kind === 'paragraph') return { words: 'the next paragraph', flight: null };
-    return { words: next.text, flight: firstDeliveredFlight([next.text], stage) };
+    return { words: next.text, flight: firstDeliveredMessage([next.text], stage) };
   }
   if (stage !== null && isIdle(stage)) return { words: IDLE_NOTICE, flight: null };
-  const flight = stage === null ? null : oldestRelevantFlight(stage);
+  const flight = stage === null ? null : oldestRelevantMessage(stage);
   const words =
     flight === null
       ? 'let time pass'
-      : `deliver ${formatStageMessage(flightToStageMessage(flight), true)}`;
+      : `deliver ${formatSceneMessage(toSceneMessage(flight), true)}`;
   return { words, flight };
 }
 
@@ -64,7 +64,7 @@ export function deliverOldest(session: StorySession): void {
     const { stage } = session;
     const flight = stage?.flights[0];
     if (stage === null || flight === undefined) break;
-    session.do(`deliver ${flight.name}`);
+    session.execute(`deliver ${flight.name}`);
     if (!isIdleSyncRequest(flight, stage)) return;
   }
   if (session.stage !== null && isIdle(session.stage)) throw new Error(IDLE_NOTICE);
@@ -83,7 +83,7 @@ export function waitForTimer(session: StorySession): void {
 export function firstViolation(
   { steps, violations }: StorySession,
   eventsBefore: number,
-): Place | null {
+): Position | null {
   if (violations.length === 0) return null;
   const moments = steps.flatMap(({ moments }, index) =>
     moments.map((moment, place) => ({ moment, place: { item: index + 1, moment: place } })),

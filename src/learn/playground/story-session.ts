@@ -16,7 +16,7 @@
  * no command does half of their work. The session then moves to a later moment at which the user
  * can act.
  *
- * A story is a script of simulator commands, which a `StoryTeller` executes. A turn is a server's
+ * A story is a script of simulator commands, which a `StoryInterpreter` executes. A turn is a server's
  * handling of one message or timer. The stage is a snapshot of the cluster.
  */
 
@@ -25,13 +25,13 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { Violation } from '../checker/invariants/checker.ts';
 import { NOT_STARTED_VIEW, type ServerView, viewAfterEvent } from '../diagram/server-view.ts';
 import { escapeStoryLine } from '../simulation/story/escaping.ts';
-import { type Line, StoryTeller, tellStory } from '../simulation/story/story.ts';
-import { commonPrefixLength, type Item, readScript, writeScript } from './script.ts';
-import { type Stage, snapshotStage } from './stage.ts';
+import { executeStory, type Line, StoryInterpreter } from '../simulation/story/story.ts';
+import { commonPrefixLength, formatScript, parseScript, type ScriptItem } from './script.ts';
+import { type ClusterSnapshot, snapshotCluster } from './stage.ts';
 
 /** The result of executing one item of the script. */
 export interface Step {
-  readonly item: Item;
+  readonly item: ScriptItem;
   /** What the servers printed. */
   readonly lines: readonly Line[];
   /** The index of the step's first event. Its events end where those of the next step begin. */
@@ -44,7 +44,7 @@ export interface Step {
 /** A snapshot taken at the end of a turn or of a command. */
 export interface Moment {
   /** Null before the story's `cluster` command. */
-  readonly stage: Stage | null;
+  readonly stage: ClusterSnapshot | null;
   /** The number of events so far. */
   readonly events: number;
   /** The number of invariants violated so far. */
@@ -60,15 +60,15 @@ export interface Moment {
  * may later diverge within the prefix that the two once shared.
  */
 export interface Branch {
-  readonly script: readonly Item[];
+  readonly script: readonly ScriptItem[];
   /**
    * The place to go to when switching to this branch. For an abandoned run, the furthest reached.
    */
-  readonly place: Place;
+  readonly place: Position;
 }
 
 /** A position in a session: the number of items executed, and a moment of the last one. */
-export interface Place {
+export interface Position {
   readonly item: number;
   /** The index of the moment. Any value from the last index upwards means the end of the item. */
   readonly moment: number;
@@ -97,7 +97,7 @@ export const CANNOT_SPLIT_MESSAGE =
   'a story cannot stop in the middle of this command: moved to a later moment, try again';
 
 export class StorySession {
-  #script: readonly Item[];
+  #script: readonly ScriptItem[];
   /** The execution of the script, up to the furthest item ever reached. */
   #run = new Run();
   /** The number of items that are shown as executed. */
@@ -107,24 +107,24 @@ export class StorySession {
   #branches: readonly Branch[] = [];
   #forks: readonly Fork[] = [];
   #cachedRuns: readonly Run[] = [];
-  readonly #builtInScript: readonly Item[];
+  readonly #builtInScript: readonly ScriptItem[];
 
   /**
    * Creates a session at the start of `script`. `isBuiltIn` marks a script that ships with the
    * project, which therefore is not kept as one of the user's own runs.
    */
-  constructor(script: readonly Item[] = [], isBuiltIn = false) {
+  constructor(script: readonly ScriptItem[] = [], isBuiltIn = false) {
     this.#script = script;
     this.#builtInScript = isBuiltIn ? script : [];
   }
 
   /** Creates a session from a story's text. Throws an `Error` for the user if it is invalid. */
   static ofStory(story: string): StorySession {
-    return new StorySession(readScript(story));
+    return new StorySession(parseScript(story));
   }
 
   /** All items, both executed and upcoming. */
-  get script(): readonly Item[] {
+  get script(): readonly ScriptItem[] {
     return this.#script;
   }
 
@@ -146,14 +146,14 @@ export class StorySession {
    * The user's own runs: the branches and the current run, except for prefixes of a script that
    * ships with the project.
    */
-  get own(): readonly Branch[] {
+  get userRuns(): readonly Branch[] {
     return [...this.#branches, this.#asBranch].filter(
       ({ script }) => commonPrefixLength(script, this.#builtInScript) < script.length,
     );
   }
 
   /** Adopts the user's runs from the session that this one replaces, as branches. */
-  inherit({ own }: StorySession): void {
+  inheritUserRuns({ userRuns: own }: StorySession): void {
     const others = own.filter(({ script }) => !isSameScript(script, this.#script));
     this.#branches = [...others, ...this.#branches];
   }
@@ -165,7 +165,7 @@ export class StorySession {
    * later moment at which the user can act: after all events of the same instant of a `wait`, or
    * else the end of the command.
    */
-  done(): readonly Item[] {
+  executedItems(): readonly ScriptItem[] {
     const items = this.#itemsToHere();
     const step = this.#step;
     if (this.#shownMoment === null || step === undefined) return items;
@@ -180,7 +180,7 @@ export class StorySession {
   }
 
   /** Returns the items that lead to the shown moment, assuming that the command can be split. */
-  #itemsToHere(): readonly Item[] {
+  #itemsToHere(): readonly ScriptItem[] {
     const step = this.#step;
     if (this.#shownMoment === null || step === undefined) return this.#script.slice(0, this.#item);
     const startMs = this.known[this.#item - 2]?.moments.at(-1)?.stage?.nowMs ?? 0;
@@ -191,11 +191,11 @@ export class StorySession {
   }
 
   /**
-   * Replays, one item per iteration, the commands that a `do` from here or a switch to `branch`
+   * Replays, one item per iteration, the commands that a `execute` from here or a switch to `branch`
    * needs, and caches the result. Yields the number of items replayed. Once the generator has
    * finished, that operation needs no replay.
    */
-  *prepare(branch: Branch | null = null): Generator<number> {
+  *replayInAdvance(branch: Branch | null = null): Generator<number> {
     const items = branch?.script.slice(0, branch.place.item) ?? this.#itemsToHere();
     if (branch === null ? this.#isAtEnd : this.#cachedRunOf(branch) !== undefined) return;
     if (this.#cachedRuns.some((run) => isSameScript(run.items, items))) return;
@@ -207,7 +207,7 @@ export class StorySession {
     this.#cache(run);
   }
 
-  get place(): Place {
+  get place(): Position {
     return { item: this.#item, moment: this.#shownMoment ?? lastMomentIndex(this.#step) };
   }
 
@@ -216,7 +216,7 @@ export class StorySession {
     return this.#step?.moments[this.place.moment] ?? EMPTY_MOMENT;
   }
 
-  get stage(): Stage | null {
+  get stage(): ClusterSnapshot | null {
     return this.moment.stage;
   }
 
@@ -244,8 +244,8 @@ export class StorySession {
   }
 
   /** For the last event of each turn: whether its server believed itself to be master then. */
-  get beliefs(): ReadonlyMap<TraceEvent, boolean> {
-    return this.#run.teller.beliefs;
+  get wasMasterAfterEvent(): ReadonlyMap<TraceEvent, boolean> {
+    return this.#run.teller.isMasterAfterEvent;
   }
 
   get allViolations(): readonly Violation[] {
@@ -262,8 +262,8 @@ export class StorySession {
    * command fails, throws an `Error` for the user and changes nothing. In the middle of a command
    * that cannot be split, throws and moves on as `done` does.
    */
-  do(command: string): Step {
-    const before = this.done();
+  execute(command: string): Step {
+    const before = this.executedItems();
     const run = this.#runFromHere(before);
     const step = this.#execute(run, { kind: 'command', text: escapeStoryLine(command.trim()) });
     this.#adoptRun(before, run, step);
@@ -275,7 +275,7 @@ export class StorySession {
    * null, and changes nothing, if no timer is pending.
    */
   waitForTimer(): Step | null {
-    const before = this.done();
+    const before = this.executedItems();
     const run = this.#runFromHere(before);
     const step = run.executeTimer();
     if (step !== null) this.#adoptRun(before, run, step);
@@ -293,12 +293,12 @@ export class StorySession {
   }
 
   /** The branch that `undo` would switch to, or null if it would only step back. */
-  get undone(): Branch | null {
+  get undoTarget(): Branch | null {
     return this.#forkAt(this.#lastCommand)?.before ?? null;
   }
 
   /** Moves to a place, forwards or backwards. Throws if a command on the way fails. */
-  goTo({ item, moment }: Place): void {
+  goTo({ item, moment }: Position): void {
     const targetItem = Math.max(0, Math.min(item, this.#script.length));
     this.#item = Math.min(targetItem, this.known.length);
     this.#shownMoment = null;
@@ -362,18 +362,18 @@ export class StorySession {
    * Returns the run up to the shown moment as a story, including its output. Throws if no command
    * has been executed yet, or if the current command cannot be split (see `done`).
    */
-  story(): string {
+  toStory(): string {
     // In the middle of a command, the recorded output does not fit: the story must be replayed.
-    const done = this.done();
+    const done = this.executedItems();
     if (done.every(({ kind }) => kind === 'paragraph'))
       throw new Error('no command has been executed yet');
-    if (this.#shownMoment !== null) return tellStory(writeScript(done)).text;
+    if (this.#shownMoment !== null) return executeStory(formatScript(done)).text;
     const printed = (index: number) => this.known[index]?.lines.map(({ text }) => text) ?? [];
-    return writeScript(done, printed);
+    return formatScript(done, printed);
   }
 
   /** Returns the end of the turn that contains the event with this index, or null. */
-  placeOf(event: number): Place | null {
+  positionOfEvent(event: number): Position | null {
     const item = this.known.findLastIndex(({ firstEvent }) => firstEvent <= event) + 1;
     const moment = this.known[item - 1]?.moments.findIndex(({ events }) => events > event) ?? -1;
     return moment < 0 ? null : { item, moment };
@@ -384,12 +384,12 @@ export class StorySession {
   }
 
   /** Returns a run that can continue from the current place, to which `items` must lead. */
-  #runFromHere(items: readonly Item[]): Run {
+  #runFromHere(items: readonly ScriptItem[]): Run {
     return this.#isAtEnd ? this.#run : this.#getOrReplayRun(items);
   }
 
   /** Returns a run of these items: from the cache, or else replayed, reusing the known steps. */
-  #getOrReplayRun(items: readonly Item[]): Run {
+  #getOrReplayRun(items: readonly ScriptItem[]): Run {
     const cached = this.#cachedRuns.find((run) => isSameScript(run.items, items));
     if (cached === undefined) return Run.of(items, this.known);
     this.#cachedRuns = this.#cachedRuns.filter((run) => run !== cached);
@@ -410,7 +410,7 @@ export class StorySession {
   }
 
   /** Makes `run`, which has just executed `step`, the current run, and records any fork. */
-  #adoptRun(items: readonly Item[], run: Run, step: Step): void {
+  #adoptRun(items: readonly ScriptItem[], run: Run, step: Step): void {
     const before = { script: this.#script, place: this.place };
     const isContinuation = run === this.#run && this.#script.length === items.length;
     this.#replace([...items, step.item], run);
@@ -436,7 +436,7 @@ export class StorySession {
   /**
    * Installs a new script and run. The old script becomes a branch unless the new one extends it.
    */
-  #replace(script: readonly Item[], run: Run): void {
+  #replace(script: readonly ScriptItem[], run: Run): void {
     const abandoned = this.#asBranch;
     const isContinuation = commonPrefixLength(abandoned.script, script) === abandoned.script.length;
     const others = this.#branches.filter(
@@ -451,7 +451,7 @@ export class StorySession {
     this.#run = run;
   }
 
-  #execute(run: Run, item: Item): Step {
+  #execute(run: Run, item: ScriptItem): Step {
     const { items } = run;
     try {
       return run.execute(item);
@@ -463,7 +463,7 @@ export class StorySession {
   }
 }
 
-function isSameScript(a: readonly Item[], b: readonly Item[]): boolean {
+function isSameScript(a: readonly ScriptItem[], b: readonly ScriptItem[]): boolean {
   return a.length === b.length && commonPrefixLength(a, b) === a.length;
 }
 
@@ -483,9 +483,13 @@ function endOfInstant({ moments }: Step, momentIndex: number): number {
 }
 
 /** Returns the commands that lead from the start of a step to one of its moments. */
-function itemsUntil({ item, moments, parts }: Step, momentIndex: number, startMs: number): Item[] {
+function itemsUntil(
+  { item, moments, parts }: Step,
+  momentIndex: number,
+  startMs: number,
+): ScriptItem[] {
   const moment = moments[momentIndex] as Moment;
-  const command = (text: string): Item => ({ kind: 'command', text });
+  const command = (text: string): ScriptItem => ({ kind: 'command', text });
   if (parts.length > 0) return parts.slice(0, moment.parts).map(command);
   const [, wait] = /^wait ([0-9.]+)$/.exec(item.text) ?? [];
   if (wait === undefined) return [item];
@@ -496,7 +500,7 @@ function itemsUntil({ item, moments, parts }: Step, momentIndex: number, startMs
 /** Returns true if the run has ended at `moment`: with as many events, and the same messages. */
 function endsAt({ teller, steps }: Run, moment: Moment): boolean {
   // The messages that are in flight, and those that are held back (`kept`).
-  const names = (stage: Stage | null | undefined) =>
+  const names = (stage: ClusterSnapshot | null | undefined) =>
     [...(stage?.flights ?? []), ...(stage?.kept ?? [])].map(({ name }) => name).join();
   const hasAllEvents = teller.events.length === moment.events;
   return hasAllEvents && names(steps.at(-1)?.moments.at(-1)?.stage) === names(moment.stage);
@@ -505,7 +509,7 @@ function endsAt({ teller, steps }: Run, moment: Moment): boolean {
 /** One execution of a script, which only moves forwards. */
 class Run {
   readonly steps: Step[] = [];
-  readonly teller: StoryTeller;
+  readonly teller: StoryInterpreter;
   /** Each server's state, as derived from its trace events. */
   readonly #standings = new Map<Uid, ServerView>();
   /**
@@ -519,31 +523,31 @@ class Run {
   #isReplayingKnownSteps = true;
 
   constructor() {
-    this.teller = new StoryTeller(undefined, () => {
+    this.teller = new StoryInterpreter(undefined, () => {
       if (!this.#isReplayingKnownSteps && this.#moments.length < MAX_MOMENTS)
         this.#moments.push(this.#snapshot());
     });
   }
 
   /** Executes `items` in a new run. Steps in `known` are reused for the common prefix. */
-  static of(items: readonly Item[], known: readonly Step[] = []): Run {
+  static of(items: readonly ScriptItem[], known: readonly Step[] = []): Run {
     const run = new Run();
     for (const [index, item] of items.entries()) run.execute(item, known[index]);
     return run;
   }
 
-  get items(): readonly Item[] {
+  get items(): readonly ScriptItem[] {
     return this.steps.map(({ item }) => item);
   }
 
   /**
    * Executes an item. `known` is its step from an earlier run, reused if all items so far match.
    */
-  execute(item: Item, known?: Step): Step {
+  execute(item: ScriptItem, known?: Step): Step {
     this.#isReplayingKnownSteps = this.#isReplayingKnownSteps && known?.item === item;
     this.#moments = [];
-    // `obey` executes a command, and returns the lines that it printed.
-    const lines = item.kind === 'command' ? this.teller.obey(item.text) : [];
+    // `execute` executes a command, and returns the lines that it printed.
+    const lines = item.kind === 'command' ? this.teller.execute(item.text) : [];
     return this.#isReplayingKnownSteps && known !== undefined
       ? this.#reuse(known)
       : this.#recordStep(item, lines);
@@ -563,8 +567,8 @@ class Run {
     return this.#recordStep({ kind: 'command', text: waited.command }, waited.lines);
   }
 
-  #recordStep(item: Item, lines: readonly Line[]): Step {
-    const parts = item.kind === 'command' ? [...this.teller.parts] : [];
+  #recordStep(item: ScriptItem, lines: readonly Line[]): Step {
+    const parts = item.kind === 'command' ? [...this.teller.expandedCommands] : [];
     this.#moments.push(this.#snapshot());
     const moments = mergeFinalMoments(this.#moments);
     const firstEvent = this.#eventsInSteps;
@@ -575,14 +579,21 @@ class Run {
   }
 
   #snapshot(): Moment {
-    const { world, kept: heldBack, events, violations, parts, lineCount } = this.teller;
+    const {
+      world,
+      stashed: heldBack,
+      events,
+      violations,
+      expandedCommands: parts,
+      lineCount,
+    } = this.teller;
     for (; this.#eventsApplied < events.length; this.#eventsApplied += 1) {
       const event = events[this.#eventsApplied] as TraceEvent;
       const before = this.#standings.get(event.server) ?? NOT_STARTED_VIEW;
       this.#standings.set(event.server, viewAfterEvent(before, event));
     }
     const stage =
-      world === null ? null : snapshotStage(world, heldBack, this.#standings, this.teller);
+      world === null ? null : snapshotCluster(world, heldBack, this.#standings, this.teller);
     return {
       stage,
       events: events.length,

@@ -1,15 +1,15 @@
 /**
  * The data of the timeline: all moments of a session, and each server's state in them.
  *
- * A session is a playback of a simulated run. A moment is a snapshot of it, and a `Place` is the
- * position of a moment. A `Card` is one server's state in a snapshot.
+ * A session is a playback of a simulated run. A moment is a snapshot of it, and a `Position` is the
+ * position of a moment. A `ServerSnapshot` is one server's state in a snapshot.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import type { Card } from './stage.ts';
-import type { Place, StorySession } from './story-session.ts';
+import type { ServerSnapshot } from './stage.ts';
+import type { Position, StorySession } from './story-session.ts';
 
 /** A range of moments during which a server stays in the same state. */
-export interface Strip {
+export interface StateInterval {
   readonly uid: Uid;
   /** The index of the server's row in the timeline. */
   readonly lane: number;
@@ -22,18 +22,18 @@ export interface Strip {
 
 export interface Timeline {
   /** All known moments, including those after the current one. */
-  readonly places: readonly Place[];
+  readonly places: readonly Position[];
   /** The index of the current moment in `places`. */
   readonly now: number;
-  readonly strips: readonly Strip[];
+  readonly strips: readonly StateInterval[];
 }
 
 /**
  * Builds the timeline. `known` has all steps executed so far, and `place` is the current position.
  */
 export function buildTimeline({ known, place }: Pick<StorySession, 'known' | 'place'>): Timeline {
-  const places: Place[] = [{ item: 0, moment: 0 }];
-  const strips: { -readonly [Key in keyof Strip]: Strip[Key] }[] = [];
+  const places: Position[] = [{ item: 0, moment: 0 }];
+  const strips: { -readonly [Key in keyof StateInterval]: StateInterval[Key] }[] = [];
   const latestStrips = new Map<Uid, (typeof strips)[number]>();
   for (const [index, { moments }] of known.entries()) {
     for (const [moment, { stage }] of moments.entries()) {
@@ -60,14 +60,14 @@ export function buildTimeline({ known, place }: Pick<StorySession, 'known' | 'pl
 }
 
 /** Returns the index in `places` of the last moment at or before `place`. */
-export function timelineIndex(places: readonly Place[], place: Place): number {
+export function timelineIndex(places: readonly Position[], place: Position): number {
   const index = places.findLastIndex(
     ({ item, moment }) => item < place.item || (item === place.item && moment <= place.moment),
   );
   return Math.max(0, index);
 }
 
-function stripKind({ condition, isMaster, round }: Card): Strip['kind'] {
+function stripKind({ condition, isMaster, round }: ServerSnapshot): StateInterval['kind'] {
   if (condition !== 'running') return 'down';
   if (isMaster) return 'master';
   return round === null ? 'calm' : 'candidate';

@@ -25,7 +25,7 @@ export class MachineClock {
   }
 
   /** Moves the wall clock forward, or back if `byMs` is negative. */
-  setWallBy(byMs: number): void {
+  shiftWallClock(byMs: number): void {
     this.#wallOffsetMs += byMs;
   }
 

@@ -18,7 +18,7 @@ export class CompactionCheck {
   readonly #replacedByServer = new Map<Uid, ExecutedSet>();
 
   /** Returns the invariant that this event violates and an explanation, or null. */
-  wrongIn(
+  findViolation(
     event: TraceEvent,
     { replica, members }: Machine,
   ): readonly [invariant: number, why: string] | null {
@@ -33,7 +33,7 @@ export class CompactionCheck {
         // On a slow disk, the server may already have a later snapshot.
         if (event.what === 'reading' || barrier !== event.instanceNumber) return null;
         const compacted = new ExecutedSet(members.length);
-        compacted.include(replaced);
+        compacted.merge(replaced);
         this.#replacedByServer.set(event.server, compacted);
         return event.what === 'taken'
           ? this.#compareWithFirstSnapshot(barrier, JSON.stringify(replaced))

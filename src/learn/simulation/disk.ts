@@ -84,7 +84,7 @@ export interface VirtualDisk {
 }
 
 /** Whether a server with this state has a vote in its open instance. */
-export function hasVote({ votesFrom, instanceNumber }: ServerState): boolean {
+export function mayVote({ votesFrom, instanceNumber }: ServerState): boolean {
   return votesFrom !== null && votesFrom <= instanceNumber;
 }
 
@@ -123,7 +123,7 @@ export class Disk implements VirtualDisk {
   }
 
   get votes(): boolean {
-    return this.#file === null ? !this.#hasMarker : hasVote(this.#file.state);
+    return this.#file === null ? !this.#hasMarker : mayVote(this.#file.state);
   }
 
   get synced(): ServerState | null {

@@ -18,7 +18,7 @@ export class ForwardingCheck {
   readonly #chosenInstances = new Set<number>();
 
   /** Processes the next event. Returns a description of the violation, or null. */
-  wrongIn(event: TraceEvent): string | null {
+  findViolation(event: TraceEvent): string | null {
     if (event.event === 'chosen') return this.#onChosen(event);
     if (event.event === 'forward') this.#forwardedValues.add(event.value);
     if (event.event !== 'receive') return null;

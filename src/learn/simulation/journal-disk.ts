@@ -23,7 +23,7 @@ import {
 } from '../../beyond/store/journal.ts';
 import type { DiskLoss } from '../../beyond/trace/events.ts';
 import type { ServerState } from '../../state.ts';
-import { hasVote, type OpenDisk, type SkippableStep, type Step, type VirtualDisk } from './disk.ts';
+import { mayVote, type OpenDisk, type SkippableStep, type Step, type VirtualDisk } from './disk.ts';
 import { Random } from './random.ts';
 
 /** Journal limits so small that every run rewrites the journal several times, in several pieces. */
@@ -85,7 +85,7 @@ export class JournalDisk implements VirtualDisk {
   /** Whether a server that starts from this disk may vote. */
   get votes(): boolean {
     const state = this.#latestState;
-    return state === null ? this.#file === null && !this.#hasMarker : hasVote(state);
+    return state === null ? this.#file === null && !this.#hasMarker : mayVote(state);
   }
 
   get synced(): ServerState | null {

@@ -67,7 +67,7 @@ export function measureFailoverMs(loss: MasterLoss, servers: number, seed: numbe
   switch (loss) {
     case 'it is stopped in good order':
       // Shut down gracefully, which hands the lease back.
-      machine.retire();
+      machine.shutDown();
       break;
     case 'it is killed':
       machine.crash('now', false);
@@ -76,14 +76,14 @@ export function measureFailoverMs(loss: MasterLoss, servers: number, seed: numbe
       machine.crash('half a broadcast', false); // an idle master's next broadcast is a renewal
       break;
     case 'it reaches one server, and hears none':
-      world.network.cut([
+      world.network.setCuts([
         ...connections(otherPeers, [master]),
         ...connections([master], otherPeers),
         [connectedPeer, master],
       ]);
       break;
     case 'it is connected to one server only':
-      world.network.cut([
+      world.network.setCuts([
         ...connections(otherPeers, [master]),
         ...connections([master], otherPeers),
       ]);

@@ -6,7 +6,7 @@
  * change can `remove` servers, give them a `vote`, or let them `join` or `follow`.
  */
 
-import { type MembersByVote, membersByVote } from '../../beyond/store/members-link.ts';
+import { splitByVotingRight, type VotersAndNonVoters } from '../../beyond/store/members-link.ts';
 import type { MembersChange } from '../../beyond/store/messages.ts';
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import { createClientSession } from './clients.ts';
@@ -24,12 +24,12 @@ const NO_CHANGE: MembersChange = { remove: [], vote: {}, join: {}, follow: {}, i
 export function currentMembers({
   machines,
   founders,
-}: World): MembersByVote & { readonly used: readonly Uid[] } {
+}: World): VotersAndNonVoters & { readonly used: readonly Uid[] } {
   const replicas = [...machines.values()].flatMap(({ replica }) => replica ?? []);
   const highestInstance = Math.max(...replicas.map(({ instanceNumber }) => instanceNumber));
   const mostAdvanced = replicas.find(({ instanceNumber }) => instanceNumber === highestInstance);
   const membership = mostAdvanced?.chain.membership;
-  return { ...membersByVote(membership, founders), used: membership?.used ?? founders };
+  return { ...splitByVotingRight(membership, founders), used: membership?.used ?? founders };
 }
 
 export class MembersClients {
@@ -41,7 +41,7 @@ export class MembersClients {
   }
 
   /** Starts a client that contacts `server` first. `seed` determines the change. */
-  ask(server: Uid, seed: number): void {
+  requestChange(server: Uid, seed: number): void {
     this.#clientCount += 1;
     const change = pickChange(this.#world, new Random('change', seed));
     if (change === null) return;

@@ -92,7 +92,7 @@ export function MyLayer<TBase extends Constructor<ReplicatedValue>>(Base: TBase)
     }
 
     /** Sends a prepare or an accept to all acceptors. */
-    protected override ask(question: wire.Question): void {
+    protected override ask(question: wire.PrepareOrAccept): void {
       super.ask(question);
     }
 

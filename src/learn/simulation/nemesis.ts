@@ -38,20 +38,20 @@ interface Handler<TAction extends Action> {
 
 /** The handlers shared by network faults, which add to and remove from the set of active ones. */
 const NETWORK_FAULT = {
-  begin: (nemesis: Nemesis, action: Action) => nemesis.worsen(action),
-  end: (nemesis: Nemesis, action: Action) => nemesis.ease(action),
+  begin: (nemesis: Nemesis, action: Action) => nemesis.addNetworkFault(action),
+  end: (nemesis: Nemesis, action: Action) => nemesis.removeNetworkFault(action),
 };
 
 const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do: Type }> } = {
   submit: {
     format: ({ to, value }) => `submit ${to} ${value}`,
-    begin: ({ world, cast: participants }, { to, value }) => {
+    begin: ({ world, participants }, { to, value }) => {
       world.submit(to, participants.isStore ? toStoreCommand(value) : value);
     },
   },
   ask: {
     format: (action) => formatOperation(action),
-    begin: (nemesis, action) => nemesis.cast.clients?.ask(action),
+    begin: (nemesis, action) => nemesis.participants.clients?.enqueue(action),
   },
   crash: {
     format: ({ uid, point, power, onceInstalled }) => {
@@ -59,19 +59,20 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
       return `crash ${uid}${formatCrashPoint(point)}${power ? ' with power cut' : ''}`;
     },
     begin: (nemesis, action) => {
-      // `downAt` records the downtime, and returns the action's machine.
-      const machine = nemesis.downAt(action);
+      // `recordDowntime` records the downtime, and returns the action's machine.
+      const machine = nemesis.recordDowntime(action);
       // Defer the crash until the server has installed a snapshot.
-      if (action.onceInstalled) nemesis.installing.add(action.uid);
+      if (action.onceInstalled) nemesis.uidsToCrashAfterSnapshot.add(action.uid);
       else machine.crash(action.point, action.power, action.skip);
     },
   },
   'lose disk': {
     format: ({ uid, point }) => `lose disk ${uid}${formatCrashPoint(point)}`,
     begin: (nemesis, action) => {
-      if (nemesis.hasMembers) return loseDiskIfAllowed(nemesis.world, action.uid);
+      if (nemesis.hasChangingMembers) return loseDiskIfAllowed(nemesis.world, action.uid);
       // Only if a quorum can vote without this server.
-      if (nemesis.maySpare(action.uid)) nemesis.downAt(action).loseDisk(action.point, action.skip);
+      if (nemesis.hasQuorumWithout(action.uid))
+        nemesis.recordDowntime(action).loseDisk(action.point, action.skip);
     },
   },
   'wipe disk': {
@@ -81,13 +82,13 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
   'fail save': {
     format: ({ uid, step }) => `fail save ${uid} at ${step}`,
     isUntraced: true,
-    begin: (nemesis, action) => nemesis.downAt(action).failNextSave(action.step),
+    begin: (nemesis, action) => nemesis.recordDowntime(action).failNextSave(action.step),
   },
   'flip bit': {
     format: ({ uid }) => `flip a bit at ${uid}`,
     isUntraced: true,
     begin: (nemesis, action) => {
-      const machine = nemesis.downAt(action);
+      const machine = nemesis.recordDowntime(action);
       machine.crash('now', false);
       machine.flipBit();
     },
@@ -100,7 +101,7 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
   stop: {
     format: ({ uid }) => `stop ${uid}`,
     isUntraced: true,
-    begin: (nemesis, action) => nemesis.downAt(action).retire(),
+    begin: (nemesis, action) => nemesis.recordDowntime(action).shutDown(),
   },
   pause: {
     format: ({ uid }) => `pause ${uid}`,
@@ -119,7 +120,7 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
   'set clock': {
     format: ({ uid, byMs }) => `set clock ${uid} by ${Math.round(byMs)}`,
     isUntraced: true,
-    begin: ({ world }, { uid, byMs }) => world.machine(uid).clock.setWallBy(byMs),
+    begin: ({ world }, { uid, byMs }) => world.machine(uid).clock.shiftWallClock(byMs),
   },
   transfer: {
     format: ({ uid, to }) => `transfer ${uid} c1 to ${to}`,
@@ -127,13 +128,13 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
   },
   change: {
     format: ({ uid }) => `a client asks ${uid} for other members`,
-    begin: (nemesis, { uid, luck: seed }) => nemesis.membersClients.ask(uid, seed),
+    begin: (nemesis, { uid, luck: seed }) => nemesis.membersClients.requestChange(uid, seed),
   },
   // Toggles master leases on all servers, by restarting them with the other replica class.
   switch: {
     format: () => 'all are killed, and the other layers run',
-    begin: (nemesis) => nemesis.switchTo(nemesis.cast.other),
-    end: (nemesis) => nemesis.switchTo(nemesis.cast.own),
+    begin: (nemesis) => nemesis.restartAllWith(nemesis.participants.other),
+    end: (nemesis) => nemesis.restartAllWith(nemesis.participants.own),
   },
   cut: { format: ({ links }) => `cut ${formatConnections(links)}`, ...NETWORK_FAULT },
   delay: {
@@ -150,8 +151,8 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
       return `for good${trigger}: ${action.uid} is ${formatPermanentFault(action)}`;
     },
     begin: (nemesis, action) => {
-      if (action.asItLeads) nemesis.doomed.set(action.uid, action);
-      else nemesis.spoil(action.uid, action);
+      if (action.asItLeads) nemesis.pendingPermanentFaults.set(action.uid, action);
+      else nemesis.injectPermanentFault(action.uid, action);
     },
   },
 };
@@ -196,14 +197,14 @@ export interface RunParticipants {
 export class Nemesis {
   readonly world: World;
   /** The replica classes and the clients of the run. */
-  readonly cast: RunParticipants;
+  readonly participants: RunParticipants;
   readonly membersClients: MembersClients;
   /** Permanent faults that begin when their server next leads a round. */
-  readonly doomed = new Map<Uid, PermanentFault>();
+  readonly pendingPermanentFaults = new Map<Uid, PermanentFault>();
   /** The servers that are killed once they have installed a snapshot. */
-  readonly installing = new Set<Uid>();
+  readonly uidsToCrashAfterSnapshot = new Set<Uid>();
   /** The servers that have a permanent fault. */
-  readonly spoiled = new Map<Uid, PermanentFault>();
+  readonly permanentFaults = new Map<Uid, PermanentFault>();
   readonly #schedule: Schedule;
   /** The active network faults. */
   readonly #networkFaults = new Set<Action>();
@@ -212,14 +213,14 @@ export class Nemesis {
 
   constructor(world: World, schedule: Schedule, participants: RunParticipants) {
     this.world = world;
-    this.cast = participants;
+    this.participants = participants;
     this.membersClients = new MembersClients(world);
     this.#schedule = schedule;
     this.#updateNetwork();
   }
 
   /** Begins an action, and schedules its end if it has a duration. */
-  do(action: Action): void {
+  beginAction(action: Action): void {
     const { begin, end } = handlerOf(action);
     begin(this, action);
     if (end === undefined || !('forMs' in action)) return;
@@ -230,15 +231,16 @@ export class Nemesis {
   observe(event: TraceEvent): void {
     const uid = event.server;
     const machine = this.world.machine(uid);
-    const pendingFault = event.event === 'lead' ? this.doomed.get(uid) : undefined;
-    if (pendingFault !== undefined) this.spoil(uid, pendingFault);
+    const pendingFault = event.event === 'lead' ? this.pendingPermanentFaults.get(uid) : undefined;
+    if (pendingFault !== undefined) this.injectPermanentFault(uid, pendingFault);
     const hasInstalled = event.event === 'snapshot' && event.what === 'installed';
-    if (hasInstalled && this.installing.delete(uid)) {
+    if (hasInstalled && this.uidsToCrashAfterSnapshot.delete(uid)) {
       this.world.later(0, () => machine.crash('now', false));
     }
     if (!['crash', 'fail', 'stop'].includes(event.event)) return;
-    const isLostForever = event.event === 'crash' && event.lost === 'disk' && this.hasMembers;
-    if (isLostForever) this.spoiled.set(uid, { how: 'down', point: 'now', skip: 0 });
+    const isLostForever =
+      event.event === 'crash' && event.lost === 'disk' && this.hasChangingMembers;
+    if (isLostForever) this.permanentFaults.set(uid, { how: 'down', point: 'now', skip: 0 });
     // Repair a corrupt disk by restoring the state that was saved last.
     if (event.event === 'fail') machine.disk.mend();
     if (event.event === 'stop' && machine.hasLeft) return;
@@ -246,19 +248,19 @@ export class Nemesis {
   }
 
   /** Whether the members can change during this run. */
-  get hasMembers(): boolean {
+  get hasChangingMembers(): boolean {
     return this.#schedule.founders !== undefined;
   }
 
   /** Records how long the action keeps its server down, and returns that server's machine. */
-  downAt({ uid, downMs }: { readonly uid: Uid; readonly downMs: number }): Machine {
+  recordDowntime({ uid, downMs }: { readonly uid: Uid; readonly downMs: number }): Machine {
     this.#downMs.set(uid, downMs);
     return this.world.machine(uid);
   }
 
   /** Resumes a paused server, unless it is paused permanently. */
   resume(uid: Uid): void {
-    if (this.spoiled.get(uid)?.how !== 'paused') this.world.machine(uid).resume();
+    if (this.permanentFaults.get(uid)?.how !== 'paused') this.world.machine(uid).resume();
   }
 
   /** Kills a server and starts it with an empty disk, provided that the others can notice. */
@@ -267,17 +269,17 @@ export class Nemesis {
     const { uid } = action;
     if (world.machine(uid).replica === null || !isKnownToAll(world, uid)) return;
     // A quorum of empty disks is a new cluster: no check can tell the difference.
-    if (world.wiped.size + 1 >= quorumOf(world.founders.length)) return;
-    this.downAt(action).crash('now', false);
+    if (world.wipedMachines.size + 1 >= quorumOf(world.founders.length)) return;
+    this.recordDowntime(action).crash('now', false);
     const wiped = createWipedMachine(world, uid);
-    world.wiped.set(uid, wiped);
+    world.wipedMachines.set(uid, wiped);
     wiped.start();
   }
 
   #start(uid: Uid): void {
-    this.world.wiped.get(uid)?.crash('now', false);
-    this.world.wiped.delete(uid);
-    const faultType = this.spoiled.get(uid)?.how;
+    this.world.wipedMachines.get(uid)?.crash('now', false);
+    this.world.wipedMachines.delete(uid);
+    const faultType = this.permanentFaults.get(uid)?.how;
     if (faultType !== 'down' && faultType !== 'paused') this.world.machine(uid).rejoin();
   }
 
@@ -285,26 +287,26 @@ export class Nemesis {
    * Tests whether a quorum can vote without this server. If not, it could never rejoin after losing
    * its disk.
    */
-  maySpare(uid: Uid): boolean {
+  hasQuorumWithout(uid: Uid): boolean {
     const machines = [...this.world.machines.values()];
-    const voters = machines.filter((other) => other.uid !== uid && other.votes).length;
+    const voters = machines.filter((other) => other.uid !== uid && other.canVote).length;
     return voters >= quorumOf(machines.length);
   }
 
   /** Activates a network fault. */
-  worsen(action: Action): void {
+  addNetworkFault(action: Action): void {
     this.#networkFaults.add(action);
     this.#updateNetwork();
   }
 
   /** Ends a network fault. */
-  ease(action: Action): void {
+  removeNetworkFault(action: Action): void {
     this.#networkFaults.delete(action);
     this.#updateNetwork();
   }
 
   /** Restarts all servers at once with this class, so that different layers never run together. */
-  switchTo(replicaClass: ReplicaClass): void {
+  restartAllWith(replicaClass: ReplicaClass): void {
     if (this.world.replicaClass === replicaClass) return;
     this.world.replicaClass = replicaClass;
     for (const machine of this.world.machines.values()) machine.crash('now', false);
@@ -314,14 +316,14 @@ export class Nemesis {
   transfer(uid: Uid, to: Uid): void {
     this.#transfers += 1;
     const requestId = `${sessionIdOf('f')}-1-${this.#transfers}`;
-    this.world.ask('', uid, { type: 'transfer', requestId, to });
+    this.world.sendFromClient('', uid, { type: 'transfer', requestId, to });
   }
 
   /** Gives a server a permanent fault. */
-  spoil(uid: Uid, fault: PermanentFault): void {
-    this.doomed.delete(uid);
+  injectPermanentFault(uid: Uid, fault: PermanentFault): void {
+    this.pendingPermanentFaults.delete(uid);
     const machine = this.world.machine(uid);
-    this.spoiled.set(uid, fault);
+    this.permanentFaults.set(uid, fault);
     if (fault.how === 'down') machine.crash(fault.point, false, fault.skip);
     if (fault.how === 'paused') machine.pause();
     if (fault.how === 'slow disk') machine.saveMs = fault.saveMs;
@@ -335,35 +337,35 @@ export class Nemesis {
     const overrides = faults.flatMap((fault) => (fault.do === 'weather' ? [fault.conditions] : []));
     // `climate` holds the schedule's baseline network conditions.
     network.conditions = Object.assign({}, this.#schedule.climate, ...overrides);
-    const permanentCuts = [...this.spoiled].flatMap(([uid, fault]) =>
+    const permanentCuts = [...this.permanentFaults].flatMap(([uid, fault]) =>
       connectionsCutBy(uid, fault, uids),
     );
-    network.cut([
+    network.setCuts([
       ...faults.flatMap((fault) => (fault.do === 'cut' ? fault.links : [])),
       ...permanentCuts,
     ]);
-    network.delay(faults.filter((fault) => fault.do === 'delay'));
+    network.setDelays(faults.filter((fault) => fault.do === 'delay'));
   }
 
   /** Ends the faults: servers that are down start, and paused ones continue. */
   heal(): void {
-    for (const [uid, fault] of this.doomed) this.spoil(uid, fault);
-    this.installing.clear();
+    for (const [uid, fault] of this.pendingPermanentFaults) this.injectPermanentFault(uid, fault);
+    this.uidsToCrashAfterSnapshot.clear();
     this.#networkFaults.clear();
     this.#updateNetwork();
-    this.switchTo(this.cast.own);
+    this.restartAllWith(this.participants.own);
     const machines = [...this.world.machines.values()];
-    for (const wiped of this.world.wiped.values()) wiped.crash('now', false);
+    for (const wiped of this.world.wipedMachines.values()) wiped.crash('now', false);
     // Stop all servers with wrong flags, including paused ones, before correcting any flags.
     const misconfigured = machines.filter(({ replicaClass }) => replicaClass !== null);
     for (const machine of misconfigured) machine.crash('now', false);
     for (const machine of misconfigured) machine.replicaClass = null;
     for (const machine of machines) {
-      if (this.spoiled.get(machine.uid)?.how === 'paused') continue;
+      if (this.permanentFaults.get(machine.uid)?.how === 'paused') continue;
       // Cancel the machine's pending faults, and repair its disk.
-      machine.calmDown();
+      machine.clearFaults();
       machine.disk.mend();
-      if (this.spoiled.get(machine.uid)?.how === 'down') machine.crash('now', false);
+      if (this.permanentFaults.get(machine.uid)?.how === 'down') machine.crash('now', false);
       this.#start(machine.uid);
     }
   }

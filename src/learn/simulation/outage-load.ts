@@ -31,9 +31,9 @@ const LOCK_MS = 1_000;
 /** Sends operations to random servers through real `ClientSession`s, which retry and fail over. */
 export class Load {
   /** The number of operations that were answered. */
-  answered = 0;
+  answeredCount = 0;
   /** The highest number of a confirmed write. Operations are numbered from 0, as offered. */
-  latestConfirmed = -1;
+  lastConfirmedWriteIndex = -1;
   readonly #world: World;
   readonly #workload: Workload;
   readonly #random: Random;
@@ -56,17 +56,17 @@ export class Load {
   }
 
   /** The number of operations so far. */
-  get offered(): number {
+  get offeredCount(): number {
     return this.#offeredCount;
   }
 
   /** The number of operations without an answer, including those that wait for a client. */
   get backlog(): number {
-    return this.#offeredCount - this.answered;
+    return this.#offeredCount - this.answeredCount;
   }
 
   /** Whether an operation from among the first `count` still has no answer. */
-  isWaitingFor(count: number): boolean {
+  hasUnansweredBefore(count: number): boolean {
     const [oldest = this.#startedCount] = this.#inFlight;
     return oldest < count;
   }
@@ -94,8 +94,9 @@ export class Load {
       // `lastWord` is the latest error that the client received.
       if (outcome.outcome !== 'answered') return this.#onFailure(outcome.lastWord);
       this.#inFlight.delete(number);
-      this.answered += 1;
-      if (inquiry.type === 'request') this.latestConfirmed = Math.max(this.latestConfirmed, number);
+      this.answeredCount += 1;
+      if (inquiry.type === 'request')
+        this.lastConfirmedWriteIndex = Math.max(this.lastConfirmedWriteIndex, number);
       this.#idleSessions.push(session);
       this.offer(0);
     });

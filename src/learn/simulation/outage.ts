@@ -15,7 +15,7 @@
 
 import type { Kind } from '../../beyond/kinds.ts';
 import { leaderlessReplicaFor } from '../../beyond/leaderless/replicas.ts';
-import { databaseReplica } from '../../beyond/store/replicas.ts';
+import { selectReplicaClass } from '../../beyond/store/replicas.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { LEASE_WINDOW_MS } from '../../master-strategy.ts';
 import { Invariants } from '../checker/invariants/checker.ts';
@@ -96,7 +96,12 @@ function productionReplicaClass(kind: Kind): ReplicaClass {
   const { leaderless: isLeaderless = false, thrifty: isThrifty = false } = kind;
   return (
     leaderlessReplicaFor({ isLeaderless, isThrifty }) ??
-    databaseReplica({ isStore: store, isMaster: leases, hasMembers: members, keepLinks: null }) ??
+    selectReplicaClass({
+      isStore: store,
+      isMaster: leases,
+      hasMembers: members,
+      keepLinks: null,
+    }) ??
     fixedMembersReplicaClass(false, leases)
   );
 }
@@ -153,15 +158,15 @@ class OutageRun {
     this.#runFor(HALF_LOAD_MS, () => {
       normalBacklog = Math.max(normalBacklog, load.backlog);
     });
-    const offeredBeforeOutage = load.offered;
+    const offeredBeforeOutage = load.offeredCount;
     this.#runOutagePhase();
-    const offeredBeforeRecovery = load.offered;
+    const offeredBeforeRecovery = load.offeredCount;
 
     // An earlier write may have been chosen before the outage, so its answer would prove nothing.
-    const hasResumed = () => load.latestConfirmed >= offeredBeforeOutage;
+    const hasResumed = () => load.lastConfirmedWriteIndex >= offeredBeforeOutage;
     const resumedMs = this.#expect('no write was confirmed', this.#resumeWithinMs, hasResumed);
     const isDrained = () =>
-      load.backlog <= normalBacklog && !load.isWaitingFor(offeredBeforeRecovery);
+      load.backlog <= normalBacklog && !load.hasUnansweredBefore(offeredBeforeRecovery);
     const withinMs = DRAIN_FACTOR * (this.#outage.lastsMs + this.#resumeWithinMs);
     const drainMs = this.#expect('the backlog was not cleared', withinMs, isDrained);
     if (this.#failure !== null) return { failure: this.#failure };
@@ -176,9 +181,9 @@ class OutageRun {
     load.offer(1);
     this.#expect('the first client had no answer', SETTLE_WITHIN_MS, isIdle);
     this.#runFor(WARM_UP_MS, saturate);
-    const { answered } = load;
+    const { answeredCount: answered } = load;
     this.#runFor(MEASURE_MS, saturate);
-    const capacity = (load.answered - answered) / (MEASURE_MS / 1_000);
+    const capacity = (load.answeredCount - answered) / (MEASURE_MS / 1_000);
     if (capacity === 0) this.#fail('no client had an answer under full load, before the outage');
     this.#expect('the clients of the full load were not all answered', SETTLE_WITHIN_MS, isIdle);
     return capacity;
@@ -206,12 +211,12 @@ class OutageRun {
       for (const uid of lostUids) world.machine(uid).crash('now', false);
     } else {
       const connections = uids.flatMap((from) => uids.map((to) => [from, to] as const));
-      world.network.cut(
+      world.network.setCuts(
         connections.filter((connection) => connection.some((uid) => lostUids.includes(uid))),
       );
     }
     this.#runFor(lastsMs);
-    world.network.cut([]);
+    world.network.setCuts([]);
     for (const uid of lostUids) world.machine(uid).start();
   }
 

@@ -66,9 +66,9 @@ export class RunRecord {
   readonly quorum: number;
   lastMaster: Uid | null = null;
   /** The values of requests that took effect. */
-  readonly effects = new Set<string>();
+  readonly appliedValues = new Set<string>();
   /** The last instance that any server has closed. */
-  closedUpTo = 0;
+  chosenUpTo = 0;
   readonly #servers = new Map<Uid, ServerRecord>();
   readonly #instances = new Map<number, InstanceRecord>();
   /** The chain before each instance that a server has reached. */
@@ -112,12 +112,12 @@ export class RunRecord {
   }
 
   /** Tests whether this is the first server to learn the instance's chosen value. */
-  isNews({ instanceNumber }: EventOf<'chosen'>): boolean {
+  isFirstToLearn({ instanceNumber }: EventOf<'chosen'>): boolean {
     return !this.instance(instanceNumber).isLearned;
   }
 
   /** Returns the server that was master when the request was first received. */
-  masterWhenAsked({ requestId }: Reply): Uid | null {
+  masterAtFirstRequest({ requestId }: Reply): Uid | null {
     return this.#firstMasters.get(requestId) ?? this.lastMaster;
   }
 
@@ -125,7 +125,7 @@ export class RunRecord {
    * Handles the first event of a master that was silent when its lease expired. Returns true if the
    * silence was long enough to show that the master was suspended.
    */
-  wakesTooLate({ at, server }: TraceEvent): boolean {
+  detectSuspendedMaster({ at, server }: TraceEvent): boolean {
     const record = this.server(server);
     const { reignsUntil: leaseEndMs, lastEventAt } = record;
     if (leaseEndMs === 0 || at <= leaseEndMs || lastEventAt > leaseEndMs) return false;
@@ -136,7 +136,7 @@ export class RunRecord {
   }
 
   /** Updates the records with the next event. `record` belongs to the server of the event. */
-  learn(event: TraceEvent, record: ServerRecord): void {
+  observe(event: TraceEvent, record: ServerRecord): void {
     record.lastEventAt = event.at;
     switch (event.event) {
       case 'send':
@@ -228,9 +228,9 @@ export class RunRecord {
     this.#chains.set(instanceNumber, chain);
     record.instanceNumber = instanceNumber;
     record.leads = null;
-    this.closedUpTo = Math.max(this.closedUpTo, instanceNumber - 1);
+    this.chosenUpTo = Math.max(this.chosenUpTo, instanceNumber - 1);
     const effects = link === null ? [] : effectsOf(link, instanceNumber - 1, before);
-    for (const effect of effects) if ('request' in effect) this.effects.add(effect.update);
+    for (const effect of effects) if ('request' in effect) this.appliedValues.add(effect.update);
   }
 
   #onLease({ at, what, holder, server, lastsMs }: EventOf<'lease'>, record: ServerRecord): void {

@@ -15,9 +15,9 @@ import { quoteWord, splitWords } from '../../beyond/store/state-machine.ts';
 import {
   isUpdate,
   type Link,
-  type RequestedLink,
   type RequestId,
   type UpdateLink,
+  type UpdateWithRequestId,
 } from '../../chain.ts';
 import type { SessionRequest } from '../../client/session.ts';
 import { parseLockLine } from '../checker/lock-history.ts';
@@ -74,7 +74,7 @@ export class StoreWorkload {
    * `hasQuorumReads`, whether a read is a quorum read. With an `owner` the operation may concern a
    * lock; the caller must then also record the servers' lock expiry commands in the history.
    */
-  inquiry(
+  toStoreRequest(
     operation: RegisterOperation,
     seed: string,
     hasQuorumReads: boolean,
@@ -101,7 +101,7 @@ export class StoreWorkload {
   }
 
   /** Records the answer to an operation. */
-  told({ line, answer }: StoreOperation): void {
+  recordAnswer({ line, answer }: StoreOperation): void {
     const lockOperation = parseLockLine(line);
     if (lockOperation !== null) return this.#recordToken(lockOperation.name, answer ?? '');
     const [verb, key = '', ...values] = splitWords(line) ?? [];
@@ -184,7 +184,7 @@ export class StoreModel {
    * Applies a chosen link and returns the commands that took effect. Call it once for each link, in
    * order. It deduplicates with its own client table, because that of the chain is smaller.
    */
-  apply(link: Link, instanceNumber: number): readonly (UpdateLink | RequestedLink)[] {
+  apply(link: Link, instanceNumber: number): readonly (UpdateLink | UpdateWithRequestId)[] {
     if (!this.#states.has(1)) this.#states.set(1, [...this.#machine.snapshot()]);
     const effects = unbatchLink(link)
       .filter(isUpdate)
@@ -194,9 +194,9 @@ export class StoreModel {
   }
 
   /** Applies one command unless it is a duplicate. Returns whether it took effect. */
-  #execute(link: UpdateLink | RequestedLink, instanceNumber: number): boolean {
+  #execute(link: UpdateLink | UpdateWithRequestId, instanceNumber: number): boolean {
     // Only a request whose status is `new` may take effect.
-    if ('request' in link && this.#clientTable.standingOf(link.request) !== 'new') return false;
+    if ('request' in link && this.#clientTable.statusOf(link.request) !== 'new') return false;
     const answer = this.#machine.apply(link.update, instanceNumber);
     if (!('request' in link)) return true;
     this.#answers.set(link.request, answer);
@@ -210,7 +210,7 @@ export class StoreModel {
   }
 
   /** Returns the result of a query on the state before this instance. */
-  found(query: string, instanceNumber: number): string | null {
+  queryAt(query: string, instanceNumber: number): string | null {
     const machine = new KeyValue();
     for (const piece of this.#states.get(instanceNumber) ?? []) machine.restore(piece);
     return machine.query(query);

@@ -44,12 +44,12 @@ export function createWipedMachine(world: World, uid: Uid): Machine {
     later: (delayMs, action) => world.later(delayMs, action),
     // Sends a datagram through the simulated network, without tracing a loss.
     carry(datagram) {
-      for (const delayMs of world.network.delays(datagram)) {
-        world.later(delayMs, () => world.listenerAt(datagram.to).receive(datagram));
+      for (const delayMs of world.network.deliveryDelaysMs(datagram)) {
+        world.later(delayMs, () => world.receiverAt(datagram.to).receive(datagram));
       }
     },
     carryToClient: (to, answer) => world.carryToClient(to, answer),
-    carryRefusal: (rejected, claim) => world.carryRefusal(rejected, claim),
+    sendIdConflict: (rejected, claim) => world.sendIdConflict(rejected, claim),
     beforeSend: () => {},
     afterTurn: () => {},
     failed(_uid, error) {

@@ -5,7 +5,7 @@ import type { Constructor } from '../../replicated-value.ts';
 import { HIGH_LATENCY_NETWORK, RELIABLE_NETWORK } from '../simulation/network.ts';
 import { Random } from '../simulation/random.ts';
 import { World } from '../simulation/world.ts';
-import { completeReplica } from './replicas.ts';
+import { addRemainingLayers } from './replicas.ts';
 
 const UIDS: readonly Uid[] = ['A', 'B', 'C'];
 /** Enough time for the servers to start, and to elect a master. */
@@ -76,12 +76,12 @@ export const SCENARIOS: readonly Scenario[] = [
   {
     name: 'catch up after a partition',
     setUp(world) {
-      world.network.cut([
+      world.network.setCuts([
         ['A', 'C'],
         ['B', 'C'],
       ]);
       chooseValue(world);
-      world.network.cut([]);
+      world.network.setCuts([]);
     },
     run: (world) => runUntilLearned(world, 1),
   },
@@ -118,7 +118,7 @@ function measureCost(
   const sends: { readonly atMs: number; readonly datagrams: number }[] = [];
   const world: World = new World({
     uids: UIDS,
-    replicaClass: completeReplica(ActiveReplica, scenario.hasLeases ?? false),
+    replicaClass: addRemainingLayers(ActiveReplica, scenario.hasLeases ?? false),
     seed,
     trace(event) {
       if (event.event === 'send') sends.push({ atMs: world.nowMs, datagrams: event.to.length });

@@ -14,9 +14,9 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
 import {
   type CatchUpMessage,
-  isQuestion,
+  isPrepareOrAccept,
   type PeerMessage,
-  type Question,
+  type PrepareOrAccept,
   type SyncRequest,
 } from '../../messages.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
@@ -28,7 +28,7 @@ export function Gossip<TBase extends Constructor<ReplicatedValue>>(Base: TBase) 
   return class Gossip extends Base {
     #gossipTimer: Timer | null = null;
     /** The latest prepare or accept for an instance that is not open here yet. */
-    #buffered: { readonly from: Uid; readonly question: Question } | null = null;
+    #buffered: { readonly from: Uid; readonly question: PrepareOrAccept } | null = null;
 
     override start(): void {
       super.start();
@@ -54,7 +54,7 @@ export function Gossip<TBase extends Constructor<ReplicatedValue>>(Base: TBase) 
     protected override receiveFromOtherInstance(from: Uid, message: PeerMessage): void {
       super.receiveFromOtherInstance(from, message);
       const isEarly = message.instanceNumber > this.instanceNumber;
-      if (isEarly && isQuestion(message)) this.#buffered = { from, question: message };
+      if (isEarly && isPrepareOrAccept(message)) this.#buffered = { from, question: message };
     }
 
     /** Answers the buffered message once its instance is open: a quorum may need our vote. */

@@ -20,7 +20,7 @@ export const STRATEGIES: Readonly<Record<string, Constructor<Resolution>>> = {
 };
 
 /** Adds the remaining layers of `server.ts`, with or without master leases. */
-export function completeReplica(
+export function addRemainingLayers(
   ActiveReplica: Constructor<Resolution>,
   hasLeases: boolean,
 ): ReplicaClass {

@@ -19,7 +19,7 @@ import type { Link } from '../../chain.ts';
 import { RESERVED_NUMBER, type Uid } from '../../composable-paxos.ts';
 import type { AbstractResolution } from '../../contracts.ts';
 import type { Timer } from '../../environment.ts';
-import type { Question } from '../../messages.ts';
+import type { PrepareOrAccept } from '../../messages.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
 
 const FIRST_SLOT_MS = 100;
@@ -71,7 +71,7 @@ export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TB
       this.prepare();
     }
 
-    protected override ask(question: Question): void {
+    protected override ask(question: PrepareOrAccept): void {
       this.#retransmitLater(question);
       super.ask(question);
     }
@@ -136,7 +136,7 @@ export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TB
     }
 
     /** Repeats a prepare or accept, in any slot: a repetition overtakes no other round. */
-    #retransmitLater(question: Question): void {
+    #retransmitLater(question: PrepareOrAccept): void {
       this.#setWorkTimer(RETRANSMIT_INTERVAL_MS, () => {
         this.#traceTimer(`no quorum has answered: send ${question.type} again`);
         this.#retransmitLater(question);

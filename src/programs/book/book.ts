@@ -85,7 +85,10 @@ async function serve(command: Command): Promise<void> {
 async function write(directory: string, picture: string | undefined): Promise<void> {
   checkOutputDirectory(directory);
   const { buildSite } = await import('./build.ts');
-  const files = await buildSite(PROJECT, { picture, onProgress: (step) => console.log(step) });
+  const files = await buildSite(PROJECT, {
+    previewImageUrl: picture,
+    onProgress: (step) => console.log(step),
+  });
   const note = writeOutputDirectory(directory, files) ? ' (replaced the earlier build)' : '';
   const index = join(directory, 'index.html');
   console.log(printable(`the book begins at ${index}: ${files.size} files${note}`));

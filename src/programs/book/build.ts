@@ -5,7 +5,7 @@ import { buildSitePlayground, bundleScript, bundleStyleSheet } from './assets.ts
 import { readSourceData, readStoryData } from './pane-data.ts';
 import { ProjectFiles } from './project-files.ts';
 import { SCRIPT, STYLE_SHEET } from './render/frame.ts';
-import { dataScript, Site } from './site.ts';
+import { Site, wrapAsDataScript } from './site.ts';
 import {
   SEARCH_SCRIPT,
   SOURCE_PAGE,
@@ -17,14 +17,14 @@ import {
 
 export interface BuildOptions {
   /** The URL of the playground's preview image. */
-  readonly picture?: string | undefined;
+  readonly previewImageUrl?: string | undefined;
   readonly onProgress: (step: string) => void;
 }
 
 /** Returns the site's files by their paths. Throws a `Failure` that lists the book's problems. */
 export async function buildSite(
   root: string,
-  { picture, onProgress }: BuildOptions,
+  { previewImageUrl: picture, onProgress }: BuildOptions,
 ): Promise<Map<string, string | Buffer>> {
   const files = new ProjectFiles(root);
   const site = new Site(files, null);
@@ -38,7 +38,7 @@ export async function buildSite(
     for (const image of images) output.set(sitePathOf(image), files.readBytes(image));
   }
   output.set(SOURCE_PAGE, await site.sourcePageHtml());
-  output.set(SEARCH_SCRIPT, dataScript(await site.searchIndex()));
+  output.set(SEARCH_SCRIPT, wrapAsDataScript(await site.searchIndex()));
   output.set(STYLE_SHEET, await bundleStyleSheet());
   output.set(SCRIPT, await bundleScript());
 
@@ -47,13 +47,16 @@ export async function buildSite(
   const stories = await readStoryData(files, storyPaths);
   failOn([...new Set([...stories].flatMap(([path, story]) => findStoryProblems(path, story)))]);
   for (const [path, story] of stories) {
-    output.set(scriptPathOf(STORY_SCRIPTS, path), dataScript(story));
+    output.set(scriptPathOf(STORY_SCRIPTS, path), wrapAsDataScript(story));
   }
 
   const sources = await site.listSources();
   onProgress(`highlighting ${sources.length} source files`);
   for (const path of sources) {
-    output.set(scriptPathOf(SOURCE_SCRIPTS, path), dataScript(await readSourceData(files, path)));
+    output.set(
+      scriptPathOf(SOURCE_SCRIPTS, path),
+      wrapAsDataScript(await readSourceData(files, path)),
+    );
   }
 
   onProgress('building the playground');

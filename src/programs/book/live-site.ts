@@ -7,7 +7,7 @@ import { buildSitePlayground, bundleScript, bundleStyleSheet } from './assets.ts
 import { readSourceData, readStoryData } from './pane-data.ts';
 import { isImage, isPage, isStory, ProjectFiles } from './project-files.ts';
 import { SCRIPT, STYLE_SHEET } from './render/frame.ts';
-import { dataScript, Site } from './site.ts';
+import { Site, wrapAsDataScript } from './site.ts';
 import {
   type Changes,
   SEARCH_SCRIPT,
@@ -74,7 +74,8 @@ export class LiveSite {
     if (sitePath === STYLE_SHEET) return bundleStyleSheet;
     if (sitePath === PLAYGROUND_PAGE) return () => buildSitePlayground(files.root);
     if (sitePath === SOURCE_PAGE) return () => this.#site.sourcePageHtml();
-    if (sitePath === SEARCH_SCRIPT) return async () => dataScript(await this.#site.searchIndex());
+    if (sitePath === SEARCH_SCRIPT)
+      return async () => wrapAsDataScript(await this.#site.searchIndex());
     for (const path of files.paths) {
       if (isPage(path) && sitePath === sitePathOf(path)) return () => this.#renderPage(path);
       if (isImage(path) && sitePath === sitePathOf(path)) return async () => files.readBytes(path);
@@ -82,7 +83,7 @@ export class LiveSite {
         return () => this.#renderSource(path);
       }
       if (isStory(path) && sitePath === scriptPathOf(STORY_SCRIPTS, path)) {
-        return async () => dataScript((await readStoryData(files, [path])).get(path));
+        return async () => wrapAsDataScript((await readStoryData(files, [path])).get(path));
       }
     }
     return null;
@@ -90,7 +91,7 @@ export class LiveSite {
 
   async #renderSource(path: string): Promise<Content> {
     if (!(await this.#site.hasSource(path))) return null;
-    return dataScript(await readSourceData(this.#files, path));
+    return wrapAsDataScript(await readSourceData(this.#files, path));
   }
 
   async #renderPage(path: string): Promise<string> {

@@ -1,6 +1,6 @@
 /** The content of the site, rendered on demand. The server and the static build share it. */
 import { isPage, isStory, type ProjectFiles } from './project-files.ts';
-import { type FrameOptions, renderFrame } from './render/frame.ts';
+import { type LayoutOptions, renderLayout } from './render/frame.ts';
 import { textOf } from './render/html.ts';
 import { README, readNavigation } from './render/navigation.ts';
 import { hasAnchor, type RenderedPage, renderPage } from './render/render-page.ts';
@@ -12,7 +12,7 @@ import { DATA_CALLBACK, type SearchEntry, SOURCE_PAGE } from './site-data.ts';
 const ALWAYS_LISTED = /^(?!test\/|src\/exports\/).*\.ts$/;
 
 /** Returns the script that delivers a piece of data to a page. */
-export function dataScript(value: unknown): string {
+export function wrapAsDataScript(value: unknown): string {
   return `${DATA_CALLBACK}(${JSON.stringify(value)});\n`;
 }
 
@@ -90,9 +90,9 @@ export class Site {
     return problems;
   }
 
-  async #frame(page: Omit<FrameOptions, 'bookTitle' | 'navigation' | 'version'>): Promise<string> {
+  async #frame(page: Omit<LayoutOptions, 'bookTitle' | 'navigation' | 'version'>): Promise<string> {
     const readme = await this.page(README);
     const navigation = readNavigation(readme, this.#files);
-    return renderFrame({ ...page, bookTitle: readme.title, navigation, version: this.#version });
+    return renderLayout({ ...page, bookTitle: readme.title, navigation, version: this.#version });
   }
 }

@@ -60,7 +60,7 @@ await runProgram(async (args) => {
 
 function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
   const traces = new TraceStream(paths);
-  const { uids, traced, resumed } = traces;
+  const { uids, tracedUids: traced, resumedStates: resumed } = traces;
   const events = traces.events();
   const run = {
     uids,
@@ -70,7 +70,7 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
     // The first event whose cause is missing because a trace was cut off. It is found while
     // reading.
     get cutAt() {
-      return traces.cutAt;
+      return traces.firstOrphanEvent;
     },
   };
   const result = checkTraces(run, isHealed);
@@ -79,9 +79,9 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
     const advice = 'start the servers with --trace FILE, and name these files';
     throw new Failure(`nothing was checked: there is no event in ${paths.join(', ')}; ${advice}`);
   }
-  // `silent` lists the empty trace files.
-  for (const path of traces.silent) print(`note: there is no event in ${path}`);
-  const missing = traces.uids.filter((uid) => !traces.traced.includes(uid));
+  // `emptyTracePaths` lists the empty trace files.
+  for (const path of traces.emptyTracePaths) print(`note: there is no event in ${path}`);
+  const missing = traces.uids.filter((uid) => !traces.tracedUids.includes(uid));
   if (missing.length > 0) {
     print(
       `note: no trace of ${missing.join(', ')}: invariants 1, 2, 3 and 9 are only partly checked`,
@@ -89,13 +89,13 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
   }
   const { violation } = result;
   if (violation !== null) {
-    // `placeOf` returns an event's file and line.
-    const lines = describeViolation(violation, (event) => traces.placeOf(event));
+    // `locationOf` returns an event's file and line.
+    const lines = describeViolation(violation, (event) => traces.locationOf(event));
     for (const line of lines) print(line);
     return false;
   }
   // Invariant 10 is liveness. It needs complete traces of a run whose faults have ended.
-  const isLivenessChecked = isHealed && traces.cutAt === null;
+  const isLivenessChecked = isHealed && traces.firstOrphanEvent === null;
   const verdict = isLivenessChecked ? 'all invariants hold' : 'all invariants but 10 hold';
   print(`${result.events} events of ${traced.join(', ')}: ${verdict}`);
   return true;

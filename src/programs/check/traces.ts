@@ -49,8 +49,8 @@ export function checkTraces(run: RecordedRun, isHealed: boolean): TraceCheckResu
   } catch (error) {
     if (violation === null) throw error; // an unreadable line must not hide an earlier violation
   }
-  violation ??= invariants.end(isHealed && !isPastCutoff);
-  return { violation, events: count, remarks: invariants.remarks };
+  violation ??= invariants.checkAtEnd(isHealed && !isPastCutoff);
+  return { violation, events: count, remarks: invariants.warnings };
 }
 
 /** Formats a violation as lines: the invariant, the position in the run, and the reason. */

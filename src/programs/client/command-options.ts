@@ -8,14 +8,14 @@ import type { LockedTask } from './hold.ts';
 import type { KeyWatch } from './on-change.ts';
 
 /** The raw values of `--hold NAME`, `--for MS`, `--on-change KEY` and `--wait`. */
-export interface CommandFlags {
+export interface ChildCommandFlags {
   readonly hold?: string;
   readonly for?: string;
   readonly onChange?: string;
   readonly wait?: true;
 }
 
-export type CommandTask =
+export type ChildCommandTask =
   | ({ readonly kind: 'hold' } & LockedTask)
   | ({ readonly kind: 'on change' } & KeyWatch);
 
@@ -26,13 +26,13 @@ const MIN_LOCK_MS = 1_000;
 const COMMAND_FLAG = /^--(?:hold|on-change)(?:=|$)/;
 const HOLD_NEEDS_COMMAND = '--hold needs a command after --, as in --hold job -- ./backup.sh';
 
-export const HOLD_FOR_HELP = `with --hold: how long the lock lasts (default: ${DEFAULT_LOCK_MS})`;
+export const LOCK_DURATION_HELP = `with --hold: how long the lock lasts (default: ${DEFAULT_LOCK_MS})`;
 
 /**
  * Splits the arguments at the first `--` into the client's own and the command to run. Without
  * `--hold` or `--on-change`, nothing is split off and the command is null.
  */
-export function splitAtCommand(
+export function splitAtChildCommand(
   args: readonly string[],
 ): readonly [readonly string[], readonly string[] | null] {
   const separatorIndex = args.indexOf('--');
@@ -50,12 +50,12 @@ export function splitAtCommand(
  * Returns the task for `--hold` or `--on-change`, or null if neither is given. Throws a
  * `UsageError` if the flags are invalid.
  */
-export function parseCommandTask(
-  { hold: name, for: lifetimeText, onChange: key, wait }: CommandFlags,
+export function parseChildCommandTask(
+  { hold: name, for: lifetimeText, onChange: key, wait }: ChildCommandFlags,
   command: readonly string[] | null,
   value: string | undefined,
   hasOtherAction: boolean,
-): CommandTask | null {
+): ChildCommandTask | null {
   if (name === undefined && lifetimeText !== undefined)
     throw new UsageError('--for requires --hold');
   if (name === undefined && key === undefined) return null;
@@ -78,7 +78,7 @@ function parseHoldTask(
   name: string,
   lifetimeText: string | undefined,
   command: readonly string[],
-): CommandTask {
+): ChildCommandTask {
   if (!isLockName(name)) {
     const why = 'a lock name must be 1 to 64 printable ASCII characters, without spaces or quotes';
     throw new UsageError(`${why}, not ${JSON.stringify(name)}`);

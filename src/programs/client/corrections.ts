@@ -24,7 +24,7 @@ const isServer = (word: string) => UID.test(normalizeUid(word));
  * Corrects a value that lacks its quotes, or that starts with a dash. `respelledArgs` is
  * `typedArgs` with its misspelled flags corrected. Returns null if the value is not the problem.
  */
-export function correctValue(
+export function suggestValueCorrection(
   command: Command,
   typedArgs: readonly string[],
   respelledArgs: readonly string[],

@@ -65,9 +65,9 @@ export class LockedProcess {
   readonly #watchdog: ChildProcess;
   readonly graceMs: number;
   /** The command's exit code. As in a shell: 128 + n for signal n, 126 or 127 if it cannot run. */
-  readonly ended: Promise<number>;
+  readonly exitCode: Promise<number>;
   /** Why the command was stopped early, or null if it was not. */
-  whyEnded: string | null = null;
+  abortReason: string | null = null;
   /** The deadline by which the command must be dead. */
   #deadlineMs = Number.POSITIVE_INFINITY;
   /** When to send SIGKILL. Set when SIGTERM is sent. */
@@ -92,19 +92,19 @@ export class LockedProcess {
     for (const pipe of [this.#watchdog.stdin, startPipe]) pipe?.on('error', () => {});
     this.#watchdog.once('error', () => {}); // then the command fails too, and reports it
     this.#watchdog.stdin?.write(`${this.#child.pid}\n`, () => startPipe.end(buildExecLine(env)));
-    this.ended = this.#waitForExit(name);
+    this.exitCode = this.#waitForExit(name);
   }
 
   /** Sets or moves the deadline by which the command is killed. */
-  endBy(atMs: number): void {
+  setKillDeadline(atMs: number): void {
     this.#deadlineMs = atMs;
     this.#checkDeadline();
   }
 
   /** Sends SIGTERM now, and SIGKILL after the grace period or at the deadline. */
-  end(reason: string): void {
-    if (this.whyEnded !== null) return;
-    this.whyEnded = reason;
+  abort(reason: string): void {
+    if (this.abortReason !== null) return;
+    this.abortReason = reason;
     this.#kill('SIGTERM');
     this.#killAtMs = Math.min(suspendAwareNow() + this.graceMs, this.#deadlineMs);
     this.#checkDeadline();
@@ -112,7 +112,7 @@ export class LockedProcess {
 
   #checkDeadline(): void {
     const nowMs = suspendAwareNow();
-    if (nowMs >= this.#deadlineMs - this.graceMs) this.end('it was not renewed in time');
+    if (nowMs >= this.#deadlineMs - this.graceMs) this.abort('it was not renewed in time');
     if (nowMs >= this.#killAtMs) this.#kill('SIGKILL');
   }
 

@@ -56,7 +56,7 @@ export class ClusterCommandRunner {
   }
 
   /** Executes one line and resolves when it is done. `quit` aborts `shutdown`. */
-  async obey(line: string, shutdown: AbortController): Promise<void> {
+  async executeLine(line: string, shutdown: AbortController): Promise<void> {
     const command = parseClusterCommand(line, this.#cluster.uids);
     if (typeof command === 'string') return this.#print(command);
     if (command.kind === 'quit') return shutdown.abort();
@@ -69,7 +69,7 @@ export class ClusterCommandRunner {
   }
 
   /** Cancels all pending requests and closes the socket. */
-  leave(): void {
+  close(): void {
     for (const client of this.#busyClients) client.stop();
     this.#network.close();
   }
@@ -90,11 +90,11 @@ export class ClusterCommandRunner {
         return this.#print('cut; "heal" restores the connection');
       // The command `heal`.
       case 'mend':
-        this.#cluster.mend(command.directions);
+        this.#cluster.heal(command.directions);
         if (command.directions !== undefined) return this.#print('these connections are restored');
         return this.#print('all connections are restored, and no datagrams are dropped');
       case 'loss':
-        this.#cluster.lose(command.probability);
+        this.#cluster.setDropProbability(command.probability);
         return this.#print(
           `datagrams between servers are lost with probability ${command.probability}`,
         );
@@ -183,10 +183,13 @@ export class ClusterCommandRunner {
     return `after ${options.timeoutMs} ms ${timeoutText} (${result.lastWord})`;
   }
 
-  async #sendRequest(request: SessionRequest, options: Options): ReturnType<AsyncClient['ask']> {
+  async #sendRequest(
+    request: SessionRequest,
+    options: Options,
+  ): ReturnType<AsyncClient['sendRequest']> {
     const client = this.#idleClients.pop() ?? new AsyncClient(this.#network);
     this.#busyClients.add(client);
-    const outcome = await client.ask(request, options);
+    const outcome = await client.sendRequest(request, options);
     this.#busyClients.delete(client);
     this.#idleClients.push(client);
     return outcome;

@@ -26,7 +26,7 @@ export class ClusterPrompt {
   }
 
   /** Prints a line above the prompt. */
-  say(line: string): void {
+  printLine(line: string): void {
     const { output, isTerminal } = this.#options;
     const prompt = isTerminal ? this.#interface : null;
     if (prompt !== null) {
@@ -66,7 +66,7 @@ export class ClusterPrompt {
       for await (const line of lines) {
         if (signal.aborted) break;
         const lengthError = checkLineLength(line, MAX_COMMAND_BYTES);
-        if (lengthError !== null) this.say(`-- ${lengthError}`);
+        if (lengthError !== null) this.printLine(`-- ${lengthError}`);
         const execution = lengthError !== null || line.trim() === '' ? null : execute(line);
         if (!isTerminal) await Promise.race([execution, aborted]);
         else if (this.#interface !== null) lines.prompt();

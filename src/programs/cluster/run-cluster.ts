@@ -7,7 +7,7 @@ import { classifyArguments } from '../../shell/config/typos.ts';
 import { exitCleanly, makeNonBlocking, wantsColour } from '../../shell/output/terminal.ts';
 import { flushOutput, onSignal, parseArguments, parseWholeNumber } from '../../shell/program.ts';
 import { describeError } from '../../shell/runtime/failure.ts';
-import { adaptCommands, shellQuote } from '../../shell/runtime/invocation.ts';
+import { rewriteCommandsForNpx, shellQuote } from '../../shell/runtime/invocation.ts';
 import { printable } from '../../trace/printable.ts';
 import { addListenOptions, type ListenOptions, parseListenOptions } from '../common/page-server.ts';
 import { LiveDiagram } from '../watch/live-diagram.ts';
@@ -88,7 +88,7 @@ async function runCluster(
   const terminals = [0, 1, 2].filter(isatty);
   makeNonBlocking(process.stdout, process.stderr);
   const prompt = createPrompt(options.uids);
-  const writeLine = (line: string) => prompt.say(line);
+  const writeLine = (line: string) => prompt.printLine(line);
   const cluster = await LocalCluster.prepare(options, writeLine);
   process.once('exit', () => cluster.closeNow());
   const shutdown = abortOnSignal();
@@ -96,7 +96,7 @@ async function runCluster(
     const diagram = await LiveDiagram.open(cluster.traceFiles, listenOptions, (line) =>
       writeLine(printable(line)),
     );
-    writeLine(`the diagram is at ${diagram.address}`);
+    writeLine(`the diagram is at ${diagram.url}`);
     writeLine(printable(formatConnectHint(cluster, options.wanted ?? null)));
     await Promise.all(options.uids.map((uid) => cluster.start(uid)));
     const following = diagram.follow().catch((error) => {
@@ -104,8 +104,8 @@ async function runCluster(
     });
     const runner = await ClusterCommandRunner.join(cluster, writeLine);
     // Execute commands until the user quits, and then close the runner's socket.
-    await prompt.run((line) => runner.obey(line, shutdown), shutdown.signal);
-    runner.leave();
+    await prompt.run((line) => runner.executeLine(line, shutdown), shutdown.signal);
+    runner.close();
     diagram.close();
     await following;
   } finally {
@@ -125,7 +125,7 @@ function formatConnectHint(
     preferredAddresses !== null &&
     formatAddresses(preferredAddresses) === formatAddresses(addresses)
   ) {
-    return adaptCommands(`in another terminal, try: npm run client ${uids[0]} hello`);
+    return rewriteCommandsForNpx(`in another terminal, try: npm run client ${uids[0]} hello`);
   }
   const why =
     preferredAddresses === null ? '' : 'the servers are not at the addresses of config.ts, so ';

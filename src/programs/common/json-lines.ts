@@ -104,12 +104,12 @@ export class JsonLinesReader {
   }
 
   /** Whether the file has been truncated to less than was already read. */
-  isCutShort(): boolean {
+  isTruncated(): boolean {
     return this.#withFile((file) => fstatSync(file).size < this.#bytesRead);
   }
 
   /** Whether these stats belong to the open file, and not to a replacement with the same name. */
-  is({ ino, dev }: Stats): boolean {
+  isSameFile({ ino, dev }: Stats): boolean {
     const openStats = this.#withFile(fstatSync);
     return openStats.ino === ino && openStats.dev === dev;
   }

@@ -8,7 +8,7 @@ import { performance } from 'node:perf_hooks';
 import { describeKind, type Kind } from '../../beyond/kinds.ts';
 import { flagsForKind } from '../../beyond/shell/kind-flags.ts';
 import { generateOutage, type Outage, runOutage } from '../../learn/simulation/outage.ts';
-import { adaptCommands } from '../../shell/runtime/invocation.ts';
+import { rewriteCommandsForNpx } from '../../shell/runtime/invocation.ts';
 
 export interface OutageOptions {
   readonly firstSeed: number;
@@ -37,7 +37,7 @@ export function simulateOutages(options: OutageOptions): boolean {
       const command = ['npm run simulate -- --outage', `--seed ${seed} --servers ${servers}`];
       console.log(`  FAILED: ${recovery.failure}`);
       console.log(
-        `to repeat this run: ${adaptCommands([...command, ...flagsForKind(variant)].join(' '))}`,
+        `to repeat this run: ${rewriteCommandsForNpx([...command, ...flagsForKind(variant)].join(' '))}`,
       );
       return false;
     }

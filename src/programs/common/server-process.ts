@@ -95,13 +95,13 @@ export class ServerProcess {
     return child.exitCode ?? child.signalCode;
   }
 
-  /** Suspends the process until `wake`, as if its machine were asleep. */
+  /** Suspends the process until `resume`, as if its machine were asleep. */
   pause(): void {
     this.#child?.kill('SIGSTOP');
   }
 
   /** Resumes a paused process. */
-  wake(): void {
+  resume(): void {
     this.#child?.kill('SIGCONT');
   }
 }

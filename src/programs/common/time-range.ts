@@ -10,16 +10,16 @@ const MARGIN_MS = 2_000;
  * are observed and then discarded.
  */
 export function extractTimeRange(stream: TraceStream, fromMs: number, toMs: number): RunWindow {
-  const range = new RunWindow(stream.uids, stream.traced, stream.resumed);
+  const range = new RunWindow(stream.uids, stream.tracedUids, stream.resumedStates);
   let startMs: number | null = null;
   for (const event of stream.events()) {
     startMs ??= event.at;
     if (event.at > startMs + toMs + MARGIN_MS) break;
     // From this event on, a trace is incomplete, so stop checking the invariants.
-    if (event === stream.cutAt) range.isJudged = false;
+    if (event === stream.firstOrphanEvent) range.checksInvariants = false;
     range.observe(event);
     // Before the range: drop the buffered events, and keep only the state that they led to.
-    if (event.at < startMs + fromMs - MARGIN_MS) range.letGo(range.events.length);
+    if (event.at < startMs + fromMs - MARGIN_MS) range.dropOldest(range.events.length);
   }
   return range;
 }

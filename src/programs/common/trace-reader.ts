@@ -26,18 +26,18 @@ export class TraceReader {
   }
 }
 
-/** A condition variable: `waitFor` checks its condition again on `ring` or when a file changes. */
+/** A condition variable: `waitFor` checks its condition again on `notifyAll` or when a file changes. */
 export class ConditionWaiter {
   #waiters: (() => void)[] = [];
   #watchers: { close(): void }[] = [];
 
   watch(directory: string): void {
     // On Windows, some Node releases abort if a watched path has a short name such as RUNNER~1.
-    this.#watchers.push(watch(realpathSync.native(directory), () => this.ring()));
+    this.#watchers.push(watch(realpathSync.native(directory), () => this.notifyAll()));
   }
 
   /** Wakes all waiters, like `notifyAll`. */
-  ring(): void {
+  notifyAll(): void {
     for (const wake of this.#waiters.splice(0)) wake();
   }
 

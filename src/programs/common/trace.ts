@@ -45,9 +45,9 @@ interface EventOrigin {
 export class TraceIterator implements Iterator<TraceEvent> {
   readonly path: string;
   /** The reason why the trace must be read again from the start, or null if it need not be. */
-  whyAgain: string | null = null;
+  rereadReason: string | null = null;
   /** Whether any event has been read. */
-  hasBegun = false;
+  hasReadEvent = false;
   readonly #now: (() => number) | null;
   readonly #origins = new WeakMap<TraceEvent, EventOrigin>();
   readonly #reader: EventReader;
@@ -73,7 +73,7 @@ export class TraceIterator implements Iterator<TraceEvent> {
   }
 
   /** Returns where and when an event was read, or undefined if it is from another trace. */
-  placeOf(event: TraceEvent): EventOrigin | undefined {
+  originOf(event: TraceEvent): EventOrigin | undefined {
     return this.#origins.get(event);
   }
 
@@ -104,7 +104,7 @@ export class TraceIterator implements Iterator<TraceEvent> {
       this.#buffer = this.#buffer.slice(this.#consumed);
       this.#consumed = 0;
     }
-    if (this.whyAgain !== null || this.#isFinished) return false;
+    if (this.rereadReason !== null || this.#isFinished) return false;
     try {
       if (this.#file === null && !this.#openNext()) return false;
       const line = this.#file?.next() ?? null;
@@ -120,7 +120,7 @@ export class TraceIterator implements Iterator<TraceEvent> {
     const location = `${this.#file?.path}:${line.number}`;
     const event = this.#reader.read(line.value);
     if (typeof event === 'string') throw new TraceError(this.path, `${location} ${event}`);
-    this.hasBegun = true;
+    this.hasReadEvent = true;
     this.#origins.set(event, { line: location, atMs: this.#now?.() ?? 0 });
     this.#buffer.push(event);
   }
@@ -151,11 +151,11 @@ export class TraceIterator implements Iterator<TraceEvent> {
     if (file === null) return false;
     const isLast = this.#pendingFiles?.length === 0;
     if (isLast && this.#now !== null) {
-      if (file.isCutShort()) return this.#requestReread('was cut short');
+      if (file.isTruncated()) return this.#requestReread('was cut short');
       const currentStats = statTrace(this.path);
-      if (currentStats === null || file.is(currentStats)) return false;
+      if (currentStats === null || file.isSameFile(currentStats)) return false;
       const rotatedStats = statTrace(this.path + ROTATED_SUFFIX);
-      if (rotatedStats === null || !file.is(rotatedStats))
+      if (rotatedStats === null || !file.isSameFile(rotatedStats))
         return this.#requestReread('was replaced');
       this.#pendingFiles = [this.path];
     }
@@ -166,7 +166,7 @@ export class TraceIterator implements Iterator<TraceEvent> {
   }
 
   #requestReread(reason: string): boolean {
-    this.whyAgain = `${this.path} ${reason}: reading it again from the start`;
+    this.rereadReason = `${this.path} ${reason}: reading it again from the start`;
     return false;
   }
 }

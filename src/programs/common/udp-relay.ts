@@ -27,9 +27,9 @@ export const NO_NETWORK_FAULTS: NetworkFaults = {
 
 export class UdpRelay {
   /** The current network conditions: the loss, duplication and delay for every datagram. */
-  weather: NetworkFaults = NO_NETWORK_FAULTS;
+  faults: NetworkFaults = NO_NETWORK_FAULTS;
   /** How many datagrams did not get through. */
-  lost = 0;
+  lostCount = 0;
   readonly #ports: ReadonlyMap<Uid, number>;
   readonly #random: Random;
   readonly #sockets = new Map<string, Socket>();
@@ -55,20 +55,20 @@ export class UdpRelay {
   }
 
   /** Returns the cluster file content that routes all traffic of server `uid` through the relay. */
-  clusterOf(uid: Uid): Readonly<Record<Uid, string>> {
+  addressesSeenBy(uid: Uid): Readonly<Record<Uid, string>> {
     const portOf = (peer: Uid) =>
       peer === uid ? this.#ports.get(uid) : this.#socket(uid, peer).address().port;
     const addresses = [...this.#ports.keys()].map((peer) => [peer, `${LOOPBACK}:${portOf(peer)}`]);
     return Object.fromEntries(addresses);
   }
 
-  /** Blocks these directions. Cuts are counted: each must be undone by its own call of `mend`. */
+  /** Blocks these directions. Cuts are counted: each must be undone by its own call of `heal`. */
   cut(directions: readonly Direction[]): void {
     for (const [from, to] of directions) this.#adjustCutCount(directionKey(from, to), 1);
   }
 
   /** Undoes one cut in each of these directions. */
-  mend(directions: readonly Direction[]): void {
+  heal(directions: readonly Direction[]): void {
     for (const [from, to] of directions) this.#adjustCutCount(directionKey(from, to), -1);
   }
 
@@ -112,9 +112,9 @@ export class UdpRelay {
   }
 
   #forward(from: Uid, to: Uid, deliver: () => void): void {
-    const { drop, duplicate, minDelayMs, maxDelayMs } = this.weather;
+    const { drop, duplicate, minDelayMs, maxDelayMs } = this.faults;
     if (this.#isCut(from, to) || this.#random.chance(drop)) {
-      this.lost += 1;
+      this.lostCount += 1;
       return;
     }
     const copies = this.#random.chance(duplicate) ? 2 : 1;
@@ -128,7 +128,7 @@ export class UdpRelay {
     const timeout = setTimeout(() => {
       this.#delayed.delete(timeout);
       if (!this.#isCut(from, to)) return deliver();
-      this.lost += 1;
+      this.lostCount += 1;
     }, delayMs);
     this.#delayed.add(timeout);
   }
@@ -139,7 +139,7 @@ export class UdpRelay {
 
   #send(socket: Socket, bytes: Uint8Array, port = 0): void {
     socket.send(bytes, port, LOOPBACK, (error) => {
-      if (error !== null) this.lost += 1;
+      if (error !== null) this.lostCount += 1;
     });
   }
 

@@ -4,10 +4,10 @@ import { constants } from 'node:os';
 import { join, resolve } from 'node:path';
 import { STAGES } from '../../learn/conformance/stages.ts';
 import { formatEntry } from '../../learn/conformance/transcript.ts';
-import { chalkPaint } from '../../shell/output/chalk-paint.ts';
+import { createColourScheme } from '../../shell/output/chalk-paint.ts';
 import { runProgram } from '../../shell/program.ts';
 import { describeError, errorCodeOf, Failure, UsageError } from '../../shell/runtime/failure.ts';
-import { adaptCommands, npmScript, shellQuote } from '../../shell/runtime/invocation.ts';
+import { npmScript, rewriteCommandsForNpx, shellQuote } from '../../shell/runtime/invocation.ts';
 import { printable } from '../../trace/printable.ts';
 import { readOptions, type TestOptions } from './options.ts';
 import { formatResult, formatStage, formatSuccess, toJson } from './report.ts';
@@ -35,7 +35,7 @@ async function testServer(options: TestOptions): Promise<boolean> {
   for (const stage of stages) {
     const result = await runStage(stage, stageOptionsFor(options));
     results.push(result);
-    const lines = formatResult(result, chalkPaint(stage.uids), USER_DIRECTORY);
+    const lines = formatResult(result, createColourScheme(stage.uids), USER_DIRECTORY);
     if (!isJson) console.log(lines.join('\n'));
     if (result.mistake !== null) break;
   }
@@ -45,12 +45,16 @@ async function testServer(options: TestOptions): Promise<boolean> {
   return hasPassed;
 }
 
-function stageOptionsFor({ words, timeoutMs, isVerbose }: TestOptions): StageOptions {
+function stageOptionsFor({ serverArgv: words, timeoutMs, isVerbose }: TestOptions): StageOptions {
   const printOutput = (text: string) => {
     for (const line of text.trimEnd().split(/\r?\n/)) console.error(`    | ${printable(line)}`);
   };
   return {
-    command: { words, directory: USER_DIRECTORY, onOutput: isVerbose ? printOutput : undefined },
+    command: {
+      argv: words,
+      directory: USER_DIRECTORY,
+      onOutput: isVerbose ? printOutput : undefined,
+    },
     timeoutMs,
     onEntry: (entry) => {
       if (isVerbose) console.error(`    ${formatEntry(entry)}`);
@@ -83,7 +87,7 @@ function writeStarter(file: string): void {
     }
     throw new Failure(`${name} already exists and was left unchanged; give --init another name`);
   }
-  const test = `${adaptCommands('npm run conform --')} node --import tsx ${shellQuote(file)}`;
+  const test = `${rewriteCommandsForNpx('npm run conform --')} node --import tsx ${shellQuote(file)}`;
   console.log(printable(`Wrote ${file}. Fill in its function receive, and test it with:`));
   console.log(printable(`  ${test}`));
 }

@@ -28,7 +28,7 @@ Examples:
 export interface TestOptions {
   readonly action: 'test';
   /** The command that starts the server under test. */
-  readonly words: readonly string[];
+  readonly serverArgv: readonly string[];
   readonly stages: readonly Stage[];
   readonly timeoutMs: number;
   readonly isJson: boolean;
@@ -56,7 +56,7 @@ export function readOptions(args: readonly string[]): Options {
     .option('--list', 'list the stages')
     .option('--init [FILE]', `write a TypeScript starter (default: ${DEFAULT_STARTER_FILE})`)
     .addHelpText('after', HELP);
-  const { ownArgs, words } = splitArguments(command, args);
+  const { ownArgs, serverArgv: words } = splitArguments(command, args);
   parseArguments(command, ownArgs, { rest: words });
   const { init, list, stage, timeout, json = false, verbose = false } = command.opts();
 
@@ -74,7 +74,7 @@ export function readOptions(args: readonly string[]): Options {
   }
   return {
     action: 'test',
-    words,
+    serverArgv: words,
     stages: stage === undefined ? REQUIRED_STAGES : selectStages(stage),
     timeoutMs: 1_000 * parseWholeNumber('--timeout', timeout, 1, MAX_TIMEOUT_SECONDS),
     isJson: json,
@@ -86,7 +86,7 @@ export function readOptions(args: readonly string[]): Options {
 function splitArguments(
   command: Command,
   allArgs: readonly string[],
-): { ownArgs: readonly string[]; words: readonly string[] } {
+): { ownArgs: readonly string[]; serverArgv: readonly string[] } {
   const findOption = (arg = '') => command.options.find(({ long }) => long === arg.split('=')[0]);
   // pnpm passes on the `--` that npm removes.
   const args = allArgs[0] === '--' && allArgs[1]?.startsWith('-') ? allArgs.slice(1) : allArgs;
@@ -97,11 +97,11 @@ function splitArguments(
     end += hasValue ? 2 : 1;
   }
   const ownArgs = args.slice(0, end);
-  if (args[end] === '--') return { ownArgs, words: args.slice(end + 1) };
+  if (args[end] === '--') return { ownArgs, serverArgv: args.slice(end + 1) };
 
   const words = args.slice(end);
   const misplaced = words.find((word) => findOption(word) !== undefined);
-  if (misplaced === undefined) return { ownArgs, words };
+  if (misplaced === undefined) return { ownArgs, serverArgv: words };
   throw new UsageError(
     `${misplaced} comes after your command: put it first, ` +
       'or put another -- before the command if the option is meant for your server',

@@ -1,6 +1,6 @@
 /** The results of `npm run conform`, as text for people and as JSON for graders. */
 import { join, relative } from 'node:path';
-import { RULE_LINKS, type Rule } from '../../learn/conformance/mistake.ts';
+import { RULE_DOC_PATHS, type Rule } from '../../learn/conformance/mistake.ts';
 import {
   BLIND_SPOTS,
   REQUIRED_STAGES,
@@ -8,7 +8,7 @@ import {
   type Stage,
 } from '../../learn/conformance/stages.ts';
 import { formatEntry } from '../../learn/conformance/transcript.ts';
-import type { Paint } from '../../trace/line.ts';
+import type { ColourScheme } from '../../trace/line.ts';
 import { printable, shorten } from '../../trace/printable.ts';
 import type { StageResult } from './run-stage.ts';
 
@@ -23,7 +23,11 @@ export function formatStage({ number, title }: Stage): string {
 }
 
 /** Formats the result of a stage. Links to the book are relative to `directory`. */
-export function formatResult(result: StageResult, paint: Paint, directory: string): string[] {
+export function formatResult(
+  result: StageResult,
+  paint: ColourScheme,
+  directory: string,
+): string[] {
   const { stage, mistake, excerpt, stderr } = result;
   if (mistake === null) return [`✓ ${formatStage(stage)}`];
   const stderrLines = lastLines(stderr).map((line) => `    | ${printable(line)}`);
@@ -60,7 +64,7 @@ export function toJson(selected: readonly Stage[], results: readonly StageResult
   const failure = failed?.mistake && {
     stage: failed.stage.number,
     rule: failed.mistake.rule,
-    link: RULE_LINKS[failed.mistake.rule],
+    link: RULE_DOC_PATHS[failed.mistake.rule],
     explanation: failed.mistake.message,
     messages: failed.excerpt.map((entry) => formatEntry(entry)),
     stderr: lastLines(failed.stderr),
@@ -74,7 +78,7 @@ export function toJson(selected: readonly Stage[], results: readonly StageResult
 }
 
 function linkTo(rule: Rule, directory: string): string {
-  return relative(directory, join(PACKAGE, RULE_LINKS[rule]));
+  return relative(directory, join(PACKAGE, RULE_DOC_PATHS[rule]));
 }
 
 function lastLines(text: string): string[] {

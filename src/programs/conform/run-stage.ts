@@ -4,16 +4,16 @@ import { Peers } from '../../learn/conformance/peers.ts';
 import { Session } from '../../learn/conformance/session.ts';
 import type { Stage } from '../../learn/conformance/stages.ts';
 import {
-  type Entry,
   excerptOf,
-  TESTED,
+  TESTED_UID,
   type Transcript,
+  type TranscriptEntry,
 } from '../../learn/conformance/transcript.ts';
 import { type TestbedOptions, UdpTestbed } from './udp-testbed.ts';
 
 export interface StageOptions extends TestbedOptions {
   /** Called for each entry of the transcript, as it happens. */
-  readonly onEntry: (entry: Entry) => void;
+  readonly onEntry: (entry: TranscriptEntry) => void;
 }
 
 export interface StageResult {
@@ -27,7 +27,7 @@ export interface StageResult {
 }
 
 const WRONG_PORT =
-  `${TESTED} has sent a datagram from another port than its own. Servers recognise each other ` +
+  `${TESTED_UID} has sent a datagram from another port than its own. Servers recognise each other ` +
   'by address and port: send from the socket on which you listen.';
 
 /** Runs a stage, and leaves no process or file behind. Throws if the command cannot be started. */
@@ -41,7 +41,7 @@ export async function runStage(stage: Stage, options: StageOptions): Promise<Sta
   try {
     await testbed.open(stage.uids);
     await testbed.start();
-    await stage.play(new Peers(session));
+    await stage.run(new Peers(session));
   } catch (error) {
     if (!(error instanceof Mistake)) throw error;
     session.fail(error);

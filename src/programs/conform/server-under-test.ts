@@ -12,7 +12,7 @@ const CLOSE_TIMEOUT_MS = 2_000;
 
 /** The user's command, and the directory in which it runs. */
 export interface ServerCommand {
-  readonly words: readonly string[];
+  readonly argv: readonly string[];
   readonly directory: string;
   /** Receives all that the server prints. Without it, stdout is discarded. */
   readonly onOutput?: ((text: string) => void) | undefined;
@@ -22,14 +22,14 @@ export class ServerUnderTest {
   /** The end of what the server has written to stderr. */
   stderr = '';
   /** How the process has ended, such as "exited with code 1"; null while it runs. */
-  ending: string | null = null;
+  exitDescription: string | null = null;
   readonly #child: ChildProcess;
   readonly #closed: Promise<unknown>;
   #isKilled = false;
 
   /** Spawns the command with additional arguments. Calls `onExit` when the process has ended. */
   constructor(command: ServerCommand, args: readonly string[], onExit: () => void) {
-    const { words, directory, onOutput } = command;
+    const { argv: words, directory, onOutput } = command;
     const [program = '', ...ownArgs] = words;
     this.#child = spawn(program, [...ownArgs, ...args], {
       cwd: directory,
@@ -44,7 +44,8 @@ export class ServerUnderTest {
       onOutput?.(text);
     });
     this.#child.on('exit', (code, signal) => {
-      this.ending = signal === null ? `exited with code ${code}` : `was ended by ${signal}`;
+      this.exitDescription =
+        signal === null ? `exited with code ${code}` : `was ended by ${signal}`;
       onExit();
     });
   }
@@ -77,6 +78,7 @@ export class ServerUnderTest {
     if (pid === undefined || this.#isKilled) return;
     this.#isKilled = true;
     if (!IS_WINDOWS) killProcessTree(pid);
-    else if (this.ending === null) spawnSync('taskkill', ['/pid', String(pid), '/t', '/f']);
+    else if (this.exitDescription === null)
+      spawnSync('taskkill', ['/pid', String(pid), '/t', '/f']);
   }
 }

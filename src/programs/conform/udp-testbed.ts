@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Uid } from '../../composable-paxos.ts';
 import { MAX_DATAGRAMS, type Testbed, type Wait } from '../../learn/conformance/session.ts';
-import { CLIENT, TESTED } from '../../learn/conformance/transcript.ts';
+import { CLIENT, TESTED_UID } from '../../learn/conformance/transcript.ts';
 import { openSocket } from '../../shell/net/udp-socket.ts';
 import { freePort, LOOPBACK } from '../common/free-port.ts';
 import { type ServerCommand, ServerUnderTest } from './server-under-test.ts';
@@ -58,7 +58,7 @@ export class UdpTestbed implements Testbed {
   /** Binds the ports of the peers and the client, and writes the cluster file. */
   async open(uids: readonly Uid[]): Promise<void> {
     this.#serverPort = await freePort();
-    for (const uid of [...uids.filter((uid) => uid !== TESTED), CLIENT]) {
+    for (const uid of [...uids.filter((uid) => uid !== TESTED_UID), CLIENT]) {
       const socket = await openSocket({ host: LOOPBACK, port: 0 });
       this.#sockets.set(uid, socket);
       socket.on('error', () => {}); // some systems report a datagram to a closed port here
@@ -87,7 +87,7 @@ export class UdpTestbed implements Testbed {
       this.#isDiskBroken = false;
     }
     this.#arrivals = 0;
-    const args = [TESTED, '--cluster', this.#clusterFile, '--state-dir', this.#stateDirectory];
+    const args = [TESTED_UID, '--cluster', this.#clusterFile, '--state-dir', this.#stateDirectory];
     this.#server = new ServerUnderTest(this.#options.command, args, () => this.#wake());
     await this.#server.spawned();
   }
@@ -110,16 +110,21 @@ export class UdpTestbed implements Testbed {
     writeFileSync(this.#stateDirectory, '');
   }
 
-  async wait({ description, isOver, ask, isOptional }: Wait): ReturnType<Testbed['wait']> {
+  async wait({
+    description,
+    isSatisfied: isOver,
+    sendRequest: ask,
+    isOptional,
+  }: Wait): ReturnType<Testbed['wait']> {
     let startMs = performance.now();
     let isStarting = this.#arrivals === 0;
     let nextAskMs = 0;
     let hasNotified = false;
     while (!isOver()) {
-      const ending = this.#server?.ending ?? null;
+      const ending = this.#server?.exitDescription ?? null;
       if (ending !== null) {
         await this.kill();
-        return isOver() ? null : { why: `${TESTED} ${ending}.`, isRunning: false };
+        return isOver() ? null : { why: `${TESTED_UID} ${ending}.`, isRunning: false };
       }
       if (isStarting && this.#arrivals > 0) {
         isStarting = false;
@@ -188,12 +193,12 @@ function describeTimeout(limitMs: number, isStarting: boolean): string {
   const seconds = limitMs / 1_000;
   if (!isStarting) {
     return (
-      `${TESTED} did not send the expected message within ${seconds} s. ` +
+      `${TESTED_UID} did not send the expected message within ${seconds} s. ` +
       'If it is meant to wait that long, raise --timeout.'
     );
   }
   return (
-    `${TESTED} has sent nothing in the ${seconds} s since its start. ` +
+    `${TESTED_UID} has sent nothing in the ${seconds} s since its start. ` +
     'Does it listen on its address in the cluster file?'
   );
 }

@@ -12,7 +12,7 @@ import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { type Cluster, readClusterFile } from '../../shell/config/cluster-file.ts';
 import { Failure } from '../../shell/runtime/failure.ts';
-import { adaptCommands } from '../../shell/runtime/invocation.ts';
+import { rewriteCommandsForNpx } from '../../shell/runtime/invocation.ts';
 import type { ServerState } from '../../state.ts';
 import { freePorts, LOOPBACK } from '../common/free-port.ts';
 import { nodeArguments } from '../common/node-arguments.ts';
@@ -93,7 +93,7 @@ export class DemoCluster {
   async runClient(uid: Uid, ...args: readonly string[]): Promise<void> {
     const quote = (arg: string) => (arg.includes('"') ? `'${arg}'` : JSON.stringify(arg));
     const quotedArgs = args.map((arg) => (/^-/.test(arg) ? arg : quote(arg)));
-    narrate(adaptCommands(`$ node --import tsx client.ts ${uid} ${quotedArgs.join(' ')}`));
+    narrate(rewriteCommandsForNpx(`$ node --import tsx client.ts ${uid} ${quotedArgs.join(' ')}`));
     const client = this.#spawnProgram('client.ts', ...this.#clusterFlags(), uid, ...args);
     await this.#processes.get(client);
     if (client.exitCode !== 0) throw new Failure(`the client's request failed at server ${uid}`);
@@ -129,7 +129,7 @@ export class DemoCluster {
   }
 
   /** Kills all processes and removes their files. No process can be started afterwards. */
-  async clear(): Promise<void> {
+  async destroy(): Promise<void> {
     if (this.#isStopped) return;
     this.#isStopped = true;
     this.#servers.clear();
@@ -147,12 +147,12 @@ export class DemoCluster {
       env: { ...process.env, ...colourEnvironment() },
     });
     // Merge the child's output into the demo's.
-    void demoOutput.follow(child.stdout);
+    void demoOutput.pipeFrom(child.stdout);
     this.#processes.set(child, once(child, 'close'));
     child.once('close', () => {
       this.#processes.delete(child);
       // Wake `waitFor`, so that it notices the exit.
-      this.#waiter.ring();
+      this.#waiter.notifyAll();
     });
     return child;
   }

@@ -54,11 +54,11 @@ export class LeaderlessDemo {
     await printHeading('For comparison, three stores with a master, which print nothing');
     const withMaster = await measureWithMaster(uids);
     printRoundTrips(withMaster);
-    await this.#cluster.clear();
+    await this.#cluster.destroy();
     const formatCounts = (counts: RoundTrips) =>
       uids.map((uid) => `${uid} ${counts.get(uid)}`).join(', ');
     const comparison = `${formatCounts(roundTrips)}; with: ${formatCounts(withMaster)}`;
-    demoOutput.say(bold(`Round trips without a leader: ${comparison}.`));
+    demoOutput.print(bold(`Round trips without a leader: ${comparison}.`));
   }
 }
 
@@ -80,7 +80,7 @@ async function measureWithMaster(uids: readonly Uid[]): Promise<RoundTrips> {
     });
     return await writeThroughEach(cluster, uids, (uid) => `set from-${uid} hello`);
   } finally {
-    await cluster.clear();
+    await cluster.destroy();
   }
 }
 

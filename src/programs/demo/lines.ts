@@ -20,7 +20,7 @@ interface Line {
   readonly text: string;
 }
 
-export class LinesInOrder {
+export class TimestampOrderedWriter {
   readonly #write: (text: string) => void;
   #buffered: readonly Line[] = [];
 
@@ -29,22 +29,22 @@ export class LinesInOrder {
   }
 
   /** Prints the text after a short delay, behind all lines with earlier timestamps. */
-  say(text: string, atMs = Date.now()): void {
+  print(text: string, atMs = Date.now()): void {
     this.#buffered = [...this.#buffered, { atMs, text }].sort((a, b) => a.atMs - b.atMs);
     setTimeout(() => this.#flushUpTo(atMs), BUFFER_MS);
   }
 
   /** Prints a process's output. A line without a timestamp inherits that of the previous line. */
-  async follow(stream: Readable): Promise<void> {
+  async pipeFrom(stream: Readable): Promise<void> {
     let atMs = Date.now();
     for await (const text of createLineReader({ input: stream }, MAX_OUTPUT_BYTES)) {
       atMs = Math.max(atMs, parseTimestamp(text, Date.now()) ?? atMs);
-      this.say(text, atMs);
+      this.print(text, atMs);
     }
   }
 
   /** Flushes all buffered lines. */
-  end(): void {
+  flush(): void {
     this.#flushUpTo(Number.POSITIVE_INFINITY);
   }
 

@@ -2,25 +2,25 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import chalk from 'chalk';
 import { wantsColour } from '../../shell/output/terminal.ts';
-import { LinesInOrder } from './lines.ts';
+import { TimestampOrderedWriter } from './lines.ts';
 
 /** The pause before each heading, so that the viewer can follow. */
 const PAUSE_MS = 700;
 
 /** The shared output of the demo and its servers. */
-export const demoOutput = new LinesInOrder((text) => process.stdout.write(text));
-process.once('exit', () => demoOutput.end());
+export const demoOutput = new TimestampOrderedWriter((text) => process.stdout.write(text));
+process.once('exit', () => demoOutput.flush());
 
 let headingCount = 0;
 
 export async function printHeading(text: string): Promise<void> {
   await pause(PAUSE_MS);
   headingCount += 1;
-  demoOutput.say(`\n${bold(`== ${headingCount}. ${text} ==`)}`);
+  demoOutput.print(`\n${bold(`== ${headingCount}. ${text} ==`)}`);
 }
 
 export function narrate(text: string): void {
-  demoOutput.say(`-- ${text}`);
+  demoOutput.print(`-- ${text}`);
 }
 
 export function bold(text: string): string {

@@ -90,7 +90,7 @@ export class StoreDemo {
     const reply = await fetch(url, body === undefined ? { method } : { method, body });
     const text = (await reply.text()).trim();
     if (!reply.ok) throw new Failure(`${url} was answered with ${reply.status}: ${text}`);
-    demoOutput.say(text);
+    demoOutput.print(text);
   }
 
   /**
@@ -125,7 +125,7 @@ export class StoreDemo {
         const value = `set key-${this.#changes % KEYS} ${this.#changes}`;
         // `mayMove` allows failover, and `lastWord` is the latest error.
         const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true };
-        const result = await client.ask({ type: 'request', value }, options);
+        const result = await client.sendRequest({ type: 'request', value }, options);
         if (result.outcome !== 'answered') throw new Failure(`no answer: ${result.lastWord}`);
         const { reply } = result;
         if (reply.type === 'answered')
@@ -157,9 +157,9 @@ export class StoreDemo {
         this.#cluster.stateDirectory,
       ]));
     }
-    await this.#cluster.clear();
+    await this.#cluster.destroy();
     if (!isCaughtUp) throw new Failure(`the stores have not converged: ${summary}`);
-    demoOutput.say(bold(`${summary}.`));
+    demoOutput.print(bold(`${summary}.`));
   }
 }
 

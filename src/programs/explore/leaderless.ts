@@ -2,10 +2,13 @@
 import { performance } from 'node:perf_hooks';
 import type { Command } from 'commander';
 import type { Uid } from '../../composable-paxos.ts';
-import { LEADERLESS_RULES, type LeaderlessRule } from '../../learn/simulation/broken/leaderless.ts';
+import {
+  LEADERLESS_BUG_MIXINS,
+  type LeaderlessBug,
+} from '../../learn/simulation/broken/leaderless.ts';
 import {
   exploreLeaderless,
-  type LeaderlessWorld,
+  type LeaderlessScenario,
 } from '../../learn/simulation/explorer/leaderless.ts';
 import { parseWholeNumber } from '../../shell/program.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
@@ -15,7 +18,7 @@ export interface LeaderlessOptions {
   /** 0 or 1. */
   readonly crashes: number;
   /** The rule to break on purpose, or null. */
-  readonly rule: LeaderlessRule | null;
+  readonly rule: LeaderlessBug | null;
 }
 
 /** The flags that apply in this mode. All others are refused. */
@@ -24,7 +27,7 @@ const FLAGS = ['leaderless', 'crashes', 'break'];
 /** The liveness invariant. The explorer cannot show that a command is never answered. */
 const LIVENESS_INVARIANT = 10;
 /** The rules that can be broken here. */
-export const LEADERLESS_BREAKS = LEADERLESS_RULES.filter(({ invariants }) =>
+export const LEADERLESS_BREAKS = LEADERLESS_BUG_MIXINS.filter(({ invariants }) =>
   invariants.some((invariant) => invariant !== LIVENESS_INVARIANT),
 );
 
@@ -46,7 +49,7 @@ export function parseLeaderlessOptions(command: Command): LeaderlessOptions {
  */
 export function* leaderlessScenarios(
   crashes: number,
-): Generator<readonly [string, LeaderlessWorld]> {
+): Generator<readonly [string, LeaderlessScenario]> {
   // The key that each of A, B and C changes; null means that the server has no command.
   const keys = ['a', 'a', null];
   // Lets server `uid` recover instance 1, which holds A's command.

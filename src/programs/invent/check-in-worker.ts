@@ -1,7 +1,7 @@
 /** Checks the user's protocol in a worker thread, with a watchdog against infinite loops. */
 import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
-import { DECISIONS } from '../../learn/invent/own-protocol.ts';
+import { PROTOCOL_FUNCTIONS } from '../../learn/invent/own-protocol.ts';
 import { scriptPath } from '../common/node-arguments.ts';
 import { findDefinitionLine, PROGRESS, type ProtocolCheckResult } from './results.ts';
 
@@ -90,7 +90,7 @@ function startWatchdog(
     const isLoading = activity === PROGRESS.loading;
     if (cpuMs() - sinceMs < (isLoading ? MAX_LOAD_MS : maxCallMs)) return;
     clearInterval(timer);
-    const decision = DECISIONS[activity];
+    const decision = PROTOCOL_FUNCTIONS[activity];
     const line = decision === undefined ? null : findDefinitionLine(decision, path);
     onResult({ kind: 'error', line, why: `${decision ?? 'the file'} does not terminate` });
   }, POLL_INTERVAL_MS);

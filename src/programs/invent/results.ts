@@ -1,6 +1,6 @@
 /** The messages and shared memory through which the checking worker reports to the main thread. */
 import { existsSync, readFileSync } from 'node:fs';
-import type { DecisionName } from '../../learn/invent/own-protocol.ts';
+import type { ProtocolFunctionName } from '../../learn/invent/own-protocol.ts';
 
 /** The result of one check. */
 export interface CheckResult {
@@ -43,7 +43,7 @@ export type ProtocolCheckResult = (
 export const PROGRESS = { doing: 0, calls: 1, length: 2, nothing: -1, loading: -2 } as const;
 
 /** Returns the line where the user's file defines this function, or null if it is not found. */
-export function findDefinitionLine(decision: DecisionName, path: string): number | null {
+export function findDefinitionLine(decision: ProtocolFunctionName, path: string): number | null {
   const definition = new RegExp(`\\b(?:function|const|let|var)\\s+${decision}\\b`);
   const text = existsSync(path) ? readFileSync(path, 'utf8') : '';
   const index = text.split('\n').findIndex((sourceLine) => definition.test(sourceLine));

@@ -1,10 +1,10 @@
 /** Runs all checks of a user's protocol, from the smallest to the largest, until one fails. */
 import {
+  ClusterModel,
   type Memory,
-  OWN_VALUES,
   type Protocol,
   SERVERS,
-  World,
+  VALUE_BY_PROPOSER,
 } from '../../learn/invent/checker.ts';
 import { compareWithPaxos } from '../../learn/invent/compare-with-paxos.ts';
 import { exploreMessages, replayMessages } from '../../learn/invent/explore-messages.ts';
@@ -17,11 +17,11 @@ import {
   TWO_DIGIT_IDS,
 } from '../../learn/invent/scenarios.ts';
 import {
-  describeFault,
-  faultTranscript,
+  counterexampleTranscript,
+  describeCounterexample,
   formatTranscriptLine,
 } from '../../learn/invent/transcript.ts';
-import { type Fault, TRIALS } from '../../learn/invent/trials.ts';
+import { type Counterexample, TRIALS } from '../../learn/invent/trials.ts';
 import { formatVerdict } from '../../learn/invent/verdict.ts';
 import type { ProtocolCheckResult } from './results.ts';
 import type { UserFile } from './user-file.ts';
@@ -49,13 +49,17 @@ function* listResults(file: UserFile): Generator<Result> {
 }
 
 function checkScenario(file: UserFile, scenario: Scenario): Result {
-  const { states, isComplete, fault } = runScenario(file.protocol, scenario);
+  const {
+    stateCount: states,
+    isComplete,
+    counterexample: fault,
+  } = runScenario(file.protocol, scenario);
   return {
     kind: 'tried',
     name: scenario.name,
     states,
     summary: summarizeSearch(states, isComplete),
-    wrong: fault === null ? null : describeFault(fault),
+    wrong: fault === null ? null : describeCounterexample(fault),
     notes: fault === null || fault.down === null ? [] : explainUnreachableQuorum(file.protocol),
     ...showFault(file, fault),
   };
@@ -82,7 +86,7 @@ function checkQuorums(file: UserFile): Result {
     summary: 'they intersect for 1 to 9 servers, and tolerate a crash from 3 servers on',
     wrong: problem?.description ?? null,
     notes: problem?.explanation ?? [],
-    ...showFault(file, problem?.fault ?? null),
+    ...showFault(file, problem?.counterexample ?? null),
   };
 }
 
@@ -109,9 +113,12 @@ function summarizeSearch(states: number, isComplete: boolean): string {
 }
 
 /** Returns a counterexample's schedule as text, and what the user's functions print in it. */
-function showFault(file: UserFile, fault: Fault | null): Pick<Result, 'schedule' | 'output'> {
+function showFault(
+  file: UserFile,
+  fault: Counterexample | null,
+): Pick<Result, 'schedule' | 'output'> {
   if (fault === null) return { schedule: [] };
-  const steps = faultTranscript(fault);
+  const steps = counterexampleTranscript(fault);
   // More servers and longer ids need wider columns than the default ones.
   const idWidth = Math.max(...steps.flat().map(({ id }) => id.length)) + 1;
   const directionWidth = fault.world.servers.length + 1;
@@ -125,12 +132,12 @@ function showFault(file: UserFile, fault: Fault | null): Pick<Result, 'schedule'
 }
 
 /** Calls the protocol as the counterexample does. Yields after each step. */
-function* replayFault(protocol: Protocol, fault: Fault): Generator<void> {
+function* replayFault(protocol: Protocol, fault: Counterexample): Generator<void> {
   const { proposers, servers, firstId } = fault.world;
-  const world = new World(protocol, proposers, { servers, firstId });
-  let before = world.start;
+  const world = new ClusterModel(protocol, proposers, { servers, firstId });
+  let before = world.initialState;
   for (const { step, state } of fault.schedule) {
-    world.after(before, step);
+    world.applyStep(before, step);
     before = state;
     yield;
   }
@@ -142,7 +149,7 @@ function* replayFault(protocol: Protocol, fault: Fault): Generator<void> {
   if (value === null) return;
   const asked = promisedBy.slice(0, world.prepareQuorum);
   const reported = asked.flatMap((uid) => before.memories[uid]?.accepted ?? []);
-  protocol.propose(OWN_VALUES[id.uid] as string, reported);
+  protocol.propose(VALUE_BY_PROPOSER[id.uid] as string, reported);
   for (const [index, memory] of memories.entries()) {
     protocol.accept(promises[index] ?? memory, id.number, value);
   }

@@ -3,14 +3,18 @@ import nodeModule from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { tsImport } from 'tsx/esm/api';
 import type { Protocol } from '../../learn/invent/checker.ts';
-import { DECISIONS, type DecisionName, ownProtocol } from '../../learn/invent/own-protocol.ts';
+import {
+  ownProtocol,
+  PROTOCOL_FUNCTIONS,
+  type ProtocolFunctionName,
+} from '../../learn/invent/own-protocol.ts';
 import {
   type Inconsistency,
   RecordedProtocol,
   repeatCall,
 } from '../../learn/invent/recorded-protocol.ts';
 import { PROGRESS } from './results.ts';
-import type { FakeInputs, Observation, UserGlobals } from './user-globals.ts';
+import type { Capture, FakeInputs, UserGlobals } from './user-globals.ts';
 
 /** An offset of about 400 days that changes every field of a date, and the parity of the time. */
 const CLOCK_OFFSET_MS = 34_567_891_235;
@@ -18,10 +22,13 @@ const LOW_INPUTS: FakeInputs = { random: 0, clockOffsetMs: -CLOCK_OFFSET_MS };
 const HIGH_INPUTS: FakeInputs = { random: 1 - Number.EPSILON, clockOffsetMs: CLOCK_OFFSET_MS };
 
 /** The error for a function whose answer depends on more than its arguments. */
-export class ImpureDecisionError extends Error {
-  readonly decision: DecisionName;
+export class ImpureFunctionError extends Error {
+  readonly functionName: ProtocolFunctionName;
 
-  constructor({ decision, call, first, second }: Inconsistency, input: Observation['input']) {
+  constructor(
+    { functionName: decision, call, first, second }: Inconsistency,
+    input: Capture['nondeterministicSource'],
+  ) {
     const cause =
       input === null
         ? `${decision} keeps hidden state, or is not deterministic`
@@ -35,7 +42,7 @@ export class ImpureDecisionError extends Error {
       'all schedules share the variables of your file. Keep state in the argument `memory`.',
     ];
     super(lines.join('\n'));
-    this.decision = decision;
+    this.functionName = decision;
   }
 }
 
@@ -47,14 +54,14 @@ export class UserFile {
   /** A second instance of the module, whose variables have not seen the checker's calls. */
   readonly #copy: Protocol;
   /** Receives the console output of each call while a schedule is replayed. */
-  #onOutput: ((decision: DecisionName, lines: readonly string[]) => void) | null = null;
+  #onOutput: ((decision: ProtocolFunctionName, lines: readonly string[]) => void) | null = null;
 
   /** `modules` are two instances of the user's file. Throws if a function is missing. */
   constructor(modules: Modules, globals: UserGlobals, progress: Int32Array) {
-    const wrapCall = <T>(decision: DecisionName, decide: () => T): T => {
-      progress[PROGRESS.doing] = DECISIONS.indexOf(decision);
+    const wrapCall = <T>(decision: ProtocolFunctionName, decide: () => T): T => {
+      progress[PROGRESS.doing] = PROTOCOL_FUNCTIONS.indexOf(decision);
       progress[PROGRESS.calls] = (progress[PROGRESS.calls] ?? 0) + 1;
-      const { lines } = globals.observe();
+      const { lines } = globals.startCapture();
       const answer = decide();
       progress[PROGRESS.doing] = PROGRESS.nothing;
       this.#onOutput?.(decision, lines);
@@ -68,7 +75,7 @@ export class UserFile {
 
   /**
    * Repeats every call that has not been repeated yet: in another order, on both instances of the
-   * module, and with other random numbers and times. Throws an `ImpureDecisionError` if an answer
+   * module, and with other random numbers and times. Throws an `ImpureFunctionError` if an answer
    * changes.
    */
   assertPure(): void {
@@ -83,7 +90,10 @@ export class UserFile {
         for (const call of calls) {
           const inconsistency = repeatCall(protocol, call);
           if (inconsistency === null) continue;
-          throw new ImpureDecisionError(inconsistency, this.#globals.observation.input);
+          throw new ImpureFunctionError(
+            inconsistency,
+            this.#globals.currentCapture.nondeterministicSource,
+          );
         }
       }
     } finally {

@@ -9,25 +9,25 @@ export interface FakeInputs {
 }
 
 /** What the user's code did while it was loaded, or during one call. */
-export interface Observation {
+export interface Capture {
   /** The lines that were printed to the console. */
   readonly lines: string[];
   /** The last source of nondeterminism that was read. */
-  input: 'Math.random()' | 'the clock' | null;
+  nondeterministicSource: 'Math.random()' | 'the clock' | null;
 }
 
 const MAX_LINES_PER_CALL = 20;
 
 export class UserGlobals {
   /** The current observation. */
-  observation: Observation = { lines: [], input: null };
+  currentCapture: Capture = { lines: [], nondeterministicSource: null };
   /** Null while the user's code gets real random numbers and the real time. */
   fakeInputs: FakeInputs | null = null;
 
   /** Begins a new observation, and returns it. */
-  observe(): Observation {
-    this.observation = { lines: [], input: null };
-    return this.observation;
+  startCapture(): Capture {
+    this.currentCapture = { lines: [], nondeterministicSource: null };
+    return this.currentCapture;
   }
 
   /** Replaces the globals of this thread. Returns a function that restores them. */
@@ -42,7 +42,7 @@ export class UserGlobals {
     });
     performance.now = () => real.now.call(performance) + this.#clockOffsetMs();
     Math.random = () => {
-      this.observation.input = 'Math.random()';
+      this.currentCapture.nondeterministicSource = 'Math.random()';
       return this.fakeInputs?.random ?? real.random();
     };
     return () => {
@@ -54,14 +54,14 @@ export class UserGlobals {
   }
 
   #clockOffsetMs(): number {
-    this.observation.input = 'the clock';
+    this.currentCapture.nondeterministicSource = 'the clock';
     return this.fakeInputs?.clockOffsetMs ?? 0;
   }
 
   #createConsole(): Console {
     const stream = new Writable({
       write: (chunk, _encoding, done) => {
-        const { lines } = this.observation;
+        const { lines } = this.currentCapture;
         for (const line of String(chunk).replace(/\n$/, '').split('\n')) {
           if (lines.length < MAX_LINES_PER_CALL) lines.push(line);
           else lines[MAX_LINES_PER_CALL] = '… (further lines are omitted)';

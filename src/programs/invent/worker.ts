@@ -5,11 +5,11 @@
  */
 import { basename } from 'node:path';
 import { parentPort, workerData } from 'node:worker_threads';
-import { DECISIONS, InvalidDecisionError } from '../../learn/invent/own-protocol.ts';
+import { InvalidFunctionError, PROTOCOL_FUNCTIONS } from '../../learn/invent/own-protocol.ts';
 import { describeError } from '../../shell/runtime/failure.ts';
 import { findDefinitionLine, PROGRESS, type ProtocolCheckResult } from './results.ts';
 import { runChecks } from './run-checks.ts';
-import { ImpureDecisionError, importTwice, UserFile } from './user-file.ts';
+import { ImpureFunctionError, importTwice, UserFile } from './user-file.ts';
 import { UserGlobals } from './user-globals.ts';
 
 /** Returns an error's line in the user's file, or else the line of the function that failed. */
@@ -18,8 +18,8 @@ function findErrorLine(error: unknown, path: string, activity: number): number |
   const afterPath = `${message}\n${stack}`.split(path)[1] ?? '';
   const [, line] = /^:([0-9]+)/.exec(afterPath) ?? [];
   if (line !== undefined) return Number(line);
-  const running = DECISIONS[activity];
-  const decision = error instanceof InvalidDecisionError ? error.decision : running;
+  const running = PROTOCOL_FUNCTIONS[activity];
+  const decision = error instanceof InvalidFunctionError ? error.functionName : running;
   return decision === undefined ? null : findDefinitionLine(decision, path);
 }
 
@@ -38,8 +38,12 @@ function reportError(
   activity: number,
   file: UserFile | null,
 ): ProtocolCheckResult {
-  if (error instanceof ImpureDecisionError) {
-    return { kind: 'error', line: findDefinitionLine(error.decision, path), why: error.message };
+  if (error instanceof ImpureFunctionError) {
+    return {
+      kind: 'error',
+      line: findDefinitionLine(error.functionName, path),
+      why: error.message,
+    };
   }
   try {
     file?.assertPure();
@@ -59,7 +63,7 @@ export async function checkFile(
   const globals = new UserGlobals();
   const restoreGlobals = globals.install();
   /** Console output that has yet to be shown. At first, this is what the file prints on loading. */
-  let pendingOutput = globals.observe().lines;
+  let pendingOutput = globals.startCapture().lines;
   const report = (result: ProtocolCheckResult) => {
     const output = [...pendingOutput, ...(result.output ?? [])];
     pendingOutput = [];
@@ -68,13 +72,13 @@ export async function checkFile(
   let file: UserFile | null = null;
   try {
     progress[PROGRESS.doing] = PROGRESS.loading;
-    const modules = await importTwice(path, () => globals.observe());
+    const modules = await importTwice(path, () => globals.startCapture());
     file = new UserFile(modules, globals, progress);
     progress[PROGRESS.doing] = PROGRESS.nothing;
     for (const result of runChecks(file)) report(result);
   } catch (error) {
     // The last call is the one that failed.
-    const output = file === null ? [] : globals.observation.lines;
+    const output = file === null ? [] : globals.currentCapture.lines;
     const activity = progress[PROGRESS.doing] ?? PROGRESS.nothing;
     report({ ...reportError(error, path, activity, file), output });
   } finally {

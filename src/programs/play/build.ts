@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { build } from 'esbuild';
 import { renderPlaygroundHtml } from '../../learn/app/page-html.ts';
 import { checkLesson } from '../../learn/playground/lesson.ts';
-import { readScript, writeScript } from '../../learn/playground/script.ts';
+import { formatScript, parseScript } from '../../learn/playground/script.ts';
 import { compressText } from '../../learn/playground/share.ts';
 
 const PROJECT = join(import.meta.dirname, '..', '..', '..');
@@ -59,6 +59,6 @@ function readStories(directory: string) {
   const files = readdirSync(directory).filter((name) => name.endsWith('.txt'));
   return files.map((file) => {
     const text = readFileSync(join(directory, file), 'utf8');
-    return { name: file.replace(/\.txt$/, ''), text: writeScript(readScript(text)) };
+    return { name: file.replace(/\.txt$/, ''), text: formatScript(parseScript(text)) };
   });
 }

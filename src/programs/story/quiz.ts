@@ -5,7 +5,7 @@
  * multiple-choice questions.
  */
 import type { Answer, Paragraph } from '../../learn/playground/questions.ts';
-import { formatStoryComment, type Item, readScript } from '../../learn/playground/script.ts';
+import { formatStoryComment, parseScript, type ScriptItem } from '../../learn/playground/script.ts';
 import { StorySession } from '../../learn/playground/story-session.ts';
 import { printable } from '../../trace/printable.ts';
 import { createLineReader } from '../common/line-input.ts';
@@ -15,10 +15,10 @@ const MAX_ANSWER_BYTES = 100;
 
 /** Whether a story contains questions. */
 export function hasQuestions(story: string): boolean {
-  return readScript(story).some(isQuestion);
+  return parseScript(story).some(isQuestion);
 }
 
-function isQuestion(item: Item): item is Paragraph & Required<Pick<Paragraph, 'question'>> {
+function isQuestion(item: ScriptItem): item is Paragraph & Required<Pick<Paragraph, 'question'>> {
   return item.kind === 'paragraph' && item.question !== undefined;
 }
 
@@ -28,7 +28,7 @@ export async function runQuiz(
   input: NodeJS.ReadableStream,
   output: NodeJS.WritableStream,
 ): Promise<void> {
-  const script = readScript(story);
+  const script = parseScript(story);
   const session = new StorySession(script);
   const lines = createLineReader({ input }, MAX_ANSWER_BYTES);
   const inputLines = lines[Symbol.asyncIterator]();

@@ -57,7 +57,7 @@ export class FollowedTraces {
   }
 
   /** The explanation for each excluded trace. */
-  get leftOut(): readonly string[] {
+  get exclusionMessages(): readonly string[] {
     return [...this.#excluded.values()].map(({ message }) => message);
   }
 
@@ -65,7 +65,7 @@ export class FollowedTraces {
    * Reads up to `maxEvents` events, and returns true if there may be more. A bad trace is excluded.
    * If it is the last remaining one, throws a `TraceError` instead.
    */
-  readOn(maxEvents: number): boolean {
+  readBatch(maxEvents: number): boolean {
     try {
       return this.#retryExcluded() || this.#readEvents(maxEvents);
     } catch (error) {
@@ -83,15 +83,15 @@ export class FollowedTraces {
 
   #readEvents(maxEvents: number): boolean {
     const stream = this.#stream ?? this.#openStream();
-    // `silent` lists the trace files that have no event yet.
-    this.#reportEmptyTraces(stream.silent);
+    // `emptyTracePaths` lists the trace files that have no event yet.
+    this.#reportEmptyTraces(stream.emptyTracePaths);
     if (this.#stream === null) return false;
     for (let count = 0; count < maxEvents; count += 1) {
       const event = stream.next();
-      // A file was truncated or replaced, so reading must start over. `whyAgain` is the
+      // A file was truncated or replaced, so reading must start over. `rereadReason` is the
       // explanation.
-      if (stream.whyAgain !== null) {
-        this.#follower.note(stream.whyAgain);
+      if (stream.rereadReason !== null) {
+        this.#follower.note(stream.rereadReason);
         this.#reset();
         return true;
       }
@@ -108,7 +108,7 @@ export class FollowedTraces {
   #openStream(): TraceStream {
     const paths = this.#paths.filter((path) => !this.#excluded.has(path));
     const stream = new TraceStream(paths, this.#now, this.#servers);
-    const { uids, traced, resumed } = stream;
+    const { uids, tracedUids: traced, resumedStates: resumed } = stream;
     if (uids.length > 0) {
       this.#stream = stream;
       this.#follower.begin(uids, traced, resumed);

@@ -32,6 +32,6 @@ await runProgram(async (args) => {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.once(signal, () => diagram.close());
   }
-  console.log(`the diagram is at ${diagram.address} (Ctrl-C ends it)`);
+  console.log(`the diagram is at ${diagram.url} (Ctrl-C ends it)`);
   await diagram.follow();
 });

@@ -52,14 +52,14 @@ const PATH = /<(?:file|files|dir|traces|chapters)(?:\.\.\.)?>/i;
 /** A program is a path, or a name that is looked up in PATH. */
 const PROGRAM = /<PROGRAM>/;
 /** Values that are user data, in which whitespace and dashes count. */
-export const VERBATIM = /<KEY>|--hold /;
+export const VERBATIM_OPTION = /<KEY>|--hold /;
 
 /** Resolves the paths and trims the other values of a parsed command. Returns its operands. */
 export function normalizeValues(command: Command): readonly string[] {
   for (const option of command.options) {
     const name = option.attributeName();
     const source = command.getOptionValueSource(name);
-    if (!option.required || source === undefined || VERBATIM.test(option.flags)) continue;
+    if (!option.required || source === undefined || VERBATIM_OPTION.test(option.flags)) continue;
     const normalize = (text: unknown) => {
       if (typeof text !== 'string') return text;
       if (PROGRAM.test(option.flags)) return expandPath(text);

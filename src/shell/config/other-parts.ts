@@ -21,7 +21,7 @@ export const SHORT_HELP: readonly FlagHelp[] = [
 ];
 
 /** The flags for members and stores. */
-export const SERVER_FLAGS: readonly FlagHelp[] = [
+export const STORE_AND_MEMBERSHIP_FLAGS: readonly FlagHelp[] = [
   ['--prefer <UID>', 'with --master: hand the lease to this server once it has caught up'],
   ['--keep-links <N>', 'with --store: keep at least this many links (default: 10000)'],
   ['--join <A=ADDRESS>', 'join the cluster through this server; needs --listen'],
@@ -29,9 +29,9 @@ export const SERVER_FLAGS: readonly FlagHelp[] = [
 ];
 
 /** All flags that part I does not have, so that it can recognise them in a mistyped command. */
-export const OTHER_FLAGS: readonly FlagHelp[] = [
+export const EXTENSION_FLAGS: readonly FlagHelp[] = [
   ...MODE_FLAGS,
-  ...SERVER_FLAGS,
+  ...STORE_AND_MEMBERSHIP_FLAGS,
   ['--thrifty', ''],
   ['--journal', ''],
   ['--http <ADDRESS>', ''],
@@ -44,7 +44,7 @@ const NOT_A_STORE =
 const FIXED_MEMBERS = 'the members of this cluster never change: start all servers with --members';
 
 /** The reason for refusing each type of client request that only part II defines. */
-export const OTHER_REQUEST_REFUSALS: ReadonlyMap<string, string> = new Map([
+export const EXTENSION_REQUEST_REFUSALS: ReadonlyMap<string, string> = new Map([
   ['query', NOT_A_STORE],
   ['quorum_query', NOT_A_STORE],
   ['members', FIXED_MEMBERS],

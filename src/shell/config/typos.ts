@@ -2,7 +2,7 @@
 import type { Command, Option } from 'commander';
 import { UsageError } from '../runtime/failure.ts';
 import { commandLine, npmScript } from '../runtime/invocation.ts';
-import { VERBATIM } from './argument-values.ts';
+import { VERBATIM_OPTION } from './argument-values.ts';
 
 /** What is wrong with a command line, and the arguments that were probably meant. */
 export interface Correction {
@@ -114,7 +114,7 @@ export function cleanArguments(command: Command, args: readonly string[]): reado
     if (!option?.required) continue;
     index += 1;
     const value = words[index] ?? '';
-    if (VERBATIM.test(option.flags) || findOption(command, value) === undefined) continue;
+    if (VERBATIM_OPTION.test(option.flags) || findOption(command, value) === undefined) continue;
     throw new UsageError(`${flag} needs a value before ${value}: ${option.flags}`);
   }
   return words;
@@ -128,7 +128,7 @@ function maxOperands({ registeredArguments: operands }: Command): number {
  * Returns the respelled arguments as a correction, or null if they are still invalid. Drops a `--`
  * in front of flags: `npm run` needs it, and people keep it when they call a program directly.
  */
-export function correctFlags(
+export function correctionIfValid(
   command: Command,
   why: string,
   intended: readonly string[],

@@ -76,7 +76,7 @@ export class AddressBook {
   }
 
   /** Sets a server's address, and takes that address away from any other server that had it. */
-  meet(uid: Uid, address: Address): void {
+  setAddress(uid: Uid, address: Address): void {
     const known = this.#entries.get(uid);
     if (known?.host === address.host && known.port === address.port) return;
     known?.timer?.cancel();
@@ -105,12 +105,12 @@ export class AddressBook {
   }
 
   /** Whether a lookup of the server's host name is in flight. */
-  isSought(uid: Uid): boolean {
+  isResolving(uid: Uid): boolean {
     return this.#entries.get(uid)?.isBeingLookedUp === true;
   }
 
   /** Returns a server's configured host and port, unresolved, or null for an unknown server. */
-  placeOf(uid: Uid): Address | null {
+  configuredAddressOf(uid: Uid): Address | null {
     return this.#entries.get(uid) ?? null;
   }
 
@@ -130,7 +130,7 @@ export class AddressBook {
   }
 
   /** Records that a message from the server arrived, which confirms its address. */
-  heard(uid: Uid): void {
+  recordMessageFrom(uid: Uid): void {
     const entry = this.#entries.get(uid);
     if (entry === undefined) return;
     entry.lastMessageAtMs = this.#options.now();
@@ -141,7 +141,7 @@ export class AddressBook {
    * Resolves all names again, subject to a rate limit. Call it when a server-to-server message
    * arrives from an unknown address: the sender may have moved.
    */
-  doubt(): void {
+  refreshAll(): void {
     const now = this.#options.now();
     if (now < this.#lastRefreshAtMs + MIN_REFRESH_INTERVAL_MS) return;
     this.#lastRefreshAtMs = now;

@@ -80,7 +80,7 @@ export class Fragmenter {
   }
 
   /** Whether a datagram from this peer was handled, or a long message was sent to it. */
-  knows(peer: string): boolean {
+  hasPeer(peer: string): boolean {
     return this.#peers.has(peer);
   }
 
@@ -94,7 +94,7 @@ export class Fragmenter {
     sendDatagram: (datagram: Uint8Array, onError?: OnSendError) => void,
     onError: OnSendError,
   ): void {
-    const { datagrams, probe } = this.cut(to, message);
+    const { datagrams, probe } = this.datagramsFor(to, message);
     for (const datagram of datagrams) this.sendWholeIfPossible(datagram, sendDatagram, onError);
     if (probe !== null) sendDatagram(probe);
   }
@@ -110,12 +110,12 @@ export class Fragmenter {
   ): void {
     sendDatagram(message, (why, isTooLong) => {
       if (!isTooLong) return onError(why, false);
-      for (const fragment of this.partsOf(message)) sendDatagram(fragment, onError);
+      for (const fragment of this.splitIntoFragments(message)) sendDatagram(fragment, onError);
     });
   }
 
   /** Returns the datagrams to send for a message: the whole message or its fragments. */
-  cut(to: string, message: Uint8Array): OutgoingDatagrams {
+  datagramsFor(to: string, message: Uint8Array): OutgoingDatagrams {
     const { length } = message;
     const whole = { datagrams: [message], probe: null };
     if (length <= SAFE_DATAGRAM_BYTES) return whole;
@@ -124,7 +124,7 @@ export class Fragmenter {
     const supportsFragments = now < peer.supportSeenAtMs + SUPPORT_TTL_MS;
     const fitsPath = length <= peer.maxAckedBytes && now < peer.maxAckedAtMs + PROBE_RESULT_TTL_MS;
     if (supportsFragments && fitsPath) return whole;
-    const datagrams = supportsFragments ? this.partsOf(message) : whole.datagrams;
+    const datagrams = supportsFragments ? this.splitIntoFragments(message) : whole.datagrams;
     const probeIntervalMs = supportsFragments ? PROBE_INTERVAL_MS : LEGACY_PROBE_INTERVAL_MS;
     if (now < peer.probedAtMs + probeIntervalMs) return { datagrams, probe: null };
     peer.probedAtMs = now;
@@ -135,7 +135,7 @@ export class Fragmenter {
   }
 
   /** Handles a received datagram: a whole message, a fragment, a probe or an acknowledgement. */
-  join(from: string, datagram: Uint8Array): ReassemblyResult {
+  receive(from: string, datagram: Uint8Array): ReassemblyResult {
     const peer = this.#getOrAddPeer(from);
     const now = this.#now();
     if (now >= peer.lastReceivedAtMs + SILENCE_MS) peer.probedAtMs = Number.NEGATIVE_INFINITY;
@@ -161,7 +161,7 @@ export class Fragmenter {
   }
 
   /** Splits a message into fragments, whether or not the receiver supports them. */
-  partsOf(message: Uint8Array): readonly Uint8Array[] {
+  splitIntoFragments(message: Uint8Array): readonly Uint8Array[] {
     this.#messageNumber = (this.#messageNumber + 1) % 2 ** 32;
     const payloadBytes = SAFE_DATAGRAM_BYTES - HEADER_BYTES;
     const count = Math.ceil(message.length / payloadBytes);

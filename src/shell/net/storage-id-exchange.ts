@@ -39,7 +39,7 @@ export type SendDatagram = (to: Uid, datagram: Uint8Array) => void;
 /** The check that a messenger applies to datagrams between servers. */
 export interface PeerCheck {
   /** Returns the white space to append to an outgoing message. */
-  suffix(): string;
+  messageSuffix(): string;
   /** Handles a query or a reply. Returns false if the datagram is neither. */
   receiveControl(from: Uid, datagram: Uint8Array): boolean;
   /** Returns why a message must be dropped, or null. Throws if this server must stop. */
@@ -95,7 +95,7 @@ export class StorageIdExchange implements PeerCheck {
     this.#endDelay = null;
   }
 
-  suffix(): string {
+  messageSuffix(): string {
     const claim = this.#options.check.claim();
     if (this.#encoded?.claim !== claim) this.#encoded = { claim, text: encodeClaim(claim) };
     return this.#encoded.text;

@@ -41,7 +41,7 @@ import {
   isLoopback,
   splitAddress,
 } from '../config/cluster.ts';
-import { OTHER_REQUEST_REFUSALS } from '../config/other-parts.ts';
+import { EXTENSION_REQUEST_REFUSALS } from '../config/other-parts.ts';
 import { describeError, Failure, UsageError } from '../runtime/failure.ts';
 import type { Turns } from '../runtime/turns.ts';
 import { type Lookup, type LookupReport, systemLookup } from './address-book.ts';
@@ -191,18 +191,18 @@ export class UdpMessenger implements Messenger {
     const messenger = new this(uid, cluster, listenAddresses, turns, options);
     const transport = messenger.transport;
     await transport.openSockets();
-    // `whyNot` returns the reason if the socket could not be bound.
+    // `whyUnreachable` returns the reason if the socket could not be bound.
     const why =
       listenAddresses[0] === undefined
         ? 'no address to listen on'
-        : transport.whyNot(listenAddresses[0]);
+        : transport.whyUnreachable(listenAddresses[0]);
     if (why !== null) {
       messenger.close();
       throw new Failure(why);
     }
     // Slower lookups finish in the background while the server runs.
     await Promise.race([
-      transport.book.open(),
+      transport.addressBook.open(),
       pause(STARTUP_LOOKUP_TIMEOUT_MS, null, { ref: false }),
     ]);
     await transport.openSockets();
@@ -240,7 +240,7 @@ export class UdpMessenger implements Messenger {
     this.applyMembership();
     this.#seq += 1;
     const seq = this.#seq;
-    const bytes = encodeDatagram(seq, message, this.#cluster, this.#peerCheck?.suffix());
+    const bytes = encodeDatagram(seq, message, this.#cluster, this.#peerCheck?.messageSuffix());
     this.#turns.trace({ event: 'send', to, seq, message });
 
     const dropped = to.filter(() => Math.random() < this.#faults.drop);
@@ -277,7 +277,7 @@ export class UdpMessenger implements Messenger {
   /** Returns whether this system can send an accept message with this link. */
   canCarry(link: Link): boolean {
     if (this.#isLoopbackOnly) return true;
-    const { longestBytes: maxBytes } = this.transport;
+    const { maxDatagramBytes: maxBytes } = this.transport;
     return maxBytes >= MAX_DATAGRAM_BYTES || isShortEnough(link, maxBytes);
   }
 
@@ -304,9 +304,9 @@ export class UdpMessenger implements Messenger {
   }
 
   /** Adds or updates the addresses of these servers, as learned from a peer or from the chain. */
-  meet(cluster: Cluster): void {
+  setAddresses(cluster: Cluster): void {
     for (const [uid, address] of cluster) {
-      if (uid !== this.#uid) this.transport.book.meet(uid, address);
+      if (uid !== this.#uid) this.transport.addressBook.setAddress(uid, address);
     }
     void this.transport.openSockets();
   }
@@ -322,7 +322,7 @@ export class UdpMessenger implements Messenger {
       const { host, port } = splitAddress(address);
       return [[uid, { host: canonicalHost(host), port }] as const];
     });
-    this.meet(new Map(addresses));
+    this.setAddresses(new Map(addresses));
   }
 
   /**
@@ -361,8 +361,8 @@ export class UdpMessenger implements Messenger {
 
   /** Records the sender of a server-to-server message. `peer` is null if it is unknown. */
   protected recordSender(peer: Uid | null, body: Uint8Array): void {
-    if (peer === null) return this.transport.book.doubt(); // resolves the names again
-    this.transport.book.heard(peer); // confirms the peer's address
+    if (peer === null) return this.transport.addressBook.refreshAll(); // resolves the names again
+    this.transport.addressBook.recordMessageFrom(peer); // confirms the peer's address
     this.#peerVersions.set(peer, protocolVersionOf(body));
   }
 
@@ -383,7 +383,7 @@ export class UdpMessenger implements Messenger {
   #sendErrorHandler(to: readonly Uid[], seq: number, prefix = ''): OnSendError {
     return (why) =>
       this.#turns.run(() => {
-        this.#turns.report({ event: 'lost', to, seq, why: `${prefix}${why}` });
+        this.#turns.traceThrottled({ event: 'lost', to, seq, why: `${prefix}${why}` });
       });
   }
 
@@ -449,7 +449,7 @@ export class UdpMessenger implements Messenger {
    */
   #rejectForOtherPart({ body, peer, client, source }: Arrival, requestId?: string): boolean {
     const { type, cluster } = JSON.parse(new TextDecoder().decode(body));
-    const refusal = OTHER_REQUEST_REFUSALS.get(type);
+    const refusal = EXTENSION_REQUEST_REFUSALS.get(type);
     if (refusal !== undefined && peer === null && requestId !== undefined) {
       this.reply(client, { type: 'refused', requestId, why: refusal, master: null, isFinal: true });
       this.#reject(source, refusal);
@@ -471,7 +471,7 @@ export class UdpMessenger implements Messenger {
 
   #reject(from: string, why: string): void {
     if (this.#receiver === null) return; // a server's trace must begin with its start event
-    this.#turns.report({ event: 'reject', from, why });
+    this.#turns.traceThrottled({ event: 'reject', from, why });
   }
 }
 

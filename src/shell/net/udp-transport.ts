@@ -61,12 +61,12 @@ const MAX_CLIENTS = 32;
 
 export class UdpTransport {
   /** The servers' resolved addresses. */
-  readonly book: AddressBook;
+  readonly addressBook: AddressBook;
   readonly #options: TransportOptions;
   /** The socket for each family, or why there is none. */
   readonly #sockets = new Map<Family, Socket | string>();
   /** The smallest send buffer of the sockets. Some systems refuse to send a longer datagram. */
-  longestBytes = Number.POSITIVE_INFINITY;
+  maxDatagramBytes = Number.POSITIVE_INFINITY;
   readonly #peerFragmenter = new Fragmenter(() => performance.now());
   readonly #clientFragmenter = new Fragmenter(() => performance.now(), MAX_CLIENTS);
   #isClosed = false;
@@ -79,13 +79,13 @@ export class UdpTransport {
       options.tell(result);
       void this.openSockets();
     };
-    this.book = new AddressBook(servers, { ...options, now, tell: onLookup });
+    this.addressBook = new AddressBook(servers, { ...options, now, tell: onLookup });
   }
 
   /** Opens a socket for each IP family that a listen address or a known server uses. */
   async openSockets(): Promise<void> {
     const { own = [], failed } = this.#options;
-    const hosts = [...own, ...this.book.allAddresses].map(({ host }) => host);
+    const hosts = [...own, ...this.addressBook.allAddresses].map(({ host }) => host);
     for (const family of new Set(hosts.map(familyOf))) {
       if (this.#sockets.has(family)) continue;
       this.#sockets.set(family, 'the socket is still being opened');
@@ -102,16 +102,16 @@ export class UdpTransport {
   }
 
   /** Returns why there is no socket for this address's IP family, or null if there is one. */
-  whyNot({ host }: Address): string | null {
+  whyUnreachable({ host }: Address): string | null {
     const socket = this.#sockets.get(familyOf(host)) ?? `there is no socket to reach ${host} from`;
     return typeof socket === 'string' ? socket : null;
   }
 
   /** Returns a server's address, preferably in our own IP family, or null if it is unreachable. */
   addressOf(uid: Uid): Address | null {
-    const reachable = this.book
+    const reachable = this.addressBook
       .addressesOf(uid)
-      .filter((candidate) => this.whyNot(candidate) === null);
+      .filter((candidate) => this.whyUnreachable(candidate) === null);
     const [own] = this.#options.own ?? [];
     const isOwnFamily = ({ host }: Address) => familyOf(host) === familyOf(own?.host ?? host);
     return reachable.find(isOwnFamily) ?? reachable[0] ?? null;
@@ -134,11 +134,11 @@ export class UdpTransport {
     const address = this.addressOf(to);
     if (address !== null)
       return this.#sendTo(address, this.#options.envelope.seal(to, body), onError);
-    const [unreachable] = this.book.addressesOf(to);
+    const [unreachable] = this.addressBook.addressesOf(to);
     const why =
       unreachable === undefined
         ? `the host of server ${to} is not resolved`
-        : this.whyNot(unreachable);
+        : this.whyUnreachable(unreachable);
     setImmediate(onError, why ?? '', false);
   }
 
@@ -152,7 +152,7 @@ export class UdpTransport {
         this.#options.envelope.seal(name, datagram),
         onDatagramError,
       );
-    const mayFragment = !this.#options.isLoopbackOnly && this.#clientFragmenter.knows(client);
+    const mayFragment = !this.#options.isLoopbackOnly && this.#clientFragmenter.hasPeer(client);
     if (mayFragment) this.#clientFragmenter.send(client, body, sendDatagram, onError);
     else sendDatagram(body, onError);
   }
@@ -162,7 +162,7 @@ export class UdpTransport {
    * Returns null if there is nothing to deliver, as for a handshake or an incomplete message.
    */
   open(bytes: Uint8Array, from: Address): Arrival | { source: string; rejected: string } | null {
-    const { book } = this;
+    const { addressBook: book } = this;
     const address = formatAddress(from);
     const owner = book.ownerOf(address);
     const source = owner ?? address;
@@ -189,8 +189,8 @@ export class UdpTransport {
     // `whole` is the complete message, if any. `answer` acknowledges a probe of the path's MTU.
     const { whole, answer } =
       peer === null
-        ? this.#clientFragmenter.join(client, body)
-        : this.#peerFragmenter.join(peer, body);
+        ? this.#clientFragmenter.receive(client, body)
+        : this.#peerFragmenter.receive(peer, body);
     if (answer !== null) this.answer(client, answer);
     if (whole !== null) return { ...arrival, body: whole };
     if (peer !== null) this.#options.heardParts?.(peer);
@@ -200,7 +200,7 @@ export class UdpTransport {
   /** Stops sending and receiving. */
   close(): void {
     this.#isClosed = true;
-    this.book.close();
+    this.addressBook.close();
     for (const socket of this.#sockets.values()) if (typeof socket !== 'string') socket.close();
     this.#sockets.clear();
   }
@@ -208,7 +208,7 @@ export class UdpTransport {
   #sendTo(to: Address, bytes: Uint8Array, onError: OnSendError): void {
     const socket = this.#sockets.get(familyOf(to.host));
     if (socket === undefined || typeof socket === 'string') {
-      setImmediate(onError, this.whyNot(to) ?? '', false);
+      setImmediate(onError, this.whyUnreachable(to) ?? '', false);
       return;
     }
     socket.send(bytes, to.port, to.host, (error) => {
@@ -222,7 +222,7 @@ export class UdpTransport {
       return 'it is closed';
     }
     const { receive, failed } = this.#options;
-    this.longestBytes = Math.min(this.longestBytes, socket.getSendBufferSize());
+    this.maxDatagramBytes = Math.min(this.maxDatagramBytes, socket.getSendBufferSize());
     socket.on('message', (bytes, { address: host, port }) => receive(bytes, { host, port }));
     socket.on('error', (error) => failed(describeError(error)));
     return socket;

@@ -1,7 +1,7 @@
 /** Colours for terminal output. They are only decoration: no information depends on them. */
 import chalk from 'chalk';
 import type { Uid } from '../../composable-paxos.ts';
-import type { Paint } from '../../trace/console.ts';
+import type { ColourScheme } from '../../trace/console.ts';
 
 /** A server's colour: a bright shade for text, and a dark one as the background of its name. */
 interface Hue {
@@ -22,8 +22,8 @@ const HUES: readonly Hue[] = [
   { text: '#8a8a8a', background: '#5a5a5a' },
 ];
 
-/** Creates a `Paint` with one colour per server. Chalk detects what the terminal supports. */
-export function chalkPaint(uids: readonly Uid[]): Paint {
+/** Creates a `ColourScheme` with one colour per server. Chalk detects what the terminal supports. */
+export function createColourScheme(uids: readonly Uid[]): ColourScheme {
   const hues = new Map([...uids].sort().map((uid, index) => [uid, HUES[index % HUES.length]]));
   return {
     // `tag` is the printing server's name, and `id` is text that belongs to a proposer.

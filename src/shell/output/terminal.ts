@@ -7,10 +7,10 @@
  */
 import { isatty } from 'node:tty';
 import type { Uid } from '../../composable-paxos.ts';
-import { plainPaint, type TimeStyle } from '../../trace/console.ts';
-import { QuietLines } from '../../trace/retransmissions.ts';
+import { NO_COLOURS, type TimeStyle } from '../../trace/console.ts';
+import { RetransmissionFilter } from '../../trace/retransmissions.ts';
 import type { Sink } from '../runtime/turns.ts';
-import { chalkPaint } from './chalk-paint.ts';
+import { createColourScheme } from './chalk-paint.ts';
 
 export interface TerminalOptions {
   readonly isVerbose: boolean;
@@ -36,10 +36,16 @@ export function createTerminalSink(
   options: TerminalOptions,
   lines: LineWriter,
 ): Sink {
-  const paint = wantsColour(options) ? chalkPaint(uids) : plainPaint;
+  const paint = wantsColour(options) ? createColourScheme(uids) : NO_COLOURS;
   const { isVerbose: verbose, time } = options;
-  // `QuietLines` formats the events, and hides repeated retransmissions.
-  return new QuietLines({ uids, verbose, time, paint, write: (line) => lines.write(line) });
+  // `RetransmissionFilter` formats the events, and hides repeated retransmissions.
+  return new RetransmissionFilter({
+    uids,
+    verbose,
+    time,
+    paint,
+    write: (line) => lines.write(line),
+  });
 }
 
 /** A non-blocking line writer that drops lines under backpressure. */

@@ -1,7 +1,7 @@
 /**
  * `--trace FILE`: one line of JSON for each event, for the checker and for the diagram.
  *
- * A *turn* is one run of an event handler. A new file begins with a `resume` event, which contains
+ * A *turn* is one run of an event handler. A new file begins with a `resumeEvent` event, which contains
  * the server's state.
  */
 import {
@@ -76,7 +76,7 @@ export class TraceFile implements Sink {
   /** The file is gone and cannot be created again, and the user was told. */
   #isLost = false;
   #bytes = 0;
-  /** Tracks the state for the `resume` event with which a new file must begin. */
+  /** Tracks the state for the `resumeEvent` event with which a new file must begin. */
   readonly #resumeTracker = new ResumeTracker();
   #latestEvent: TraceEvent | null = null;
 
@@ -102,7 +102,7 @@ export class TraceFile implements Sink {
     try {
       if (event.turn !== this.#latestEvent?.turn) this.#reopenIfGone();
       this.#latestEvent = event;
-      this.#resumeTracker.follow(event);
+      this.#resumeTracker.observe(event);
       this.#write(event);
     } catch (error) {
       throw this.#failure(error);
@@ -111,7 +111,7 @@ export class TraceFile implements Sink {
 
   /** Rotates the file if it is full. Between turns, the server's state is enough to resume from. */
   endTurn(): void {
-    if (this.#bytes < this.#maxBytes || this.#resumeTracker.resume() === null) return;
+    if (this.#bytes < this.#maxBytes || this.#resumeTracker.resumeEvent() === null) return;
     try {
       this.#reopenIfGone();
       if (this.#bytes < this.#maxBytes) return;
@@ -156,7 +156,7 @@ export class TraceFile implements Sink {
     closeSync(this.#file);
     this.#file = file;
     this.#openedStats = this.#prepareToAppend();
-    const resumeEvent = this.#resumeTracker.resume();
+    const resumeEvent = this.#resumeTracker.resumeEvent();
     if (resumeEvent === null || this.#latestEvent === null) return;
     const { at, server, turn } = this.#latestEvent;
     this.#write({ at, server, turn, ...resumeEvent });

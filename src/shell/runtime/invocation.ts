@@ -12,7 +12,7 @@ const IS_INSTALLED = PACKAGE.split(sep).includes('node_modules');
 const MAX_ECHOED_LENGTH = 200;
 
 /** Rewrites the checkout commands in a text to `npx multi-paxos`, if the package is installed. */
-export function adaptCommands(text: string): string {
+export function rewriteCommandsForNpx(text: string): string {
   if (!IS_INSTALLED) return text;
   // Rewrites `npm start`, then `node --import tsx X.ts` and `npm run X`, then the usage line.
   return text
@@ -56,12 +56,12 @@ export function commandLine(name: string, args: readonly string[]): string {
     const [, scriptPath = ''] = process.argv;
     const isCopy = scriptPath.endsWith('.ts') && !(IS_INSTALLED && dirname(scriptPath) === PACKAGE);
     const start = `node --import tsx ${isCopy ? shellQuote(relative('', scriptPath)) : name}`;
-    return [isCopy ? start : adaptCommands(start), ...words].join(' ');
+    return [isCopy ? start : rewriteCommandsForNpx(start), ...words].join(' ');
   }
   const run = script === 'start' ? 'start' : `run ${script ?? name.replace(/^npm run | --$/g, '')}`;
   const dashes = args.some((arg) => arg.startsWith('-')) ? ' --' : '';
   const start = `npm ${run}${dashes}`;
-  return [script === null ? adaptCommands(start) : start, ...words].join(' ');
+  return [script === null ? rewriteCommandsForNpx(start) : start, ...words].join(' ');
 }
 
 /** Quotes a word for a shell, if it needs quotes. Prefers double quotes, which Windows knows. */

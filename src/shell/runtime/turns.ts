@@ -7,7 +7,7 @@ import { performance } from 'node:perf_hooks';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
 import { SteadyWallClock } from '../../time/steady-wall-clock.ts';
-import type { Decision, EnvironmentEvent, TraceEvent } from '../../wire/events.ts';
+import type { EnvironmentEvent, ReplicaEvent, TraceEvent } from '../../wire/events.ts';
 import { Alarm } from './alarm.ts';
 import { describeError } from './failure.ts';
 import { Throttle } from './throttle.ts';
@@ -69,19 +69,19 @@ export class Turns {
   }
 
   /** Whether there is a sink for events. If not, they need not be computed. */
-  get isWatched(): boolean {
+  get hasSinks(): boolean {
     return this.#sinks.length > 0;
   }
 
-  trace(event: Decision | EnvironmentEvent): void {
-    if (this.#hasEnded || !this.isWatched) return;
+  trace(event: ReplicaEvent | EnvironmentEvent): void {
+    if (this.#hasEnded || !this.hasSinks) return;
     const at = Math.round(this.#clock.now() * 1_000) / 1_000;
     const stamp = { at, server: this.#server, turn: this.#turnNumber };
     for (const sink of this.#sinks) sink.show({ ...stamp, ...event });
   }
 
   /** Traces a rejected or lost datagram, subject to a rate limit. */
-  report(problem: DatagramProblem): void {
+  traceThrottled(problem: DatagramProblem): void {
     const { event } = problem;
     const after = (delayMs: number, handler: () => void) =>
       new Alarm(delayMs, () => this.run(handler)).unref();

@@ -10,14 +10,14 @@
  * journal. Releases before version 1.0 do not know journals. If the file were missing, they would
  * start with no promises; the stub makes them refuse to start.
  *
- * A separate *marker file*, created by `mark`, records that a state has existed.
+ * A separate *marker file*, created by `createMarkerFile`, records that a state has existed.
  */
 
 import { createHash } from 'node:crypto';
 import * as nodeFs from 'node:fs';
 import { join } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';
-import { lostState, type ServerState, STATE_IS_MISSING } from '../../state.ts';
+import { type ServerState, STATE_IS_MISSING, stateAfterDiskLoss } from '../../state.ts';
 import { FatalStateError } from '../../trouble/cluster-check.ts';
 import { isRecord } from '../../wire/shapes.ts';
 import { checkVersion } from '../../wire/version.ts';
@@ -82,7 +82,7 @@ export class JsonStateFile implements StateFile {
     // directory or created the marker file.
     withFileErrors(this.path, 'kept', () => {
       directory.sync();
-      directory.mark();
+      directory.createMarkerFile();
     });
 
     const { state, isIntact } = parseStateFile(bytes);
@@ -95,7 +95,7 @@ export class JsonStateFile implements StateFile {
     const bytes = withChecksum(state);
     withFileErrors(this.path, 'written', () => {
       this.#directory.replace(this.path, bytes);
-      this.#directory.mark();
+      this.#directory.createMarkerFile();
     });
   }
 
@@ -104,18 +104,18 @@ export class JsonStateFile implements StateFile {
 
   /** Saves an initial state for `--rejoin`. Throws a `Failure` if a state still exists. */
   saveAsLost(members: readonly Uid[]): void {
-    if (this.isThere) this.#directory.checkLost(this.path);
-    this.#directory.checkLost(this.#journalPath);
-    this.save(lostState(this.#uid, members));
+    if (this.exists) this.#directory.checkNoStateFile(this.path);
+    this.#directory.checkNoStateFile(this.#journalPath);
+    this.save(stateAfterDiskLoss(this.#uid, members));
   }
 
   /** Whether the file exists and is not a stub. */
-  get isThere(): boolean {
+  get exists(): boolean {
     return this.#directory.has(this.path) && !this.#isJournalStub();
   }
 
   /** Durably replaces the file with a stub that points to the journal. */
-  giveWay(): void {
+  replaceWithJournalStub(): void {
     if (!this.#isJournalStub()) this.#directory.replace(this.path, this.#journalStub);
   }
 

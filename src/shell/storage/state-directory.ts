@@ -155,7 +155,7 @@ export class StateDirectory {
   }
 
   /** Throws a `Failure` if one of these files exists, because the state is then not lost. */
-  checkLost(...paths: readonly string[]): void {
+  checkNoStateFile(...paths: readonly string[]): void {
     const path = paths.find((candidate) => this.has(candidate));
     if (path === undefined) return;
     const why = '--rejoin is only for a server that has lost its state';
@@ -224,7 +224,7 @@ export class StateDirectory {
   }
 
   /** Durably creates the marker file, unless it exists. */
-  mark(): void {
+  createMarkerFile(): void {
     if (this.#isMarked) return;
     if (!this.has(this.#markerPath)) {
       const flags = O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW;

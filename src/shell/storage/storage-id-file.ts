@@ -16,8 +16,8 @@ import {
   isBoolean,
   isListOf,
   isObjectOf,
+  isRecordByUid,
   isStringMatching,
-  isTableOf,
   isUid,
 } from '../../wire/shapes.ts';
 import { parseStateFile, withChecksum } from './json-state-file.ts';
@@ -31,7 +31,7 @@ const isIdRecord = isObjectOf({
   /** The peers that this server has heard without a storage id. */
   olderPeers: isListOf(isUid),
   /** The id that is recorded for each peer. */
-  peers: isTableOf(isStringMatching(new RegExp(`^(?:${STORAGE_ID}|${UNKNOWN_ID})$`))),
+  peers: isRecordByUid(isStringMatching(new RegExp(`^(?:${STORAGE_ID}|${UNKNOWN_ID})$`))),
 });
 
 /** Versions 1.1 and 1.2 append such a line to the marker for each peer that has a state. */
@@ -79,7 +79,7 @@ export class StorageIdFile implements IdStorage {
   }
 
   /** Returns the peers that an earlier release has noted as having a state. */
-  readMarkerNotes(): readonly Uid[] {
+  readLegacyPeers(): readonly Uid[] {
     const bytes = withFileErrors(this.#markerPath, 'read', () =>
       this.#directory.read(this.#markerPath),
     );

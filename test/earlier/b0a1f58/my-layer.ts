@@ -86,7 +86,7 @@ export function MyLayer<TBase extends Constructor<ReplicatedValue>>(Base: TBase)
       return super.nextLink();
     }
 
-    protected override ask(question: wire.Question): void {
+    protected override ask(question: wire.PrepareOrAccept): void {
       super.ask(question);
     }
 

@@ -11,7 +11,7 @@
 
 import { createSocket, type Socket } from 'node:dgram';
 import { encodeDatagram } from '../../../src/beyond/datagrams.ts';
-import type { RememberedRequest, RequestedLink } from '../../../src/chain.ts';
+import type { RememberedRequest, UpdateWithRequestId } from '../../../src/chain.ts';
 import type { RequestMessage } from '../../../src/client/messages.ts';
 import type { Accept, Accepted, Message } from '../../../src/messages.ts';
 import { LOOPBACK } from '../../../src/programs/common/free-port.ts';
@@ -69,7 +69,7 @@ class FloorServer {
 
   /** Replies to the client. The leader and one acknowledgement are two of three. */
   #onAccepted({ instanceNumber, proposalValue }: Accepted): void {
-    const { request: requestId } = proposalValue as RequestedLink;
+    const { request: requestId } = proposalValue as UpdateWithRequestId;
     const client = this.#clients.get(requestId);
     if (client === undefined) return;
     this.#clients.delete(requestId);
@@ -77,7 +77,7 @@ class FloorServer {
   }
 
   #save({ instanceNumber, proposalId, proposalValue }: Accept): void {
-    const link = proposalValue as RequestedLink;
+    const link = proposalValue as UpdateWithRequestId;
     const [client = '', , number] = link.request.split('-');
     this.#file.save({
       uid: this.#uid,

@@ -6,7 +6,7 @@
 import { performance } from 'node:perf_hooks';
 import { decodeDatagram, encodeDatagram, isPeerMessage } from '../../../src/beyond/datagrams.ts';
 import { keeping, StoreReplica } from '../../../src/beyond/store/replicas.ts';
-import type { Decision } from '../../../src/beyond/trace/events.ts';
+import type { ReplicaEvent } from '../../../src/beyond/trace/events.ts';
 import type { Link } from '../../../src/chain.ts';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import type { Environment, Storage } from '../../../src/environment.ts';
@@ -57,7 +57,7 @@ export class TimedStore {
   /** Times this store's turns (event handlers). */
   readonly watch = new Stopwatch();
   readonly #turns: Turns;
-  #onDecision: (decision: Decision) => void = () => {};
+  #onDecision: (decision: ReplicaEvent) => void = () => {};
   #onReply: () => void = () => {};
 
   constructor(
@@ -103,7 +103,7 @@ export class TimedStore {
   }
 
   /** Waits until the store traces a decision that `predicate` accepts. */
-  async until(predicate: (decision: Decision) => boolean): Promise<void> {
+  async until(predicate: (decision: ReplicaEvent) => boolean): Promise<void> {
     await new Promise<void>((resolve) => {
       this.#onDecision = (decision) => predicate(decision) && resolve();
     });
@@ -129,8 +129,8 @@ export class TimedStore {
  */
 function createStoreClass(keepLinks: number, window: number | null) {
   return class extends keeping(StoreReplica, keepLinks) {
-    protected override get window(): number {
-      return window ?? super.window;
+    protected override get maxDatagramsInFlight(): number {
+      return window ?? super.maxDatagramsInFlight;
     }
   };
 }

@@ -58,12 +58,12 @@ export class HistoryFile {
 
   /** Records a fire-and-forget value or command. Call it before sending. */
   fire(client: string, text: string): void {
-    this.add(this.#recorder.fire(client, text, this.nowMs));
+    this.add(this.#recorder.recordFireAndForget(client, text, this.nowMs));
   }
 
   /** Records the start of a request. Call the returned function when the request has ended. */
   ask(client: string, request: SessionRequest): (result: Outcome) => HistoryEntry {
-    const recordEnd = this.#recorder.ask(client, request, this.nowMs);
+    const recordEnd = this.#recorder.recordCall(client, request, this.nowMs);
     return (result) => this.add(recordEnd(this.nowMs, result));
   }
 
@@ -135,7 +135,7 @@ export class UdpChaosClient {
 
   /** Looks up the address of a server that has joined. */
   meet(uid: Uid): void {
-    void this.#network.find(uid, LOOKUP_TIMEOUT_MS);
+    void this.#network.findAddress(uid, LOOKUP_TIMEOUT_MS);
   }
 
   /** Stops the client and closes its socket. */
@@ -155,11 +155,12 @@ export class UdpChaosClient {
     this.#requestCount += 1;
     const seed = `${this.name} ${this.#requestCount}`;
     const request =
-      this.#workload?.inquiry(baseRequest, seed, this.#mayUseQuorumReads) ?? baseRequest;
+      this.#workload?.toStoreRequest(baseRequest, seed, this.#mayUseQuorumReads) ?? baseRequest;
     const recordEnd = this.#history.ask(this.name, request);
-    const result = await this.#client.ask(request, { server, timeoutMs, mayMove: true });
+    const result = await this.#client.sendRequest(request, { server, timeoutMs, mayMove: true });
     const entry = recordEnd(result);
-    if (entry !== null && 'line' in entry && entry.outcome === 'ok') this.#workload?.told(entry);
+    if (entry !== null && 'line' in entry && entry.outcome === 'ok')
+      this.#workload?.recordAnswer(entry);
     if (result.outcome === 'answered') this.answered += 1;
     else this.lastWord = result.lastWord;
     return result.outcome === 'answered';

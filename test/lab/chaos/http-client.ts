@@ -108,7 +108,7 @@ export class HttpChaosClient {
   #pickKey(purpose: string): string {
     this.#sequenceNumber += 1;
     const read = { type: 'read', isLocal: false } as const;
-    const request = this.#workload.inquiry(
+    const request = this.#workload.toStoreRequest(
       read,
       `${this.name} ${purpose} ${this.#sequenceNumber}`,
       false,
@@ -178,7 +178,7 @@ export class HttpChaosClient {
     };
     this.#history.add(operation);
     if (outcome === 'ok') {
-      this.#workload.told(operation);
+      this.#workload.recordAnswer(operation);
       this.answered += 1;
     }
     return result;

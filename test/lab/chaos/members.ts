@@ -172,7 +172,7 @@ export class MembersChaos {
     const change = { remove, vote, join: {}, follow: {}, isForced: false };
     const server = this.#random.pick(this.#cluster.servers).uid;
     const options = { server, timeoutMs: CHANGE_TIMEOUT_MS, mayMove: true };
-    const result = await this.#client.ask({ type: 'change', ...change }, options);
+    const result = await this.#client.sendRequest({ type: 'change', ...change }, options);
     if (result.outcome === 'answered') return this.#listener.count('changes of members');
     this.#listener.count('changes of members given up');
   }

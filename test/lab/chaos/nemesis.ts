@@ -67,7 +67,7 @@ const PROCESS_FAULTS: Readonly<Record<ProcessFaultKind, ProcessFault>> = {
   },
   pause: {
     inject: (server) => server.pause(),
-    undo: (server) => server.wake(),
+    undo: (server) => server.resume(),
     counter: 'pauses',
     masterCounter: 'masters paused beyond their lease',
     minMasterFaultMs: LEASE_WINDOW_MS,
@@ -158,7 +158,7 @@ export class ChaosNemesis {
     this.#listener.count('cuts');
     relay.cut(directions);
     const lastedMs = await this.rest(forMs);
-    relay.mend(directions);
+    relay.heal(directions);
     this.#listener.detail('a cut is removed');
     const isMasterIsolated =
       victim === master?.uid && countCuts(plannedVictim) === 2 * (servers.length - 1);
@@ -175,9 +175,9 @@ export class ChaosNemesis {
       `lose ${dropPercent} %, up to ${delayMs} ms late, for ${formatAsSeconds(forMs)}`,
     );
     this.#listener.count('spells of bad weather');
-    relay.weather = conditions;
+    relay.faults = conditions;
     await this.rest(forMs);
-    if (relay.weather === conditions) relay.weather = NO_NETWORK_FAULTS;
+    if (relay.faults === conditions) relay.faults = NO_NETWORK_FAULTS;
     this.#listener.detail('the network is back to normal');
   }
 }

@@ -5,7 +5,7 @@
  * Usage: `seeds.ts <number of seeds>`
  */
 
-import { search } from '../../../src/learn/simulation/explorer/deviations.ts';
+import { searchWithDeviations } from '../../../src/learn/simulation/explorer/deviations.ts';
 import { run } from '../../../src/learn/simulation/run.ts';
 import { generateSchedule } from '../../../src/learn/simulation/schedule.ts';
 import { buildDeviationScenario } from '../../../src/programs/explore/deviations.ts';
@@ -26,7 +26,7 @@ function findFirstViolation(seeds: number): string | null {
   }
   for (const leases of [false, true]) {
     const options = { leases, isStore: false, breakName: null, deviations: 1, maxRuns: MAX_RUNS };
-    const { violation } = search(
+    const { violation } = searchWithDeviations(
       buildDeviationScenario(options),
       options.deviations,
       options.maxRuns,

@@ -31,7 +31,7 @@ export class AsyncClient {
   }
 
   /** Sends a request, and retries until it is answered, is refused or times out. */
-  ask(request: SessionRequest, options: Options): Promise<Outcome> {
+  sendRequest(request: SessionRequest, options: Options): Promise<Outcome> {
     return new Promise((resolve) => this.#session.inquire(request, options, resolve));
   }
 

@@ -83,15 +83,15 @@ export class ClientNetwork {
     lookup: Lookup = systemLookup,
   ): Promise<ClientNetwork> {
     const network = new ClientNetwork(cluster, envelope, log, lookup);
-    await network.#transport.book.open();
+    await network.#transport.addressBook.open();
     await network.#transport.openSockets();
-    if (network.#transport.book.allAddresses.length > 0) return network;
+    if (network.#transport.addressBook.allAddresses.length > 0) return network;
     network.close();
     throw new Failure(network.#lookupError);
   }
 
   /** The number of datagrams ignored so far. */
-  get ignored(): number {
+  get ignoredCount(): number {
     return this.#ignored;
   }
 
@@ -101,7 +101,7 @@ export class ClientNetwork {
 
   /** Sends a message to a server. Delivery is not guaranteed. */
   send(to: Uid, message: ClientMessage): void {
-    if (!this.#transport.book.has(to)) return this.#askForMembers();
+    if (!this.#transport.addressBook.has(to)) return this.#askForMembers();
     if (this.#transport.addressOf(to) === null) return; // the failed lookup was already reported
     this.#seq += 1;
     // This is a retransmission, so the reply may have been too long for the network. A probe tells
@@ -117,13 +117,13 @@ export class ClientNetwork {
    * Returns a server's address, asking the known servers if the cluster file does not list it.
    * Returns null if none of them reports it within the timeout.
    */
-  async find(uid: Uid, timeoutMs: number): Promise<Address | null> {
+  async findAddress(uid: Uid, timeoutMs: number): Promise<Address | null> {
     const deadlineMs = performance.now() + timeoutMs;
-    while (!this.#transport.book.has(uid) && performance.now() < deadlineMs) {
+    while (!this.#transport.addressBook.has(uid) && performance.now() < deadlineMs) {
       this.#askForMembers();
       await pause(MEMBERS_RETRY_MS);
     }
-    return this.#transport.book.placeOf(uid); // the host and port, unresolved
+    return this.#transport.addressBook.configuredAddressOf(uid); // the host and port, unresolved
   }
 
   /** Asks all known servers for the membership, to find a server that the cluster file lacks. */
@@ -136,7 +136,7 @@ export class ClientNetwork {
       if (address === null) continue;
       const { host, port } = splitAddress(address);
       // Adds the server to the address book, or updates its address.
-      this.#transport.book.meet(uid, { host: canonicalHost(host), port });
+      this.#transport.addressBook.setAddress(uid, { host: canonicalHost(host), port });
       if (!this.uids.includes(uid)) this.uids.push(uid);
     }
     void this.#transport.openSockets();
@@ -159,7 +159,7 @@ export class ClientNetwork {
     const { message } = decoded;
     if (!isReply(message)) return this.#ignore(`${peer}: ${message.type} is not a reply`);
 
-    this.#transport.book.heard(peer); // confirms the peer's address
+    this.#transport.addressBook.recordMessageFrom(peer); // confirms the peer's address
     if (message.type === 'members_report') this.#addMembers(message);
     if (message.requestId === this.#requestId) return;
     const isHandled = [...this.#listeners].some((listener) => listener(peer, message));

@@ -22,7 +22,7 @@ export const AGREEMENT: Invariant = {
       const { chosen } = instance;
       if (id === null || link === null || chosen === null || isSameLink(chosen, link)) return null;
       const proposal = findProposalById(instance, id);
-      if (proposal === null || !evidence.isAccepted(proposal, instanceNumber)) return null;
+      if (proposal === null || !evidence.isAcceptedByQuorum(proposal, instanceNumber)) return null;
       const values = `${describeLink(chosen)} and now ${describeLink(link)}`;
       return `in instance ${instanceNumber} a quorum accepted ${values}`;
     };

@@ -12,9 +12,9 @@ import type { ValueReply } from '../../../client/messages.ts';
 import type { Reply } from '../../../messages.ts';
 import { RecentMap } from '../../../trace/recent.ts';
 import {
-  type Choice,
-  type Evidence,
+  type ChosenLink,
   MAX_REMEMBERED_ENTRIES,
+  type ObservedRun,
   perServer,
   type Server,
 } from './evidence.ts';
@@ -22,7 +22,7 @@ import type { Invariant } from './invariant.ts';
 import { describeLink, requestKeyOf } from './links.ts';
 import { MembershipChangeChecker } from './membership-changes.ts';
 
-export const ANSWERS: Invariant = {
+export const CORRECT_REPLIES: Invariant = {
   number: 9,
   name: 'No answer is a lie',
   sentence: 'an update answered as chosen is in the chain, exactly once',
@@ -39,20 +39,20 @@ export const ANSWERS: Invariant = {
         queueOf(server).waiting = 0;
         readsChain(server).isEnabled = event.layers.includes('MemberChanges');
         // At a server's first start, its state may already contain applied requests.
-        return server.began === 'first' ? requests.adopt(event) : null;
+        return server.lastStartKind === 'first' ? requests.adopt(event) : null;
       },
       resume: (event, server) => {
         // The trace continues from its previous file, with no event missing.
-        if (server.began === 'seamless') return null;
+        if (server.lastStartKind === 'seamless') return null;
         queueOf(server).waiting = null;
         return requests.adopt(event);
       },
       receive: ({ message }) => {
-        if (message.type === 'change') changes.want(message);
+        if (message.type === 'change') changes.recordRequest(message);
         return null;
       },
       choose: (choice) => {
-        changes.choose(choice);
+        changes.recordChosen(choice);
         return (
           checkChosenOnce(choice) ?? requests.choose(choice) ?? checkChosenCount(evidence, choice)
         );
@@ -63,47 +63,50 @@ export const ANSWERS: Invariant = {
         return problem ?? checkWaitingCount(queueOf(server), event);
       },
       reply: ({ message }, server) => {
-        if (!evidence.isComplete) return null;
+        if (!evidence.areAllServersTraced) return null;
         if (message.type === 'refused' && message.isFinal && readsChain(server).isEnabled) {
-          return changes.refuse(message.requestId, server);
+          return changes.checkRefusal(message.requestId, server);
         }
         if (message.type !== 'changed') return requests.answer(message);
-        return changes.answer(message.requestId, message.instanceNumber);
+        return changes.checkSuccessReply(message.requestId, message.instanceNumber);
       },
       // A removed server may shut down only when the new members have saved the change.
       members: ({ what }, { chain }) =>
-        what === 'left' ? changes.left(chain.membership?.since ?? 0) : null,
+        what === 'left' ? changes.checkSavedByNewQuorum(chain.membership?.since ?? 0) : null,
     };
   },
 };
 
 /** Checks that no update is chosen twice. `isAgain` means that its link id was chosen before. */
-function checkChosenOnce({ link, isAgain }: Choice): string | null {
+function checkChosenOnce({ link, isAgain }: ChosenLink): string | null {
   return isAgain && isUpdate(link) ? `${describeLink(link)} is chosen for a second time` : null;
 }
 
 /** Checks that a value is not chosen more often than it was requested at its server. */
-function checkChosenCount({ servers, hasGap }: Evidence, { link, isAgain }: Choice): string | null {
+function checkChosenCount(
+  { servers, hasTraceGap: hasGap }: ObservedRun,
+  { link, isAgain }: ChosenLink,
+): string | null {
   const origin = servers.get(askerOf(link));
   if (isAgain || isLease(link) || hasGap || origin?.isTraced !== true) return null;
-  // `wishes` counts how often each value was requested (`asked`) at that server, and chosen.
-  const counts = origin.wishes.ofLink(link);
-  if (counts === undefined || origin.wishes.haveForgotten || counts.chosen <= counts.asked)
+  // `requestCounts` counts how often each value was requested (`asked`) at that server, and chosen.
+  const counts = origin.requestCounts.countsOfLink(link);
+  if (counts === undefined || origin.requestCounts.hasEvicted || counts.chosen <= counts.asked)
     return null;
   return `${describeLink(link)} is chosen more often than it was asked for`;
 }
 
 /** A value that its server reports as chosen must be in the chain, as many times as reported. */
 function checkInChain(
-  evidence: Evidence,
+  evidence: ObservedRun,
   { id, value }: EventOf<'update'>,
-  { wishes: requestCounts }: Server,
+  { requestCounts }: Server,
 ) {
-  if (!evidence.isComplete) return null;
+  if (!evidence.areAllServersTraced) return null;
   const wasChosen = id === null ? false : evidence.wasChosen(id);
-  const mayBeEarlier = evidence.hasGap || requestCounts.haveForgotten;
+  const mayBeEarlier = evidence.hasTraceGap || requestCounts.hasEvicted;
   if (wasChosen === null || (id !== null && mayBeEarlier)) return null;
-  const { chosen, answered } = requestCounts.ofValue(value) ?? { chosen: 0, answered: 0 };
+  const { chosen, answered } = requestCounts.countsOfValue(value) ?? { chosen: 0, answered: 0 };
   return wasChosen && answered <= chosen
     ? null
     : 'the answered value is not in the chain, or not that often';
@@ -126,18 +129,18 @@ function checkWaitingCount(
 
 /** The instance in which each request of a client took effect. */
 class RequestEffects {
-  readonly #evidence: Evidence;
+  readonly #evidence: ObservedRun;
   /** Keyed by client id and request number. */
   readonly #effects = new RecentMap<string, number>(MAX_REMEMBERED_ENTRIES);
 
-  constructor(evidence: Evidence) {
+  constructor(evidence: ObservedRun) {
     this.#evidence = evidence;
   }
 
   /** Records, without checking them, the requests that a server applied before its trace began. */
   adopt({ state }: EventOf<'start' | 'resume'>): null {
     // A store remembers requests that its chain does not name.
-    if (this.#evidence.areStores && state.instanceNumber > 1) this.#effects.hasForgotten = true;
+    if (this.#evidence.isKeyValueStore && state.instanceNumber > 1) this.#effects.hasEvicted = true;
     for (const { client, number, instanceNumber } of state.requests) {
       this.#effects.set(`${client}-${number}`, instanceNumber);
     }
@@ -145,8 +148,9 @@ class RequestEffects {
   }
 
   /** A request may be chosen more than once, but it must take effect only once. */
-  choose({ instanceNumber, link, before, isAgain }: Choice): string | null {
-    if (isAgain || !('request' in link) || before === null || this.#evidence.areStores) return null;
+  choose({ instanceNumber, link, before, isAgain }: ChosenLink): string | null {
+    if (isAgain || !('request' in link) || before === null || this.#evidence.isKeyValueStore)
+      return null;
     if (requestStatusOf(before, link.request) !== 'new') return null;
     const isSecond = this.#effects.has(requestKeyOf(link.request));
     this.#effects.set(requestKeyOf(link.request), instanceNumber);
@@ -171,7 +175,7 @@ class RequestEffects {
     const { requestId, instanceNumber } = message;
     const effect = this.#effects.get(requestKeyOf(requestId));
     if (effect === instanceNumber) return null;
-    const isForgotten = this.#evidence.hasGap || this.#effects.hasForgotten;
+    const isForgotten = this.#evidence.hasTraceGap || this.#effects.hasEvicted;
     if (effect === undefined && isForgotten) return null;
     const actual = effect === undefined ? 'nowhere' : `in instance ${effect}`;
     return `request ${requestId} took effect ${actual}`;

@@ -15,11 +15,11 @@ import {
   type Uid,
 } from '../../../composable-paxos.ts';
 import type { Promised } from '../../../messages.ts';
-import { countSetBits, type Evidence, perServer, type Server } from './evidence.ts';
+import { countSetBits, type ObservedRun, perServer, type Server } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
 import { describeLink, formatOptionalId, isSameLink } from './links.ts';
 
-export const BOUND: Invariant = {
+export const ADOPTS_ACCEPTED_VALUE: Invariant = {
   number: 12,
   name: 'Bound',
   sentence:
@@ -31,7 +31,7 @@ export const BOUND: Invariant = {
     return {
       start: (_, server) => proposerOf(server).start(),
       // If events are missing before a resumed trace, the current round is unknown.
-      resume: (_, server) => (server.began === 'gap' ? proposerOf(server).start() : null),
+      resume: (_, server) => (server.lastStartKind === 'gap' ? proposerOf(server).start() : null),
       promise: ({ to, instanceNumber, proposalId }, server) =>
         to === server.uid ? proposerOf(server).begin(server, instanceNumber, proposalId) : null,
       receive: ({ from, message }, server) =>
@@ -68,12 +68,12 @@ interface Round {
 
 /** A proposer: its round, and what it may propose in it. */
 class Proposer {
-  readonly #evidence: Evidence;
+  readonly #evidence: ObservedRun;
   #round: Round | null = null;
   /** The common part of all link ids that it has made since its start; null if there are none. */
   #linkIdPrefix: string | null = null;
 
-  constructor(evidence: Evidence) {
+  constructor(evidence: ObservedRun) {
     this.#evidence = evidence;
   }
 
@@ -84,7 +84,7 @@ class Proposer {
   }
 
   /** Starts a round. The proposer's own promise is the first, and counts like the others. */
-  begin({ disk, bit }: Server, instanceNumber: number, id: ProposalId): null {
+  begin({ disk, serverBit: bit }: Server, instanceNumber: number, id: ProposalId): null {
     const isSameInstance = disk.instanceNumber === instanceNumber;
     const highestId = isSameInstance ? disk.acceptedId : null;
     const highestLink = isSameInstance ? disk.acceptedValue : null;
@@ -104,7 +104,7 @@ class Proposer {
     if (round === null || round.hasProposed) return null;
     if (round.instanceNumber !== promise.instanceNumber) return null;
     if (compareProposalIds(round.id, promise.proposalId) !== 0) return null;
-    round.promisedBy |= this.#evidence.servers.get(from)?.bit ?? 0;
+    round.promisedBy |= this.#evidence.servers.get(from)?.serverBit ?? 0;
     if (compareProposalIds(promise.lastAcceptedId, round.highestId) <= 0) return null;
     round.highestId = promise.lastAcceptedId;
     round.highestLink = promise.lastAcceptedValue;
@@ -121,7 +121,7 @@ class Proposer {
       highestLink: null,
       hasProposed: false,
     };
-    const { uid, disk, resumedIn } = server;
+    const { uid, disk, instanceAfterTraceGap: resumedIn } = server;
     const { before } = this.#evidence.instances.at(instanceNumber);
     if (disk.instanceNumber === instanceNumber && disk.promisedId !== null) {
       const promised = `has promised ${formatOptionalId(disk.promisedId)} in this instance`;
@@ -133,7 +133,7 @@ class Proposer {
       return `it uses the reserved number, but ${lease?.holder ?? 'nobody'} holds the lease`;
     }
     // The server must have requested the lease since its last start. That cannot be checked if its
-    // trace begins in the middle of a run (`resumedIn` is above 0).
+    // trace begins in the middle of a run (`instanceAfterTraceGap` is above 0).
     if (resumedIn > 0 || linkIdPrefix(lease.id) === this.#linkIdPrefix) return null;
     const staleLease = `the lease ${lease.id}, which it did not ask for in this run`;
     return `it uses the reserved number for ${staleLease}`;
@@ -146,7 +146,7 @@ class Proposer {
       round?.instanceNumber === instanceNumber && compareProposalIds(round.id, id) === 0;
     if (!isCurrentRound) {
       // The round may have begun before the server's trace did.
-      if (instanceNumber <= server.resumedIn) return null;
+      if (instanceNumber <= server.instanceAfterTraceGap) return null;
       return `it proposes under ${formatOptionalId(id)}, which is not its present round`;
     }
     if (round.hasProposed) return null; // repeated; a different value violates invariant 4

@@ -7,7 +7,7 @@
 import { perServer } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
 
-export const CHAIN_GROWS: Invariant = {
+export const CHAIN_ONLY_GROWS: Invariant = {
   number: 7,
   name: 'The chain only grows',
   sentence:
@@ -18,11 +18,11 @@ export const CHAIN_GROWS: Invariant = {
     /** The instance of the latest catch-up that the server received. */
     const lastCatchUpOf = perServer(evidence, () => ({ instanceNumber: 0 }));
     return {
-      start: (_, { lastDisk, disk }) =>
+      start: (_, { previousDisk: lastDisk, disk }) =>
         checkDiskInstance(lastDisk.instanceNumber, disk.instanceNumber),
       save: ({ instanceNumber }, server) => {
         if (instanceNumber === server.instanceNumber) {
-          return checkDiskInstance(server.lastDisk.instanceNumber, instanceNumber);
+          return checkDiskInstance(server.previousDisk.instanceNumber, instanceNumber);
         }
         return `it is at instance ${server.instanceNumber}, but the disk says ${instanceNumber}`;
       },
@@ -33,7 +33,7 @@ export const CHAIN_GROWS: Invariant = {
         return null;
       },
       advance: ({ instanceNumber, link }, server) => {
-        const { cameFrom: previousInstance } = server;
+        const { previousInstanceNumber: previousInstance } = server;
         const step = `from instance ${previousInstance} to ${instanceNumber}`;
         if (instanceNumber <= previousInstance) return `it goes back ${step}`;
         if (link !== null)

@@ -2,7 +2,7 @@
  * `Invariants` reads the events of all servers in the order in which they happened, and finds the
  * first event that violates an invariant.
  *
- * The checks share one `Evidence` object, which derives from the events what was really chosen.
+ * The checks share one `ObservedRun` object, which derives from the events what was really chosen.
  */
 
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
@@ -10,7 +10,7 @@ import type { Uid } from '../../../composable-paxos.ts';
 import type { ServerState } from '../../../state.ts';
 import { instanceOf } from '../../../trace/fold.ts';
 import { INVARIANTS } from './all.ts';
-import { type Choice, type Clocks, Evidence, type Server } from './evidence.ts';
+import { type ChosenLink, type Clocks, ObservedRun, type Server } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
 import { LeaderlessInvariants, type LeaderlessViolation } from './one-order.ts';
 
@@ -43,7 +43,7 @@ interface Failure {
 }
 
 export class Invariants {
-  readonly #evidence: Evidence;
+  readonly #evidence: ObservedRun;
   readonly #uids: readonly Uid[];
   /** Checks servers without a leader, which have no chain; null for all others. */
   #leaderless: LeaderlessInvariants | null = null;
@@ -63,7 +63,7 @@ export class Invariants {
     clocks?: Clocks,
   ) {
     this.#uids = uids;
-    this.#evidence = new Evidence(uids, traced, resumed, clocks);
+    this.#evidence = new ObservedRun(uids, traced, resumed, clocks);
     const checks = new Map<string, Check[]>();
     for (const invariant of INVARIANTS.toSorted((a, b) => priorityOf(a) - priorityOf(b))) {
       for (const [name, check] of Object.entries(invariant.watch(this.#evidence))) {
@@ -74,24 +74,24 @@ export class Invariants {
   }
 
   /** Remarks about things that are no violation but should not happen. */
-  get remarks(): readonly string[] {
-    return this.#evidence.remarks;
+  get warnings(): readonly string[] {
+    return this.#evidence.warnings;
   }
 
   /** Reads the next event. Returns the violation, or null. */
   observe(event: TraceEvent): Violation | null {
     const isStart = event.event === 'start' || event.event === 'resume';
     if (isStart && event.layers.includes('Leaderless')) {
-      const { isComplete, hasGap } = this.#evidence;
+      const { areAllServersTraced: isComplete, hasTraceGap: hasGap } = this.#evidence;
       this.#leaderless ??= new LeaderlessInvariants(this.#uids, isComplete && !hasGap);
     }
     if (this.#leaderless !== null)
       return fromLeaderlessFailure(this.#leaderless.observe(event), event);
     // Record the event first: the checks see the state after it.
-    const server = this.#evidence.take(event);
+    const server = this.#evidence.record(event);
     let failure = this.#runChecks(event.event, event, server);
     // If the event completed a quorum, check each link (log entry) that is now chosen.
-    for (const choice of this.#evidence.choices) {
+    for (const choice of this.#evidence.newlyChosen) {
       const other = this.#runChecks('choose', choice, server);
       if (
         failure === null ||
@@ -109,7 +109,7 @@ export class Invariants {
    * Runs the end-of-run checks if `healed` is true, which means that the last fault is so long ago
    * that all running servers must have caught up.
    */
-  end(healed: boolean, uids?: readonly Uid[]): Violation | null {
+  checkAtEnd(healed: boolean, uids?: readonly Uid[]): Violation | null {
     if (!healed || this.#leaderless !== null) return null;
     const servers = [...this.#evidence.servers.values()];
     const running = servers.filter(
@@ -123,7 +123,7 @@ export class Invariants {
   }
 
   /** Runs all checks for an event, since each keeps state. Returns the first violation. */
-  #runChecks(name: string, subject: TraceEvent | Choice, server: Server): Failure | null {
+  #runChecks(name: string, subject: TraceEvent | ChosenLink, server: Server): Failure | null {
     let failure: Failure | null = null;
     for (const { invariant, check } of this.#checks.get(name) ?? []) {
       const why = check(subject as never, server);

@@ -11,7 +11,7 @@
  */
 
 import { applyLink, chainOf, digestOf, unbatchLink } from '../../../beyond/store/links.ts';
-import { type Membership, membersByVote } from '../../../beyond/store/members-link.ts';
+import { type Membership, splitByVotingRight } from '../../../beyond/store/members-link.ts';
 import type { EventOf, TraceEvent } from '../../../beyond/trace/events.ts';
 import { askerOf, type ChainState, EMPTY_CHAIN, type Link, type LinkId } from '../../../chain.ts';
 import {
@@ -63,7 +63,7 @@ const NEW_DISK: DiskState = {
 export class Server {
   readonly uid: Uid;
   /** This server's bit in a bit set of servers. */
-  readonly bit: number;
+  readonly serverBit: number;
   readonly isTraced: boolean;
   isRunning = false;
   hasLeases = false;
@@ -71,29 +71,29 @@ export class Server {
    * How its trace last began: with the `first` start, another `start`, or in the middle of a run,
    * `seamless` or after a `gap`.
    */
-  began: 'first' | 'start' | 'seamless' | 'gap' | 'not yet' = 'not yet';
+  lastStartKind: 'first' | 'start' | 'seamless' | 'gap' | 'not yet' = 'not yet';
   /** Its rounds up to this instance may have begun before its trace. */
-  resumedIn = 0;
+  instanceAfterTraceGap = 0;
   /** The position of its latest start in the sequence of all events. */
-  startedAt = 0;
+  startEventIndex = 0;
   /** The position of its latest event in the same sequence. */
-  lastSeenAt = 0;
+  lastEventIndex = 0;
   /** The contents of its disk. */
   disk = NEW_DISK;
   /** The contents of its disk before the latest start or save. */
-  lastDisk = NEW_DISK;
+  previousDisk = NEW_DISK;
   /** Its open instance in memory. The disk may lag behind. */
   instanceNumber = 1;
   /** Its open instance before the latest `advance` event. */
-  cameFrom = 1;
+  previousInstanceNumber = 1;
   chain: ChainState = EMPTY_CHAIN;
   digest = DIGEST_OF_EMPTY;
   /** Counts how often each value was requested at this server, chosen and answered. */
-  readonly wishes = new RequestCounter();
+  readonly requestCounts = new RequestCounter();
 
   constructor(uid: Uid, bit: number, isTraced: boolean) {
     this.uid = uid;
-    this.bit = bit;
+    this.serverBit = bit;
     this.isTraced = isTraced;
   }
 }
@@ -108,7 +108,7 @@ export interface Voters {
 }
 
 /** A link that has just been chosen, alone or in a batch. Perhaps no server knows that yet. */
-export interface Choice {
+export interface ChosenLink {
   readonly instanceNumber: number;
   readonly link: Link;
   /** The chain before it; null if unknown. */
@@ -117,25 +117,25 @@ export interface Choice {
   readonly isAgain: boolean;
 }
 
-const NO_CHOICES: readonly Choice[] = [];
+const NO_CHOICES: readonly ChosenLink[] = [];
 
 /** Everything that the checker has derived from the events so far. */
-export class Evidence {
+export class ObservedRun {
   readonly servers: ReadonlyMap<Uid, Server>;
   /** There are traces of all servers. */
-  readonly isComplete: boolean;
+  readonly areAllServersTraced: boolean;
   readonly clocks: Clocks;
   readonly instances = new Instances();
   /** Remarks about things that are no violation but should not happen. */
-  readonly remarks: string[] = [];
+  readonly warnings: string[] = [];
   /** A trace began in the middle of a run, so earlier requests, links and answers are unknown. */
-  hasGap = false;
+  hasTraceGap = false;
   /** The servers are stores, which report which commands take effect. */
-  areStores = false;
+  isKeyValueStore = false;
   /** The initial members of the cluster. */
-  founders: readonly Uid[];
+  initialMembers: readonly Uid[];
   /** The links that are chosen because of the latest event. */
-  choices = NO_CHOICES;
+  newlyChosen = NO_CHOICES;
   readonly #votersByMembership = new Map<Membership | undefined, Voters>();
   readonly #linkIds = new RecentMap<LinkId, true>(MAX_REMEMBERED_ENTRIES);
   #eventsSeen = 0;
@@ -149,19 +149,19 @@ export class Evidence {
   ) {
     const server = (uid: Uid, index: number) => new Server(uid, 1 << index, traced.includes(uid));
     this.servers = new Map(uids.map((uid, index) => [uid, server(uid, index)]));
-    this.isComplete = uids.every((uid) => traced.includes(uid));
-    this.founders = uids;
+    this.areAllServersTraced = uids.every((uid) => traced.includes(uid));
+    this.initialMembers = uids;
     this.clocks = clocks;
     for (const state of resumed) this.#beginAfterGap(state);
   }
 
   /** Records the next event, and returns the server that it happened to. */
-  take(event: TraceEvent): Server {
+  record(event: TraceEvent): Server {
     const server = this.servers.get(event.server);
     if (server === undefined) throw new Error(`there is no server ${event.server} in this cluster`);
     this.#eventsSeen += 1;
-    server.lastSeenAt = this.#eventsSeen;
-    this.choices = NO_CHOICES;
+    server.lastEventIndex = this.#eventsSeen;
+    this.newlyChosen = NO_CHOICES;
     switch (event.event) {
       case 'start':
         this.#start(server, event);
@@ -207,8 +207,8 @@ export class Evidence {
     const membership = this.instances.at(instanceNumber).before?.membership;
     let cached = this.#votersByMembership.get(membership);
     if (cached === undefined) {
-      const { voters, others } = membersByVote(membership, this.founders);
-      const bits = voters.reduce((mask, uid) => mask | (this.servers.get(uid)?.bit ?? 0), 0);
+      const { voters, others } = splitByVotingRight(membership, this.initialMembers);
+      const bits = voters.reduce((mask, uid) => mask | (this.servers.get(uid)?.serverBit ?? 0), 0);
       const count = voters.length;
       cached = { bits, count, quorum: quorumOf(count), listeners: count + others.length };
       this.#votersByMembership.set(membership, cached);
@@ -217,7 +217,7 @@ export class Evidence {
   }
 
   /** Whether a quorum has accepted this. */
-  isAccepted({ acceptedBy }: Proposal, instanceNumber: number): boolean {
+  isAcceptedByQuorum({ acceptedBy }: Proposal, instanceNumber: number): boolean {
     const { bits, quorum } = this.votersIn(instanceNumber);
     return countSetBits(acceptedBy & bits) >= quorum;
   }
@@ -225,21 +225,21 @@ export class Evidence {
   /** Whether a link with this id was chosen; null if that may be forgotten. */
   wasChosen(id: LinkId): boolean | null {
     if (this.#linkIds.has(id)) return true;
-    return this.hasGap || this.#linkIds.hasForgotten ? null : false;
+    return this.hasTraceGap || this.#linkIds.hasEvicted ? null : false;
   }
 
   // Starts, saves and advances.
 
   #start(server: Server, event: EventOf<'start'>): void {
     const { state } = event;
-    const isFirst = server.began === 'not yet';
+    const isFirst = server.lastStartKind === 'not yet';
     if (isFirst) this.#adopt(event);
     // A server that has lost its disk may start over, since it has no vote.
     const isLost = state.votesFrom === null && state.instanceNumber === 1;
     const { disk } = server;
     this.#loadState(server, event);
-    server.began = isFirst ? 'first' : 'start';
-    server.lastDisk = isLost ? server.disk : disk;
+    server.lastStartKind = isFirst ? 'first' : 'start';
+    server.previousDisk = isLost ? server.disk : disk;
     this.#recordArrival(state.instanceNumber, server.digest, state);
     // A value on the disk is accepted, even if the server crashed before it could say so.
     if (state.acceptedId === null || state.acceptedValue === null) return;
@@ -247,13 +247,13 @@ export class Evidence {
   }
 
   #loadState(server: Server, { state, layers }: EventOf<'start' | 'resume'>): void {
-    if (layers.includes('Members') && this.founders.length !== state.members.length) {
-      this.founders = state.members;
+    if (layers.includes('Members') && this.initialMembers.length !== state.members.length) {
+      this.initialMembers = state.members;
       this.#votersByMembership.clear();
     }
     const { instanceNumber, votesFrom, promisedId, acceptedId, acceptedValue } = state;
     server.isRunning = true;
-    server.startedAt = this.#eventsSeen;
+    server.startEventIndex = this.#eventsSeen;
     server.hasLeases = layers.includes('MasterLeases');
     server.digest = digestOf(state);
     server.disk = {
@@ -265,7 +265,7 @@ export class Evidence {
       acceptedValue,
     };
     server.instanceNumber = instanceNumber;
-    server.cameFrom = instanceNumber;
+    server.previousInstanceNumber = instanceNumber;
     server.chain = chainOf(state);
     this.#forgetOldInstances();
   }
@@ -280,22 +280,22 @@ export class Evidence {
       server.isRunning &&
       server.instanceNumber === instanceNumber &&
       compareProposalIds(server.disk.promisedId, state.promisedId) === 0;
-    server.began = isSeamless ? 'seamless' : 'gap';
+    server.lastStartKind = isSeamless ? 'seamless' : 'gap';
     if (isSeamless) return this.#recordArrival(instanceNumber, digestOf(state), null);
     this.#beginAfterGap(state);
     this.#adopt(event);
     this.#loadState(server, event);
-    server.resumedIn = instanceNumber;
+    server.instanceAfterTraceGap = instanceNumber;
   }
 
   #beginAfterGap(state: ServerState): void {
     this.instances.beginAt(state.instanceNumber, chainOf(state));
-    this.hasGap = true;
+    this.hasTraceGap = true;
   }
 
   /** Trusts the state of a server that was not traced from its beginning. */
   #adopt({ state, layers }: EventOf<'start' | 'resume'>): void {
-    this.areStores ||= layers.includes('Store');
+    this.isKeyValueStore ||= layers.includes('Store');
     const instance = this.instances.at(state.instanceNumber);
     if (instance.before === null) {
       instance.before = chainOf(state);
@@ -305,12 +305,12 @@ export class Evidence {
     if (link === null) return;
     // The server that created the link must have received a request for it.
     const origin = this.servers.get(askerOf(link));
-    for (const single of unbatchLink(link)) origin?.wishes.adopt(single);
+    for (const single of unbatchLink(link)) origin?.requestCounts.countUntracedRequest(single);
   }
 
   #save(server: Server, event: EventOf<'save'>): void {
     const { instanceNumber, votesFrom, promisedId, acceptedId, acceptedValue, digest } = event;
-    server.lastDisk = server.disk;
+    server.previousDisk = server.disk;
     server.disk = { instanceNumber, votesFrom, digest, promisedId, acceptedId, acceptedValue };
     if (instanceNumber === server.instanceNumber) this.#recordArrival(instanceNumber, digest, null);
   }
@@ -319,7 +319,7 @@ export class Evidence {
     const { instanceNumber, link, chain, digest } = event;
     const from = server.instanceNumber;
     const { before } = this.instances.at(instanceNumber);
-    server.cameFrom = from;
+    server.previousInstanceNumber = from;
     server.instanceNumber = instanceNumber;
     server.chain = chain ?? before ?? chainAfter(server.chain, event);
     server.digest = digest;
@@ -332,7 +332,7 @@ export class Evidence {
   #recordArrival(instanceNumber: number, digest: string, chain: ChainState | null): void {
     const instance = this.instances.at(instanceNumber);
     // no chosen link leads to this instance, which invariant 2 reports
-    if (instance.before === null && this.isComplete && !instance.isForgotten) return;
+    if (instance.before === null && this.areAllServersTraced && !instance.isForgotten) return;
     instance.before ??= chain;
     instance.digest ??= instance.before === null ? digest : digestOf(instance.before);
   }
@@ -348,22 +348,22 @@ export class Evidence {
   }
 
   #countRequest(
-    { wishes: requestCounts }: Server,
+    { requestCounts }: Server,
     event: EventOf<'receive' | 'update' | 'forward' | 'lease'>,
   ): void {
     if (event.event === 'forward') {
       // A server that has become master repeats its request to itself, without a datagram.
-      if (event.to === event.server) requestCounts.ask(event.value);
+      if (event.to === event.server) requestCounts.countRequest(event.value);
       // When forwarding ends, the client's datagram no longer entitles this server to propose.
-      if (event.what !== 'held' && event.what !== 'sent') requestCounts.refuse(event.value);
+      if (event.what !== 'held' && event.what !== 'sent') requestCounts.cancelRequest(event.value);
       return;
     }
     if (event.event === 'receive') {
       const { message } = event;
       const { type } = message;
       if (type === 'propose' || type === 'request' || type === 'forward')
-        requestCounts.ask(message.value);
-      if (message.type === 'change') requestCounts.askForChange(message.requestId);
+        requestCounts.countRequest(message.value);
+      if (message.type === 'change') requestCounts.countChangeRequest(message.requestId);
       return;
     }
     const { what } = event;
@@ -372,11 +372,11 @@ export class Evidence {
       return;
     }
     // Servers propose the expiry of a lock themselves, so it counts as requested.
-    if (what === 'queued' && this.areStores && event.value.startsWith('expire ')) {
-      requestCounts.ask(event.value);
+    if (what === 'queued' && this.isKeyValueStore && event.value.startsWith('expire ')) {
+      requestCounts.countRequest(event.value);
     }
-    if (what === 'refused') requestCounts.refuse(event.value);
-    if (what === 'chosen') requestCounts.answer(event.value);
+    if (what === 'refused') requestCounts.cancelRequest(event.value);
+    if (what === 'chosen') requestCounts.countReply(event.value);
   }
 
   // Accepted and chosen links.
@@ -395,16 +395,16 @@ export class Evidence {
   #accept(server: Server, instanceNumber: number, id: ProposalId, link: Link): void {
     const proposal = this.#recordProposal(instanceNumber, id, link);
     if (!isSameLink(proposal.link, link)) return;
-    proposal.acceptedBy |= server.bit;
+    proposal.acceptedBy |= server.serverBit;
     const instance = this.instances.at(instanceNumber);
-    if (instance.chosen !== null || !this.isAccepted(proposal, instanceNumber)) return;
+    if (instance.chosen !== null || !this.isAcceptedByQuorum(proposal, instanceNumber)) return;
     this.#choose(instance, link);
   }
 
   /** Accepts a server's claim that a link is chosen, but only if events are missing. */
   #trustAnnouncement(instanceNumber: number, link: Link): void {
     const instance = this.instances.at(instanceNumber);
-    if (instance.chosen !== null || (this.isComplete && !instance.isForgotten)) return;
+    if (instance.chosen !== null || (this.areAllServersTraced && !instance.isForgotten)) return;
     this.#choose(instance, link);
   }
 
@@ -416,7 +416,7 @@ export class Evidence {
     if (before !== null) next.before ??= applyLink(before, link, instanceNumber);
     if (isForgotten) return;
     // The links of a batch count one by one.
-    this.choices = unbatchLink(link).map((single) => {
+    this.newlyChosen = unbatchLink(link).map((single) => {
       const choice = {
         instanceNumber,
         link: single,
@@ -424,7 +424,7 @@ export class Evidence {
         isAgain: this.#linkIds.has(single.id),
       };
       this.#linkIds.set(single.id, true);
-      if (!choice.isAgain) this.servers.get(askerOf(single))?.wishes.choose(single);
+      if (!choice.isAgain) this.servers.get(askerOf(single))?.requestCounts.countChosen(single);
       before = before === null ? null : applyLink(before, single, instanceNumber);
       return choice;
     });
@@ -432,7 +432,7 @@ export class Evidence {
 }
 
 /** Creates one value per server with `make`, and returns a function that looks it up. */
-export function perServer<T>({ servers }: Evidence, make: () => T): (server: Server) => T {
+export function perServer<T>({ servers }: ObservedRun, make: () => T): (server: Server) => T {
   const values = new Map([...servers.values()].map((server) => [server, make()]));
   return (server) => values.get(server) as T;
 }

@@ -7,7 +7,7 @@
 import type { Invariant } from './invariant.ts';
 import { NewMembersChecker } from './new-members.ts';
 
-export const HEALING: Invariant = {
+export const LIVENESS: Invariant = {
   number: 10,
   name: 'Healing',
   sentence:
@@ -16,9 +16,9 @@ export const HEALING: Invariant = {
   watch(evidence) {
     const members = new NewMembersChecker(evidence);
     return {
-      start: (event, server) => members.start(event, server),
-      receive: (event, server) => members.receive(event, server),
-      send: (event, server) => members.send(event, server),
+      start: (event, server) => members.onStart(event, server),
+      receive: (event, server) => members.onReceive(event, server),
+      send: (event, server) => members.checkSend(event, server),
       end: ([first, ...others]) => {
         for (const other of others) {
           if (first === undefined) return null;

@@ -1,20 +1,20 @@
 /**
  * An invariant: a sentence that must hold in every run, and the events at which to check it.
  *
- * `Evidence` is the shared record of what has really happened in the run: see `evidence.ts`.
+ * `ObservedRun` is the shared record of what has really happened in the run: see `evidence.ts`.
  */
 import type { EventOf, TraceEvent } from '../../../beyond/trace/events.ts';
-import type { Choice, Evidence, Server } from './evidence.ts';
+import type { ChosenLink, ObservedRun, Server } from './evidence.ts';
 
 /**
- * The checks of an invariant, by kind of event. Each runs after `Evidence` has recorded the event,
+ * The checks of an invariant, by kind of event. Each runs after `ObservedRun` has recorded the event,
  * and returns a description of the violation, or null.
  */
 export type InvariantChecks = {
   readonly [Name in TraceEvent['event']]?: (event: EventOf<Name>, server: Server) => string | null;
 } & {
   /** A link was chosen. That is not an event of one server: a quorum has accepted the link. */
-  readonly choose?: (choice: Choice) => string | null;
+  readonly choose?: (choice: ChosenLink) => string | null;
   /** The run is over, all faults ended long ago, and these servers are running. */
   readonly end?: (running: readonly Server[]) => string | null;
 };
@@ -26,5 +26,5 @@ export interface Invariant {
   /** The paper that describes it. */
   readonly paper: string;
   /** Creates the checks for one run. */
-  readonly watch: (evidence: Evidence) => InvariantChecks;
+  readonly watch: (evidence: ObservedRun) => InvariantChecks;
 }

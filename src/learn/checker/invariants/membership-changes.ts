@@ -11,15 +11,15 @@ import type { ChangeMessage } from '../../../beyond/store/messages.ts';
 import type { RequestId } from '../../../chain.ts';
 import { RecentMap } from '../../../trace/recent.ts';
 import {
-  type Choice,
+  type ChosenLink,
   countSetBits,
-  type Evidence,
   MAX_REMEMBERED_ENTRIES,
+  type ObservedRun,
   type Server,
 } from './evidence.ts';
 
 export class MembershipChangeChecker {
-  readonly #evidence: Evidence;
+  readonly #evidence: ObservedRun;
   /** The new members, by the instance that chose them. */
   readonly #applied = new RecentMap<number, MembersLink>(MAX_REMEMBERED_ENTRIES);
   /** The requested changes, by request. */
@@ -29,12 +29,12 @@ export class MembershipChangeChecker {
   #lastAcknowledged = 0;
   readonly #acknowledgedAtArrival = new RecentMap<RequestId, number>(MAX_REMEMBERED_ENTRIES);
 
-  constructor(evidence: Evidence) {
+  constructor(evidence: ObservedRun) {
     this.#evidence = evidence;
   }
 
   /** Records that a client has requested this change. */
-  want(message: ChangeMessage): void {
+  recordRequest(message: ChangeMessage): void {
     const { requestId } = message;
     if (!this.#acknowledgedAtArrival.has(requestId))
       this.#acknowledgedAtArrival.set(requestId, this.#lastAcknowledged);
@@ -42,16 +42,17 @@ export class MembershipChangeChecker {
   }
 
   /** Records a chosen change, unless it is based on an outdated membership. */
-  choose({ instanceNumber, link, before, isAgain }: Choice): void {
+  recordChosen({ instanceNumber, link, before, isAgain }: ChosenLink): void {
     if (isAgain || !isMembersLink(link) || before === null) return;
     // `link.of` identifies the membership that the change was based on.
     if (link.of === (before.membership?.since ?? 0)) this.#applied.set(instanceNumber, link);
   }
 
   /** Checks the reply that this change was made in this instance. Returns the problem, or null. */
-  answer(request: RequestId, instanceNumber: number): string | null {
+  checkSuccessReply(request: RequestId, instanceNumber: number): string | null {
     this.#lastAcknowledged = Math.max(this.#lastAcknowledged, instanceNumber);
-    if (this.#wasApplied(request, instanceNumber)) return this.left(instanceNumber);
+    if (this.#wasApplied(request, instanceNumber))
+      return this.checkSavedByNewQuorum(instanceNumber);
     return `the change ${request} did not take effect in instance ${instanceNumber}`;
   }
 
@@ -59,7 +60,7 @@ export class MembershipChangeChecker {
    * Checks a final refusal of this change, and returns the problem or null. The server must know
    * all changes that were acknowledged before this one was requested.
    */
-  refuse(request: RequestId, { uid, instanceNumber }: Server): string | null {
+  checkRefusal(request: RequestId, { uid, instanceNumber }: Server): string | null {
     const acknowledged = this.#acknowledgedAtArrival.get(request) ?? 0;
     if (instanceNumber > acknowledged) return null;
     const position = `${uid} is at instance ${instanceNumber}`;
@@ -70,12 +71,12 @@ export class MembershipChangeChecker {
    * Checks that a quorum of the new members has saved the change of instance `since`, so that
    * removed servers may leave. Returns the problem, or null.
    */
-  left(since: number): string | null {
-    const { instances, servers, isComplete } = this.#evidence;
+  checkSavedByNewQuorum(since: number): string | null {
+    const { instances, servers, areAllServersTraced: isComplete } = this.#evidence;
     if (!isComplete || instances.chainBefore(since + 1) === null) return null;
     const { bits, quorum } = this.#evidence.votersIn(since + 1);
     let advancedBits = 0;
-    for (const { bit, disk } of servers.values())
+    for (const { serverBit: bit, disk } of servers.values())
       if (disk.instanceNumber > since) advancedBits |= bit;
     const count = countSetBits(advancedBits & bits);
     if (count >= quorum) return null;
@@ -87,12 +88,12 @@ export class MembershipChangeChecker {
   #wasApplied(request: RequestId, instanceNumber: number): boolean {
     const requested = this.#requested.get(request);
     const applied = this.#applied.get(instanceNumber);
-    if (applied === undefined) return this.#evidence.hasGap || this.#applied.hasForgotten;
+    if (applied === undefined) return this.#evidence.hasTraceGap || this.#applied.hasEvicted;
     // `by` is the id of the request that caused the change. Another request may have had the same
     // effect.
     if (applied.by === request) return true;
     return requested === undefined
-      ? this.#requested.hasForgotten
+      ? this.#requested.hasEvicted
       : isChangeInEffect(applied, requested);
   }
 }

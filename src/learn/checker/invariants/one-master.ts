@@ -9,7 +9,7 @@ import type { EventOf } from '../../../beyond/trace/events.ts';
 import { askerOf, isLease, type Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId } from '../../../composable-paxos.ts';
 import { HOLDER_WINDOW_MS } from '../../../master-strategy.ts';
-import { type Evidence, perServer, type Server } from './evidence.ts';
+import { type ObservedRun, perServer, type Server } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
 import { describeLink } from './links.ts';
 
@@ -56,11 +56,11 @@ interface MasterTerm {
 }
 
 class MasterTracker {
-  readonly #evidence: Evidence;
+  readonly #evidence: ObservedRun;
   readonly #termOf: (server: Server) => MasterTerm;
   #isMixed = false;
 
-  constructor(evidence: Evidence) {
+  constructor(evidence: ObservedRun) {
     this.#evidence = evidence;
     const noTerm = { fromMs: NEVER, untilMs: NEVER, maxUntilMs: NEVER, unauthorizedRound: null };
     this.#termOf = perServer(evidence, () => ({ ...noTerm }));
@@ -73,7 +73,7 @@ class MasterTracker {
 
   resume(server: Server, { at }: EventOf<'resume'>): null {
     // The trace continues from its previous file, so the term is already known.
-    if (server.began === 'seamless') return null;
+    if (server.lastStartKind === 'seamless') return null;
     this.begin(server);
     this.#termOf(server).maxUntilMs = at + HOLDER_WINDOW_MS / MIN_CLOCK_RATE;
     return null;
@@ -149,7 +149,7 @@ class MasterTracker {
     this.#isMixed = true;
     const modes = `server ${master.uid} runs with master leases and server ${server.uid} without`;
     const remark = `${modes}: guarantees about masters and reads need one mode on all servers`;
-    this.#evidence.remarks.push(remark);
+    this.#evidence.warnings.push(remark);
     return null;
   }
 
@@ -159,7 +159,8 @@ class MasterTracker {
    */
   #findPeerWithLeases(server: Server): Server | null {
     for (const other of this.#evidence.servers.values()) {
-      if (other.isRunning && other.hasLeases && other.lastSeenAt > server.startedAt) return other;
+      if (other.isRunning && other.hasLeases && other.lastEventIndex > server.startEventIndex)
+        return other;
     }
     return null;
   }

@@ -7,7 +7,7 @@ import { digestOf } from '../../../beyond/store/links.ts';
 import type { Invariant } from './invariant.ts';
 import { StoreStateChecker } from './store-states.ts';
 
-export const ONE_STATE: Invariant = {
+export const SAME_STATE: Invariant = {
   number: 11,
   name: 'One state',
   sentence:
@@ -33,8 +33,8 @@ export const ONE_STATE: Invariant = {
           return `it reports digest ${digest} for a chain whose digest is ${computed}`;
         return check(instanceNumber, digest);
       },
-      apply: (event) => states.apply(event),
-      snapshot: (event) => states.snapshot(event),
+      apply: (event) => states.checkApply(event),
+      snapshot: (event) => states.checkSnapshot(event),
     };
   },
 };

@@ -11,7 +11,7 @@ import { findProposalById } from './instances.ts';
 import type { Invariant } from './invariant.ts';
 import { describeLink, formatOptionalId, isSameLink } from './links.ts';
 
-export const ONE_VALUE: Invariant = {
+export const ONE_VALUE_PER_ID: Invariant = {
   number: 4,
   name: 'One id, one value',
   sentence: 'no proposal id carries two values in an instance',

@@ -6,11 +6,11 @@
  */
 import { isMembersLink } from '../../../beyond/store/members-link.ts';
 import { compareProposalIds } from '../../../composable-paxos.ts';
-import { type Choice, type Evidence, perServer, type Server } from './evidence.ts';
+import { type ChosenLink, type ObservedRun, perServer, type Server } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
 import { formatOptionalId } from './links.ts';
 
-export const PROMISES: Invariant = {
+export const PROMISES_ONLY_GROW: Invariant = {
   number: 5,
   name: 'Promises only grow',
   sentence: 'within an instance, across crashes too; accepted ≤ promised on disk',
@@ -25,7 +25,7 @@ export const PROMISES: Invariant = {
       const votes = votesOf(server);
       if (promisedId !== null) votes.upTo = Math.max(votes.upTo, instanceNumber);
       if (votesFrom === null || votesFrom > votes.upTo) return null;
-      if (votesFrom === server.lastDisk.votesFrom) return null;
+      if (votesFrom === server.previousDisk.votesFrom) return null;
       return `it will vote from ${votesFrom} on, but has already voted in instance ${votes.upTo}`;
     };
 
@@ -49,7 +49,7 @@ export const PROMISES: Invariant = {
 };
 
 /** Checks that the stored ids never decrease, and that accepted is at most promised. */
-function checkDisk({ lastDisk, disk }: Server): string | null {
+function checkDisk({ previousDisk: lastDisk, disk }: Server): string | null {
   const { acceptedId, promisedId } = disk;
   if (compareProposalIds(acceptedId, promisedId) > 0) {
     const accepted = formatOptionalId(acceptedId);
@@ -68,7 +68,11 @@ function checkDisk({ lastDisk, disk }: Server): string | null {
 }
 
 /** Checks that a server promises or accepts only in instances in which it has a vote. */
-function checkMayVote(evidence: Evidence, { bit, disk }: Server, instanceNumber: number) {
+function checkMayVote(
+  evidence: ObservedRun,
+  { serverBit: bit, disk }: Server,
+  instanceNumber: number,
+) {
   if ((evidence.votersIn(instanceNumber).bits & bit) === 0) {
     return `it votes in instance ${instanceNumber}, where it is not a member`;
   }
@@ -77,7 +81,10 @@ function checkMayVote(evidence: Evidence, { bit, disk }: Server, instanceNumber:
 }
 
 /** Checks that no server name is reused: the new server would lack the old one's promises. */
-function checkNameReuse({ founders }: Evidence, { link, before, isAgain }: Choice): string | null {
+function checkNameReuse(
+  { initialMembers: founders }: ObservedRun,
+  { link, before, isAgain }: ChosenLink,
+): string | null {
   if (isAgain || !isMembersLink(link) || before === null) return null;
   // `used` lists all names that were ever members. Before the first change, these are the initial
   // members.

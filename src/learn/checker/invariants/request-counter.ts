@@ -28,53 +28,53 @@ export class RequestCounter {
   readonly #countsByValue = new RecentMap<string, ValueCounts>(MAX_REMEMBERED);
 
   /** Whether any entry was evicted. If so, an unknown value may have been requested. */
-  get haveForgotten(): boolean {
-    return this.#countsByValue.hasForgotten;
+  get hasEvicted(): boolean {
+    return this.#countsByValue.hasEvicted;
   }
 
   /** Returns the counts for a value; undefined if it was not requested or is fully answered. */
-  ofValue(value: string): ValueCounts | undefined {
+  countsOfValue(value: string): ValueCounts | undefined {
     return this.#countsByValue.get(value);
   }
 
-  /** Returns the counts for a link's value, like `ofValue`. */
-  ofLink(link: Link): ValueCounts | undefined {
+  /** Returns the counts for a link's value, like `countsOfValue`. */
+  countsOfLink(link: Link): ValueCounts | undefined {
     return isLease(link) ? this.leases : this.#countsByValue.get(linkKey(link));
   }
 
   /** Counts one request for this value. */
-  ask(value: string): void {
+  countRequest(value: string): void {
     this.#countsFor(value).asked += 1;
   }
 
   /** Counts one request for a membership change. */
-  askForChange(request: RequestId): void {
-    this.ask(changeKey(request));
+  countChangeRequest(request: RequestId): void {
+    this.countRequest(changeKey(request));
   }
 
   /**
    * Counts a link that the server proposed before its trace began, and that may still be chosen.
    */
-  adopt(link: Link): void {
+  countUntracedRequest(link: Link): void {
     if (isLease(link)) this.leases.asked += 1;
-    else if (isUpdate(link) || isMembersLink(link)) this.ask(linkKey(link));
+    else if (isUpdate(link) || isMembersLink(link)) this.countRequest(linkKey(link));
   }
 
   /** Counts that a link was chosen, unless it is a value that was never requested. */
-  choose(link: Link): void {
-    const counts = this.ofLink(link);
+  countChosen(link: Link): void {
+    const counts = this.countsOfLink(link);
     if (counts !== undefined && (counts.asked > 0 || isLease(link))) counts.chosen += 1;
   }
 
   /** Cancels one request for this value. */
-  refuse(value: string): void {
+  cancelRequest(value: string): void {
     const counts = this.#countsFor(value);
     if (counts.asked > 0) counts.asked -= 1;
     if (counts.asked === 0 && counts.chosen === 0) this.#countsByValue.delete(value);
   }
 
   /** Counts one report that this value was chosen. */
-  answer(value: string): void {
+  countReply(value: string): void {
     const counts = this.#countsFor(value);
     counts.answered += 1;
     // Every request is chosen and answered, so the entry can be dropped.

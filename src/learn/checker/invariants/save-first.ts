@@ -5,7 +5,7 @@ import type { DiskState } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
 import { formatOptionalId } from './links.ts';
 
-export const SAVE_FIRST: Invariant = {
+export const SAVE_BEFORE_SEND: Invariant = {
   number: 6,
   name: 'Save it, then say it',
   sentence: 'no promise or accepted message is sent before the state that it reports is durable',

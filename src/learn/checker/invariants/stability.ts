@@ -15,7 +15,7 @@ export const STABILITY: Invariant = {
     'what a replica announced as chosen for an instance is what was chosen, and never changes',
   paper: '"Paxos Made Simple", §2.1: nobody learns that a value is chosen unless it is',
   watch(evidence) {
-    const { instances, isComplete } = evidence;
+    const { instances, areAllServersTraced: isComplete } = evidence;
 
     const checkAnnounced = (instanceNumber: number, link: Link) => {
       const { chosen, isForgotten } = instances.at(instanceNumber);

@@ -15,7 +15,7 @@ export class StoreStateChecker {
   readonly #answers = new RecentMap<number, string>(MAX_INSTANCES);
 
   /** Compares a store's answers and state with the others'. Returns the difference, or null. */
-  apply({ instanceNumber, digest, answers }: EventOf<'apply'>): string | null {
+  checkApply({ instanceNumber, digest, answers }: EventOf<'apply'>): string | null {
     const reported = answers.map((answer) => JSON.stringify(answer)).join(' ');
     const expected = this.#answers.get(instanceNumber) ?? reported;
     this.#answers.set(instanceNumber, expected);
@@ -27,7 +27,7 @@ export class StoreStateChecker {
   }
 
   /** Compares a snapshot with the state after the last command. Other links change nothing. */
-  snapshot({ instanceNumber, digest, what }: EventOf<'snapshot'>): string | null {
+  checkSnapshot({ instanceNumber, digest, what }: EventOf<'snapshot'>): string | null {
     // A snapshot that is still being downloaded cannot be compared.
     if (digest === null || what === 'reading') return null;
     for (let before = instanceNumber; before > 1; before -= 1) {

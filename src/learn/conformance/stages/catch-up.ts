@@ -9,66 +9,67 @@ import {
 import { MAX_VALUE_BYTES } from '../../../wire/fields.ts';
 import type { Peers } from '../peers.ts';
 import { CONTROL_BYTES } from '../session.ts';
-import { CLIENT, sent } from '../transcript.ts';
-import { clientId, FIG, PEAR, PLUM } from './links.ts';
+import { CLIENT, sentByServer } from '../transcript.ts';
+import { clientId, FIG_LINK, PEAR_LINK, PLUM_LINK } from './links.ts';
 
-export async function helpLaggard(peers: Peers): Promise<void> {
-  await peers.getPromise('A');
-  await peers.choose({ id: peers.nextId('A'), link: PLUM });
+export async function helpLaggingPeer(peers: Peers): Promise<void> {
+  await peers.prepareUntilPromised('A');
+  await peers.makeChosen({ id: peers.nextId('A'), link: PLUM_LINK });
   const questions = {
-    prepare: () => peers.prepare(peers.nextId('A'), 1),
-    accept: () => peers.accept({ id: peers.nextId('A'), link: PLUM }, 1),
+    prepare: () => peers.sendPrepare(peers.nextId('A'), 1),
+    accept: () => peers.sendAccept({ id: peers.nextId('A'), link: PLUM_LINK }, 1),
   };
   for (const [type, ask] of Object.entries(questions)) {
     await peers.session.expect({
       description: `a catchup to A, in answer to its ${type} for a closed instance`,
       rule: 'catch-up',
-      ask,
-      find: (recent) => sent(recent, 'catchup').find(({ peer }) => peer === 'A'),
+      sendRequest: ask,
+      find: (recent) => sentByServer(recent, 'catchup').find(({ peer }) => peer === 'A'),
     });
-    await peers.getPromise('B');
+    await peers.prepareUntilPromised('B');
   }
 }
 
-export async function jumpForward(peers: Peers): Promise<void> {
-  const older = applyLink(EMPTY_CHAIN, PLUM, 2);
-  await peers.getPromise('A');
-  await peers.getVote('A', PLUM);
+export async function catchUpWhenBehind(peers: Peers): Promise<void> {
+  const older = applyLink(EMPTY_CHAIN, PLUM_LINK, 2);
+  await peers.prepareUntilPromised('A');
+  await peers.proposeUntilAccepted('A', PLUM_LINK);
   // Votes of a later instance say nothing about the open one.
-  await peers.provoke(() => {
-    const proposal = { id: peers.nextId('B'), link: PEAR };
-    peers.accepted('A', proposal, 6);
-    peers.accepted('B', proposal, 6);
-    peers.sync('B', 'behind');
+  await peers.sendAndWaitUntilRead(() => {
+    const proposal = { id: peers.nextId('B'), link: PEAR_LINK };
+    peers.sendAccepted('A', proposal, 6);
+    peers.sendAccepted('B', proposal, 6);
+    peers.sendSyncRequest('B', 'behind');
   });
-  peers.advance(7, applyLink(older, PEAR, 6));
+  peers.moveToInstance(7, applyLink(older, PEAR_LINK, 6));
   let attempts = 0;
   await expectSyncRequest(peers, 'prepare', () => {
     attempts += 1;
-    peers.prepare(peers.nextId('A'));
+    peers.sendPrepare(peers.nextId('A'));
     // Real peers also poll. A server that waits for their poll is slow, but correct.
-    if (attempts > 2) peers.sync('A', 'current');
+    if (attempts > 2) peers.sendSyncRequest('A', 'current');
   });
   await peers.expectInstance(7);
-  const proposal = await peers.getVote('A', FIG);
+  const proposal = await peers.proposeUntilAccepted('A', FIG_LINK);
   // Late catch-ups must not erase that vote.
-  await peers.provoke(() => {
-    peers.catchUp('B', 3, older);
-    peers.catchUp('B');
+  await peers.sendAndWaitUntilRead(() => {
+    peers.sendCatchUp('B', 3, older);
+    peers.sendCatchUp('B');
   });
-  await peers.choose(proposal);
+  await peers.makeChosen(proposal);
 }
 
 /** A catch-up tells the server that its value is chosen. The client table is almost full. */
-export async function continueChain(peers: Peers): Promise<void> {
-  await peers.getPromise('A');
-  peers.onQuestion = (peer, question) => {
-    if (question.type === 'prepare' && question.instanceNumber === 1) peers.answer(peer, question);
+export async function continueAfterCatchUp(peers: Peers): Promise<void> {
+  await peers.prepareUntilPromised('A');
+  peers.onRequest = (peer, question) => {
+    if (question.type === 'prepare' && question.instanceNumber === 1)
+      peers.replyAsAcceptor(peer, question);
   };
-  peers.propose('kiwi');
+  peers.sendClientValue('kiwi');
   const { link } = await peers.expectAccept();
-  peers.advance(300, withManyClients(applyLink(EMPTY_CHAIN, link, 1)));
-  await expectSyncRequest(peers, 'sync_request', () => peers.sync('A', 'current'));
+  peers.moveToInstance(300, withManyClients(applyLink(EMPTY_CHAIN, link, 1)));
+  await expectSyncRequest(peers, 'sync_request', () => peers.sendSyncRequest('A', 'current'));
   await peers.expectInstance(300);
 
   const links: readonly Link[] = [
@@ -78,12 +79,12 @@ export async function continueChain(peers: Peers): Promise<void> {
     { update: 'date', id: 'B-0000000b-1', request: `${clientId(502)}-101-1` },
     { update: 'pear 🍐', id: 'B-0000000b-2', request: `${clientId(503)}-101-1` },
   ];
-  for (const link of links) await peers.choose({ id: peers.nextId('A'), link });
-  peers.answerAs('B');
-  peers.propose('lime 🍋');
+  for (const link of links) await peers.makeChosen({ id: peers.nextId('A'), link });
+  peers.autoReplyAs('B');
+  peers.sendClientValue('lime 🍋');
   await peers.expectChosen('lime 🍋');
   // This makes the server send the digest of its chain, if it computes digests.
-  await peers.provoke(() => peers.prepare(peers.nextId('B'), 400));
+  await peers.sendAndWaitUntilRead(() => peers.sendPrepare(peers.nextId('B'), 400));
 }
 
 function withManyClients(chain: ChainState): ChainState {
@@ -98,35 +99,35 @@ async function expectSyncRequest(peers: Peers, cause: string, ask: () => void): 
   await peers.session.expect({
     description: `a sync_request, since the ${cause} of A shows that A is ahead`,
     rule: 'catch-up',
-    ask,
-    find: (recent) => sent(recent, 'sync_request').at(0),
+    sendRequest: ask,
+    find: (recent) => sentByServer(recent, 'sync_request').at(0),
   });
 }
 
 export async function ignoreStrayDatagrams(peers: Peers): Promise<void> {
   const { session } = peers;
   const requestId = `${clientId(1)}-1-1`;
-  await peers.getPromise('A');
+  await peers.prepareUntilPromised('A');
   session.sendBytes(
     'B',
     Uint8Array.of(CONTROL_BYTES.storageQuery),
     'the byte 4, which is not JSON',
   );
-  await peers.provoke(() => {
+  await peers.sendAndWaitUntilRead(() => {
     session.sendBytes(
       'A',
       Uint8Array.of(2, 0, 0, 0, 0, 0, 0, 0, 0),
       'the byte 2 and eight zeros, which are not JSON',
     );
     session.send(CLIENT, { type: 'reach', requestId });
-    session.send('B', { type: 'rejoin_request', instanceNumber: 1, question: PEAR.id });
+    session.send('B', { type: 'rejoin_request', instanceNumber: 1, question: PEAR_LINK.id });
     session.send(CLIENT, { type: 'catchup', instanceNumber: 50, ...EMPTY_CHAIN });
-    peers.sync('B', 'behind');
+    peers.sendSyncRequest('B', 'behind');
   });
   // The longest value: two bytes for each letter, and two for the quotes.
   const longest = 'é'.repeat(MAX_VALUE_BYTES / 2 - 1);
-  peers.answerAs('B');
-  peers.propose(longest);
+  peers.autoReplyAs('B');
+  peers.sendClientValue(longest);
   await peers.expectChosen(longest);
 }
 
@@ -137,12 +138,12 @@ export async function rejectInvalidValues(peers: Peers): Promise<void> {
     'a lone surrogate': '\ud800',
     'one byte too many': 'x'.repeat(MAX_VALUE_BYTES - 1),
   };
-  await peers.getPromise('A');
-  peers.answerAs('B');
+  await peers.prepareUntilPromised('A');
+  peers.autoReplyAs('B');
   for (const [description, value] of Object.entries(invalidValues)) {
     const datagram = new TextEncoder().encode(JSON.stringify({ type: 'propose', value }));
     peers.session.sendBytes(CLIENT, datagram, `a propose with ${description}`);
   }
-  peers.propose('kiwi');
+  peers.sendClientValue('kiwi');
   await peers.expectChosen('kiwi');
 }

@@ -4,49 +4,49 @@
  */
 import type { Link } from '../../../chain.ts';
 import type { Peers } from '../peers.ts';
-import { clientId, FIG, PEAR, PLUM } from './links.ts';
+import { clientId, FIG_LINK, PEAR_LINK, PLUM_LINK } from './links.ts';
 
 export async function countVotes(peers: Peers): Promise<void> {
-  await peers.getPromise('A');
+  await peers.prepareUntilPromised('A');
   const { number } = peers.nextId('A');
   // Three votes for one link, but no quorum: one is a duplicate, and one has another id.
-  const first = { id: { number, uid: 'A' }, link: PLUM };
-  await peers.provoke(() => {
-    peers.accepted('A', first);
-    peers.accepted('A', first);
-    peers.accepted('B', { id: { number, uid: 'B' }, link: PLUM });
-    peers.sync('B', 'behind');
+  const first = { id: { number, uid: 'A' }, link: PLUM_LINK };
+  await peers.sendAndWaitUntilRead(() => {
+    peers.sendAccepted('A', first);
+    peers.sendAccepted('A', first);
+    peers.sendAccepted('B', { id: { number, uid: 'B' }, link: PLUM_LINK });
+    peers.sendSyncRequest('B', 'behind');
   });
   // Only the server itself accepts this proposal: an accept is not its sender's vote.
-  await peers.getVote('A', PLUM);
-  await peers.provoke(() => peers.sync('B', 'behind'));
+  await peers.proposeUntilAccepted('A', PLUM_LINK);
+  await peers.sendAndWaitUntilRead(() => peers.sendSyncRequest('B', 'behind'));
   // Another link is chosen without the server's vote.
-  await peers.choose({ id: peers.nextId('B'), link: PEAR });
+  await peers.makeChosen({ id: peers.nextId('B'), link: PEAR_LINK });
 }
 
 export async function openNextInstance(peers: Peers): Promise<void> {
-  await peers.getPromise('A');
-  const first = await peers.getVote('A', PLUM);
-  await peers.choose(first);
-  await peers.provoke(() => {
-    peers.prepare(peers.nextId('B'), 1);
-    peers.accepted('A', first, 1);
-    peers.accepted('B', first, 1);
+  await peers.prepareUntilPromised('A');
+  const first = await peers.proposeUntilAccepted('A', PLUM_LINK);
+  await peers.makeChosen(first);
+  await peers.sendAndWaitUntilRead(() => {
+    peers.sendPrepare(peers.nextId('B'), 1);
+    peers.sendAccepted('A', first, 1);
+    peers.sendAccepted('B', first, 1);
     // An id may appear again in the next instance. The votes of the last one must not count.
-    peers.accepted('A', { id: first.id, link: FIG });
-    peers.sync('B', 'behind');
+    peers.sendAccepted('A', { id: first.id, link: FIG_LINK });
+    peers.sendSyncRequest('B', 'behind');
   });
-  const second = await peers.getVote('B', FIG);
+  const second = await peers.proposeUntilAccepted('B', FIG_LINK);
   await peers.session.restart();
-  await peers.getPromise('A');
-  await peers.choose(second);
+  await peers.prepareUntilPromised('A');
+  await peers.makeChosen(second);
   // A's vote overtakes its accept, so the server's own vote may close the instance. That vote must
   // not end up in the next one.
-  const third = { id: await peers.getPromise('A'), link: PEAR };
-  peers.accepted('A', third);
-  peers.accept(third);
-  await peers.choose(third);
-  await peers.getPromise('B');
+  const third = { id: await peers.prepareUntilPromised('A'), link: PEAR_LINK };
+  peers.sendAccepted('A', third);
+  peers.sendAccept(third);
+  await peers.makeChosen(third);
+  await peers.prepareUntilPromised('B');
 }
 
 export async function applyLinks(peers: Peers): Promise<void> {
@@ -62,6 +62,6 @@ export async function applyLinks(peers: Peers): Promise<void> {
     { read: null, id: 'A-0000000a-4' },
     { update: '', id: 'B-0000000b-4' },
   ];
-  await peers.getPromise('A');
-  for (const link of links) await peers.choose({ id: peers.nextId('A'), link });
+  await peers.prepareUntilPromised('A');
+  for (const link of links) await peers.makeChosen({ id: peers.nextId('A'), link });
 }

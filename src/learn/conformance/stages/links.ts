@@ -1,9 +1,9 @@
 /** The links that the peers propose. */
 import type { UpdateLink } from '../../../chain.ts';
 
-export const PLUM: UpdateLink = { update: 'plum', id: 'A-0000000a-1' };
-export const PEAR: UpdateLink = { update: 'pear', id: 'B-0000000b-1' };
-export const FIG: UpdateLink = { update: 'fig', id: 'A-0000000a-2' };
+export const PLUM_LINK: UpdateLink = { update: 'plum', id: 'A-0000000a-1' };
+export const PEAR_LINK: UpdateLink = { update: 'pear', id: 'B-0000000b-1' };
+export const FIG_LINK: UpdateLink = { update: 'fig', id: 'A-0000000a-2' };
 
 /** Returns the id of the client with this number, as it appears in a request id. */
 export function clientId(number: number): string {

@@ -1,57 +1,58 @@
 /** The stages that test the proposer and its queue of values. */
 import type { Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId, type Uid } from '../../../composable-paxos.ts';
-import type { Question } from '../../../messages.ts';
+import type { PrepareOrAccept } from '../../../messages.ts';
 import type { Peers, Proposal } from '../peers.ts';
-import { inInstance, received, sent, TESTED } from '../transcript.ts';
-import { PEAR, PLUM } from './links.ts';
+import { inInstance, receivedByServer, sentByServer, TESTED_UID } from '../transcript.ts';
+import { PEAR_LINK, PLUM_LINK } from './links.ts';
 
 /** A is down, so the server needs its own promise and its own vote, and B needs that vote too. */
 export async function proposeValue(peers: Peers): Promise<void> {
   const { session } = peers;
-  await peers.getPromise('A');
-  peers.answerAs('B');
-  peers.propose('kiwi');
+  await peers.prepareUntilPromised('A');
+  peers.autoReplyAs('B');
+  peers.sendClientValue('kiwi');
   await peers.expectPrepare('B');
   await peers.expectAccept();
   await session.expect({
-    description: `an accepted to B: an accept does not show that ${TESTED} has voted for it`,
+    description: `an accepted to B: an accept does not show that ${TESTED_UID} has voted for it`,
     rule: 'roles',
-    find: () => sent(session.transcript, 'accepted', 'catchup').find(({ peer }) => peer === 'B'),
+    find: () =>
+      sentByServer(session.transcript, 'accepted', 'catchup').find(({ peer }) => peer === 'B'),
   });
   await peers.expectChosen('kiwi');
 }
 
 /** The first prepare is lost, the second one is refused, and the first accept is lost. */
 export async function retry(peers: Peers): Promise<void> {
-  await peers.getPromise('A');
-  peers.propose('kiwi');
+  await peers.prepareUntilPromised('A');
+  peers.sendClientValue('kiwi');
   const lost = await peers.expectPrepare('B');
   const promisedId = { number: lost.proposalId.number + 2, uid: 'A' };
   let isAcceptLost = false;
-  peers.onQuestion = (peer, question) => {
+  peers.onRequest = (peer, question) => {
     if (peer !== 'B' || refuseBelow(peers, promisedId, peer, question)) return;
     if (question.type === 'accept' && !isAcceptLost) isAcceptLost = true;
-    else peers.answer(peer, question);
+    else peers.replyAsAcceptor(peer, question);
   };
   await peers.expectChosen('kiwi');
 }
 
 /** Three of five servers are a quorum, for promises and for votes. */
 export async function countPromises(peers: Peers): Promise<void> {
-  await peers.getPromise('E');
-  peers.propose('kiwi');
+  await peers.prepareUntilPromised('E');
+  peers.sendClientValue('kiwi');
   const first = await peers.expectPrepare('A');
-  peers.promise('A', first);
-  peers.promise('A', first);
-  const promisedId = await peers.getPromise('E');
+  peers.sendPromise('A', first);
+  peers.sendPromise('A', first);
+  const promisedId = await peers.prepareUntilPromised('E');
 
   // In the next round only B promises. The promises of A and D belong to the first round.
   let hasPromised = false;
-  peers.onQuestion = (peer, question) => {
+  peers.onRequest = (peer, question) => {
     if (refuseBelow(peers, promisedId, peer, question) || peer !== 'B') return;
-    peers.promise('D', first);
-    peers.promise('B', question);
+    peers.sendPromise('D', first);
+    peers.sendPromise('B', question);
     hasPromised = true;
   };
   await peers.session.expect({
@@ -61,13 +62,14 @@ export async function countPromises(peers: Peers): Promise<void> {
   });
 
   // Now B and D promise, but only B accepts.
-  const lastId = await peers.getPromise('E');
-  peers.onQuestion = (peer, question) => {
+  const lastId = await peers.prepareUntilPromised('E');
+  peers.onRequest = (peer, question) => {
     if (refuseBelow(peers, lastId, peer, question)) return;
-    if (peer === 'B' || (peer === 'D' && question.type === 'prepare')) peers.answer(peer, question);
+    if (peer === 'B' || (peer === 'D' && question.type === 'prepare'))
+      peers.replyAsAcceptor(peer, question);
   };
   await peers.expectAccept();
-  await peers.provoke(() => peers.sync('B', 'behind'));
+  await peers.sendAndWaitUntilRead(() => peers.sendSyncRequest('B', 'behind'));
 }
 
 /** In each instance, A and then B report a vote. D and E are down. */
@@ -84,7 +86,7 @@ export async function adoptHighest(peers: Peers): Promise<void> {
   await finishInstance(peers, vote(3, 'D', 'fig'), vote(3, 'B', 'date'));
   await finishInstance(peers, vote(2, 'D', 'lime'), null);
   // The server's own vote is the highest.
-  await peers.getVote('E', newLink('quince'));
+  await peers.proposeUntilAccepted('E', newLink('quince'));
   await finishInstance(peers, null, vote(2, 'D', 'peach'));
 }
 
@@ -94,76 +96,81 @@ async function finishInstance(
   voteOfB: Proposal | null,
 ): Promise<void> {
   const { instanceNumber, session } = peers;
-  const promisedId = await peers.getPromise('E');
-  peers.onQuestion = (peer, question) => {
+  const promisedId = await peers.prepareUntilPromised('E');
+  peers.onRequest = (peer, question) => {
     if (question.type !== 'prepare' || question.instanceNumber !== instanceNumber) return;
     if (refuseBelow(peers, promisedId, peer, question)) return;
-    const asked = sent(inInstance(session.transcript, instanceNumber), 'prepare')
+    const asked = sentByServer(inInstance(session.transcript, instanceNumber), 'prepare')
       .filter(({ message }) => compareProposalIds(message.proposalId, question.proposalId) === 0)
       .map((entry) => entry.peer);
     if (!['A', 'B'].includes(peer) || !asked.includes('A') || !asked.includes('B')) return;
-    peers.promise('A', question, voteOfA);
-    peers.promise('B', question, voteOfB);
+    peers.sendPromise('A', question, voteOfA);
+    peers.sendPromise('B', question, voteOfB);
   };
-  peers.propose(`kiwi ${instanceNumber}`);
-  await peers.choose(await peers.expectAccept());
+  peers.sendClientValue(`kiwi ${instanceNumber}`);
+  await peers.makeChosen(await peers.expectAccept());
 }
 
 export async function useIdOnce(peers: Peers): Promise<void> {
   // A late promise reports a vote, after the server may have proposed its own link.
-  const promisedId = await peers.getPromise('B');
-  peers.onQuestion = (peer, question) => {
+  const promisedId = await peers.prepareUntilPromised('B');
+  peers.onRequest = (peer, question) => {
     if (question.type !== 'prepare' || question.instanceNumber !== 1) return;
     if (refuseBelow(peers, promisedId, peer, question)) return;
-    peers.promise(peer, question, peer === 'B' ? { id: promisedId, link: PEAR } : null);
+    peers.sendPromise(peer, question, peer === 'B' ? { id: promisedId, link: PEAR_LINK } : null);
   };
-  peers.propose('kiwi');
+  peers.sendClientValue('kiwi');
   const proposal = await peers.expectAccept();
-  peers.onQuestion = () => {};
-  await peers.getPromise('A');
-  await peers.choose(proposal);
+  peers.onRequest = () => {};
+  await peers.prepareUntilPromised('A');
+  await peers.makeChosen(proposal);
 
   // The server crashes after its accept, which is lost. No peer uses an id in this instance, so
   // only the server's disk can tell it which ids are spent.
-  peers.onQuestion = (peer, question) => {
-    if (question.type === 'prepare') peers.answer(peer, question);
+  peers.onRequest = (peer, question) => {
+    if (question.type === 'prepare') peers.replyAsAcceptor(peer, question);
   };
-  peers.propose('lime');
+  peers.sendClientValue('lime');
   await peers.expectAccept();
   await peers.session.restart();
   await peers.expectInstance(2);
-  peers.answerAs('B');
-  peers.propose('date');
+  peers.autoReplyAs('B');
+  peers.sendClientValue('date');
   await peers.expectChosen('date');
 }
 
 export async function chooseEachValueOnce(peers: Peers): Promise<void> {
-  await peers.getPromise('A');
-  peers.propose('kiwi');
-  peers.propose('lime');
+  await peers.prepareUntilPromised('A');
+  peers.sendClientValue('kiwi');
+  peers.sendClientValue('lime');
   // A overtakes the server's round, gets its vote, and dies. Only then does B's promise arrive.
   const overtaken = await peers.expectPrepare('B');
-  await peers.getVote('A', PLUM);
-  peers.answer('B', overtaken);
-  peers.answerAs('B');
+  await peers.proposeUntilAccepted('A', PLUM_LINK);
+  peers.replyAsAcceptor('B', overtaken);
+  peers.autoReplyAs('B');
   await peers.expectChosen('kiwi');
   await peers.expectChosen('lime');
   // The next prepare gets only a duplicate of B's last promise. That belongs to a closed instance,
   // but it may have the same id.
-  const duplicate = received(peers.session.transcript, 'promise').at(-1);
-  peers.onQuestion = (peer) => {
+  const duplicate = receivedByServer(peers.session.transcript, 'promise').at(-1);
+  peers.onRequest = (peer) => {
     if (peer !== 'B') return;
     if (duplicate !== undefined) peers.session.send('B', duplicate.message);
-    peers.answerAs('B');
+    peers.autoReplyAs('B');
   };
   // A server that still has one of the values in its queue would propose it before this one.
-  peers.propose('date');
+  peers.sendClientValue('date');
   await peers.expectChosen('date');
 }
 
 /** Sends a nack if the question's id is below `promisedId`. Returns whether it has done so. */
-function refuseBelow(peers: Peers, promisedId: ProposalId, peer: Uid, question: Question): boolean {
+function refuseBelow(
+  peers: Peers,
+  promisedId: ProposalId,
+  peer: Uid,
+  question: PrepareOrAccept,
+): boolean {
   const isBelow = compareProposalIds(question.proposalId, promisedId) < 0;
-  if (isBelow) peers.nack(peer, question, promisedId);
+  if (isBelow) peers.sendNack(peer, question, promisedId);
   return isBelow;
 }

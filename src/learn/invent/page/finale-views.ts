@@ -4,24 +4,26 @@ import { bookReferenceView } from '../../playground/page/book.ts';
 import { h } from '../../playground/page/dom.ts';
 import {
   ASSUMED_RULES,
+  compareAllSchedules,
   INVENTED_RULES,
   type PaxosRule,
-  playRematches,
-  type Rematch,
+  type ScheduleComparison,
 } from '../finale.ts';
 import { chosenValues, type Playback } from '../playback.ts';
 import { seatView } from './seat-pictures.ts';
 
 /** Renders one button per schedule, with its result before and now. */
-export function rematchesView(onPick: (rematch: Rematch) => void): HTMLElement {
-  const result = ({ world, events }: Playback) => seatView(chosenValues(world, events));
-  const tiles = playRematches().map((rematch, index) =>
+export function scheduleComparisonsView(
+  onPick: (rematch: ScheduleComparison) => void,
+): HTMLElement {
+  const result = ({ model: world, events }: Playback) => seatView(chosenValues(world, events));
+  const tiles = compareAllSchedules().map((rematch, index) =>
     h(
       'button',
       { type: 'button', 'data-key': `rematch ${index}`, onclick: () => onPick(rematch) },
       h('b', rematch.name),
-      h('span.before', h('small', 'before'), result(rematch.before)),
-      h('span.now', h('small', 'now'), result(rematch.now)),
+      h('span.before', h('small', 'before'), result(rematch.underBrokenProtocol)),
+      h('span.now', h('small', 'now'), result(rematch.underPaxos)),
     ),
   );
   return h('div.rematches', ...tiles);

@@ -1,8 +1,8 @@
 /// <reference lib="dom" />
 /** The state of the "Invent it" page: the tour or the panel, and the reader's saved position. */
 import { readStorage, writeStorage } from '../../playground/page/storage.ts';
-import { type Decision, formatChoice, PLAIN_VOTE } from '../choices.ts';
-import { type Rematch, rematchScreens } from '../finale.ts';
+import { type DesignDecision, formatDesign, NAIVE_DESIGN } from '../choices.ts';
+import { paxosReplayScreens, type ScheduleComparison } from '../finale.ts';
 import { Panel } from '../panel.ts';
 import type { Screen, Walkthrough } from '../screens.ts';
 import { Tour } from '../tour.ts';
@@ -44,8 +44,8 @@ export class InventState {
   }
 
   /** The URL fragment of the current position, including the `#`. */
-  get address(): string {
-    return `#invent=${this.#walkthrough.address}`;
+  get urlFragment(): string {
+    return `#invent=${this.#walkthrough.urlPosition}`;
   }
 
   /**
@@ -62,7 +62,7 @@ export class InventState {
     } else {
       this.#walkthrough = this.panel;
       if (!this.panel.open(address)) {
-        this.panel.open(formatChoice(PLAIN_VOTE));
+        this.panel.open(formatDesign(NAIVE_DESIGN));
         this.notice = 'This URL does not name a protocol. Here is a plain vote.';
       }
     }
@@ -99,21 +99,21 @@ export class InventState {
   }
 
   /** Changes one of the four answers in the panel. */
-  choose(decision: Decision, key: string): void {
+  choose(decision: DesignDecision, key: string): void {
     this.#act(() => {
       this.#rematch = null;
-      this.panel.choose(decision, key);
+      this.panel.changeAnswer(decision, key);
     });
   }
 
-  watch(rematch: Rematch): void {
+  replayUnderPaxos(rematch: ScheduleComparison): void {
     this.#act(() => {
-      this.#rematch = { screens: rematchScreens(rematch), index: 0 };
+      this.#rematch = { screens: paxosReplayScreens(rematch), index: 0 };
     });
   }
 
   /** Shows a notice until the next action. */
-  say(notice: string): void {
+  showNotice(notice: string): void {
     this.notice = notice;
     this.#onChange();
   }
@@ -132,7 +132,7 @@ export class InventState {
   }
 
   #saveAndRender(): void {
-    if (!this.isPanelOpen) writeStorage(TOUR_STORAGE_KEY, this.tour.address);
+    if (!this.isPanelOpen) writeStorage(TOUR_STORAGE_KEY, this.tour.urlPosition);
     this.#onChange();
   }
 }

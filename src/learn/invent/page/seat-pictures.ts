@@ -1,10 +1,10 @@
 /// <reference lib="dom" />
 /** Draws what is at stake: two customers, “plum” and “pear”, and the last seat. */
 import type { Uid } from '../../../composable-paxos.ts';
-import { s } from '../../playground/page/dom.ts';
+import { svgElement } from '../../playground/page/dom.ts';
 import { hueVariables } from '../../playground/page/hues.ts';
 import { SERVERS } from '../checker.ts';
-import { VALUE_OWNERS } from '../scenes.ts';
+import { PROPOSER_BY_VALUE } from '../scenes.ts';
 
 const SERVER_LIST = SERVERS.map((uid) => ({ uid }));
 const PEAR_OUTLINE =
@@ -17,36 +17,36 @@ type Mood = keyof typeof MOUTHS;
 function customer(name: string, mood: Mood, transform: string): SVGElement {
   const isPear = name === 'pear';
   const top = isPear ? -30 : -20;
-  return s(
+  return svgElement(
     'g.customer',
-    { transform, style: hueVariables(SERVER_LIST, VALUE_OWNERS.get(name) ?? '') },
-    s('path.stem', { d: `M0 ${top + 2}q0-8 5-12` }),
-    s('path.body', { d: isPear ? PEAR_OUTLINE : PLUM_OUTLINE }),
-    s('circle.eye', { cx: -8, cy: 2, r: 2.8 }),
-    s('circle.eye', { cx: 8, cy: 2, r: 2.8 }),
-    s('path.mouth', { d: MOUTHS[mood] }),
+    { transform, style: hueVariables(SERVER_LIST, PROPOSER_BY_VALUE.get(name) ?? '') },
+    svgElement('path.stem', { d: `M0 ${top + 2}q0-8 5-12` }),
+    svgElement('path.body', { d: isPear ? PEAR_OUTLINE : PLUM_OUTLINE }),
+    svgElement('circle.eye', { cx: -8, cy: 2, r: 2.8 }),
+    svgElement('circle.eye', { cx: 8, cy: 2, r: 2.8 }),
+    svgElement('path.mouth', { d: MOUTHS[mood] }),
   );
 }
 
 /** Draws a seat from the front. A customer at the origin sits in it. */
 function seat(transform = ''): SVGElement {
-  return s(
+  return svgElement(
     'g.seat',
     { transform },
-    s('path', { d: 'M-24 40V54M24 40V54' }),
-    s('rect', { x: -31, y: -46, width: 62, height: 80, rx: 16 }),
-    s('rect', { x: -43, y: 4, width: 14, height: 36, rx: 7 }),
-    s('rect', { x: 29, y: 4, width: 14, height: 36, rx: 7 }),
-    s('rect', { x: -34, y: 25, width: 68, height: 17, rx: 7 }),
+    svgElement('path', { d: 'M-24 40V54M24 40V54' }),
+    svgElement('rect', { x: -31, y: -46, width: 62, height: 80, rx: 16 }),
+    svgElement('rect', { x: -43, y: 4, width: 14, height: 36, rx: 7 }),
+    svgElement('rect', { x: 29, y: 4, width: 14, height: 36, rx: 7 }),
+    svgElement('rect', { x: -34, y: 25, width: 68, height: 17, rx: 7 }),
   );
 }
 
 function badge(isGood: boolean): SVGElement {
-  return s(
+  return svgElement(
     'g.result-badge',
     { transform: 'translate(0 -48)' },
-    s('circle', { r: 16 }),
-    s('path', { d: isGood ? 'M-7 0L-2 6L8-6' : 'M-6-6L6 6M6-6L-6 6' }),
+    svgElement('circle', { r: 16 }),
+    svgElement('path', { d: isGood ? 'M-7 0L-2 6L8-6' : 'M-6-6L6 6M6-6L-6 6' }),
   );
 }
 
@@ -68,34 +68,34 @@ export function seatView(chosen: readonly string[]): SVGElement {
   const label = `the seat goes to ${chosen.length === 0 ? 'nobody' : chosen.join(' and ')}`;
   const className = `drawing result ${isGood ? 'good' : 'bad'}`;
   const props = { class: className, viewBox: '-84 -68 168 126', role: 'img', 'aria-label': label };
-  return s('svg', props, seat(), ...customers, badge(isGood));
+  return svgElement('svg', props, seat(), ...customers, badge(isGood));
 }
 
 function server(uid: Uid, x: number, y: number): SVGElement {
-  return s(
+  return svgElement(
     'g.machine',
     { transform: `translate(${x} ${y})`, style: hueVariables(SERVER_LIST, uid) },
-    s('rect', { x: -46, y: -24, width: 92, height: 48, rx: 9 }),
-    s('path', { d: 'M-34 12H14M26 12h0M34 12h0' }),
-    s('text', { y: 0 }, `server ${uid}`),
+    svgElement('rect', { x: -46, y: -24, width: 92, height: 48, rx: 9 }),
+    svgElement('path', { d: 'M-34 12H14M26 12h0M34 12h0' }),
+    svgElement('text', { y: 0 }, `server ${uid}`),
   );
 }
 
 /** Draws a customer who sends a booking down to a server. */
 function booking(name: string, x: number): SVGElement {
-  return s(
+  return svgElement(
     'g.booking',
     {
       transform: `translate(${x} 0)`,
-      style: hueVariables(SERVER_LIST, VALUE_OWNERS.get(name) ?? ''),
+      style: hueVariables(SERVER_LIST, PROPOSER_BY_VALUE.get(name) ?? ''),
     },
-    s('path.bubble', {
+    svgElement('path.bubble', {
       d: 'M-46 8H46q10 0 10 10V32q0 10-10 10H8L0 51L-8 42H-46q-10 0-10-10V18q0-10 10-10Z',
     }),
-    s('text', { y: 30 }, 'Book it for me!'),
+    svgElement('text', { y: 30 }, 'Book it for me!'),
     customer(name, 'waiting', 'translate(0 104) scale(1.15)'),
-    s('text.name', { y: 155 }, name),
-    s('path.request', { d: 'M0 166V208M-7 200L0 209L7 200' }),
+    svgElement('text.name', { y: 155 }, name),
+    svgElement('path.request', { d: 'M0 166V208M-7 200L0 209L7 200' }),
   );
 }
 
@@ -104,14 +104,14 @@ export function problemView(): SVGElement {
   const label =
     'Two customers, plum and pear, book the last seat: plum through server A, pear through ' +
     'server B. Servers A, B and C are connected to each other.';
-  return s(
+  return svgElement(
     'svg.drawing.whole',
     { viewBox: '0 0 360 356', role: 'img', 'aria-label': label },
-    s('path.network', { d: 'M62 240H298L180 324Z' }),
+    svgElement('path.network', { d: 'M62 240H298L180 324Z' }),
     seat('translate(180 88)'),
-    s('text.unknown', { x: 180, y: 96 }, '?'),
-    s('text.caption', { x: 180, y: 164 }, 'the last seat'),
-    s('text.caption', { x: 180, y: 272 }, 'Who gets it?'),
+    svgElement('text.unknown', { x: 180, y: 96 }, '?'),
+    svgElement('text.caption', { x: 180, y: 164 }, 'the last seat'),
+    svgElement('text.caption', { x: 180, y: 272 }, 'Who gets it?'),
     booking('plum', 62),
     booking('pear', 298),
     server('A', 62, 240),

@@ -5,16 +5,16 @@
  */
 import { startWorker } from '../../playground/page/worker.ts';
 import type { State, Step } from '../checker.ts';
-import { World } from '../checker.ts';
-import { buildProtocol, type Choice } from '../choices.ts';
-import { type Fault, type Outcome, runTrial, TRIALS, type Trial } from '../trials.ts';
+import { ClusterModel } from '../checker.ts';
+import { buildProtocol, type Design } from '../choices.ts';
+import { type Counterexample, runTrial, TRIALS, type Trial, type TrialOutcome } from '../trials.ts';
 
 /** The number of trials that run synchronously. */
 const SYNCHRONOUS_TRIALS = 2;
 
 /** The request to the worker. */
 export interface TrialRequest {
-  readonly invent: Choice;
+  readonly invent: Design;
 }
 
 /** An outcome as the worker sends it: without the protocol, whose functions cannot be cloned. */
@@ -23,8 +23,8 @@ export interface SerializedOutcome {
   readonly states: number;
   readonly fault: {
     readonly schedule: readonly { readonly step: Step; readonly state: State }[];
-    readonly chosen: Fault['chosen'];
-    readonly down: Fault['down'];
+    readonly chosen: Counterexample['chosen'];
+    readonly down: Counterexample['down'];
   } | null;
 }
 
@@ -32,7 +32,10 @@ export interface SerializedOutcome {
  * Calls `onOutcome` with the outcome of each trial, up to the first failure. Returns a function
  * that cancels the remaining trials.
  */
-export function startTrials(choice: Choice, onOutcome: (outcome: Outcome) => void): () => void {
+export function startTrials(
+  choice: Design,
+  onOutcome: (outcome: TrialOutcome) => void,
+): () => void {
   const protocol = buildProtocol(choice);
   for (const trial of TRIALS.slice(0, SYNCHRONOUS_TRIALS)) {
     const outcome = runTrial(protocol, trial);
@@ -41,7 +44,7 @@ export function startTrials(choice: Choice, onOutcome: (outcome: Outcome) => voi
   }
   const onWorkerResult = ({ trial: index, states, fault }: SerializedOutcome) => {
     const trial = TRIALS[index] as Trial;
-    const world = new World(protocol, trial.proposers);
+    const world = new ClusterModel(protocol, trial.proposers);
     onOutcome({ trial, states, fault: fault === null ? null : { ...fault, world } });
   };
   const task: TrialRequest = { invent: choice };

@@ -1,7 +1,7 @@
 /// <reference lib="dom" />
 /** Renders references to the book. They are hyperlinks if the book's URL is known. */
 import type { LessonFollowUp } from '../lesson-follow-ups.ts';
-import { SAME_SITE, sitePathOf } from '../site-paths.ts';
+import { SAME_DIRECTORY_BOOK_URL, sitePathOf } from '../site-paths.ts';
 import { h } from './dom.ts';
 
 /** Renders a paragraph that refers to a section of the book. */
@@ -10,7 +10,7 @@ export function bookReferenceView({
   heading,
 }: Pick<LessonFollowUp, 'section' | 'heading'>) {
   const [file] = section.split('#');
-  const isSameSite = document.body.dataset['book'] === SAME_SITE;
+  const isSameSite = document.body.dataset['book'] === SAME_DIRECTORY_BOOK_URL;
   const label = isSameSite ? `“${heading}”` : `“${heading}” in ${file}`;
   const href = bookUrlOf(section);
   const reference = href === null ? label : h('a', { href, target: '_blank' }, label);
@@ -28,5 +28,7 @@ export function bookLinkView(): HTMLElement | null {
 function bookUrlOf(section: string): string | null {
   const { book } = document.body.dataset;
   if (book === undefined) return null;
-  return book === SAME_SITE ? section.replace(/^[^#]+/, sitePathOf) : `${book}/${section}`;
+  return book === SAME_DIRECTORY_BOOK_URL
+    ? section.replace(/^[^#]+/, sitePathOf)
+    : `${book}/${section}`;
 }

@@ -3,12 +3,12 @@
  * Renders a server's card: its status, its view of the chain, and the votes it has collected.
  *
  * A card is one server's box in the picture of the cluster, and a `Scene` is the data of that
- * picture. `h` and `s` create HTML and SVG elements.
+ * picture. `h` and `svgElement` create HTML and SVG elements.
  */
-import type { Instance, Scene, ServerOnStage, Votes } from '../scene.ts';
+import type { Instance, Scene, SceneServer, Votes } from '../scene.ts';
 import type { SceneLayout } from '../scene-layout.ts';
 import { valueView } from './coloured.ts';
-import { buttonOrDiv, h, type Props, s } from './dom.ts';
+import { buttonOrDiv, h, type Props, svgElement } from './dom.ts';
 import { hueVariables } from './hues.ts';
 import { positionStyle } from './lengths.ts';
 
@@ -23,7 +23,7 @@ const MIN_HEIGHT_FOR_NOTES_PX = 64;
  */
 export function cardView(
   scene: Scene,
-  server: ServerOnStage,
+  server: SceneServer,
   { cards, form: sizeClass }: SceneLayout,
   isShared: boolean,
   handlers: Props | undefined,
@@ -116,11 +116,11 @@ function leaseRing(remainingFraction: number): SVGElement {
   const circumference = 2 * Math.PI * 7;
   const circle = { cx: 9, cy: 9, r: 7 };
   const label = `${Math.round(100 * remainingFraction)} % of its lease are left`;
-  return s(
+  return svgElement(
     'svg.lease',
     { viewBox: '0 0 18 18', role: 'img', 'aria-label': label },
-    s('circle', { ...circle, class: 'whole' }),
-    s('circle', {
+    svgElement('circle', { ...circle, class: 'whole' }),
+    svgElement('circle', {
       ...circle,
       class: 'left',
       'stroke-dasharray': `${remainingFraction * circumference} ${circumference}`,

@@ -4,14 +4,14 @@
  * an open slot is dashed, a chosen value has a check mark, and two values crash into each other on
  * a striped background.
  *
- * The strip is the row above the picture of the cluster, with one slot per instance. `h` and `s`
+ * The strip is the row above the picture of the cluster, with one slot per instance. `h` and `svgElement`
  * create HTML and SVG elements.
  */
 import { fitSlots, isCollision } from '../chosen-strip.ts';
 import type { Size } from '../geometry.ts';
 import type { ChosenSlot, Scene } from '../scene.ts';
 import { valueView } from './coloured.ts';
-import { h, s } from './dom.ts';
+import { h, svgElement } from './dom.ts';
 import { rem } from './lengths.ts';
 
 const MIN_FONT_PX = 12;
@@ -47,19 +47,19 @@ function slotView(scene: Scene, slot: ChosenSlot): HTMLElement {
 }
 
 function checkMark(): SVGElement {
-  return s(
+  return svgElement(
     'svg',
     { viewBox: '0 0 24 24', 'aria-hidden': 'true' },
-    s('circle.badge', { cx: 12, cy: 12, r: 12 }),
-    s('path.sign', { d: 'M6.5 12.5l4 4 7-8' }),
+    svgElement('circle.badge', { cx: 12, cy: 12, r: 12 }),
+    svgElement('path.sign', { d: 'M6.5 12.5l4 4 7-8' }),
   );
 }
 
 function burst(): SVGElement {
-  return s(
+  return svgElement(
     'svg',
     { viewBox: '0 0 24 24', role: 'img', 'aria-label': 'conflicts with' },
-    s('path.badge', { d: BURST_PATH }),
-    s('path.sign', { d: 'M9.5 9.5l5 5m0-5l-5 5', style: 'stroke-width:2' }),
+    svgElement('path.badge', { d: BURST_PATH }),
+    svgElement('path.sign', { d: 'M9.5 9.5l5 5m0-5l-5 5', style: 'stroke-width:2' }),
   );
 }

@@ -10,7 +10,7 @@ type ValueColours = Pick<Scene, 'owners' | 'servers'>;
 const QUOTED_OR_EMPHASIZED = /(["“][^"“”]*["”]|\*[^*]+\*)/;
 
 /** Renders text, with `*asterisks*` as emphasis and quoted values in colour. */
-export function coloured(scene: ValueColours, text: string): HTMLElement {
+export function colouredTextView(scene: ValueColours, text: string): HTMLElement {
   const parts = text
     .replaceAll("'", '’')
     .split(QUOTED_OR_EMPHASIZED)

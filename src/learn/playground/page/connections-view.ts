@@ -4,13 +4,13 @@
  *
  * A card is the box of one server. A group is the set of servers that promised or accepted one
  * proposal. The next message to arrive gets an arrow, and each other one a small triangle (a mark).
- * `s` creates an SVG element.
+ * `svgElement` creates an SVG element.
  */
 import type { Uid } from '../../../composable-paxos.ts';
 import type { Box, Point, Size } from '../geometry.ts';
-import { formatStageMessage, type Group, type MessageOnStage, type Scene } from '../scene.ts';
-import type { Mark, SceneLayout } from '../scene-layout.ts';
-import { type Props, s } from './dom.ts';
+import { formatSceneMessage, type Scene, type SceneMessage, type VoteGroup } from '../scene.ts';
+import type { MessageMarker, SceneLayout } from '../scene-layout.ts';
+import { type Props, svgElement } from './dom.ts';
 import { hueOf } from './hues.ts';
 
 /** `cut`: cut in both directions. `half`: cut in one direction. `whole`: intact. */
@@ -43,14 +43,14 @@ export function connectionsView(
     const cutDirection = isCut(a, b) ? `${a} → ${b}` : `${b} → ${a}`;
     const label = { cut: '✗ cut', half: `✗ ${cutDirection}`, whole: '' }[state];
     const labelPosition = layout.cuts.get([a, b].toSorted().join(''));
-    const connection = s(
+    const connection = svgElement(
       'g',
       { class: `link ${state}`, ...handlers?.(a, b, state) },
-      s('line', { ...line, class: 'target' }),
-      s('line', { ...line, class: 'shown' }),
+      svgElement('line', { ...line, class: 'target' }),
+      svgElement('line', { ...line, class: 'shown' }),
       labelPosition === undefined
         ? null
-        : s('text', { x: labelPosition.x, y: labelPosition.y + 4, class: 'said' }, label),
+        : svgElement('text', { x: labelPosition.x, y: labelPosition.y + 4, class: 'said' }, label),
     );
     return handlers === undefined ? connection : asButton(connection);
   });
@@ -59,7 +59,7 @@ export function connectionsView(
   const { letter: nextMessage } = layout;
   const arrow = nextMessage === null ? [] : arrowView(scene, nextMessage, layout);
   const viewBox = `0 0 ${width} ${height}`;
-  return s('svg.links', { viewBox }, ...shapes, ...connections, ...arrow, ...marks);
+  return svgElement('svg.links', { viewBox }, ...shapes, ...connections, ...arrow, ...marks);
 }
 
 function connectionState(isForwardCut: boolean, isBackwardCut: boolean): ConnectionState {
@@ -80,18 +80,18 @@ function asButton(element: SVGElement): SVGElement {
 }
 
 /** Renders a translucent shape around the cards of a group. */
-function shapeView({ servers }: Scene, { uids, owner, kind }: Group, { cards }: SceneLayout) {
+function shapeView({ servers }: Scene, { uids, owner, kind }: VoteGroup, { cards }: SceneLayout) {
   // Visit the cards in clockwise order, so that the outline never crosses itself.
   const boxes = servers.flatMap(({ uid }) => (uids.includes(uid) ? [cards.get(uid)] : []));
   const cardBoxes = boxes.filter((box) => box !== undefined);
   const path = `M${cardBoxes.map(({ x, y }) => `${x} ${y}`).join('L')}Z`;
   const hue = hueOf(servers, owner);
-  return s(
+  return svgElement(
     'g',
     { class: `group ${kind}`, style: `--hue:${hue}` },
-    s('path', { d: path, 'stroke-width': GROUP_BRIDGE_PX }),
+    svgElement('path', { d: path, 'stroke-width': GROUP_BRIDGE_PX }),
     ...cardBoxes.map(({ x, y, width, height }) =>
-      s('rect', {
+      svgElement('rect', {
         x: x - width / 2 - GROUP_PADDING_PX,
         y: y - height / 2 - GROUP_PADDING_PX,
         width: width + 2 * GROUP_PADDING_PX,
@@ -103,7 +103,7 @@ function shapeView({ servers }: Scene, { uids, owner, kind }: Group, { cards }: 
 }
 
 /** Returns the style that colours a message like the server whose proposal it is about. */
-export function ownerHueStyle({ servers }: Scene, { owner }: MessageOnStage): string {
+export function proposerHueStyle({ servers }: Scene, { owner }: SceneMessage): string {
   return `--hue:${owner === null ? 'var(--quiet)' : hueOf(servers, owner)}`;
 }
 
@@ -119,10 +119,13 @@ function arrowView(
   if (from === undefined || to === undefined) return [];
   const { x, y } = edgePoint(to, nextMessage);
   const degrees = (Math.atan2(to.y - nextMessage.y, to.x - nextMessage.x) * 180) / Math.PI;
-  const style = ownerHueStyle(scene, message);
+  const style = proposerHueStyle(scene, message);
   return [
-    s('path.way', { style, d: `M${from.x} ${from.y}L${nextMessage.x} ${nextMessage.y}L${x} ${y}` }),
-    s('path.tip', {
+    svgElement('path.way', {
+      style,
+      d: `M${from.x} ${from.y}L${nextMessage.x} ${nextMessage.y}L${x} ${y}`,
+    }),
+    svgElement('path.tip', {
       style,
       d: 'M-13-7L0 0L-13 7Z',
       transform: `translate(${x} ${y}) rotate(${degrees})`,
@@ -142,8 +145,16 @@ function edgePoint(box: Box, from: Point): Point {
   return { x: box.x + dx * fraction, y: box.y + dy * fraction };
 }
 
-function markView(scene: Scene, { x, y, degrees, message }: Mark): SVGElement {
+function markView(scene: Scene, { x, y, degrees, message }: MessageMarker): SVGElement {
   const transform = `translate(${x} ${y}) rotate(${degrees})`;
-  const props = { class: `mark ${message.type}`, style: ownerHueStyle(scene, message), transform };
-  return s('path', { ...props, d: 'M-5-5L6 0L-5 5Z' }, s('title', formatStageMessage(message)));
+  const props = {
+    class: `mark ${message.type}`,
+    style: proposerHueStyle(scene, message),
+    transform,
+  };
+  return svgElement(
+    'path',
+    { ...props, d: 'M-5-5L6 0L-5 5Z' },
+    svgElement('title', formatSceneMessage(message)),
+  );
 }

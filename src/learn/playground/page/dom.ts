@@ -38,7 +38,7 @@ export function buttonOrDiv(
 }
 
 /** Creates an SVG element. */
-export function s(tag: string, ...content: Content): SVGElement {
+export function svgElement(tag: string, ...content: Content): SVGElement {
   return buildElement(
     (name) => document.createElementNS('http://www.w3.org/2000/svg', name),
     tag,
@@ -76,7 +76,7 @@ function presentChildren(children: readonly Child[]): readonly (Node | string)[]
 /** Creates an SVG element from markup. The caller must have escaped all text in `svg`. */
 export function svgFromMarkup(id: string, width: number, height: number, svg: string): SVGElement {
   const size = { width: rem(width), height: rem(height), viewBox: `0 0 ${width} ${height}` };
-  const element = s('svg', { id, ...size, role: 'presentation' });
+  const element = svgElement('svg', { id, ...size, role: 'presentation' });
   const parsed = new DOMParser().parseFromString(
     `<svg xmlns="http://www.w3.org/2000/svg">${svg}</svg>`,
     'image/svg+xml',

@@ -9,11 +9,11 @@
 import { Exercise } from '../exercise.ts';
 import { GOALS } from '../goals.ts';
 import { formatStepLabel } from '../lesson-commands.ts';
-import { LESSON_FOLLOW_UPS, lessonSlug, NEXT_BROKEN_RULE_GOALS } from '../lesson-follow-ups.ts';
+import { LESSON_FOLLOW_UPS, lessonSlug, NEXT_GOAL_BY_GOAL } from '../lesson-follow-ups.ts';
 import { runToLesson } from '../run-to-lesson.ts';
 import type { Scene } from '../scene.ts';
 import { isSmall } from '../scene-layout.ts';
-import { type Item, readScript } from '../script.ts';
+import { parseScript, type ScriptItem } from '../script.ts';
 import { compressText, encodeStoryFragment } from '../share.ts';
 import { navigationDirection } from './controls.ts';
 import { elementById, type Props, replaceContent } from './dom.ts';
@@ -21,7 +21,7 @@ import { exerciseStepsView, exerciseTextView } from './exercise-view.ts';
 import { sizeOf } from './lengths.ts';
 import { lessonDiagramView } from './lesson-diagram.ts';
 import { lessonHeaderView } from './lesson-header.ts';
-import type { Lessons } from './lessons.ts';
+import type { LessonsState } from './lessons.ts';
 import { MessageAnimator } from './message-animator.ts';
 import { openShareDialog, urlWithFragment } from './share-dialog.ts';
 import { drawStage, messageListView, type StageHandlers } from './stage-view.ts';
@@ -33,20 +33,20 @@ const MAX_CALM_SERVERS = 3;
 
 /** Returns the index of the lesson that leads to this goal, directly or not, or -1. */
 function lessonIndexForGoal(goal: string): number {
-  const [previous] = Object.entries(NEXT_BROKEN_RULE_GOALS).find(([, next]) => next === goal) ?? [];
+  const [previous] = Object.entries(NEXT_GOAL_BY_GOAL).find(([, next]) => next === goal) ?? [];
   if (previous !== undefined) return lessonIndexForGoal(previous);
   return Object.values(LESSON_FOLLOW_UPS).findIndex((followUp) => followUp.goal === goal);
 }
 
 export class ExercisePage {
-  readonly lessons: Lessons;
+  readonly lessons: LessonsState;
   exercise = new Exercise(null, []);
   readonly #openExpert: () => void;
   readonly #stage = elementById('lesson-stage');
   readonly #motion = new MessageAnimator(this.#stage);
   #isAnimating = false;
 
-  constructor(lessons: Lessons, openExpert: () => void) {
+  constructor(lessons: LessonsState, openExpert: () => void) {
     this.lessons = lessons;
     this.#openExpert = openExpert;
   }
@@ -56,24 +56,24 @@ export class ExercisePage {
     const goal = GOALS.find((candidate) => candidate.name === name);
     if (goal === undefined) throw new Error(`there is no exercise named "${name}"`);
     // Makes the exercise's lesson the current one, so that "Next lesson" continues from there.
-    this.lessons.finish(lessonIndexForGoal(goal.name));
+    this.lessons.selectAtEnd(lessonIndexForGoal(goal.name));
     this.#show(Exercise.of(goal));
   }
 
   /** Starts free play at the end of `script`. */
-  openPlay(script: readonly Item[]): void {
+  openFreePlay(script: readonly ScriptItem[]): void {
     this.#show(new Exercise(null, script));
   }
 
   /** Restores a saved run, keeping the current goal. */
   resume(story: string): void {
     // `given` is the number of script items that set up the exercise.
-    const { goal, given } = this.exercise;
-    this.#show(new Exercise(goal, readScript(story), given));
+    const { goal, setupItemCount: given } = this.exercise;
+    this.#show(new Exercise(goal, parseScript(story), given));
   }
 
   render(): void {
-    const { session, scene, next } = this.exercise;
+    const { session, scene, nextMessage: next } = this.exercise;
     document.body.dataset['mode'] = 'lessons';
     const navigation = { label: 'Expert view', act: this.#openExpert };
     const header = lessonHeaderView(this.lessons, navigation, () => void this.share());
@@ -84,7 +84,7 @@ export class ExercisePage {
     replaceContent(elementById('lesson-text'), messageList, ...exerciseTextView(this));
     const diagram = elementById('lesson-time');
     replaceContent(diagram, ...lessonDiagramView(session, next, sizeOf(diagram)));
-    this.#motion.appear();
+    this.#motion.animateSend();
   }
 
   /** Draws the stage. Returns a list of all messages if the stage cannot show each of them. */
@@ -119,21 +119,21 @@ export class ExercisePage {
 
   /** Handles the main button. A message is animated before it is delivered. */
   press(): void {
-    if (this.#isAnimating) return this.#motion.hurry();
+    if (this.#isAnimating) return this.#motion.finishAnimation();
     const { exercise } = this;
-    if (exercise.progress === 'reached') return this.goOn();
-    if (exercise.action.kind === 'expert') return this.#openExpert();
-    if (exercise.next === null) return this.act((exercise) => exercise.press());
+    if (exercise.progress === 'reached') return this.openNextPage();
+    if (exercise.mainAction.kind === 'expert') return this.#openExpert();
+    if (exercise.nextMessage === null) return this.act((exercise) => exercise.performMainAction());
     this.#isAnimating = true;
-    this.#motion.fly(DELIVERY_ANIMATION_MS, () => {
+    this.#motion.animateDelivery(DELIVERY_ANIMATION_MS, () => {
       this.#isAnimating = false;
-      if (this.exercise === exercise) this.act((exercise) => exercise.press());
+      if (this.exercise === exercise) this.act((exercise) => exercise.performMainAction());
     });
   }
 
   /** What follows a solved exercise: the label of the main button, and the URL fragment. */
-  get sequel(): { readonly label: string; readonly fragment: string } {
-    const nextGoal = NEXT_BROKEN_RULE_GOALS[this.exercise.goal?.name ?? ''];
+  get nextPage(): { readonly label: string; readonly fragment: string } {
+    const nextGoal = NEXT_GOAL_BY_GOAL[this.exercise.goal?.name ?? ''];
     if (nextGoal !== undefined) return { label: 'Next exercise', fragment: `exercise=${nextGoal}` };
     const nextLesson = this.lessons.stories[this.lessons.index + 1];
     if (nextLesson === undefined) return { label: 'Free play', fragment: 'play' };
@@ -141,13 +141,13 @@ export class ExercisePage {
   }
 
   /** Navigates to what follows the solved exercise. */
-  goOn(): void {
-    location.hash = this.sequel.fragment;
+  openNextPage(): void {
+    location.hash = this.nextPage.fragment;
   }
 
   /** Shows a URL: of a run that violates an invariant, of the exercise, or of free play so far. */
   async share(): Promise<void> {
-    const { session, given: setupLength, moveStarts, goal, story } = this.exercise;
+    const { session, setupItemCount: setupLength, moveStarts, goal, story } = this.exercise;
     if (session.violations.length > 0 && moveStarts.length > 0) {
       // A `lie=` URL replays a run with a violation as a lesson.
       const fragment = `lie=${await compressText(runToLesson(session, setupLength, moveStarts))}`;
@@ -161,18 +161,18 @@ export class ExercisePage {
   }
 
   /** Handles a key press. Returns false if the key has no function here. */
-  key(event: KeyboardEvent): boolean {
+  handleKey(event: KeyboardEvent): boolean {
     const direction = navigationDirection(event);
     if (direction === 'on') this.press();
-    else if (direction === 'back') this.act((exercise) => exercise.back());
-    // `lose` drops the next message.
-    else if (event.key === 'x') this.act((exercise) => exercise.lose());
+    else if (direction === 'back') this.act((exercise) => exercise.undo());
+    // `dropNextMessage` drops the next message.
+    else if (event.key === 'x') this.act((exercise) => exercise.dropNextMessage());
     else return false;
     return true;
   }
 
   #show(exercise: Exercise): void {
-    this.lessons.stay(); // cancels any animation of a lesson's step
+    this.lessons.cancelAnimation(); // cancels any animation of a lesson's step
     this.#isAnimating = false;
     this.act(() => {
       this.exercise = exercise;
@@ -199,19 +199,21 @@ export class ExercisePage {
       message: ({ name }) => {
         const key = `flight ${name}`;
         return clickProps(key, 'Select it, and then deliver or drop it', (exercise) =>
-          exercise.choose(name),
+          exercise.selectMessage(name),
         );
       },
       more: (messages, route, key) => ({
         ...clickProps(key, 'Select the next one', (exercise) =>
-          exercise.choose(messages[0]?.name ?? ''),
+          exercise.selectMessage(messages[0]?.name ?? ''),
         ),
         'aria-label': `${messages.length} more messages ${route}: select the next one`,
       }),
       link: (a, b, state) => {
         const verb = state === 'whole' ? 'Cut' : 'Restore';
         const label = `${verb} the connection between ${a} and ${b}`;
-        const act = clickProps(`link ${a}${b}`, label, (exercise) => exercise.toggleLink(a, b));
+        const act = clickProps(`link ${a}${b}`, label, (exercise) =>
+          exercise.toggleConnection(a, b),
+        );
         return { ...act, 'aria-label': label };
       },
     };

@@ -9,7 +9,7 @@
 import type { Exercise } from '../exercise.ts';
 import type { Goal } from '../goal.ts';
 import { EMPTY_SCENE } from '../scene.ts';
-import { coloured } from './coloured.ts';
+import { colouredTextView } from './coloured.ts';
 import { button } from './controls.ts';
 import { h } from './dom.ts';
 
@@ -17,7 +17,7 @@ import { h } from './dom.ts';
 interface ExercisePageApi {
   readonly exercise: Exercise;
   /** What follows once the exercise is solved. */
-  readonly sequel: { readonly label: string };
+  readonly nextPage: { readonly label: string };
   /** Applies an action to the exercise, and renders the result. */
   readonly act: (action: (exercise: Exercise) => void) => void;
   /** Handles the main button. */
@@ -32,16 +32,18 @@ const CARD_NOTE =
 
 export function exerciseTextView(page: ExercisePageApi): (Node | null)[] {
   const { exercise } = page;
-  const { goal, said: statusText, progress } = exercise;
+  const { goal, statusText, progress } = exercise;
   const scene = exercise.scene ?? EMPTY_SCENE;
   const task =
     goal?.task ?? 'Give a value to a server. You decide which messages arrive, and when.';
   return [
     h('p.kicker', categoryLabel(goal)),
     h('h2', goal?.title ?? 'You are the network'),
-    h('p', coloured(scene, task)),
+    h('p', colouredTextView(scene, task)),
     exercise.isShowingSolution ? h('p.quiet', SOLUTION_NOTE) : null,
-    statusText === '' ? null : h('p.verdict', { role: 'status' }, coloured(scene, statusText)),
+    statusText === ''
+      ? null
+      : h('p.verdict', { role: 'status' }, colouredTextView(scene, statusText)),
     progress === 'reached' ? reachedView(page) : null,
     progress === 'lost' ? unreachableView(page) : null,
     progress === 'open' ? hintsView(page) : null,
@@ -62,7 +64,7 @@ function categoryLabel(goal: Goal | null): string {
 
 /** Renders why the goal can no longer be reached. */
 function unreachableView({ exercise }: ExercisePageApi): HTMLElement {
-  const text = `✗ ${exercise.whyLost ?? ''} The goal cannot be reached from here: go back.`;
+  const text = `✗ ${exercise.unreachableReason ?? ''} The goal cannot be reached from here: go back.`;
   return h('p.verdict.wrong', { role: 'status' }, text);
 }
 
@@ -75,7 +77,10 @@ function reachedView(page: ExercisePageApi): HTMLElement {
   return h(
     'div.verdict.right',
     { role: 'status' },
-    h('b', hasViolation ? `✓ ${solver} made Paxos lie in ${exercise.moves} moves. ` : '✓ Solved. '),
+    h(
+      'b',
+      hasViolation ? `✓ ${solver} made Paxos lie in ${exercise.moveCount} moves. ` : '✓ Solved. ',
+    ),
     exercise.goal?.lesson ?? '',
     hasViolation ? h('div', shareButton) : null,
   );
@@ -99,24 +104,26 @@ function hintsView(page: ExercisePageApi): HTMLElement | null {
 /** Renders the buttons: undo, the main button, drop the next message, wait, and submit a value. */
 export function exerciseStepsView(page: ExercisePageApi): (Node | null)[] {
   const { exercise } = page;
-  const { progress, next, moves, value, session } = exercise;
+  const { progress, nextMessage: next, moveCount: moves, nextValue: value, session } = exercise;
   const isOver = progress === 'reached';
-  const label = isOver ? page.sequel.label : exercise.label;
+  const label = isOver ? page.nextPage.label : exercise.mainButtonLabel;
   const running = (session.stage?.cards ?? []).filter(({ condition }) => condition === 'running');
-  const back = () => page.act((current) => current.back());
+  const back = () => page.act((current) => current.undo());
   return [
     button('◀ Back', 'lesson-back', back, { disabled: moves === 0, title: 'left arrow' }),
     button(`${label} ▶`, 'press', () => page.press(), { class: 'strong', title: 'right arrow' }),
     next === null
       ? null
-      : button('Drop it', 'lose', () => page.act((current) => current.lose()), { title: 'x' }),
+      : button('Drop it', 'lose', () => page.act((current) => current.dropNextMessage()), {
+          title: 'x',
+        }),
     button('Wait', 'wait', () => page.act((current) => current.wait()), { title: 'let time pass' }),
     h(
       'span.asks',
       { role: 'group', 'aria-label': 'client' },
       h('span', { 'aria-hidden': 'true' }, `Give “${value}” to`),
       ...running.map(({ uid }) =>
-        button(uid, `ask ${uid}`, () => page.act((current) => current.ask(uid)), {
+        button(uid, `ask ${uid}`, () => page.act((current) => current.submitValue(uid)), {
           'aria-label': `give “${value}” to ${uid}`,
         }),
       ),

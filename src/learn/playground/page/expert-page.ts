@@ -33,7 +33,7 @@ import {
   pageButtonsView,
   playbackButtonsView,
   speedControlsView,
-  stopsView,
+  stopConditionsView,
 } from './toolbar-view.ts';
 
 /** Creates the expert view, renders it, and attaches its event listeners. */
@@ -92,7 +92,15 @@ export class ExpertPage {
 
   render(): void {
     const app = this.app;
-    const { choice: settings, stops, story, goal, isPlaying, speed, linesOf: linesFilter } = app;
+    const {
+      choice: settings,
+      stopConditions: stops,
+      story,
+      goal,
+      isPlaying,
+      speed,
+      terminalServerFilter: linesFilter,
+    } = app;
     // Rebuild controls only when their content changes, so that an open drop-down list stays open.
     replaceContentIfChanged(elementById('time'), [isPlaying], () => playbackButtonsView(app));
     const step = elementById('time').querySelector<HTMLElement>('[data-key=step]');
@@ -100,7 +108,7 @@ export class ExpertPage {
     replaceContentIfChanged(elementById('pace'), [speed], () => speedControlsView(app));
     replaceContentIfChanged(elementById('whole'), [], () => pageButtonsView(app));
     replaceContentIfChanged(elementById('choices'), [settings], () => clusterSettingsView(app));
-    replaceContentIfChanged(elementById('stops'), [...stops], () => stopsView(app));
+    replaceContentIfChanged(elementById('stops'), [...stops], () => stopConditionsView(app));
     replaceContentIfChanged(elementById('pick'), [story?.name, goal?.name], () =>
       scenarioPickerView(app),
     );
@@ -109,7 +117,7 @@ export class ExpertPage {
     this.#renderSubmitBar(); // first, because its height decides the size of the stage
     this.#renderStage();
     const uids = app.stage?.uids ?? [];
-    replaceContentIfChanged(elementById('options'), [uids.join(), app.hidden], () =>
+    replaceContentIfChanged(elementById('options'), [uids.join(), app.diagramFilter], () =>
       optionsView(app),
     );
     this.#renderRun();
@@ -120,7 +128,7 @@ export class ExpertPage {
   listen(): void {
     const app = this.app;
     this.#value.addEventListener('input', () => {
-      app.value = this.#value.value;
+      app.inputText = this.#value.value;
     });
     document.addEventListener('click', ({ target }) => this.#closeMenuOnOutsideClick(target));
     for (const type of ['mouseover', 'focusin'] as const) {
@@ -129,7 +137,7 @@ export class ExpertPage {
     this.#log.addEventListener('keydown', (event) => handleListKey(app, this.#log, event));
     makeDraggable(
       this.#stage,
-      (flight) => app.act(`deliver ${flight}`),
+      (flight) => app.runCommand(`deliver ${flight}`),
       () => app.changed(),
     );
     addEventListener('resize', () => app.changed());
@@ -172,22 +180,22 @@ export class ExpertPage {
 
   #renderSubmitBar(): void {
     const app = this.app;
-    if (this.#value.value !== app.value) this.#value.value = app.value;
+    if (this.#value.value !== app.inputText) this.#value.value = app.inputText;
     const running = (app.stage?.cards ?? []).filter(({ condition }) => condition === 'running');
     const heldBack = app.stage?.kept ?? [];
-    // `app.wanted` is the value to submit. `actAsTyped` executes the input as a command instead.
+    // `app.wanted` is the value to submit. `runInputAsCommand` executes the input as a command instead.
     replaceContent(
       elementById('askers'),
       ...(running.length === 0 ? [] : [h('span', { 'aria-hidden': 'true' }, 'give the value to')]),
       ...running.map(({ uid }) =>
-        button(uid, `ask ${uid}`, () => app.act(`submit ${uid} ${app.wanted}`), {
+        button(uid, `ask ${uid}`, () => app.runCommand(`submit ${uid} ${app.valueToSubmit}`), {
           class: 'asker',
           'aria-label': `Give the value to ${uid}`,
         }),
       ),
-      button('as a command', 'command', () => app.actAsTyped()),
+      button('as a command', 'command', () => app.runInputAsCommand()),
       ...heldBack.map(({ name }) =>
-        button(`Bring back ${name}`, `kept ${name}`, () => app.act(`bring back ${name}`), {
+        button(`Bring back ${name}`, `kept ${name}`, () => app.runCommand(`bring back ${name}`), {
           class: 'kept',
         }),
       ),
@@ -203,15 +211,22 @@ export class ExpertPage {
     const widthPx = Math.floor(sizeOf(this.#diagram).width) - 2;
     const latest = events.at(-1) ?? null;
     // The diagram also depends on its filter (`hidden`), on the events of the latest violation
-    // (`violated`), and on whether the user has asked for more rows (`isDrawnFar`).
+    // (`violationEvents`), and on whether the user has asked for more rows (`showsMoreDiagramRows`).
     replaceContentIfChanged(
       this.#diagram,
-      [events.length, latest, widthPx, app.hidden, app.violated, app.isDrawnFar],
+      [
+        events.length,
+        latest,
+        widthPx,
+        app.diagramFilter,
+        app.violationEvents,
+        app.showsMoreDiagramRows,
+      ],
       () => diagramView(app, widthPx),
       () => scrollToCurrentRow(this.#diagram),
     );
     const { item, moment } = app.session.place;
-    const lines = [item, moment, app.linesOf, latest, app.violated];
+    const lines = [item, moment, app.terminalServerFilter, latest, app.violationEvents];
     replaceContentIfChanged(
       this.#log,
       lines,
@@ -241,19 +256,19 @@ export class ExpertPage {
     ArrowRight: () => this.app.step(),
     ArrowLeft: () => this.app.back(),
     p: () => this.app.togglePlay(),
-    a: () => this.app.act('deliver all'),
-    t: () => this.app.nextTimer(),
+    a: () => this.app.runCommand('deliver all'),
+    t: () => this.app.waitForTimer(),
     u: () => this.app.undo(),
     y: () => this.app.redo(),
     n: () => this.app.nextParagraph(),
     c: () => this.app.jump('chosen'),
     i: () => this.app.jump('instance'),
     v: () => this.app.jump('violation'),
-    '?': () => this.app.show({ dialog: 'keys' }),
+    '?': () => this.app.update({ dialog: 'keys' }),
   };
 
   /** Handles a keyboard shortcut. */
-  press(event: KeyboardEvent): void {
+  handleKey(event: KeyboardEvent): void {
     const app = this.app;
     if (event.ctrlKey || event.altKey || event.metaKey || app.dialog !== null) return;
     if (event.key === 'Escape' && app.menu !== null) return closeMenu(app);
@@ -268,6 +283,6 @@ export class ExpertPage {
     const app = this.app;
     if (app.menu === null || !(target instanceof Element) || !target.isConnected) return;
     if (target.closest('.menu, [aria-haspopup]') !== null) return;
-    app.show({ menu: null });
+    app.update({ menu: null });
   }
 }

@@ -10,7 +10,7 @@
 
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
 import type { DiagramFilter } from '../../diagram/filter.ts';
-import { findBreak } from '../../simulation/broken/all.ts';
+import { findBug } from '../../simulation/broken/all.ts';
 import { escapeStoryValue } from '../../simulation/story/escaping.ts';
 import { Autopilot, findStopEvent, type StopCondition } from '../autopilot.ts';
 import {
@@ -23,9 +23,9 @@ import type { Goal } from '../goal.ts';
 import { GOALS } from '../goals.ts';
 import { turnKey } from '../labels.ts';
 import { type Landmark, landmarkAfter } from '../landmarks.ts';
-import { commonPrefixLength, type Item, readScript, writeScript } from '../script.ts';
+import { commonPrefixLength, formatScript, parseScript, type ScriptItem } from '../script.ts';
 import { type ExpertRoute, encodeStoryFragment } from '../share.ts';
-import type { Stage } from '../stage.ts';
+import type { ClusterSnapshot } from '../stage.ts';
 import {
   deliverOldest,
   describeNextStep,
@@ -33,7 +33,7 @@ import {
   showNextMoment,
   waitForTimer,
 } from '../steps.ts';
-import { type Branch, type Place, StorySession } from '../story-session.ts';
+import { type Branch, type Position, StorySession } from '../story-session.ts';
 import { ReplayScheduler } from './replays.ts';
 import { ViolationSearch } from './search.ts';
 
@@ -99,17 +99,17 @@ export class ExpertState {
   isPlaying = false;
   speed: number = 1;
   /** The kinds of event at which automatic play pauses. */
-  stops = new Set<StopCondition>(['violation']);
+  stopConditions = new Set<StopCondition>(['violation']);
   /** The server whose terminal lines are shown, or null for all servers. */
-  linesOf: string | null = null;
+  terminalServerFilter: string | null = null;
   /** The text in the input field for values and commands. */
-  value: string = DEFAULT_VALUE;
+  inputText: string = DEFAULT_VALUE;
   #autopilot = new Autopilot(DEFAULT_SEED);
   /** The kinds of message and the servers that the diagram hides. */
-  hidden: DiagramFilter = { kinds: new Set(), servers: new Set() };
+  diagramFilter: DiagramFilter = { kinds: new Set(), servers: new Set() };
   readonly search = new ViolationSearch(this);
   /** Whether the user has asked for more rows of a long run's diagram, which is slower to draw. */
-  isDrawnFar = false;
+  showsMoreDiagramRows = false;
   #loadCount = 0;
   readonly #replays = new ReplayScheduler({
     tell: (notice) => {
@@ -124,15 +124,15 @@ export class ExpertState {
   constructor(stories: readonly NamedStory[], onChange: () => void) {
     this.stories = stories;
     this.#onChange = onChange;
-    this.begin(this.choice);
+    this.startCluster(this.choice);
   }
 
-  get stage(): Stage | null {
+  get stage(): ClusterSnapshot | null {
     return this.session.stage;
   }
 
   /** The contradicting events of the latest violation. Empty if there is no violation. */
-  get violated(): readonly TraceEvent[] {
+  get violationEvents(): readonly TraceEvent[] {
     const violation = this.session.violations.at(-1);
     return violation === undefined ? [] : contradictedEvents(violation, this.session.events);
   }
@@ -142,18 +142,18 @@ export class ExpertState {
   }
 
   /** Starts a fresh cluster. */
-  begin(choice: ClusterSettings): void {
+  startCluster(choice: ClusterSettings): void {
     this.#load(
-      clusterSetupCommands(choice).map((text): Item => ({ kind: 'command', text })),
+      clusterSetupCommands(choice).map((text): ScriptItem => ({ kind: 'command', text })),
       true,
     );
     this.changed();
   }
 
   /** Opens a story at its first paragraph, or after `item` items. */
-  tell(story: NamedStory, item: number | null = null): void {
+  openStory(story: NamedStory, item: number | null = null): void {
     this.#attempt(() => {
-      this.#load(readScript(story.text), false);
+      this.#load(parseScript(story.text), false);
       this.story = story;
       if (item === null) this.#beginStory();
       else this.session.goTo({ item, moment: END });
@@ -168,7 +168,7 @@ export class ExpertState {
     const loadId = ++this.#loadCount;
     const isCurrent = () => this.#loadCount === loadId;
     try {
-      const items = readScript(text);
+      const items = parseScript(text);
       const session = new StorySession(items);
       await this.#replays.play(session, isCurrent);
       if (!isCurrent()) return false;
@@ -183,26 +183,26 @@ export class ExpertState {
   }
 
   /** Loads the starting position of a goal. */
-  aimAt(goal: Goal): void {
-    this.#load(readScript(goal.story), true);
+  loadGoal(goal: Goal): void {
+    this.#load(parseScript(goal.story), true);
     this.goal = goal;
     this.hintsShown = 0;
     this.changed();
   }
 
   /** The value to submit, quoted for a story command: the user's input, or a default. */
-  get wanted(): string {
+  get valueToSubmit(): string {
     const defaultValue = this.stage?.isStore === true ? DEFAULT_COMMAND : DEFAULT_VALUE;
-    return this.value.trim() === '' ? defaultValue : escapeStoryValue(this.value.trim());
+    return this.inputText.trim() === '' ? defaultValue : escapeStoryValue(this.inputText.trim());
   }
 
   /** Executes a command. If it fails, shows the error and changes nothing. */
-  act(command: string, whenDone = () => {}): void {
+  runCommand(command: string, whenDone = () => {}): void {
     this.menu = null;
     // After going back in time, the earlier commands must be replayed first.
-    this.#replays.whenPrepared(this.session, null, () => {
+    this.#replays.afterReplay(this.session, null, () => {
       const eventsBefore = this.session.moment.events;
-      this.session.do(command);
+      this.session.execute(command);
       whenDone();
       // A command can change the configuration too, for example by breaking a rule.
       const choice = parseClusterSettings(this.session.script);
@@ -212,16 +212,16 @@ export class ExpertState {
   }
 
   /** Executes the text in the value field as a story command. */
-  actAsTyped(): void {
-    this.act(this.value.trim(), () => {
-      this.value = this.choice.store ? DEFAULT_COMMAND : DEFAULT_VALUE;
+  runInputAsCommand(): void {
+    this.runCommand(this.inputText.trim(), () => {
+      this.inputText = this.choice.store ? DEFAULT_COMMAND : DEFAULT_VALUE;
     });
   }
 
   /** Puts a command into the value field, for the user to edit and run. */
-  compose(command: string): void {
+  prefillCommand(command: string): void {
     this.menu = null;
-    this.value = command;
+    this.inputText = command;
     this.notice = 'edit the command in the value field, then press "as a command"';
     this.changed();
     setTimeout(() => document.getElementById('value')?.focus());
@@ -246,7 +246,7 @@ export class ExpertState {
 
   /** Goes back by one moment. */
   back(): void {
-    this.#replays.giveUp(); // cancels a replay in progress
+    this.#replays.cancel(); // cancels a replay in progress
     this.menu = null;
     this.pause();
     const { item, moment } = this.session.place;
@@ -256,8 +256,8 @@ export class ExpertState {
   }
 
   /** Advances time to the next timer that has a visible effect. */
-  nextTimer(): void {
-    this.#replays.whenPrepared(this.session, null, () => {
+  waitForTimer(): void {
+    this.#replays.afterReplay(this.session, null, () => {
       const eventsBefore = this.session.moment.events;
       waitForTimer(this.session);
       this.#checkStops(eventsBefore);
@@ -267,8 +267,8 @@ export class ExpertState {
   undo(): void {
     this.menu = null;
     this.pause();
-    // `undone` is the branch to which the undo returns, if any.
-    this.#replays.whenPrepared(this.session, this.session.undone, () => {
+    // `undoTarget` is the branch to which the undo returns, if any.
+    this.#replays.afterReplay(this.session, this.session.undoTarget, () => {
       if (!this.session.undo()) this.notice = 'there is nothing to undo';
     });
   }
@@ -304,7 +304,7 @@ export class ExpertState {
   backToStory(): void {
     const { story } = this;
     if (story === null) return;
-    const script = readScript(story.text);
+    const script = parseScript(story.text);
     const commonLength = commonPrefixLength(script, this.session.script);
     this.switchTo({ script, place: { item: commonLength, moment: END } });
   }
@@ -313,12 +313,12 @@ export class ExpertState {
   switchTo(branch: Branch): void {
     this.menu = null;
     this.pause();
-    this.#replays.whenPrepared(this.session, branch, () => {
+    this.#replays.afterReplay(this.session, branch, () => {
       this.session.switchTo(branch);
       this.#adaptToCluster();
       // Drop the goal if the branch has a different cluster, in which it might be trivial.
       const goalSettings =
-        this.goal === null ? null : parseClusterSettings(readScript(this.goal.story));
+        this.goal === null ? null : parseClusterSettings(parseScript(this.goal.story));
       if (goalSettings !== null && !isSameCluster(goalSettings, this.choice)) this.goal = null;
     });
   }
@@ -326,13 +326,13 @@ export class ExpertState {
   /** Whether the user's run has diverged from the loaded story. */
   get isOffStory(): boolean {
     if (this.story === null) return false;
-    const script = readScript(this.story.text);
+    const script = parseScript(this.story.text);
     const { length } = this.session.script;
     return length !== script.length || commonPrefixLength(script, this.session.script) < length;
   }
 
-  goTo(place: Place): void {
-    this.#replays.giveUp();
+  goTo(place: Position): void {
+    this.#replays.cancel();
     this.menu = null;
     this.pause();
     this.#attempt(() => this.session.goTo(place));
@@ -351,7 +351,7 @@ export class ExpertState {
    */
   goToTurn(turn: string): void {
     const last = this.session.allEvents.findLastIndex((event) => turnKey(event) === turn);
-    const place = last < 0 ? null : this.session.placeOf(last);
+    const place = last < 0 ? null : this.session.positionOfEvent(last);
     if (place !== null) this.goTo(place);
   }
 
@@ -381,8 +381,8 @@ export class ExpertState {
 
   /** Opens the dialog that shows a URL for this run. */
   async share(): Promise<void> {
-    const story = writeScript(this.session.done()); // `done`: the items executed so far
-    readScript(story); // throws if the story could not be opened again
+    const story = formatScript(this.session.executedItems()); // `done`: the items executed so far
+    parseScript(story); // throws if the story could not be opened again
     const fragment = await encodeStoryFragment(story);
     this.dialog = 'share';
     this.dialogText = `${location.href.split('#')[0]}#${fragment}`;
@@ -390,20 +390,20 @@ export class ExpertState {
   }
 
   /** Opens the dialog that shows the run as a story. */
-  copy(): void {
+  showRunAsStory(): void {
     this.#attempt(() => {
-      this.dialogText = this.session.story();
+      this.dialogText = this.session.toStory();
       this.dialog = 'copy';
     });
   }
 
   /** Shows an error, or any other value, as a notice. */
   say(error: unknown): void {
-    this.show({ notice: error instanceof Error ? error.message : String(error) });
+    this.update({ notice: error instanceof Error ? error.message : String(error) });
   }
 
   /** Updates the view state, and renders the page. */
-  show(values: Partial<ExpertState>): void {
+  update(values: Partial<ExpertState>): void {
     Object.assign(this, values);
     this.changed();
   }
@@ -418,18 +418,18 @@ export class ExpertState {
       void this.paste(route.text);
       return;
     }
-    if (route.kind === 'free') return this.begin(this.choice);
+    if (route.kind === 'free') return this.startCluster(this.choice);
     const { kind, name } = route;
     const goal = GOALS.find((candidate) => candidate.name === name);
-    const broken = findBreak(name);
+    const broken = findBug(name);
     const story = this.stories.find((candidate) => candidate.name === name);
-    if (kind === 'goal' && goal !== undefined) this.aimAt(goal);
-    else if (kind === 'break' && broken !== null) this.begin({ ...this.choice, broken });
-    else if (kind === 'at' && story !== undefined) this.tell(story, route.item);
+    if (kind === 'goal' && goal !== undefined) this.loadGoal(goal);
+    else if (kind === 'break' && broken !== null) this.startCluster({ ...this.choice, broken });
+    else if (kind === 'at' && story !== undefined) this.openStory(story, route.item);
     else throw new Error(`there is no ${kind === 'at' ? 'story' : kind} named "${name}"`);
   }
 
-  #load(items: readonly Item[], playToEnd: boolean): void {
+  #load(items: readonly ScriptItem[], playToEnd: boolean): void {
     this.#loadCount += 1;
     const session = new StorySession(items, true);
     if (playToEnd) session.goTo({ item: items.length, moment: END });
@@ -438,12 +438,12 @@ export class ExpertState {
 
   /** Replaces the session. Of the old one, only the user's own runs are kept, as branches. */
   #setSession(session: StorySession): void {
-    this.#replays.giveUp();
+    this.#replays.cancel();
     this.search.stop(); // its result would replace the new session
     this.pause();
-    session.inherit(this.session);
+    session.inheritUserRuns(this.session);
     this.session = session;
-    this.isDrawnFar = false;
+    this.showsMoreDiagramRows = false;
     this.story = null;
     this.goal = null;
     this.menu = null;
@@ -455,10 +455,10 @@ export class ExpertState {
   #adaptToCluster(): void {
     const { session } = this;
     this.choice = parseClusterSettings(session.script) ?? this.choice;
-    const isUntouched = this.value === DEFAULT_VALUE || this.value === DEFAULT_COMMAND;
-    if (isUntouched) this.value = this.choice.store ? DEFAULT_COMMAND : DEFAULT_VALUE;
-    this.hidden = { ...this.hidden, servers: new Set() };
-    this.linesOf = null;
+    const isUntouched = this.inputText === DEFAULT_VALUE || this.inputText === DEFAULT_COMMAND;
+    if (isUntouched) this.inputText = this.choice.store ? DEFAULT_COMMAND : DEFAULT_VALUE;
+    this.diagramFilter = { ...this.diagramFilter, servers: new Set() };
+    this.terminalServerFilter = null;
   }
 
   #playNext(): void {
@@ -476,24 +476,24 @@ export class ExpertState {
     if (this.isPlaying) this.#timer = setTimeout(() => this.#playNext(), waitMs);
   }
 
-  #runAutopilot(stage: Stage): void {
+  #runAutopilot(stage: ClusterSnapshot): void {
     const commands = this.#autopilot.next(stage);
     if (commands.length === 0) this.pause();
-    for (const command of commands) this.session.do(command);
+    for (const command of commands) this.session.execute(command);
   }
 
   /**
-   * Pauses automatic play if an event after the first `eventsBefore` matches one of `stops`. On a
+   * Pauses automatic play if an event after the first `eventsBefore` matches one of `stopConditions`. On a
    * violation, also goes back to the moment at which it happened.
    */
   #checkStops(eventsBefore: number): void {
     const { session } = this;
-    const stopped = findStopEvent(session.events.slice(eventsBefore), this.stops);
+    const stopped = findStopEvent(session.events.slice(eventsBefore), this.stopConditions);
     if (stopped !== null && this.isPlaying) {
       this.pause();
       this.notice = `stopped: ${stopped.stop} at ${stopped.server}`;
     }
-    const violationPlace = this.stops.has('violation')
+    const violationPlace = this.stopConditions.has('violation')
       ? firstViolation(session, eventsBefore)
       : null;
     if (violationPlace !== null) {

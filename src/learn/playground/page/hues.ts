@@ -1,9 +1,9 @@
 /// <reference lib="dom" />
 /** The servers' colours, which are the same as in the space-time diagram. */
-import { MAX_HUES, variablePaints } from '../../diagram/palette.ts';
+import { cssVariablePalette, MAX_HUES } from '../../diagram/palette.ts';
 
 /** The palette, as references to CSS variables that follow the theme. */
-export const PAINTS = variablePaints();
+export const PALETTE = cssVariablePalette();
 
 type ServerList = readonly { readonly uid: string }[];
 
@@ -21,14 +21,14 @@ function hueIndex(servers: ServerList, uid: string): number {
 
 /** Returns a server's CSS colour. Servers beyond the first few share a neutral one. */
 export function hueOf(servers: ServerList, uid: string): string {
-  return PAINTS.hue(hueIndex(servers, uid));
+  return PALETTE.hue(hueIndex(servers, uid));
 }
 
 /** Returns CSS variables for a server's colour, its pale variant, and the text colour on it. */
 export function hueVariables(servers: ServerList, uid: string): string {
   const index = hueIndex(servers, uid);
-  const hue = PAINTS.hue(index);
-  const pale = PAINTS.pale(index);
-  const onHue = PAINTS.onHue(index);
+  const hue = PALETTE.hue(index);
+  const pale = PALETTE.pale(index);
+  const onHue = PALETTE.onHue(index);
   return `--hue:${hue};--pale:${pale};--onHue:${onHue}`;
 }

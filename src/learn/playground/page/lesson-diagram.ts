@@ -3,16 +3,16 @@
  * Renders the simplified space-time diagram beside the stage of a lesson. Time runs downwards.
  *
  * The stage is the picture of the cluster. In the diagram, each server has a vertical lane. A row
- * is one thing that a server did, and its `words` are its caption. `h` and `s` create HTML and SVG
+ * is one thing that a server did, and its `words` are its caption. `h` and `svgElement` create HTML and SVG
  * elements.
  */
 import { measureText } from '../../diagram/text.ts';
 import type { Point, Size } from '../geometry.ts';
-import { buildSketch, type SketchLine, type SketchRow } from '../sketch.ts';
-import type { Flight, Stage } from '../stage.ts';
+import { buildSketch, type SketchArrow, type SketchRow } from '../sketch.ts';
+import type { ClusterSnapshot, InFlightMessage } from '../stage.ts';
 import type { StorySession } from '../story-session.ts';
-import { h, s } from './dom.ts';
-import { hueOf, PAINTS } from './hues.ts';
+import { h, svgElement } from './dom.ts';
+import { hueOf, PALETTE } from './hues.ts';
 
 const ROW_PX = 30;
 const HEAD_PX = 44;
@@ -27,7 +27,7 @@ const FIRST_PHASE_TYPES = ['prepare', 'promise', 'nack', 'pre_accept', 'pre_acce
 /** Renders as many of the latest rows as fit. */
 export function lessonDiagramView(
   { stage, events }: Pick<StorySession, 'stage' | 'events'>,
-  next: Flight | null,
+  next: InFlightMessage | null,
   { width, height }: Size,
 ): Node[] {
   if (stage === null) return [];
@@ -40,9 +40,15 @@ export function lessonDiagramView(
   const heads = stage.uids.flatMap((uid, index) => {
     const x = xOf(uid);
     return [
-      s('line', { x1: x, x2: x, y1: HEAD_PX - 10, y2: bottomY + ROW_PX / 2, class: 'lane' }),
-      s('circle', { cx: x, cy: 18, r: 13, fill: hueOf(stage.cards, uid) }),
-      s('text', { x, y: 23, class: 'head', fill: PAINTS.onHue(index) }, uid),
+      svgElement('line', {
+        x1: x,
+        x2: x,
+        y1: HEAD_PX - 10,
+        y2: bottomY + ROW_PX / 2,
+        class: 'lane',
+      }),
+      svgElement('circle', { cx: x, cy: 18, r: 13, fill: hueOf(stage.cards, uid) }),
+      svgElement('text', { x, y: 23, class: 'head', fill: PALETTE.onHue(index) }, uid),
     ];
   });
   const earlierLabelProps = {
@@ -53,7 +59,7 @@ export function lessonDiagramView(
   };
   const elements = [
     ...heads,
-    firstRow === 0 ? null : s('text', earlierLabelProps, `↑ ${firstRow} earlier`),
+    firstRow === 0 ? null : svgElement('text', earlierLabelProps, `↑ ${firstRow} earlier`),
     ...lines
       .filter(({ fromRow }) => fromRow >= firstRow)
       .flatMap((line) => arrowView(stage, line, xOf, yOf, bottomY)),
@@ -69,13 +75,13 @@ export function lessonDiagramView(
   const viewBox = `0 0 ${width} ${height}`;
   return [
     h('h3', 'Time runs downwards'),
-    s('svg', { viewBox, role: 'img', 'aria-label': label }, ...elements),
+    svgElement('svg', { viewBox, role: 'img', 'aria-label': label }, ...elements),
   ];
 }
 
 function arrowView(
-  stage: Stage,
-  { type, from, to, owner, fromRow, toRow }: SketchLine,
+  stage: ClusterSnapshot,
+  { type, from, to, owner, fromRow, toRow }: SketchArrow,
   xOf: (uid: string) => number,
   yOf: (row: number) => number,
   bottomY: number,
@@ -93,14 +99,18 @@ function arrowView(
   // Curve an arrow that crosses a lane, so that it does not seem to end there.
   const crossesLane = Math.abs(stage.uids.indexOf(from) - stage.uids.indexOf(to)) > 1;
   const pathCommand = crossesLane ? `Q${x1 + (x2 - x1) * 0.7} ${y1 + (y2 - y1) * 0.3} ` : 'L';
-  const line = s('path', { d: `M${x1} ${y1}${pathCommand}${x2} ${y2}`, class: kind, stroke: hue });
+  const line = svgElement('path', {
+    d: `M${x1} ${y1}${pathCommand}${x2} ${y2}`,
+    class: kind,
+    stroke: hue,
+  });
   if (!isNext) return [line];
   const isRight = x2 > xOf(stage.uids.at(-1) ?? '') * LABEL_FLIP_FRACTION;
   const here = { x: isRight ? x2 - 10 : x2 + 10, y: y2 };
   return [
     line,
     ...labelView('you are here', here, isRight, 'here'),
-    s('circle', { cx: x2, cy: y2, r: 5, fill: hue }),
+    svgElement('circle', { cx: x2, cy: y2, r: 5, fill: hue }),
   ];
 }
 
@@ -116,13 +126,13 @@ function labelView(text: string, { x, y }: Point, isOnLeft: boolean, kind: strin
   const left = isOnLeft ? x - width + 2 : x - 2;
   const anchor = isOnLeft ? 'end' : 'start';
   return [
-    s('rect', { x: left, y: y - 7, width, height: 14, class: 'ground' }),
-    s('text', { x, y: y + 4, 'text-anchor': anchor, class: kind }, text),
+    svgElement('rect', { x: left, y: y - 7, width, height: 14, class: 'ground' }),
+    svgElement('text', { x, y: y + 4, 'text-anchor': anchor, class: kind }, text),
   ];
 }
 
 function rowView(
-  stage: Stage,
+  stage: ClusterSnapshot,
   { uid, words, kind }: SketchRow,
   { x, y }: Point,
   width: number,
@@ -130,16 +140,21 @@ function rowView(
   const hue = hueOf(stage.cards, uid);
   const mark =
     kind === 'accepts'
-      ? s('rect', {
+      ? svgElement('rect', {
           x: x - 6,
           y: y - 6,
           width: 12,
           height: 12,
           rx: 2,
-          fill: PAINTS.pale(stage.uids.indexOf(uid)),
+          fill: PALETTE.pale(stage.uids.indexOf(uid)),
           stroke: hue,
         })
-      : s('circle', { cx: x, cy: y, r: 4, fill: kind === 'trouble' ? 'var(--trouble)' : hue });
+      : svgElement('circle', {
+          cx: x,
+          cy: y,
+          r: 4,
+          fill: kind === 'trouble' ? 'var(--trouble)' : hue,
+        });
   // If the label does not fit to the right of the lane, put it on the left if it fits there.
   const textWidth = estimateTextWidth(words, kind === 'chosen');
   const isOnLeft = x + 14 + textWidth > width && x - 12 - textWidth >= 0;

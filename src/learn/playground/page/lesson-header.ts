@@ -3,7 +3,7 @@
 import { bookLinkView } from './book.ts';
 import { button, toggleTheme } from './controls.ts';
 import { h } from './dom.ts';
-import type { Lessons } from './lessons.ts';
+import type { LessonsState } from './lessons.ts';
 
 /** A button that leads to another view. */
 export interface NavigationButton {
@@ -12,13 +12,13 @@ export interface NavigationButton {
 }
 
 export function lessonHeaderView(
-  app: Lessons,
+  app: LessonsState,
   navigation: NavigationButton,
   share: () => void,
 ): Node[] {
   const progressDots = app.stories.map((_, index) => {
     if (index === app.index) return h('i', { class: 'here' });
-    return h('i', { class: app.isDone(index) ? 'done' : '' });
+    return h('i', { class: app.isCompleted(index) ? 'done' : '' });
   });
   const options = app.stories.map(({ text }, index) => {
     const title = `Lesson ${index + 1} of ${app.stories.length}: ${parseTitle(text)}`;
@@ -40,8 +40,8 @@ export function lessonHeaderView(
         { 'data-key': 'lesson', 'aria-label': 'lesson', onchange: onSelect },
         inventOption,
         ...options,
-        // `isOwn` is false if the page shows a run that a user has shared.
-        app.isOwn ? null : h('option', { selected: true, disabled: true }, 'A shared run'),
+        // `isBuiltIn` is false if the page shows a run that a user has shared.
+        app.isBuiltIn ? null : h('option', { selected: true, disabled: true }, 'A shared run'),
       ),
       h('span.pips', { 'aria-hidden': 'true' }, ...progressDots),
     ),

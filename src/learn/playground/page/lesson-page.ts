@@ -3,7 +3,7 @@
  * The page of the lessons: a text, a stage, and a main button that names the next step.
  *
  * The stage is the picture of the cluster. `app` is the state of the lessons. It shows one of the
- * project's lessons (`isOwn`), or a run that a user has shared. Its `address` names the lesson and
+ * project's lessons (`isBuiltIn`), or a run that a user has shared. Its `stepId` names the lesson and
  * the step, such as `orphan:3`.
  */
 
@@ -16,7 +16,7 @@ import { sizeOf } from './lengths.ts';
 import { lessonDiagramView } from './lesson-diagram.ts';
 import { lessonHeaderView } from './lesson-header.ts';
 import { lessonTextView } from './lesson-text.ts';
-import { Lessons } from './lessons.ts';
+import { LessonsState } from './lessons.ts';
 import { MessageAnimator } from './message-animator.ts';
 import { openShareDialog } from './share-dialog.ts';
 import { drawStage } from './stage-view.ts';
@@ -33,7 +33,7 @@ export interface LessonPageCallbacks {
 }
 
 export class LessonPage {
-  readonly app: Lessons;
+  readonly app: LessonsState;
   readonly #callbacks: LessonPageCallbacks;
   readonly #stage: HTMLElement;
   readonly #motion: MessageAnimator;
@@ -46,18 +46,18 @@ export class LessonPage {
     this.#callbacks = callbacks;
     this.#stage = elementById('lesson-stage');
     this.#motion = new MessageAnimator(this.#stage);
-    this.app = new Lessons(stories, this.#motion, () => this.render());
+    this.app = new LessonsState(stories, this.#motion, () => this.render());
   }
 
   render(): void {
     const { app } = this;
     // Keep the text unchanged while a series of messages is animated.
-    if (app.isStreaming) return this.#renderStage();
+    if (app.isAnimatingSeries) return this.#renderStage();
     const { shown } = this.#callbacks;
     document.body.dataset['mode'] = 'lessons';
     shown();
     const navigation = { label: 'Free play', act: this.#callbacks.playFreely };
-    const description = `This URL opens ${app.isOwn ? 'this step of the lesson' : 'this run'}.`;
+    const description = `This URL opens ${app.isBuiltIn ? 'this step of the lesson' : 'this run'}.`;
     replaceContent(
       elementById('lesson-top'),
       ...lessonHeaderView(app, navigation, () => openShareDialog(location.href, description)),
@@ -77,18 +77,21 @@ export class LessonPage {
       const buttonProps = { 'data-key': 'letter', tabindex: -1, title: 'deliver it' };
       // A `calm` stage shows only the next message in full. A click on it delivers it.
       drawStage(this.#stage, scene, 'calm', {
-        message: () => ({ ...buttonProps, onclick: () => app.press() }),
+        message: () => ({ ...buttonProps, onclick: () => app.advance() }),
       });
     }
     const diagram = elementById('lesson-time');
-    replaceContent(diagram, ...lessonDiagramView(app.lesson.session, app.next, sizeOf(diagram)));
-    this.#motion.appear();
+    replaceContent(
+      diagram,
+      ...lessonDiagramView(app.lesson.session, app.nextMessage, sizeOf(diagram)),
+    );
+    this.#motion.animateSend();
   }
 
   /** Updates the URL. The browser's history gets one entry per lesson, not one per step. */
   #updateUrl(): void {
-    if (!this.app.isOwn) return; // the URL of a shared run already contains the whole run
-    const fragment = `#lesson=${this.app.address}`;
+    if (!this.app.isBuiltIn) return; // the URL of a shared run already contains the whole run
+    const fragment = `#lesson=${this.app.stepId}`;
     const withoutStep = (hash: string) => hash.split(':')[0];
     // Replace a URL that the user opened directly, or the Back button would lead to it again.
     // The pattern matches the URLs of an exercise, of a shared run, and of free play.
@@ -102,13 +105,13 @@ export class LessonPage {
   }
 
   /** Handles a key press. Returns false if the key has no function here. */
-  press(event: KeyboardEvent): boolean {
+  handleKey(event: KeyboardEvent): boolean {
     const { app } = this;
     const direction = navigationDirection(event);
     const answer = Number(event.key) - 1;
     if (direction === 'on') this.#advance();
     else if (direction === 'back') app.back();
-    else if (app.lesson.page.asked?.answers[answer] !== undefined) app.choose(answer);
+    else if (app.lesson.page.asked?.answers[answer] !== undefined) app.selectAnswer(answer);
     else return false;
     return true;
   }
@@ -118,25 +121,25 @@ export class LessonPage {
     const { app } = this;
     const followUp = LESSON_FOLLOW_UPS[lessonSlug(app.name)];
     if (app.lesson.isOver && followUp !== undefined) this.#callbacks.tryGoal(followUp.goal);
-    else app.press();
+    else app.advance();
   }
 
   #stepsView(): Node[] {
     const { app } = this;
     const { lesson } = app;
-    const next = app.isOwn ? 'Try the exercise' : 'Learn how it works';
+    const next = app.isBuiltIn ? 'Try the exercise' : 'Learn how it works';
     // `asked` is the question on this page.
     const isSkipped = lesson.page.asked !== null && lesson.answer === null;
     const step = isSkipped ? 'Show me' : formatStepLabel(lesson.nextCommands);
     const label = lesson.isOver ? next : step;
-    const isFirst = lesson.pressed === 0;
+    const isFirst = lesson.stepIndex === 0;
     return [
       button('◀ Back', 'lesson-back', () => app.back(), { disabled: isFirst, title: 'left arrow' }),
       button(`${label} ▶`, 'press', () => this.#advance(), {
         class: 'strong',
         title: 'right arrow',
       }),
-      stepsView(lesson.pressed, lesson.presses),
+      stepsView(lesson.stepIndex, lesson.stepCount),
       button(`Terminal lines ${app.areLinesShown ? '▾' : '▴'}`, 'lines', () => app.toggleLines(), {
         'aria-expanded': app.areLinesShown ? 'true' : 'false',
       }),
@@ -155,7 +158,7 @@ export class LessonPage {
 
   /** Scrolls to the top when the text has changed. */
   #scrollToTopIfNew(): void {
-    const step = this.app.address;
+    const step = this.app.stepId;
     if (step === this.#shownStep) return;
     this.#shownStep = step;
     elementById('lesson-text').scrollTop = 0;

@@ -11,17 +11,17 @@ import { LESSON_FOLLOW_UPS, lessonSlug } from '../lesson-follow-ups.ts';
 import { quorumAttempts } from '../quorum-attempts.ts';
 import { EMPTY_SCENE } from '../scene.ts';
 import { bookReferenceView } from './book.ts';
-import { coloured as colouredIn } from './coloured.ts';
+import { colouredTextView as colouredIn } from './coloured.ts';
 import { button } from './controls.ts';
 import { h, type Props } from './dom.ts';
-import type { Lessons } from './lessons.ts';
+import type { LessonsState } from './lessons.ts';
 
 /** Renders text with each value in its colour. */
-function coloured(app: Lessons, text: string): HTMLElement {
+function coloured(app: LessonsState, text: string): HTMLElement {
   return colouredIn(app.scene ?? EMPTY_SCENE, text);
 }
 
-export function lessonTextView(app: Lessons): (Node | null)[] {
+export function lessonTextView(app: LessonsState): (Node | null)[] {
   const { lesson } = app;
   const { heading, paragraphs, asked: question } = lesson.page;
   return [
@@ -36,7 +36,7 @@ export function lessonTextView(app: Lessons): (Node | null)[] {
   ];
 }
 
-function questionView(app: Lessons, { text, answers }: PageQuestion): HTMLElement {
+function questionView(app: LessonsState, { text, answers }: PageQuestion): HTMLElement {
   const chosen = app.lesson.answer;
   return h(
     'div',
@@ -53,7 +53,7 @@ function questionView(app: Lessons, { text, answers }: PageQuestion): HTMLElemen
           type: 'button',
           'data-key': `answer ${index + 1}`,
           'aria-pressed': chosen === index ? 'true' : 'false',
-          onclick: () => app.choose(index),
+          onclick: () => app.selectAnswer(index),
         },
         coloured(app, answer.text),
       ),
@@ -63,7 +63,7 @@ function questionView(app: Lessons, { text, answers }: PageQuestion): HTMLElemen
 }
 
 /** Renders all quorums side by side, to show that each has a server that reports the value. */
-function quorumsView(app: Lessons): HTMLElement | null {
+function quorumsView(app: LessonsState): HTMLElement | null {
   const quorums = quorumAttempts(app.scene ?? EMPTY_SCENE, app.lesson.session.events);
   if (quorums.length === 0) return null;
   // `isNow` marks the quorum that has promised in the current round.
@@ -78,7 +78,7 @@ function quorumsView(app: Lessons): HTMLElement | null {
 }
 
 /** Renders whether the user's answer was right, with the explanation. */
-function verdictView(app: Lessons, verdict: Verdict | null): HTMLElement | null {
+function verdictView(app: LessonsState, verdict: Verdict | null): HTMLElement | null {
   if (verdict === null) return null;
   const { chosen, right } = verdict;
   if (chosen?.isRight === true) {
@@ -100,7 +100,7 @@ function verdictView(app: Lessons, verdict: Verdict | null): HTMLElement | null 
   );
 }
 
-function followUpView(app: Lessons): HTMLElement | null {
+function followUpView(app: LessonsState): HTMLElement | null {
   const followUp = LESSON_FOLLOW_UPS[lessonSlug(app.name)];
   const goal = GOALS.find(({ name }) => name === followUp?.goal);
   if (followUp === undefined || goal === undefined) return null;

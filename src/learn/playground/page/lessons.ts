@@ -3,16 +3,16 @@
  * The state of the lessons, and all actions that the user can take in them.
  *
  * A lesson is a story (a script for the simulator) that advances by one step with each press of the
- * main button. The stage is the picture of the cluster, a `Scene` is its data, and a `Flight` is a
+ * main button. The stage is the picture of the cluster, a `Scene` is its data, and a `InFlightMessage` is a
  * message in flight.
  */
 
-import { type Arrival, Lesson } from '../lesson.ts';
-import { firstDeliveredFlight } from '../lesson-commands.ts';
+import { type Delivery, Lesson } from '../lesson.ts';
+import { firstDeliveredMessage } from '../lesson-commands.ts';
 import { lessonSlug } from '../lesson-follow-ups.ts';
 import type { Scene } from '../scene.ts';
 import { buildScene } from '../scene-of-run.ts';
-import type { Flight } from '../stage.ts';
+import type { InFlightMessage } from '../stage.ts';
 import type { NamedStory } from './expert-state.ts';
 import type { MessageAnimator } from './message-animator.ts';
 import { readStorage, writeStorage } from './storage.ts';
@@ -28,7 +28,7 @@ const MIN_ANIMATION_MS = 70;
 /** The `index` of a lesson that is not one of the project's, such as a shared run. */
 const SHARED_RUN_INDEX = -1;
 
-export class Lessons {
+export class LessonsState {
   readonly stories: readonly NamedStory[];
   lesson: Lesson;
   /** The index of the open lesson in `stories`. */
@@ -45,7 +45,7 @@ export class Lessons {
   #queuedPresses = 0;
   #hasBegun = false;
   /** The delivery that is being animated, or null. */
-  #arriving: Arrival | null = null;
+  #arriving: Delivery | null = null;
   #isStreaming = false;
 
   constructor(stories: readonly NamedStory[], motion: MessageAnimator, onChange: () => void) {
@@ -65,20 +65,20 @@ export class Lessons {
   }
 
   /** The message that arrives next, or null if the next step is not a delivery. */
-  get next(): Flight | null {
+  get nextMessage(): InFlightMessage | null {
     const { session, nextCommands } = this.lesson;
-    return this.#arriving?.flight ?? firstDeliveredFlight(nextCommands, session.stage);
+    return this.#arriving?.flight ?? firstDeliveredMessage(nextCommands, session.stage);
   }
 
   /** The scene on the stage, or null if there is no cluster yet. */
   get scene(): Scene | null {
-    const scene = buildScene(this.lesson.session, this.next);
+    const scene = buildScene(this.lesson.session, this.nextMessage);
     // Hide the word "quorum" (the scene's field `enough`) until the first lesson has introduced it.
-    const hidesQuorum = this.index === 0 && !this.lesson.hasTold('quorum');
+    const hidesQuorum = this.index === 0 && !this.lesson.hasMentioned('quorum');
     return hidesQuorum && scene !== null ? { ...scene, enough: '' } : scene;
   }
 
-  isDone(index: number): boolean {
+  isCompleted(index: number): boolean {
     return this.#completed.has(lessonSlug(this.stories[index]?.name ?? ''));
   }
 
@@ -87,24 +87,24 @@ export class Lessons {
     const story = this.stories[index];
     if (story === undefined) return;
     this.#hasBegun = true;
-    this.stay();
+    this.cancelAnimation();
     this.index = index;
     this.lesson = new Lesson(story.text);
     this.goTo(pressed);
   }
 
   /** Selects the lesson that an exercise belongs to, at its end, unless it is already open. */
-  finish(index: number): void {
+  selectAtEnd(index: number): void {
     const story = this.stories[index];
     if (story === undefined || index === this.index) return;
     this.index = index;
     this.lesson = new Lesson(story.text);
-    this.lesson.goTo(this.lesson.presses);
+    this.lesson.goTo(this.lesson.stepCount);
   }
 
   /** Opens a run that another user has shared, as a lesson. */
-  openTale(story: string): void {
-    this.stay();
+  openSharedRun(story: string): void {
+    this.cancelAnimation();
     this.lesson = new Lesson(story);
     this.index = SHARED_RUN_INDEX;
     this.goTo(0);
@@ -120,15 +120,15 @@ export class Lessons {
   }
 
   /** Handles the main button: plays the next step, or opens the next lesson. */
-  press(): void {
+  advance(): void {
     if (this.#animationToken !== null) {
       this.#queuedPresses += 1;
-      return this.#motion.hurry();
+      return this.#motion.finishAnimation();
     }
     if (this.lesson.isOver) return this.open(this.index + 1);
     const token = Symbol('moving');
     this.#animationToken = token;
-    const { arrivals } = this.lesson;
+    const { nextDeliveries: arrivals } = this.lesson;
     const durationMs = Math.max(
       MIN_ANIMATION_MS,
       Math.min(MAX_ANIMATION_MS, STEP_MS / arrivals.length),
@@ -139,12 +139,12 @@ export class Lessons {
       // A second press skips the remaining animations.
       if (arrival === undefined || this.#queuedPresses > 0)
         return this.#finishStep(arrivals.length > 1);
-      const isShown = this.next?.name === arrival.flight.name && index === 0;
+      const isShown = this.nextMessage?.name === arrival.flight.name && index === 0;
       this.#arriving = arrival;
-      this.lesson.show(arrival);
+      this.lesson.showBeforeDelivery(arrival);
       this.#isStreaming = !isShown;
       if (!isShown) this.#onChange();
-      this.#motion.fly(durationMs, () => animateFrom(index + 1));
+      this.#motion.animateDelivery(durationMs, () => animateFrom(index + 1));
     };
     animateFrom(0);
   }
@@ -153,21 +153,21 @@ export class Lessons {
     // A press during a series of messages only skips the animation. A press during a single message
     // also plays the next step.
     const pressed = Math.max(0, this.#queuedPresses - (isSeries ? 1 : 0));
-    this.stay();
-    this.goTo(this.lesson.pressed + 1);
+    this.cancelAnimation();
+    this.goTo(this.lesson.stepIndex + 1);
     this.#queuedPresses = Math.max(0, pressed - 1);
-    if (pressed > 0) this.press();
+    if (pressed > 0) this.advance();
   }
 
   /** Undoes one press, even while it is still being animated. */
   back(): void {
-    if (this.#animationToken === null) return this.goTo(this.lesson.pressed - 1);
-    this.stay();
-    this.goTo(this.lesson.pressed);
+    if (this.#animationToken === null) return this.goTo(this.lesson.stepIndex - 1);
+    this.cancelAnimation();
+    this.goTo(this.lesson.stepIndex);
   }
 
   /** Cancels the step that is being animated. */
-  stay(): void {
+  cancelAnimation(): void {
     this.#animationToken = null;
     this.#isStreaming = false;
     this.#arriving = null;
@@ -180,14 +180,14 @@ export class Lessons {
     this.lesson.goTo(pressed);
     if (this.index !== SHARED_RUN_INDEX) {
       if (this.lesson.isOver) this.#saveCompleted();
-      writeStorage(OPEN_LESSON_STORAGE_KEY, this.address);
+      writeStorage(OPEN_LESSON_STORAGE_KEY, this.stepId);
     }
     this.#onChange();
   }
 
   /** Records the user's answer to the current question. */
-  choose(answer: number): void {
-    this.lesson.choose(answer);
+  selectAnswer(answer: number): void {
+    this.lesson.selectAnswer(answer);
     this.#onChange();
   }
 
@@ -208,28 +208,28 @@ export class Lessons {
 
   /** Returns to the open lesson, or to the one that was open on the user's last visit. */
   resume(): void {
-    if (this.#hasBegun && this.isOwn) return this.#onChange();
+    if (this.#hasBegun && this.isBuiltIn) return this.#onChange();
     const [name = '', pressed] = readStorage(OPEN_LESSON_STORAGE_KEY).split(':');
     const index = this.stories.findIndex((story) => lessonSlug(story.name) === name);
     if (index >= 0) return this.open(index, Number(pressed) || 0);
-    const next = this.stories.findIndex((_, position) => !this.isDone(position));
+    const next = this.stories.findIndex((_, position) => !this.isCompleted(position));
     if (this.#completed.size > 0 && next >= 0) this.open(next);
     else this.#onChange();
   }
 
   /** Whether a series of messages is being animated. The step's text appears after the last one. */
-  get isStreaming(): boolean {
+  get isAnimatingSeries(): boolean {
     return this.#isStreaming;
   }
 
   /** Whether the open lesson is one of the project's, and not a shared run. */
-  get isOwn(): boolean {
+  get isBuiltIn(): boolean {
     return this.index !== SHARED_RUN_INDEX;
   }
 
   /** The lesson and step as written in URLs and in `localStorage`, such as `orphan:3`. */
-  get address(): string {
-    return `${lessonSlug(this.name)}:${this.lesson.pressed}`;
+  get stepId(): string {
+    return `${lessonSlug(this.name)}:${this.lesson.stepIndex}`;
   }
 
   #saveCompleted(): void {

@@ -21,7 +21,7 @@ export class MessageAnimator {
    * Animates the next message into its receiver, and then calls `onArrival`. Skips the animation if
    * the user prefers reduced motion.
    */
-  fly(durationMs: number, onArrival: () => void): void {
+  animateDelivery(durationMs: number, onArrival: () => void): void {
     const message = this.#nextMessage;
     const to = this.#serverRect(message?.dataset['to']);
     if (message === null || to === null || prefersReducedMotion()) return onArrival();
@@ -35,12 +35,12 @@ export class MessageAnimator {
   }
 
   /** Finishes the running animation immediately. */
-  hurry(): void {
+  finishAnimation(): void {
     this.#animation?.finish();
   }
 
   /** Animates the next message out of its sender, if the message is new. */
-  appear(): void {
+  animateSend(): void {
     const message = this.#nextMessage;
     const text = message?.textContent ?? '';
     const isNew = text !== this.#lastText;

@@ -27,8 +27,8 @@ export class ReplayScheduler {
     this.#page = page;
   }
 
-  /** Cancels the pending `whenPrepared` call, if any. */
-  giveUp(): void {
+  /** Cancels the pending `afterReplay` call, if any. */
+  cancel(): void {
     this.#latestToken = Symbol('replay');
   }
 
@@ -36,10 +36,10 @@ export class ReplayScheduler {
    * Replays the commands that `action` depends on, and then calls it. This happens synchronously
    * unless the replay takes more than one slice.
    */
-  whenPrepared(session: StorySession, branch: Branch | null, action: () => void): void {
-    this.giveUp();
+  afterReplay(session: StorySession, branch: Branch | null, action: () => void): void {
+    this.cancel();
     const token = this.#latestToken;
-    const replay = session.prepare(branch);
+    const replay = session.replayInAdvance(branch);
     const runSlice = () => {
       if (this.#latestToken !== token) return;
       this.#page.attempt(() => {

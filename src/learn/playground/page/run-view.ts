@@ -4,7 +4,7 @@
  *
  * A turn is a server's handling of one message or timer. It has one row in the diagram, and
  * elements with the same `data-turn` are highlighted together. `app` is the page's state, and
- * `app.violated` has the events of the latest violation. `h` and `s` create HTML and SVG elements.
+ * `app.violated` has the events of the latest violation. `h` and `svgElement` create HTML and SVG elements.
  */
 
 import { buildDiagram } from '../../diagram/diagram.ts';
@@ -15,9 +15,9 @@ import { drawLaneHeaders, drawPatterns, drawRows } from '../../diagram/svg.ts';
 import { formatLabel } from '../../diagram/text.ts';
 import { turnKey } from '../labels.ts';
 import { button, checkbox } from './controls.ts';
-import { h, s, svgFromMarkup } from './dom.ts';
+import { h, svgElement, svgFromMarkup } from './dom.ts';
 import type { ExpertState } from './expert-state.ts';
-import { colouredServers, PAINTS } from './hues.ts';
+import { colouredServers, PALETTE } from './hues.ts';
 
 /** Only the end of a long run is shown. These are the limits for lines, rows and events. */
 const MAX_LINES = 300;
@@ -28,7 +28,7 @@ const MAX_EVENTS = 4_000;
 
 /** Renders the checkboxes that filter the diagram. */
 export function optionsView(app: ExpertState): Node[] {
-  const { kinds, servers } = app.hidden;
+  const { kinds, servers } = app.diagramFilter;
   const toggled = <T>(set: ReadonlySet<T>, item: T): ReadonlySet<T> => {
     const others = [...set].filter((other) => other !== item);
     return new Set(set.has(item) ? others : [...others, item]);
@@ -38,12 +38,12 @@ export function optionsView(app: ExpertState): Node[] {
     h('span', 'show'),
     ...ARROW_KINDS.map((kind) =>
       checkbox(`show ${kind}`, kind, !kinds.has(kind), () =>
-        app.show({ hidden: { kinds: toggled(kinds, kind), servers } }),
+        app.update({ diagramFilter: { kinds: toggled(kinds, kind), servers } }),
       ),
     ),
     ...(uids.length < 2 ? [] : uids).map((uid) =>
       checkbox(`show ${uid}`, uid, !servers.has(uid), () =>
-        app.show({ hidden: { kinds, servers: toggled(servers, uid) } }),
+        app.update({ diagramFilter: { kinds, servers: toggled(servers, uid) } }),
       ),
     ),
   ];
@@ -51,7 +51,7 @@ export function optionsView(app: ExpertState): Node[] {
 
 /** Renders the diagram for an available width of `availableWidthPx`. */
 export function diagramView(app: ExpertState, availableWidthPx: number): Node[] {
-  const { events: allEvents, stage, violations, beliefs } = app.session;
+  const { events: allEvents, stage, violations, wasMasterAfterEvent: beliefs } = app.session;
   if (stage === null || allEvents.length === 0) return [];
   const events = allEvents.slice(-MAX_EVENTS);
   const visibleViolations = violations.filter(
@@ -69,22 +69,22 @@ export function diagramView(app: ExpertState, availableWidthPx: number): Node[] 
     hued: colouredServers(stage.uids),
   };
   const unfiltered = buildDiagram(events, options);
-  const diagram = filterDiagram(unfiltered, app.hidden);
+  const diagram = filterDiagram(unfiltered, app.diagramFilter);
   const to = diagram.rows.length;
-  // `isDrawnFar`: the user has asked for more rows.
-  const maxRows = app.isDrawnFar ? MAX_ROWS : DEFAULT_MAX_ROWS;
+  // `showsMoreDiagramRows`: the user has asked for more rows.
+  const maxRows = app.showsMoreDiagramRows ? MAX_ROWS : DEFAULT_MAX_ROWS;
   const layout = layOut(diagram, { from: Math.max(1, to - maxRows + 1), to }, availableWidthPx);
   const width = Math.ceil(layout.width);
-  const head = drawLaneHeaders(layout, PAINTS);
-  const rows = drawRows(layout, PAINTS);
-  const legend = drawLegend(layout, PAINTS);
+  const head = drawLaneHeaders(layout, PALETTE);
+  const rows = drawRows(layout, PALETTE);
+  const legend = drawLegend(layout, PALETTE);
   const svg = svgFromMarkup('rows', width, Math.ceil(rows.height), rows.svg);
   svg.append(rowTargetsView(app, layout, width));
   const isTruncated = events.length < allEvents.length || layout.rows.length < to;
-  const patterns = drawPatterns(diagram, PAINTS);
-  const moreButton = app.isDrawnFar
+  const patterns = drawPatterns(diagram, PALETTE);
+  const moreButton = app.showsMoreDiagramRows
     ? null
-    : button('Draw more of it', 'draw-more', () => app.show({ isDrawnFar: true }));
+    : button('Draw more of it', 'draw-more', () => app.update({ showsMoreDiagramRows: true }));
   return [
     ...(isTruncated ? [h('p.quiet', 'Only the end of this long run is drawn. ', moreButton)] : []),
     svgFromMarkup('heads', width, Math.ceil(head.height), `${patterns}${head.svg}`),
@@ -96,7 +96,7 @@ export function diagramView(app: ExpertState, availableWidthPx: number): Node[] 
 /** Renders transparent rectangles over the diagram's rows, as targets for hovering and clicking. */
 function rowTargetsView(app: ExpertState, { rows }: Layout, width: number): SVGElement {
   const latest = app.session.events.at(-1);
-  const violatingTurns = app.violated.map(turnKey);
+  const violatingTurns = app.violationEvents.map(turnKey);
   const rowTurns = rows.map(({ row }) => (row.turn === null ? '' : `${row.uid} ${row.turn}`));
   // The latest turn may have no row: it has nothing to show, or is merged into a series.
   const latestHasRow = latest !== undefined && rowTurns.includes(turnKey(latest));
@@ -105,8 +105,8 @@ function rowTargetsView(app: ExpertState, { rows }: Layout, width: number): SVGE
     const turn = rowTurns[index] ?? '';
     const isCurrent = turn === currentTurn;
     // `late` describes a message that arrived too late to matter.
-    const tooltip = row.late === null ? null : s('title', row.late);
-    return s(
+    const tooltip = row.late === null ? null : svgElement('title', row.late);
+    return svgElement(
       'rect',
       {
         id: `row-${row.number}`,
@@ -126,7 +126,12 @@ function rowTargetsView(app: ExpertState, { rows }: Layout, width: number): SVGE
       tooltip,
     );
   });
-  const list = s('g', { role: 'listbox', tabindex: 0, 'data-key': 'rows', 'aria-label': 'rows' });
+  const list = svgElement('g', {
+    role: 'listbox',
+    tabindex: 0,
+    'data-key': 'rows',
+    'aria-label': 'rows',
+  });
   list.append(...targets);
   list.addEventListener('keydown', (event) => handleListKey(app, list, event));
   return list;
@@ -152,10 +157,10 @@ function scrollToRow(diagram: Element, element: Element): void {
 
 /** Renders the tabs that filter the terminal lines by server. */
 export function tabsView(app: ExpertState): Node[] {
-  // `linesOf` is the server whose lines are shown, or null for all.
+  // `terminalServerFilter` is the server whose lines are shown, or null for all.
   const tab = (label: string, uid: string | null) =>
-    button(label, `lines ${label}`, () => app.show({ linesOf: uid }), {
-      'aria-pressed': app.linesOf === uid ? 'true' : 'false',
+    button(label, `lines ${label}`, () => app.update({ terminalServerFilter: uid }), {
+      'aria-pressed': app.terminalServerFilter === uid ? 'true' : 'false',
     });
   return [tab('all servers', null), ...(app.stage?.uids ?? []).map((uid) => tab(uid, uid))];
 }
@@ -163,9 +168,11 @@ export function tabsView(app: ExpertState): Node[] {
 /** Renders the terminal lines, as the servers print them. */
 export function linesView(app: ExpertState): Node[] {
   const last = app.session.events.at(-1);
-  const violatingTurns = app.violated.map(turnKey);
+  const violatingTurns = app.violationEvents.map(turnKey);
   const isShown = (server: string | undefined) =>
-    app.linesOf === null || server === undefined || server === app.linesOf;
+    app.terminalServerFilter === null ||
+    server === undefined ||
+    server === app.terminalServerFilter;
   // A line's `stamp` names the server and the turn that printed it.
   const lines = app.session.lines.filter(({ stamp }) => isShown(stamp?.server)).slice(-MAX_LINES);
   return lines.map(({ text, stamp }, index) => {

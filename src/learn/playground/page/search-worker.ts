@@ -7,7 +7,7 @@
  * tries to return the failing run as a story: a script of simulator commands that the page can
  * replay.
  */
-import { findBreak } from '../../simulation/broken/all.ts';
+import { findBug } from '../../simulation/broken/all.ts';
 import { type FoundViolation, trySeed } from '../find-violation.ts';
 import { startWorker } from './worker.ts';
 
@@ -43,7 +43,7 @@ export function startViolationSearch(
 
 /** Runs the search inside the worker, and posts its progress to the page. */
 export function runViolationSearch(name: string): void {
-  const broken = findBreak(name);
+  const broken = findBug(name);
   const report = (progress: SearchProgress) => postMessage(progress);
   if (broken === null) return report({ kind: 'failed', why: `there is no rule named "${name}"` });
   let withoutStory: FoundViolation | null = null;

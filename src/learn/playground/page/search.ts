@@ -30,7 +30,7 @@ export class ViolationSearch {
    * The progress, or null if no search is running. `hasFallen`: this seed has failed, and its
    * schedule is being minimised.
    */
-  now: { readonly seed: number; readonly hasFallen: boolean } | null = null;
+  progress: { readonly seed: number; readonly hasFallen: boolean } | null = null;
   #cancel = () => {};
 
   constructor(app: Page) {
@@ -43,7 +43,7 @@ export class ViolationSearch {
     this.stop();
     try {
       this.#cancel = startViolationSearch(broken.name, (progress) => this.#onProgress(progress));
-      this.now = { seed: 1, hasFallen: false };
+      this.progress = { seed: 1, hasFallen: false };
     } catch (error) {
       this.#app.say(error);
     }
@@ -53,14 +53,14 @@ export class ViolationSearch {
   stop(): void {
     this.#cancel();
     this.#cancel = () => {};
-    this.now = null;
+    this.progress = null;
     this.#app.changed();
   }
 
   #onProgress(progress: SearchProgress): void {
     if ('seed' in progress) {
       // `fell`: the seed has violated an invariant.
-      this.now = { seed: progress.seed, hasFallen: progress.kind === 'fell' };
+      this.progress = { seed: progress.seed, hasFallen: progress.kind === 'fell' };
       return this.#app.changed();
     }
     this.stop();

@@ -12,11 +12,11 @@ import type { Uid } from '../../../composable-paxos.ts';
 import type { Size } from '../geometry.ts';
 import {
   formatMessageRoute,
-  formatStageMessage,
-  type MessageOnStage,
+  formatSceneMessage,
   type Scene,
-  type ServerOnStage,
-  sharedServers,
+  type SceneMessage,
+  type SceneServer,
+  serversInBothGroups,
 } from '../scene.ts';
 import {
   type Density,
@@ -27,19 +27,19 @@ import {
 } from '../scene-layout.ts';
 import { cardView } from './card-view.ts';
 import { chosenStripView } from './chosen-strip-view.ts';
-import { coloured } from './coloured.ts';
-import { type ConnectionHandlers, connectionsView, ownerHueStyle } from './connections-view.ts';
+import { colouredTextView } from './coloured.ts';
+import { type ConnectionHandlers, connectionsView, proposerHueStyle } from './connections-view.ts';
 import { buttonOrDiv, h, type Props, replaceContent } from './dom.ts';
 import { hueOf } from './hues.ts';
 import { positionStyle, rem, sizeOf } from './lengths.ts';
 
 /** The attributes and listeners for each kind of element. Without them, it is not interactive. */
 export interface StageHandlers {
-  readonly server?: (server: ServerOnStage) => Props;
-  readonly message?: (message: MessageOnStage) => Props;
+  readonly server?: (server: SceneServer) => Props;
+  readonly message?: (message: SceneMessage) => Props;
   readonly link?: ConnectionHandlers;
   /** For the counter of hidden messages. `route` describes their route; `key` is its `data-key`. */
-  readonly more?: (messages: readonly MessageOnStage[], route: string, key: string) => Props;
+  readonly more?: (messages: readonly SceneMessage[], route: string, key: string) => Props;
 }
 
 /** Renders a scene into `container`, sized to fill it. */
@@ -60,7 +60,7 @@ function stageView(
 ): (Node | null)[] {
   const area = sceneArea(scene, size, density);
   const layout = layOutScene(scene, area, density);
-  const shared = sharedServers(scene);
+  const shared = serversInBothGroups(scene);
   const style = `top:${rem(area.top)};height:${rem(area.height)}`;
   return [
     chosenStripView(scene, { width: size.width, height: area.stripHeight }),
@@ -100,10 +100,10 @@ function nextMessageView(
       class: `letter ${type}`,
       'data-from': from,
       'data-to': to,
-      style: `${positionStyle(box)};${ownerHueStyle(scene, message)}`,
+      style: `${positionStyle(box)};${proposerHueStyle(scene, message)}`,
     },
     h('b', `${formatMessageRoute(message)}  ${type} ${id}`),
-    h('span', instance === '' ? null : `${instance}: `, coloured(scene, text)),
+    h('span', instance === '' ? null : `${instance}: `, colouredTextView(scene, text)),
   );
 }
 
@@ -135,12 +135,7 @@ export function messageListView(scene: Scene, handlers: StageHandlers): HTMLElem
   return h('div.in-flight', { role: 'group', 'aria-label': 'messages in flight' }, ...chips);
 }
 
-function chipView(
-  scene: Scene,
-  message: MessageOnStage,
-  isBrief: boolean,
-  handlers: StageHandlers,
-) {
+function chipView(scene: Scene, message: SceneMessage, isBrief: boolean, handlers: StageHandlers) {
   const { name, type, id, instance, carries: payload, to } = message;
   const isNext = scene.next === name;
   return buttonOrDiv(
@@ -149,8 +144,8 @@ function chipView(
       class: `chip ${type.replaceAll(/[ -]/g, '_')}${isNext ? ' next' : ''}`,
       'data-flight': name,
       'data-to': to,
-      style: ownerHueStyle(scene, message),
-      title: formatStageMessage(message),
+      style: proposerHueStyle(scene, message),
+      title: formatSceneMessage(message),
     },
     h('span.to', `${formatMessageRoute(message)} `),
     `${type} `,
@@ -182,7 +177,7 @@ function legendView(scene: Scene, shared: readonly Uid[], hasMarks: boolean): HT
       'span',
       { class: `group ${kind}`, style: `--hue:${hueOf(servers, owner)}` },
       h('i'),
-      coloured(scene, label),
+      colouredTextView(scene, label),
       `: ${uids.toSorted().join(' ')}${isQuorum && quorumTerm !== '' ? `, ${quorumTerm}` : ''}`,
     ),
   );

@@ -3,13 +3,13 @@
  * Renders the timeline: all moments from left to right, a lane per server, and a slider.
  *
  * A moment is a snapshot of the simulated run, and a place is its position. A strip is a range of
- * moments in which one server stays in the same state. `h` and `s` create HTML and SVG elements.
+ * moments in which one server stays in the same state. `h` and `svgElement` create HTML and SVG elements.
  */
 
 import { formatClockTime } from '../labels.ts';
 import type { Step } from '../story-session.ts';
-import { buildTimeline, type Strip, type Timeline, timelineIndex } from '../timeline.ts';
-import { h, replaceContentIfChanged, s } from './dom.ts';
+import { buildTimeline, type StateInterval, type Timeline, timelineIndex } from '../timeline.ts';
+import { h, replaceContentIfChanged, svgElement } from './dom.ts';
 import type { ExpertState } from './expert-state.ts';
 import { hueOf } from './hues.ts';
 
@@ -58,18 +58,18 @@ export class TimelineView {
   #draw(): SVGElement {
     const { places, strips } = this.#timeline;
     const box = `0 0 ${Math.max(1, places.length - 1)} 100`;
-    return s(
+    return svgElement(
       'svg',
       { viewBox: box, preserveAspectRatio: 'none', 'aria-hidden': 'true' },
       ...strips.map((strip) => this.#strip(strip)),
     );
   }
 
-  #strip({ uid, lane, from, to, kind }: Strip): SVGElement {
+  #strip({ uid, lane, from, to, kind }: StateInterval): SVGElement {
     const { stage } = this.#app;
     const height = 100 / (stage?.uids.length ?? 1);
     const isGrey = kind === 'down' || stage === null;
-    return s('rect', {
+    return svgElement('rect', {
       x: from,
       y: lane * height + 2,
       width: to - from,

@@ -7,7 +7,7 @@
  * of the protocol that is disabled on purpose.
  */
 
-import { ALL_BREAKS, findBreak } from '../../simulation/broken/all.ts';
+import { ALL_BUGS, findBug } from '../../simulation/broken/all.ts';
 import { STOP_CONDITIONS, type StopCondition } from '../autopilot.ts';
 import { bookLinkView } from './book.ts';
 import { button, checkbox, select, toggleTheme } from './controls.ts';
@@ -21,7 +21,7 @@ export function playbackButtonsView(app: ExpertState): Node[] {
     button('◀ Back', 'back', () => app.back(), { title: 'left arrow' }),
     button('Step ▶', 'step', () => app.step(), { class: 'strong' }),
     button(play, 'play', () => app.togglePlay(), { title: 'p' }),
-    button('Deliver all', 'deliver-all', () => app.act('deliver all'), { title: 'a' }),
+    button('Deliver all', 'deliver-all', () => app.runCommand('deliver all'), { title: 'a' }),
     button('Undo', 'undo', () => app.undo(), { title: 'u' }),
   ];
 }
@@ -31,7 +31,7 @@ export function speedControlsView(app: ExpertState): Node[] {
   const speeds = SPEEDS.map((speed) => [`${speed}`, `${speed}×`] as const);
   return [
     button('Redo', 'redo', () => app.redo(), { title: 'y' }),
-    button('Next timer', 'next-timer', () => app.nextTimer(), { title: 't' }),
+    button('Next timer', 'next-timer', () => app.waitForTimer(), { title: 't' }),
     rerenderingSelect(app, 'speed', 'speed', speeds, `${app.speed}`, (value) => {
       app.speed = Number(value);
     }),
@@ -46,7 +46,7 @@ export function pageButtonsView(app: ExpertState): Node[] {
   return [
     button('Lessons', 'lessons', backToLessons),
     button('Share', 'share', () => void app.share().catch((error: unknown) => app.say(error))),
-    button('Keys', 'keys', () => app.show({ dialog: 'keys' }), { title: '?' }),
+    button('Keys', 'keys', () => app.update({ dialog: 'keys' }), { title: '?' }),
     bookLinkView(),
     button('◐', 'theme', toggleTheme, { 'aria-label': 'light or dark' }),
   ].filter((node) => node !== null);
@@ -90,14 +90,14 @@ export function clusterSettingsView(app: ExpertState): HTMLElement[] {
   const kind = layers === '' ? 'plain' : layers;
   const rules = [
     ['', 'all rules on'],
-    ...ALL_BREAKS.map(({ name }) => [name, `broken: ${name}`] as const),
+    ...ALL_BUGS.map(({ name }) => [name, `broken: ${name}`] as const),
   ] as const;
   return [
     rerenderingSelect(app, 'servers', 'how many servers', counts, `${choice.servers}`, (value) =>
-      app.begin({ ...choice, broken: null, servers: Number(value) }),
+      app.startCluster({ ...choice, broken: null, servers: Number(value) }),
     ),
     rerenderingSelect(app, 'leases', 'with or without a master', kinds, kind, (value) => {
-      app.begin({
+      app.startCluster({
         ...choice,
         store: value.includes('store'),
         leaderless: value.includes('leaderless'),
@@ -112,7 +112,7 @@ export function clusterSettingsView(app: ExpertState): HTMLElement[] {
       'which rule is broken',
       rules,
       choice.broken?.name ?? '',
-      (value) => app.begin({ ...choice, broken: findBreak(value) }),
+      (value) => app.startCluster({ ...choice, broken: findBug(value) }),
     ),
     seedView(app),
   ];
@@ -124,7 +124,8 @@ function seedView(app: ExpertState): HTMLElement {
   const onSeedChange = (event: Event) => {
     const input = event.target as HTMLInputElement;
     const typed = input.value.trim();
-    if (/^[0-9]*$/.test(typed)) return app.begin({ ...choice, seed: typed === '' ? null : typed });
+    if (/^[0-9]*$/.test(typed))
+      return app.startCluster({ ...choice, seed: typed === '' ? null : typed });
     input.value = choice.seed ?? '';
     app.say(`the seed must be a number, not "${typed}"`);
   };
@@ -148,10 +149,10 @@ const STOP_LABELS: Readonly<Record<StopCondition, string>> = {
 };
 
 /** Renders the checkboxes for the events at which automatic play pauses. */
-export function stopsView(app: ExpertState): Node[] {
+export function stopConditionsView(app: ExpertState): Node[] {
   const stopCheckbox = (stop: StopCondition) =>
-    checkbox(`stop ${stop}`, STOP_LABELS[stop], app.stops.has(stop), () => {
-      if (!app.stops.delete(stop)) app.stops.add(stop);
+    checkbox(`stop ${stop}`, STOP_LABELS[stop], app.stopConditions.has(stop), () => {
+      if (!app.stopConditions.delete(stop)) app.stopConditions.add(stop);
     });
   return [h('span', 'stop at'), ...STOP_CONDITIONS.map(stopCheckbox)];
 }

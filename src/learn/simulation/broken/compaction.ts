@@ -9,39 +9,39 @@
 import type { ExecutedSet } from '../../../beyond/leaderless/order.ts';
 import { Thrifty } from '../../../beyond/leaderless/thrifty.ts';
 import { SmallLeaderlessReplica } from '../replicas.ts';
-import { defineBreaks } from './layers.ts';
+import { defineBugs } from './layers.ts';
 
-/** An owner that recreates a compacted instance when it falls back to the slow path (`hurry`). */
+/** An owner that recreates a compacted instance when it falls back to the slow path (`fallBackToSlowPath`). */
 class HurriesAnywhere extends SmallLeaderlessReplica {
   #isEnteringSlowPath = false;
 
-  protected override isForgotten(instanceNumber: number): boolean {
-    return !this.#isEnteringSlowPath && super.isForgotten(instanceNumber);
+  protected override isCompacted(instanceNumber: number): boolean {
+    return !this.#isEnteringSlowPath && super.isCompacted(instanceNumber);
   }
 
   /** Falls back to the slow path, and recreates the instance on the way. */
-  protected override hurry(instanceNumber: number): void {
+  protected override fallBackToSlowPath(instanceNumber: number): void {
     this.#isEnteringSlowPath = true;
-    this.instance(instanceNumber);
+    this.getOrCreateInstance(instanceNumber);
     this.#isEnteringSlowPath = false;
-    super.hurry(instanceNumber);
+    super.fallBackToSlowPath(instanceNumber);
   }
 
-  /** Calls `drop` of this class, bypassing the layers above it. */
+  /** Calls `discardInstance` of this class, bypassing the layers above it. */
   protected dropBelow(instanceNumber: number): void {
-    super.drop(instanceNumber);
+    super.discardInstance(instanceNumber);
   }
 }
 
 /** The compaction breaks. Invariant 0 means that a server stops although its disk works. */
-export const COMPACTION_BREAKS = defineBreaks(['leaderless'], {
+export const COMPACTION_BUGS = defineBugs(['leaderless'], {
   'forgets-what-others-lack': {
     breaks: 'a snapshot replaces instances that other servers may not know',
     invariants: [1, 2, 4, 5, 10, 11, 13],
     replicaClass: class ForgetsWhatOthersLack extends SmallLeaderlessReplica {
       /** The instances that a snapshot replaces. Here: all that this server alone has executed. */
-      protected override get shared(): ExecutedSet['piece'] {
-        return this.finished.piece;
+      protected override get executedUpToBarrier(): ExecutedSet['serialized'] {
+        return this.executedInstances.serialized;
       }
     },
   },
@@ -49,7 +49,7 @@ export const COMPACTION_BREAKS = defineBreaks(['leaderless'], {
     breaks: 'a server treats a compacted instance as a new one',
     invariants: [1, 2, 4, 5, 9, 10, 13],
     replicaClass: class VotesWhereItForgot extends SmallLeaderlessReplica {
-      protected override isForgotten(): boolean {
+      protected override isCompacted(): boolean {
         return false;
       }
     },
@@ -59,8 +59,8 @@ export const COMPACTION_BREAKS = defineBreaks(['leaderless'], {
     invariants: [0, 4, 5],
     replicaClass: class BeginsAgain extends SmallLeaderlessReplica {
       /** Marks a snapshot's instances as executed, but does not reserve their numbers. */
-      protected override finish(done: ExecutedSet['piece']): void {
-        this.finished.include(done);
+      protected override markExecuted(done: ExecutedSet['serialized']): void {
+        this.executedInstances.merge(done);
       }
     },
   },
@@ -69,7 +69,7 @@ export const COMPACTION_BREAKS = defineBreaks(['leaderless'], {
     invariants: [1, 2, 5, 9, 13],
     replicaClass: class HurriesWhereItForgot extends Thrifty(HurriesAnywhere) {
       /** Bypasses `Thrifty`, which therefore keeps waiting for replies in this instance. */
-      protected override drop(instanceNumber: number): void {
+      protected override discardInstance(instanceNumber: number): void {
         this.dropBelow(instanceNumber);
       }
     },

@@ -5,10 +5,10 @@
  * simulated disk skip a step of saving or loading: `SkippableStep` in `../disk.ts` explains the
  * names. *Room* is preallocated space at the end of the journal, filled with zeros.
  */
-import { defineBreaks } from './layers.ts';
+import { defineBugs } from './layers.ts';
 
 /** The journal breaks. Each lists the invariants that it may violate first. */
-export const JOURNAL_BREAKS = defineBreaks(['journal'], {
+export const JOURNAL_BUGS = defineBugs(['journal'], {
   'said-before-sync': {
     breaks: 'a server acts on a line of the journal before the line is on the disk',
     invariants: [6],

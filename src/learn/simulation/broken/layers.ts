@@ -28,7 +28,7 @@ import {
   isInstanceMessage,
   type PeerMessage,
   type Prepare,
-  type Question,
+  type PrepareOrAccept,
   type Reply,
 } from '../../../messages.ts';
 import { type Constructor, ReplicatedValue } from '../../../replicated-value.ts';
@@ -45,10 +45,10 @@ import type { Fault } from '../schedule.ts';
 import { BROKEN_RULES, type Rules } from './roles.ts';
 
 /** The simulator detects each break in fewer seeds than this. */
-export const MAX_SEEDS_PER_BREAK = 3_000;
+export const MAX_SEEDS_PER_BUG = 3_000;
 
 /** A deliberate bug, the configuration that exposes it, and the violations to expect. */
-export interface Break extends Variant {
+export interface Bug extends Variant {
   readonly name: string;
   /** What is wrong, in one sentence. */
   readonly breaks: string;
@@ -165,13 +165,13 @@ function votesTooSoon(instancesEarly: number) {
 }
 
 /** The definition of a break. Its name is its key in the table. */
-type BreakDefinition = Pick<Break, 'breaks' | 'invariants'> & Partial<Break>;
+type BreakDefinition = Pick<Bug, 'breaks' | 'invariants'> & Partial<Bug>;
 
 /** Builds the breaks for one kind of cluster. The defaults are three servers and any faults. */
-export function defineBreaks(
+export function defineBugs(
   kind: readonly (keyof Kind)[],
   rules: Readonly<Record<string, BreakDefinition>>,
-): Break[] {
+): Bug[] {
   const defaults = { leases: false, servers: 3, faults: null, skippedSaveSteps: [] };
   const traits = Object.fromEntries(kind.map((trait) => [trait, true]));
   return Object.entries(rules).map(([name, { replicaClass = PlainReplica, ...rule }]) => {
@@ -179,7 +179,7 @@ export function defineBreaks(
   });
 }
 
-const LAYER_BREAKS = defineBreaks([], {
+const LAYER_BREAKS = defineBugs([], {
   'number-one-for-all': {
     breaks: 'every server uses the reserved number 1, not only the lease holder',
     invariants: [12],
@@ -213,7 +213,7 @@ const LAYER_BREAKS = defineBreaks([], {
       }
 
       /** Sends a prepare or an accept to all acceptors, and notes an attempt to get a lease. */
-      protected override ask(message: Question): void {
+      protected override ask(message: PrepareOrAccept): void {
         const link = message.type === 'accept' ? message.proposalValue : this.nextLink();
         if (link !== null && 'lease' in link) this.#lastAttemptMs = this.environment.clock.now();
         super.ask(message);
@@ -264,8 +264,8 @@ const LAYER_BREAKS = defineBreaks([], {
       }
 
       /** Starts to honour the lease that the chain names, but only if its age is known. */
-      protected override bind(): void {
-        if (this.#isFresh) super.bind();
+      protected override startHonouringLease(): void {
+        if (this.#isFresh) super.startHonouringLease();
       }
     },
   },
@@ -338,12 +338,12 @@ const LAYER_BREAKS = defineBreaks([], {
         super.stop();
       }
 
-      protected override ask(message: Question): void {
+      protected override ask(message: PrepareOrAccept): void {
         if (message.type === 'accept') this.#repeat(message, this.#retransmitTimers.length);
         super.ask(message);
       }
 
-      #repeat(message: Question, index: number): void {
+      #repeat(message: PrepareOrAccept, index: number): void {
         this.#retransmitTimers[index] = this.environment.clock.after(RETRANSMIT_INTERVAL_MS, () => {
           this.#repeat(message, index);
           this.sendToPeers({ ...message, instanceNumber: this.instanceNumber });
@@ -465,7 +465,7 @@ const LAYER_BREAKS = defineBreaks([], {
     replicaClass: class ProposesOnce extends PlainReplica {
       #proposed: LinkId | null = null;
 
-      protected override ask(message: Question): void {
+      protected override ask(message: PrepareOrAccept): void {
         if (message.type === 'accept') this.#proposed = message.proposalValue.id;
         super.ask(message);
       }
@@ -505,7 +505,7 @@ const LAYER_BREAKS = defineBreaks([], {
     invariants: [5],
     faults: ['lost disks'],
     replicaClass: class Amnesia extends PlainReplica {
-      override get votes(): boolean {
+      override get canVote(): boolean {
         return true;
       }
     },
@@ -619,7 +619,7 @@ const LAYER_BREAKS = defineBreaks([], {
  * Settings that expose role breaks. `first-value` needs two accepted values reported in the wrong
  * order, and therefore many acceptors.
  */
-const EXPOSED_BY: Readonly<Record<string, Partial<Break>>> = {
+const EXPOSED_BY: Readonly<Record<string, Partial<Bug>>> = {
   'first-value': { servers: 7, faults: ['loss', 'delay', 'duplication'] },
   // No crashes: a restart would reject the state file, and expose the bug in another way.
   'lax-acceptor': { faults: ['loss', 'delay'] },
@@ -629,8 +629,8 @@ const ROLE_BREAKS = BROKEN_RULES.flatMap((rules) => {
   const { name, breaks, invariant, inRuns = invariant } = rules;
   const replicaClass = withRules(PlainReplica, rules);
   const rule = { breaks, invariants: [inRuns], replicaClass, ...EXPOSED_BY[name] };
-  return defineBreaks([], { [name]: rule });
+  return defineBugs([], { [name]: rule });
 });
 
 /** All breaks that a simulated cluster can be given, by name. */
-export const BREAKS: readonly Break[] = [...ROLE_BREAKS, ...LAYER_BREAKS];
+export const BASIC_SERVER_BUGS: readonly Bug[] = [...ROLE_BREAKS, ...LAYER_BREAKS];

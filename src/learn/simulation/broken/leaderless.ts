@@ -15,7 +15,7 @@ import type { Link } from '../../../chain.ts';
 import type { NackMessage, PrepareMessage, PromiseMessage } from '../../../composable-paxos.ts';
 import type { Constructor } from '../../../replicated-value.ts';
 import { SmallLeaderlessReplica } from '../replicas.ts';
-import { type Break, defineBreaks } from './layers.ts';
+import { type Bug, defineBugs } from './layers.ts';
 
 type InstanceClass = typeof LeaderlessInstance;
 /** A mixin that adds the bug to a replica class of the simulator or of the explorer. */
@@ -38,22 +38,22 @@ function withInstances(addBug: (Base: InstanceClass) => InstanceClass): BugMixin
 /** A conflict index that forgets a command once it is executed, though others may not know it. */
 class ForgetfulConflictIndex extends ConflictIndex {
   /** Records that a command was executed, and then drops the record of its instance. */
-  override carryOut(...args: Parameters<ConflictIndex['carryOut']>): number {
-    const version = super.carryOut(...args);
-    this.restore({ number: 0, version });
+  override recordExecution(...args: Parameters<ConflictIndex['recordExecution']>): number {
+    const version = super.recordExecution(...args);
+    this.resetToBarrier({ number: 0, version });
     return version;
   }
 }
 
 /** A deliberate bug of leaderless servers, for both the simulator and the explorer. */
-export interface LeaderlessRule extends Pick<Break, 'name' | 'breaks' | 'invariants'> {
+export interface LeaderlessBug extends Pick<Bug, 'name' | 'breaks' | 'invariants'> {
   /** Adds the bug to a replica class. */
   readonly breaking: BugMixin;
-  readonly faults?: Break['faults'];
+  readonly faults?: Bug['faults'];
   readonly servers?: number;
 }
 
-export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
+export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   {
     name: 'names-nothing',
     breaks: 'a server reports no dependencies for a command',
@@ -64,8 +64,8 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
           /**
            * Handles a pre-accept (phase 1), but ignores the dependencies that this server knows.
            */
-          override see(link: EpaxosLink): PreAcceptRecord {
-            return super.see(link, []);
+          override receivePreAccept(link: EpaxosLink): PreAcceptRecord {
+            return super.receivePreAccept(link, []);
           }
         },
     ),
@@ -79,7 +79,7 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
       (Base) =>
         class SmallFastQuorum extends Base {
           /** The number of servers that may be missing from a fast quorum. */
-          override get spared(): number {
+          override get fastQuorumSlack(): number {
             return this.servers - this.proposer.quorum;
           }
         },
@@ -95,8 +95,8 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
           /**
            * Picks the value to propose in a recovery. `seen` is this server's own reply in phase 1.
            */
-          override rescued(noOp: EpaxosLink): EpaxosLink {
-            return this.seen?.link ?? noOp;
+          override recoverValue(noOp: EpaxosLink): EpaxosLink {
+            return this.preAcceptRecord?.link ?? noOp;
           }
         },
     ),
@@ -113,7 +113,12 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
           ): (PromiseMessage<Link> & { readonly seen: PreAcceptRecord | null }) | NackMessage {
             const answer = super.receivePrepare(message);
             if (answer.type === 'nack') return answer;
-            return { ...answer, lastAcceptedId: null, lastAcceptedValue: null, seen: this.seen };
+            return {
+              ...answer,
+              lastAcceptedId: null,
+              lastAcceptedValue: null,
+              seen: this.preAcceptRecord,
+            };
           }
         },
     ),
@@ -138,7 +143,7 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
     breaking: (Base) =>
       class ForgetsCarriedOut extends Base {
         /** The conflict index, from which dependencies are computed. */
-        protected override readonly places = new ForgetfulConflictIndex();
+        protected override readonly conflictIndex = new ForgetfulConflictIndex();
       },
   },
   {
@@ -183,7 +188,7 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
       (Base) =>
         class BelievesAnyNumber extends Base {
           /** Validates a message. Null means that it is plausible. */
-          override doubtOf(): null {
+          override whyImplausible(): null {
             return null;
           }
         },
@@ -191,8 +196,10 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
   },
 ];
 
-export const LEADERLESS_BREAKS = LEADERLESS_RULES.flatMap(({ breaking: addBug, name, ...rule }) => {
-  return defineBreaks(['leaderless'], {
-    [name]: { ...rule, replicaClass: addBug(SmallLeaderlessReplica) },
-  });
-});
+export const LEADERLESS_BUGS = LEADERLESS_BUG_MIXINS.flatMap(
+  ({ breaking: addBug, name, ...rule }) => {
+    return defineBugs(['leaderless'], {
+      [name]: { ...rule, replicaClass: addBug(SmallLeaderlessReplica) },
+    });
+  },
+);

@@ -16,8 +16,8 @@ import { getValue } from '../../../beyond/store/sorted-map.ts';
 import type { StateMachine } from '../../../beyond/store/state-machine.ts';
 import type { StorePiece } from '../../../beyond/store/store.ts';
 import { SmallStoreReplica } from '../replicas.ts';
-import { defineBreaks } from './layers.ts';
-import { OtherPieces } from './stores.ts';
+import { defineBugs } from './layers.ts';
+import { withTransformedSnapshots } from './stores.ts';
 
 /** Rewrites an expiry command to end the current lock, even if another client has acquired it. */
 function expireCurrentLock(line: string, { locks }: KeyValue): string {
@@ -50,7 +50,7 @@ function withRewrittenCommands(rewrite: (line: string, machine: KeyValue) => str
 }
 
 /** The lock breaks. Each lists the invariants that it may violate first. */
-export const LOCK_BREAKS = defineBreaks(['store'], {
+export const LOCK_BUGS = defineBugs(['store'], {
   'lock-ends-by-local-clock': {
     breaks: 'each server ends a lock when its own clock says so, without a link',
     invariants: [9, 11],
@@ -63,7 +63,7 @@ export const LOCK_BREAKS = defineBreaks(['store'], {
       }
 
       /** Applies the expiry locally, instead of proposing it. */
-      protected override endLock(expiry: Expiry): void {
+      protected override proposeExpiry(expiry: Expiry): void {
         this.#latestMachine?.apply(formatExpireCommand(expiry), this.instanceNumber);
       }
     },
@@ -82,6 +82,6 @@ export const LOCK_BREAKS = defineBreaks(['store'], {
   'snapshot-without-locks': {
     breaks: 'a snapshot does not contain the locks',
     invariants: [11],
-    replicaClass: OtherPieces(SmallStoreReplica, withoutLocks),
+    replicaClass: withTransformedSnapshots(SmallStoreReplica, withoutLocks),
   },
 });

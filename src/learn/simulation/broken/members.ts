@@ -6,23 +6,23 @@
  */
 
 import { digestOf } from '../../../beyond/store/links.ts';
-import type { MembersByVote } from '../../../beyond/store/members-link.ts';
+import type { VotersAndNonVoters } from '../../../beyond/store/members-link.ts';
 import type { ChangeMessage } from '../../../beyond/store/messages.ts';
 import { MembersMasterReplica, MembersReplica } from '../../../beyond/store/replicas.ts';
 import { combineDigests, type SnapshotSource } from '../../../beyond/store/snapshot.ts';
 import { quorumOf, type Uid } from '../../../composable-paxos.ts';
 import type { ClientAddress } from '../../../environment.ts';
 import { SmallMembersStoreReplica } from '../replicas.ts';
-import { defineBreaks } from './layers.ts';
+import { defineBugs } from './layers.ts';
 
 /** The membership breaks. Each lists the invariants that it may violate first. */
-export const MEMBERS_BREAKS = defineBreaks(['members'], {
+export const MEMBERSHIP_BUGS = defineBugs(['members'], {
   'quorum-of-founders': {
     breaks: 'a quorum is counted as before the members changed',
     invariants: [10, 12],
     replicaClass: class QuorumOfFounders extends MembersReplica {
       override get quorum(): number {
-        return quorumOf(this.servers.length);
+        return quorumOf(this.configuredServers.length);
       }
     },
   },
@@ -30,11 +30,11 @@ export const MEMBERS_BREAKS = defineBreaks(['members'], {
     breaks: 'a server reads once who may vote, and not again for each instance',
     invariants: [5, 9, 10, 12],
     replicaClass: class MembersOfYesterday extends MembersReplica {
-      #cachedMembers: MembersByVote | null = null;
+      #cachedMembers: VotersAndNonVoters | null = null;
 
       /** The members of the open instance. Here they are cached forever. */
-      protected override get membersNow(): MembersByVote {
-        this.#cachedMembers ??= super.membersNow;
+      protected override get votersAndNonVoters(): VotersAndNonVoters {
+        this.#cachedMembers ??= super.votersAndNonVoters;
         return this.#cachedMembers;
       }
     },
@@ -44,7 +44,7 @@ export const MEMBERS_BREAKS = defineBreaks(['members'], {
     invariants: [5],
     replicaClass: class EverybodyVotes extends MembersReplica {
       /** Returns whether a server's promises and acceptances count. */
-      protected override counts(): boolean {
+      protected override isVoter(): boolean {
         return true;
       }
     },
@@ -56,8 +56,8 @@ export const MEMBERS_BREAKS = defineBreaks(['members'], {
       protected override takeSnapshot(): SnapshotSource {
         const { head } = super.takeSnapshot();
         const { membership: _, ...chain } = head.chain;
-        const pieces = [...this.takeState()];
-        const state = this.newState();
+        const pieces = [...this.captureStatePieces()];
+        const state = this.createStateBuilder();
         for (const piece of pieces) state.add(piece);
         const digest = combineDigests(digestOf(chain), state.digest);
         return { head: { ...head, chain, digest }, pieces };
@@ -70,8 +70,8 @@ export const MEMBERS_BREAKS = defineBreaks(['members'], {
     invariants: [8, 9],
     replicaClass: class LeaseEndsWithMember extends MembersMasterReplica {
       /** The holder of the lease that this server must honour, or null. */
-      protected override get binding(): Uid | null {
-        const holder = super.binding;
+      protected override get activeLeaseHolder(): Uid | null {
+        const holder = super.activeLeaseHolder;
         return holder !== null && this.uids.includes(holder) ? holder : null;
       }
     },
@@ -82,8 +82,8 @@ export const MEMBERS_BREAKS = defineBreaks(['members'], {
     invariants: [5, 10],
     replicaClass: class NameGivenTwice extends MembersReplica {
       /** The current membership. `used` should list every name that was ever a member. */
-      protected override get current() {
-        const { members, of } = super.current;
+      protected override get currentMembership() {
+        const { members, of } = super.currentMembership;
         return { members, of, used: Object.keys(members) };
       }
     },
@@ -93,7 +93,7 @@ export const MEMBERS_BREAKS = defineBreaks(['members'], {
     invariants: [9],
     replicaClass: class AnswersTooEarly extends MembersReplica {
       /** Returns whether a server has saved the change. */
-      protected override isPast(): boolean {
+      protected override hasAdvancedPast(): boolean {
         return true;
       }
     },
@@ -103,7 +103,7 @@ export const MEMBERS_BREAKS = defineBreaks(['members'], {
     invariants: [10],
     replicaClass: class ChangesWithoutAsking extends MembersReplica {
       /** Returns why the change could stall the cluster. Null means that it is safe. */
-      protected override whyUnsafe(): null {
+      protected override reasonChangeIsUnsafe(): null {
         return null;
       }
     },
@@ -113,7 +113,7 @@ export const MEMBERS_BREAKS = defineBreaks(['members'], {
     invariants: [9],
     replicaClass: class RefusesByItself extends MembersReplica {
       /** Refuses a change permanently, without first checking that this server is up to date. */
-      protected override refuseForGood(
+      protected override refusePermanently(
         client: ClientAddress,
         { requestId }: ChangeMessage,
         why: string,

@@ -5,19 +5,19 @@
  * master counts the acceptances, and announces only the id of the chosen proposal (`chosen_id`).
  */
 import type { Link } from '../../../chain.ts';
-import type { Accept, Question } from '../../../messages.ts';
+import type { Accept, PrepareOrAccept } from '../../../messages.ts';
 import { SmallMasterStoreReplica } from '../replicas.ts';
-import { defineBreaks } from './layers.ts';
+import { defineBugs } from './layers.ts';
 
 /** The single-learner breaks. Each lists the invariants that it may violate first. */
-export const LEARNER_BREAKS = defineBreaks(['leases', 'store'], {
+export const SINGLE_LEARNER_BUGS = defineBugs(['leases', 'store'], {
   'chosen-under-any-id': {
     breaks: 'a server treats its accepted value as chosen, although another id was chosen',
     invariants: [2],
     faults: ['loss', 'cuts', 'lateness'],
     replicaClass: class AnyId extends SmallMasterStoreReplica {
       /** Should return the accepted value only if its id is the announced one. */
-      protected override acceptedUnder(): Link | null {
+      protected override linkAcceptedUnder(): Link | null {
         return this.acceptorState.acceptedValue;
       }
     },
@@ -32,7 +32,7 @@ export const LEARNER_BREAKS = defineBreaks(['leases', 'store'], {
       #lastAccept: Accept | null = null;
 
       /** Sends a prepare or an accept to all acceptors. */
-      protected override ask(message: Question): void {
+      protected override ask(message: PrepareOrAccept): void {
         if (message.type === 'accept') this.#lastAccept = message;
         super.ask(message);
       }

@@ -63,7 +63,9 @@ export class BreadthFirstSearch<State> {
   }
 
   /** Returns the steps of a shortest path to the state that is being expanded. */
-  way<Step extends { readonly to: State }>(stepsFrom: (state: State) => Iterable<Step>): Step[] {
+  pathToCurrent<Step extends { readonly to: State }>(
+    stepsFrom: (state: State) => Iterable<Step>,
+  ): Step[] {
     const path: Step[] = [];
     for (let index = this.#expanded - 1; index > 0; index = this.#parents[index] as number) {
       const key = this.#keyOf(this.#states[index] as State);

@@ -47,8 +47,14 @@ class InjectedCrashError extends Error {}
 
 class ExploredInstance extends LeaderlessInstance {
   /** Only the state that affects future behaviour, so that equivalent states compare equal. */
-  get memory(): unknown {
-    const { state, proposer, learner, answers, promised } = this;
+  get canonicalState(): unknown {
+    const {
+      state,
+      proposer,
+      learner,
+      reportedDependencies: answers,
+      preAcceptRecordsByPromiser: promised,
+    } = this;
     if (state.chosen !== null) return state.chosen;
     const sortedEntries = (map: ReadonlyMap<string, unknown> | null) => map && [...map].sort();
     const accepted = learner.state.acceptances
@@ -73,11 +79,11 @@ export class ExploredReplica extends Leaderless {
 
   /** The state that is saved to disk. */
   protected override get kept(): unknown {
-    return { instances: this.states };
+    return { instances: this.instancePages };
   }
 
   protected override restore(stored: unknown): void {
-    if (isRecord(stored)) this.restoreStates(stored['instances'] as InstancePages);
+    if (isRecord(stored)) this.restoreInstancePages(stored['instances'] as InstancePages);
   }
 
   protected override get instanceClass(): typeof LeaderlessInstance {
@@ -85,7 +91,7 @@ export class ExploredReplica extends Leaderless {
   }
 
   /** Called when an instance is committed. */
-  protected override closed(
+  protected override onCommitted(
     instanceNumber: number,
     { placed: command, after: dependencies }: EpaxosLink,
   ): void {
@@ -93,48 +99,52 @@ export class ExploredReplica extends Leaderless {
   }
 
   /** Called to execute a command. */
-  protected override carryOut(instanceNumber: number, _: Command, version: number): void {
+  protected override executeCommand(instanceNumber: number, _: Command, version: number): void {
     this.facts.push(`#${instanceNumber} version ${version}`);
   }
 
-  act(input: Input): void {
+  handleInput(input: Input): void {
     switch (input.do) {
       case 'begin':
-        this.begin({ update: `set ${input.key} ${this.uid}`, id: this.newLinkId() });
+        this.proposeCommand({ update: `set ${input.key} ${this.uid}`, id: this.newLinkId() });
         return;
       case 'receive':
         return this.receive(input.from, input.message);
       case 'hurry':
-        return this.hurry(input.instanceNumber);
+        return this.fallBackToSlowPath(input.instanceNumber);
       case 'recover':
         return this.recover(input.instanceNumber);
     }
   }
 
   /** The number of executed instances. */
-  get carriedOut(): number {
-    return [...this.all.keys()].filter((number) => this.finished.has(number)).length;
+  get executedInstanceCount(): number {
+    return [...this.instancesInMemory.keys()].filter((number) => this.executedInstances.has(number))
+      .length;
   }
 
   /** The state of all instances, serialised for comparison. */
-  get memory(): string {
-    const instances = [...this.all].sort(([a], [b]) => a - b);
+  get canonicalState(): string {
+    const instances = [...this.instancesInMemory].sort(([a], [b]) => a - b);
     return JSON.stringify(
-      instances.map(([number, instance]) => [number, (instance as ExploredInstance).memory]),
+      instances.map(([number, instance]) => [
+        number,
+        (instance as ExploredInstance).canonicalState,
+      ]),
     );
   }
 }
 
 /** An interning table: assigns one number to each distinct key. */
 export class KeyedInternTable<T> {
-  readonly all: T[] = [];
+  readonly items: T[] = [];
   readonly #numbers = new Map<string, number>();
 
   numberOf(key: string, create: () => T): number {
     const value = this.#numbers.get(key);
     if (value !== undefined) return value;
-    this.#numbers.set(key, this.all.length);
-    return this.all.push(create()) - 1;
+    this.#numbers.set(key, this.items.length);
+    return this.items.push(create()) - 1;
   }
 }
 
@@ -143,7 +153,7 @@ export class PairCache<T> {
   readonly #rows = new Map<number, Map<number, T>>();
 
   /** Returns the cached value for the pair. Calls `create` if there is none yet. */
-  of(first: number, second: number, create: () => T): T {
+  getOrCreate(first: number, second: number, create: () => T): T {
     const row = this.#rows.get(first) ?? new Map<number, T>();
     if (row.size === 0) this.#rows.set(first, row);
     const value = row.get(second) ?? create();
@@ -157,7 +167,7 @@ interface StateRecord {
   readonly uid: Uid;
   readonly turns: readonly Turn[];
   /** The number of commands that it has executed. */
-  readonly carriedOut: number;
+  readonly executedCount: number;
 }
 
 /** An upper bound on the number of saves in one turn. */
@@ -194,24 +204,24 @@ export class LeaderlessServers {
   }
 
   /** Returns the canonical object for an input, so that it can serve as a map key. */
-  act(input: Input): Input {
-    return this.#inputs.all[this.#inputs.numberOf(JSON.stringify(input), () => input)] as Input;
+  internInput(input: Input): Input {
+    return this.#inputs.items[this.#inputs.numberOf(JSON.stringify(input), () => input)] as Input;
   }
 
   /** Returns the index of the server that a message is sent to. */
-  addresseeOf(message: number): number {
+  receiverOf(message: number): number {
     return this.#receivers[message] ?? 0;
   }
 
   /** Returns the state of a server that has never run. */
-  fresh(uid: Uid): number {
+  initialState(uid: Uid): number {
     const replica = this.#start(uid, { disk: null }, () => {});
     return this.#internState(replica, null, []);
   }
 
   /** Returns how many commands a server in this state has executed. */
-  carriedOutIn(state: number): number {
-    return this.#states.all[state]?.carriedOut ?? 0;
+  executedCountIn(state: number): number {
+    return this.#states.items[state]?.executedCount ?? 0;
   }
 
   /** Returns the result of an input in this state, optionally with a crash before a save. */
@@ -225,7 +235,7 @@ export class LeaderlessServers {
   }
 
   #compute(state: number, turn: Turn): Effect {
-    const { uid, turns } = this.#states.all[state] as StateRecord;
+    const { uid, turns } = this.#states.items[state] as StateRecord;
     const storage: { disk: ServerState | null } = { disk: null };
     const sent: number[] = [];
     let isLast = false;
@@ -245,7 +255,7 @@ export class LeaderlessServers {
       crashBeforeSave = crashPoint;
       if (isLast) replica.facts.length = 0;
       try {
-        replica.act(input);
+        replica.handleInput(input);
         if (input.do !== 'crash') continue;
       } catch (error) {
         if (!(error instanceof InjectedCrashError)) throw error;
@@ -273,10 +283,10 @@ export class LeaderlessServers {
 
   /** Interns a state. The disk may lag behind memory, so it counts if the server may crash. */
   #internState(replica: ExploredReplica, disk: ServerState | null, turns: readonly Turn[]): number {
-    const { uid, carriedOut } = replica;
+    const { uid, executedInstanceCount: carriedOut } = replica;
     const stored = this.#crashableUids.includes(uid) ? JSON.stringify(disk?.kept) : '';
-    const key = `${uid} ${replica.memory} ${stored}`;
-    return this.#states.numberOf(key, () => ({ uid, turns, carriedOut }));
+    const key = `${uid} ${replica.canonicalState} ${stored}`;
+    return this.#states.numberOf(key, () => ({ uid, turns, executedCount: carriedOut }));
   }
 
   #start(

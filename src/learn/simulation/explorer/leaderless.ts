@@ -6,7 +6,7 @@
  * first, so a counterexample has the fewest possible steps.
  */
 import type { Uid } from '../../../composable-paxos.ts';
-import type { LeaderlessRule } from '../broken/leaderless.ts';
+import type { LeaderlessBug } from '../broken/leaderless.ts';
 import { BreadthFirstSearch } from './breadth-first-search.ts';
 import {
   type Effect,
@@ -17,7 +17,7 @@ import {
   PairCache,
 } from './leaderless-servers.ts';
 
-export interface LeaderlessWorld {
+export interface LeaderlessScenario {
   /** The key that each server writes, once; null if it proposes nothing. */
   readonly keys: readonly (string | null)[];
   /** A server that proposes only after it has executed the commands of all others. */
@@ -33,7 +33,7 @@ export interface LeaderlessWorld {
   readonly told?: readonly Uid[];
   readonly maxStates?: number;
   /** Makes the servers break a rule. */
-  readonly breaking?: LeaderlessRule['breaking'];
+  readonly breaking?: LeaderlessBug['breaking'];
 }
 
 export interface LeaderlessExploration {
@@ -86,12 +86,12 @@ const MAX_STATES = 4_000_000;
 const NO_CRASH = Number.POSITIVE_INFINITY;
 
 /** Explores until it finds a violation, runs out of new states, or reaches `maxStates`. */
-export function exploreLeaderless(world: LeaderlessWorld): LeaderlessExploration {
+export function exploreLeaderless(world: LeaderlessScenario): LeaderlessExploration {
   return new Exploration(world).explore();
 }
 
 class Exploration {
-  readonly #world: LeaderlessWorld;
+  readonly #world: LeaderlessScenario;
   readonly #servers: LeaderlessServers;
   readonly #inboxes = new KeyedInternTable<readonly number[]>();
   readonly #facts = new KeyedInternTable<Facts>();
@@ -99,7 +99,7 @@ class Exploration {
   readonly #extendedInboxes = new PairCache<number>();
   readonly #receiveTurns = new PairCache<readonly Turn[]>();
 
-  constructor(world: LeaderlessWorld) {
+  constructor(world: LeaderlessScenario) {
     this.#world = world;
     const uids = 'ABCDE'.slice(0, world.keys.length).split('');
     const broken = world.breaking?.(ExploredReplica) as typeof ExploredReplica | undefined;
@@ -120,7 +120,7 @@ class Exploration {
     } = this.#world;
     const { uids } = this.#servers;
     const first: Node = {
-      servers: uids.map((uid) => this.#servers.fresh(uid)),
+      servers: uids.map((uid) => this.#servers.initialState(uid)),
       inboxes: uids.map(() => this.#inboxes.numberOf('', () => [])),
       facts: this.#internFacts(new Map()),
       proposedMask: 0,
@@ -130,10 +130,10 @@ class Exploration {
     const search = new BreadthFirstSearch(first, keyOf, maxStates);
     let executedCount = 0;
     for (const node of search) {
-      const { all, why } = this.#facts.all[node.facts] as Facts;
+      const { all, why } = this.#facts.items[node.facts] as Facts;
       if (why !== null) {
         // Reconstruct the shortest path to this state.
-        const steps = search.way((from) => this.#stepsFrom(from)).map(describeStep);
+        const steps = search.pathToCurrent((from) => this.#stepsFrom(from)).map(describeStep);
         const { states } = search.progress;
         return {
           states,
@@ -157,10 +157,12 @@ class Exploration {
       const mayCrash = node.crashes > 0 && this.#world.mortal?.includes(uid) === true;
       const state = node.servers[index] ?? 0;
       const inbox = node.inboxes[index] ?? 0;
-      const receiveTurns = this.#receiveTurns.of(state, inbox, () => {
-        const messages = this.#inboxes.all[inbox] ?? [];
+      const receiveTurns = this.#receiveTurns.getOrCreate(state, inbox, () => {
+        const messages = this.#inboxes.items[inbox] ?? [];
         return messages
-          .flatMap((message) => this.#variants(state, this.#servers.messages.all[message] as Input))
+          .flatMap((message) =>
+            this.#variants(state, this.#servers.messages.items[message] as Input),
+          )
           .filter(({ effect }) => {
             return effect.state !== state || effect.sent.length + effect.facts.length > 0;
           });
@@ -171,7 +173,7 @@ class Exploration {
         yield this.#applyTurn(node, index, turn, {});
       }
       for (const [input, budgetChange] of this.#localInputs(node, index)) {
-        for (const turn of this.#variants(state, this.#servers.act(input))) {
+        for (const turn of this.#variants(state, this.#servers.internInput(input))) {
           if (mayCrash || turn.crashBeforeSave === NO_CRASH) {
             yield this.#applyTurn(node, index, turn, budgetChange);
           }
@@ -185,7 +187,7 @@ class Exploration {
       return true;
     }
     return effect.sent.some((message) => {
-      const to = this.#servers.addresseeOf(message);
+      const to = this.#servers.receiverOf(message);
       return this.#addToInbox(inboxes[to] as number, message) !== inboxes[to];
     });
   }
@@ -220,7 +222,7 @@ class Exploration {
     const otherCommandCount = keys.filter((candidate) => candidate !== null).length - 1;
     const mayPropose =
       uid !== lateProposer ||
-      this.#servers.carriedOutIn(node.servers[index] ?? 0) === otherCommandCount;
+      this.#servers.executedCountIn(node.servers[index] ?? 0) === otherCommandCount;
     if (key !== null && !hasProposed && mayPropose) {
       yield [{ do: 'begin', key }, { proposedMask: node.proposedMask | bit }];
     }
@@ -238,7 +240,7 @@ class Exploration {
     const { effect, crashBeforeSave } = turn;
     const inboxes = [...node.inboxes];
     for (const message of effect.sent) {
-      const to = this.#servers.addresseeOf(message);
+      const to = this.#servers.receiverOf(message);
       inboxes[to] = this.#addToInbox(inboxes[to] as number, message);
     }
     const servers = node.servers.with(index, effect.state);
@@ -249,15 +251,15 @@ class Exploration {
   }
 
   #addToInbox(inbox: number, message: number): number {
-    return this.#extendedInboxes.of(inbox, message, () => {
-      const before = this.#inboxes.all[inbox] ?? [];
+    return this.#extendedInboxes.getOrCreate(inbox, message, () => {
+      const before = this.#inboxes.items[inbox] ?? [];
       const messages = [...new Set([...before, message])].sort((a, b) => a - b);
       return this.#inboxes.numberOf(messages.join(), () => messages);
     });
   }
 
   #addFacts(factsId: number, { facts }: Effect): number {
-    const { all, why } = this.#facts.all[factsId] as Facts;
+    const { all, why } = this.#facts.items[factsId] as Facts;
     if (why !== null) return factsId;
     const merged = new Map(all);
     for (const fact of facts) {

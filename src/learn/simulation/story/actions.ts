@@ -13,10 +13,10 @@ import type { Stamp, TraceEvent } from '../../../beyond/trace/events.ts';
 import type { SessionRequest } from '../../../client/session.ts';
 import type { Uid } from '../../../composable-paxos.ts';
 import type { ClientMessage } from '../../../messages.ts';
-import { ConsoleLines, plainPaint } from '../../../trace/console.ts';
+import { ConsoleLines, NO_COLOURS } from '../../../trace/console.ts';
 import { INVARIANTS } from '../../checker/invariants/all.ts';
 import { Invariants, type Violation } from '../../checker/invariants/checker.ts';
-import { describeBreakKind, findBreak } from '../broken/all.ts';
+import { describeClusterKind, findBug } from '../broken/all.ts';
 import { serversThatMayOutlastLease } from '../clock-assumptions.ts';
 import { SAVE_STEPS } from '../disk.ts';
 import { FORGERIES } from '../forger.ts';
@@ -59,7 +59,7 @@ export class StoryActions {
   readonly violations: Violation[] = [];
   readonly events: TraceEvent[] = [];
   /** For the last event of each turn: whether the server then considered itself master. */
-  readonly beliefs = new Map<TraceEvent, boolean>();
+  readonly isMasterAfterEvent = new Map<TraceEvent, boolean>();
   readonly #addBug: (correctClass: ReplicaClass) => ReplicaClass;
   #world: World | null = null;
   #kind: Kind = {};
@@ -90,7 +90,7 @@ export class StoryActions {
   }
 
   /** The last command, split into one command for each server or datagram. */
-  readonly parts: string[] = [];
+  readonly expandedCommands: string[] = [];
 
   /** The world of this story; null before the `cluster` command. */
   get world(): World | null {
@@ -113,14 +113,14 @@ export class StoryActions {
   }
 
   /** The datagrams that were put aside and not brought back, oldest first. */
-  get kept(): readonly Datagram[] {
+  get stashed(): readonly Datagram[] {
     return this.#setAside;
   }
 
   /** Executes one command and returns its output. */
-  protected carryOut(command: () => void): readonly Line[] {
+  protected captureOutput(command: () => void): readonly Line[] {
     this.#output = [];
-    this.parts.length = 0;
+    this.expandedCommands.length = 0;
     command();
     this.#endTurn();
     return this.#outputLines();
@@ -139,7 +139,7 @@ export class StoryActions {
     const startMs = world.nowMs;
     const eventsBefore = this.events.length;
     this.#output = [];
-    this.parts.length = 0;
+    this.expandedCommands.length = 0;
     const hasVisibleEvent = () =>
       this.events.slice(eventsBefore).some(({ event }) => event !== 'save');
     const untilMs = startMs + MAX_WAIT_MS;
@@ -162,7 +162,7 @@ export class StoryActions {
   }
 
   /** Creates the world for a `cluster` command. `kind` is the text after the uids. */
-  build(uids: string, kind: string, seed: string): void {
+  createCluster(uids: string, kind: string, seed: string): void {
     const cluster = uids.split(' ');
     if (cluster.length > MAX_SERVERS) {
       throw new Error(`a story has at most ${MAX_SERVERS} servers, not ${cluster.length}`);
@@ -187,7 +187,7 @@ export class StoryActions {
     // `with leases for B` names the preferred master.
     this.#preferred = / for ([A-Z]\d*)/.exec(kind)?.[1] ?? null;
     const write = (text: string, stamp: Stamp) => this.#output.push({ text, stamp });
-    const console = new ConsoleLines({ uids: cluster, verbose: false, paint: plainPaint, write });
+    const console = new ConsoleLines({ uids: cluster, verbose: false, paint: NO_COLOURS, write });
     this.#endTurn = () => console.endTurn();
     const clocks = { rates: clockRates, overstayers: mayOutlastLease };
     const invariants = new Invariants(cluster, cluster, [], clocks);
@@ -209,7 +209,7 @@ export class StoryActions {
       },
       wrong: (invariant, why) => this.#reportViolation(invariant, why),
       turnEnded: (uid) => {
-        recordMasterStatus(this.beliefs, this.events, this.at(uid));
+        recordMasterStatus(this.isMasterAfterEvent, this.events, this.machine(uid));
         this.#endTurn();
         this.#onTurnEnded();
       },
@@ -242,17 +242,17 @@ export class StoryActions {
   }
 
   /** Enables or disables leases for servers that start from now on. */
-  switchTo(layers: string): void {
+  switchMode(layers: string): void {
     this.#kind = { ...this.#kind, leases: layers === 'leases' };
     this.#activeWorld.replicaClass = this.#replicaClass;
   }
 
   /** Enables a deliberate bug in servers that start from now on. */
-  break(name: string): void {
-    const rule = findBreak(name);
+  injectBug(name: string): void {
+    const rule = findBug(name);
     if (rule === null) throw new Error(`there is no break named "${name}"`);
-    if (describeBreakKind(rule) !== describeBreakKind(this.#kind)) {
-      throw new Error(`${name} can be broken in a cluster of ${describeBreakKind(rule)} only`);
+    if (describeClusterKind(rule) !== describeClusterKind(this.#kind)) {
+      throw new Error(`${name} can be broken in a cluster of ${describeClusterKind(rule)} only`);
     }
     this.#activeWorld.replicaClass = rule.replicaClass;
     this.#activeWorld.skippedSaveSteps = rule.skippedSaveSteps;
@@ -264,16 +264,16 @@ export class StoryActions {
   }
 
   /** Returns the machine of a server. Throws if there is none. */
-  at(uid: Uid) {
+  machine(uid: Uid) {
     return this.#activeWorld.machine(uid);
   }
 
   start(uids: string, cluster = ''): void {
     // Look up all servers first, so that none starts if one is unknown.
-    const machines = uids.split(' ').map((uid) => this.at(uid));
+    const machines = uids.split(' ').map((uid) => this.machine(uid));
     const suffix = cluster === '' ? '' : ` of the cluster ${cluster}`;
     for (const machine of machines) {
-      this.parts.push(`start ${machine.uid}${suffix}`);
+      this.expandedCommands.push(`start ${machine.uid}${suffix}`);
       machine.members = cluster === '' ? this.#activeWorld.founders : cluster.split(' ');
       machine.start();
     }
@@ -288,19 +288,19 @@ export class StoryActions {
   }
 
   /** Takes the matching datagrams out of the network, and puts them aside. */
-  holdBack(selector: string): void {
+  stash(selector: string): void {
     this.#take(selector, (datagram) => this.#setAside.push(datagram));
   }
 
   #deliver(datagram: Datagram): void {
     const { from, to, message } = datagram;
-    this.parts.push(`deliver ${from ?? ''}->${to} ${message.type} 1st`);
+    this.expandedCommands.push(`deliver ${from ?? ''}->${to} ${message.type} 1st`);
     this.#activeWorld.deliver(datagram);
   }
 
   edit(uid: Uid, value: string): void {
     this.#isEdited = true;
-    this.at(uid).edit(value);
+    this.machine(uid).edit(value);
   }
 
   forge(from: Uid, to: Uid, typeName: string): void {
@@ -316,23 +316,23 @@ export class StoryActions {
   }
 
   /** Sends a client's operation. Repeating the same write or change reuses its request id. */
-  ask(uid: Uid, client: string, inquiry: SessionRequest): void {
+  sendRequest(uid: Uid, client: string, inquiry: SessionRequest): void {
     const isWrite = inquiry.type === 'request' || inquiry.type === 'change';
     const requestId = this.#clients.requestId(client, isWrite ? JSON.stringify(inquiry) : null);
     this.#fromClient(uid, { ...inquiry, requestId }, client);
   }
 
   #fromClient(uid: Uid, message: ClientMessage, client?: string): void {
-    if (this.at(uid).replica === null) this.#note('(nobody listens)');
-    this.#clients.ask(client ?? null, message);
+    if (this.machine(uid).replica === null) this.#note('(nobody listens)');
+    this.#clients.recordRequest(client ?? null, message);
     if (client !== undefined) {
-      this.#activeWorld.addClient(client, (_from, reply) => this.#clients.hear(reply));
+      this.#activeWorld.addClient(client, (_from, reply) => this.#clients.recordReply(reply));
     }
     this.#activeWorld.deliver({ from: null, to: uid, seq: 0, message, client });
   }
 
   deliverAll(): void {
-    while (this.#activeWorld.inFlight.length > 0 && this.parts.length < MAX_DELIVERIES) {
+    while (this.#activeWorld.inFlight.length > 0 && this.expandedCommands.length < MAX_DELIVERIES) {
       this.#take('all', (datagram) => this.#deliver(datagram));
     }
     if (this.#activeWorld.inFlight.length > 0) {
@@ -361,30 +361,30 @@ export class StoryActions {
   cut(from: string, to: string): void {
     const senders = parseUids(from);
     const receivers = parseUids(to);
-    for (const uid of [...senders, ...receivers]) this.at(uid); // throws if there is none
+    for (const uid of [...senders, ...receivers]) this.machine(uid); // throws if there is none
     this.#cuts.push(...senders.flatMap((a) => receivers.map((b): [Uid, Uid] => [a, b])));
-    this.#activeWorld.network.cut(this.#cuts);
+    this.#activeWorld.network.setCuts(this.#cuts);
   }
 
   /** Cuts all connections to and from a server. */
-  cutOff(uid: Uid): void {
-    this.cutApart(uid, this.#activeWorld.uids.filter((other) => other !== uid).join(''));
+  isolate(uid: Uid): void {
+    this.partition(uid, this.#activeWorld.uids.filter((other) => other !== uid).join(''));
   }
 
   /** Partitions the network between two groups of servers. */
-  cutApart(left: string, right: string): void {
+  partition(left: string, right: string): void {
     this.cut(left, right);
     this.cut(right, left);
   }
 
   /** Restores these connections, or all of them if `from` is empty. */
-  mend(from: string, to: string): void {
+  reconnect(from: string, to: string): void {
     const senders = parseUids(from);
     const receivers = parseUids(to);
     const isRestored = ([a, b]: [Uid, Uid]) =>
       from === '' || (senders.includes(a) && receivers.includes(b));
     this.#cuts = this.#cuts.filter((connection) => !isRestored(connection));
-    this.#activeWorld.network.cut(this.#cuts);
+    this.#activeWorld.network.setCuts(this.#cuts);
   }
 
   wait(ms: number): void {
@@ -407,24 +407,24 @@ export class StoryActions {
   }
 
   /** Makes every save of a server take `saveMs`. */
-  slowDown(uid: Uid, saveMs: number): void {
+  setSaveDuration(uid: Uid, saveMs: number): void {
     if (saveMs > MAX_WAIT_MS) throw new Error('a save takes an hour at most, 3600000 milliseconds');
-    this.at(uid).saveMs = saveMs;
+    this.machine(uid).saveMs = saveMs;
   }
 
   /** Puts copies of the matching datagrams aside. */
-  keep(selector: string): void {
+  stashCopies(selector: string): void {
     this.#setAside.push(...checkCopyLimit(this.#setAside, this.#matching(selector)));
   }
 
   /** Duplicates the matching datagrams. */
-  repeat(selector: string): void {
+  duplicate(selector: string): void {
     const { inFlight } = this.#activeWorld;
     inFlight.push(...checkCopyLimit(inFlight, this.#matching(selector)));
   }
 
   /** Returns matching datagrams that were put aside to the network. */
-  bringBack(selector: string): void {
+  unstash(selector: string): void {
     const selected = parseSelector(selector)(this.#setAside);
     if (selected.size === 0) this.#note('(nothing like that was put aside)');
     const { inFlight } = this.#activeWorld;
@@ -434,11 +434,11 @@ export class StoryActions {
   }
 
   crash(uid: Uid, pointName: string, powerCut: string): void {
-    this.at(uid).crash(parseCrashPoint(pointName), powerCut !== '');
+    this.machine(uid).crash(parseCrashPoint(pointName), powerCut !== '');
   }
 
   loseDisk(uid: Uid, pointName: string): void {
-    this.at(uid).loseDisk(parseCrashPoint(pointName));
+    this.machine(uid).loseDisk(parseCrashPoint(pointName));
   }
 
   failSave(uid: Uid, pointName: string): void {
@@ -448,17 +448,17 @@ export class StoryActions {
     if (step === undefined) {
       throw new Error(`a save may fail at: ${SAVE_STEPS.join(', ')}; not at "${pointName}"`);
     }
-    this.at(uid).failNextSave(step);
+    this.machine(uid).failNextSave(step);
   }
 
   stop(uid: Uid): void {
-    this.at(uid).retire();
+    this.machine(uid).shutDown();
     this.#activeWorld.runUntil(this.#activeWorld.nowMs);
   }
 
   /** Prints a description of a server's disk. */
   showDisk(uid: Uid): void {
-    this.#note(`${uid} has ${this.at(uid).disk.words}`);
+    this.#note(`${uid} has ${this.machine(uid).disk.words}`);
   }
 
   listInFlight(): void {

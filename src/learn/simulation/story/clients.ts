@@ -9,9 +9,9 @@
 import type { RequestId } from '../../../chain.ts';
 import type { ClientMessage, Reply } from '../../../messages.ts';
 import {
-  type CompleteRequest,
   findHistoryContradiction,
   HistoryRecorder,
+  type RecordOutcome,
 } from '../../checker/history.ts';
 import { UndecidedError } from '../../checker/linearizability.ts';
 import { FIRE_AND_FORGET_CLIENT, sessionIdOf } from '../clients.ts';
@@ -30,7 +30,7 @@ export class StoryClients {
   /** Each client's last operation. `value` is null unless it was a write or a membership change. */
   readonly #lastOperations = new Map<string, LastOperation>();
   readonly #recorder = new HistoryRecorder(false);
-  readonly #completionCallbacks = new Map<RequestId, CompleteRequest>();
+  readonly #completionCallbacks = new Map<RequestId, RecordOutcome>();
   #ticks = 0;
 
   /** `onContradiction` is called with an explanation whenever the history is not linearizable. */
@@ -50,17 +50,20 @@ export class StoryClients {
   }
 
   /** Records a client's message. `client` is null for a client that does not wait for an answer. */
-  ask(client: string | null, message: ClientMessage): void {
+  recordRequest(client: string | null, message: ClientMessage): void {
     const callMs = this.#nextTimestamp();
     if (message.type === 'propose')
-      this.#recorder.fire(FIRE_AND_FORGET_CLIENT, message.value, callMs);
+      this.#recorder.recordFireAndForget(FIRE_AND_FORGET_CLIENT, message.value, callMs);
     if (client === null || (message.type !== 'request' && message.type !== 'read')) return;
     if (this.#completionCallbacks.has(message.requestId)) return;
-    this.#completionCallbacks.set(message.requestId, this.#recorder.ask(client, message, callMs));
+    this.#completionCallbacks.set(
+      message.requestId,
+      this.#recorder.recordCall(client, message, callMs),
+    );
   }
 
   /** Records a reply to a client, and checks the history. */
-  hear(reply: Reply): void {
+  recordReply(reply: Reply): void {
     if (reply.type !== 'chosen' && reply.type !== 'value') return;
     const outcome = { outcome: 'answered', server: '', reply } as const;
     const operation =

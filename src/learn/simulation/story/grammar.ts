@@ -54,7 +54,7 @@ function serverCommand(
 ): Command {
   const verb = completion.slice(0, completion.lastIndexOf(' '));
   const pattern = new RegExp(`^${verb} ([A-Z]\\d*)$`);
-  const actOnServer: Command['act'] = (story, uid) => act(story.at(uid));
+  const actOnServer: Command['act'] = (story, uid) => act(story.machine(uid));
   return { usage: `${verb} A`, does: description, pattern, act: actOnServer, offers: [completion] };
 }
 
@@ -75,7 +75,7 @@ const SETUP_COMMANDS: readonly Command[] = [
     usage: 'cluster A B [of stores | without a leader] [with leases [for B]] [with journals] …',
     does: '… [with members A] [clocks A 0.5 B 2] [seed 7]: servers, not yet running, and a seed',
     pattern: new RegExp(CLUSTER_PATTERN_PARTS.join('')),
-    act: (story, uids, kind, seed) => story.build(uids, kind, seed),
+    act: (story, uids, kind, seed) => story.createCluster(uids, kind, seed),
     offers: [
       'cluster A B C',
       'cluster A B C with leases',
@@ -115,7 +115,7 @@ const CLIENT_COMMANDS: readonly Command[] = [
     does: 'client c1 asks A, and waits for an answer; the same value again is the same request',
     pattern: /^request ([A-Z]\d*) (c[0-9]) (.+)$/,
     act: (story, uid, client, value) =>
-      story.ask(uid, client, { type: 'request', value: unescapeStoryValue(value) }),
+      story.sendRequest(uid, client, { type: 'request', value: unescapeStoryValue(value) }),
     offers: ['request UP c1 …'],
   },
   {
@@ -123,7 +123,11 @@ const CLIENT_COMMANDS: readonly Command[] = [
     does: 'client c1 asks the store A',
     pattern: /^query ([A-Z]\d*) (c[0-9]) (.+)$/,
     act: (story, uid, client, query) =>
-      story.ask(uid, client, { type: 'query', query: unescapeStoryValue(query), isLocal: false }),
+      story.sendRequest(uid, client, {
+        type: 'query',
+        query: unescapeStoryValue(query),
+        isLocal: false,
+      }),
     offers: ['query UP c1 get color', 'query UP c1 lock job'],
     needs: 'stores',
   },
@@ -132,7 +136,7 @@ const CLIENT_COMMANDS: readonly Command[] = [
     does: '… as a quorum read',
     pattern: /^quorum-query ([A-Z]\d*) (c[0-9]) (.+)$/,
     act: (story, uid, client, query) =>
-      story.ask(uid, client, { type: 'quorum_query', query: unescapeStoryValue(query) }),
+      story.sendRequest(uid, client, { type: 'quorum_query', query: unescapeStoryValue(query) }),
     offers: ['quorum-query UP c1 get color', 'quorum-query UP c1 lock job'],
     needs: 'stores',
   },
@@ -141,7 +145,7 @@ const CLIENT_COMMANDS: readonly Command[] = [
     does: 'client c1 asks A for the value',
     pattern: /^read ([A-Z]\d*) (c[0-9])( locally)?$/,
     act: (story, uid, client, locally) =>
-      story.ask(uid, client, { type: 'read', isLocal: locally !== '' }),
+      story.sendRequest(uid, client, { type: 'read', isLocal: locally !== '' }),
     offers: ['read UP c1', 'read UP c1 locally'],
   },
   {
@@ -149,7 +153,7 @@ const CLIENT_COMMANDS: readonly Command[] = [
     does: 'client c1 asks A to change the members; also join D, follow E',
     pattern: /^change ([A-Z]\d*) (c[0-9]) (.+)$/,
     act: (story, uid, client, change) =>
-      story.ask(uid, client, { type: 'change', ...parseMembersChange(change) }),
+      story.sendRequest(uid, client, { type: 'change', ...parseMembersChange(change) }),
     offers: ['join', 'vote', 'follow', 'remove'].map((verb) => `change UP c4 ${verb} ANY`),
     needs: 'members',
   },
@@ -157,7 +161,7 @@ const CLIENT_COMMANDS: readonly Command[] = [
     usage: 'transfer A c1 to B',
     does: 'client c1 asks A to make B the master',
     pattern: /^transfer ([A-Z]\d*) (c[0-9]) to ([A-Z]\d*)$/,
-    act: (story, uid, client, to) => story.ask(uid, client, { type: 'transfer', to }),
+    act: (story, uid, client, to) => story.sendRequest(uid, client, { type: 'transfer', to }),
     offers: ['transfer ANY c3 to ANY'],
     needs: 'leases',
   },
@@ -182,28 +186,28 @@ const NETWORK_COMMANDS: readonly Command[] = [
     story.drop(selector),
   ),
   datagramCommand('keep', 'puts copies of the matching datagrams aside', (story, selector) =>
-    story.keep(selector),
+    story.stashCopies(selector),
   ),
   {
     usage: 'bring back …',
     does: 'puts datagrams that were put aside in flight again: duplicates, or very late',
     pattern: /^bring back (.+)$/,
-    act: (story, selector) => story.bringBack(selector),
+    act: (story, selector) => story.unstash(selector),
     offers: ['bring back KEPT'],
   },
   datagramCommand(
     'hold back',
     'puts the matching datagrams aside until they are brought back',
-    (story, selector) => story.holdBack(selector),
+    (story, selector) => story.stash(selector),
   ),
   datagramCommand('repeat', 'duplicates the matching datagrams', (story, selector) =>
-    story.repeat(selector),
+    story.duplicate(selector),
   ),
   {
     usage: 'cut A',
     does: 'cuts all connections to and from A',
     pattern: /^cut ([A-Z]\d*)$/,
-    act: (story, uid) => story.cutOff(uid),
+    act: (story, uid) => story.isolate(uid),
     offers: ['cut ANY'],
   },
   {
@@ -217,14 +221,14 @@ const NETWORK_COMMANDS: readonly Command[] = [
     usage: 'cut AB|CDE',
     does: 'partitions the network into two groups; earlier cuts remain',
     pattern: /^cut ([A-Z\d]+)\|([A-Z\d]+)$/,
-    act: (story, left, right) => story.cutApart(left, right),
+    act: (story, left, right) => story.partition(left, right),
     offers: [],
   },
   {
     usage: 'mend [A->BC]',
     does: 'restores all connections, or only the given ones',
     pattern: /^mend(?: ([A-Z\d]+)->([A-Z\d]+))?$/,
-    act: (story, from, to) => story.mend(from, to),
+    act: (story, from, to) => story.reconnect(from, to),
     offers: ['mend', 'mend CUT'],
   },
   {
@@ -294,14 +298,14 @@ const MACHINE_COMMANDS: readonly Command[] = [
     usage: 'break quorum-of-one',
     does: 'servers that start from now on break this rule',
     pattern: /^break ([a-z-]+)$/,
-    act: (story, name) => story.break(name),
+    act: (story, name) => story.injectBug(name),
     offers: ['break RULE'],
   },
   {
     usage: 'switch to leases / plain',
     does: 'servers that start from now on have, or do not have, leases',
     pattern: /^switch to (leases|plain)$/,
-    act: (story, layers) => story.switchTo(layers),
+    act: (story, layers) => story.switchMode(layers),
     offers: ['switch to leases', 'switch to plain'],
   },
   {
@@ -323,14 +327,14 @@ const MACHINE_COMMANDS: readonly Command[] = [
     usage: 'save takes 2000 at A',
     does: 'makes each save at A take this long, which delays its messages and its next turn',
     pattern: /^save takes ([0-9]+(?:\.[0-9]+)?) at ([A-Z]\d*)$/,
-    act: (story, ms, uid) => story.slowDown(uid, Number(ms)),
+    act: (story, ms, uid) => story.setSaveDuration(uid, Number(ms)),
     offers: ['save takes 1000 at UP'],
   },
   {
     usage: 'set clock A by -5000',
     does: "A's wall clock is set, in milliseconds",
     pattern: /^set clock ([A-Z]\d*) by (-?[0-9]+)$/,
-    act: (story, uid, ms) => story.at(uid).clock.setWallBy(Number(ms)),
+    act: (story, uid, ms) => story.machine(uid).clock.shiftWallClock(Number(ms)),
     offers: ['set clock ANY by 1000'],
   },
 ];

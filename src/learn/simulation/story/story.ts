@@ -59,11 +59,11 @@ export interface StoryResult {
  * Runs the commands of a story. `addBug` derives a broken replica class from the correct one, to
  * test whether the story detects the bug. Throws, with the line number, if a command is invalid.
  */
-export function tellStory(
+export function executeStory(
   story: string,
   addBug?: (correctClass: ReplicaClass) => ReplicaClass,
 ): StoryResult {
-  const interpreter = new StoryTeller(addBug);
+  const interpreter = new StoryInterpreter(addBug);
   const lines: string[] = [];
   const steps: StoryStepResult[] = [];
   const sourceLines = story.trimEnd().split(/\r?\n/);
@@ -89,7 +89,7 @@ export function tellStory(
       violations: interpreter.violations.slice(violationsBefore),
     });
   }
-  const { violations, events, beliefs } = interpreter;
+  const { violations, events, isMasterAfterEvent: beliefs } = interpreter;
   return { text: `${lines.join('\n').trimEnd()}\n`, steps, violations, events, beliefs };
 }
 
@@ -101,9 +101,9 @@ function recordedOutputAt(index: number, sourceLines: readonly string[]): readon
   return sourceLines.slice(index + 1, end).map((line) => line.trimEnd());
 }
 
-function executeLine(lineNumber: number, command: string, interpreter: StoryTeller): string[] {
+function executeLine(lineNumber: number, command: string, interpreter: StoryInterpreter): string[] {
   try {
-    return interpreter.obey(command).map(({ text }) => text);
+    return interpreter.execute(command).map(({ text }) => text);
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
     throw new Error(`line ${lineNumber}: ${why}`, { cause: error });
@@ -111,12 +111,12 @@ function executeLine(lineNumber: number, command: string, interpreter: StoryTell
 }
 
 /** The interpreter of story commands. */
-export class StoryTeller extends StoryActions {
+export class StoryInterpreter extends StoryActions {
   /**
    * Executes one command and returns its output. Throws an `Error` with a one-sentence message if
    * the command is unknown or not valid in the current state; it may have been partly executed.
    */
-  obey(command: string): readonly Line[] {
+  execute(command: string): readonly Line[] {
     try {
       return this.#execute(command);
     } catch (error) {
@@ -130,7 +130,7 @@ export class StoryTeller extends StoryActions {
     for (const { pattern, act } of GRAMMAR) {
       const match = pattern.exec(command);
       if (match === null) continue;
-      return this.carryOut(() => act(this, match[1] ?? '', match[2] ?? '', match[3] ?? ''));
+      return this.captureOutput(() => act(this, match[1] ?? '', match[2] ?? '', match[3] ?? ''));
     }
     throw new Error(`"${command}" is not a story command${capitalisationHint(command)}`);
   }

@@ -8,7 +8,7 @@ import { SOURCE_PAGE_TITLE } from './source-page.ts';
 export const SCRIPT = 'book.js';
 export const STYLE_SHEET = 'book.css';
 
-export interface FrameOptions {
+export interface LayoutOptions {
   /** The page's path in the project, or `SOURCE_PAGE`. */
   readonly path: string;
   readonly title: string;
@@ -23,7 +23,7 @@ export interface FrameOptions {
 }
 
 /** The ids of the frame begin with `book-`, so that they cannot collide with a page's anchors. */
-export function renderFrame(options: FrameOptions): string {
+export function renderLayout(options: LayoutOptions): string {
   const { path, title, bookTitle, html, hasCode, version } = options;
   const root = rootUrlOf(sitePathOf(path));
   const settings = { 'data-root': root, 'data-page': path, 'data-version': version };
@@ -87,7 +87,7 @@ function renderHeader(root: string, bookTitle: string): string {
 </header>`;
 }
 
-function renderNavigation(root: string, { navigation, path, sections }: FrameOptions): string {
+function renderNavigation(root: string, { navigation, path, sections }: LayoutOptions): string {
   const sectionItems = sections.map(({ id, title }) => {
     return `<li><a href="#${escapeHtml(id)}">${escapeHtml(title)}</a></li>`;
   });
@@ -106,7 +106,7 @@ function renderNavigation(root: string, { navigation, path, sections }: FrameOpt
   return `<nav id="book-navigation" aria-label="Chapters">\n${groups.join('\n')}\n</nav>`;
 }
 
-function renderNeighbours(root: string, { navigation, path }: FrameOptions): string {
+function renderNeighbours(root: string, { navigation, path }: LayoutOptions): string {
   const chapters = navigation.flatMap((group) => group.chapters);
   const index = chapters.findIndex((chapter) => chapter.path === path);
   if (index === -1) return '';

@@ -10,7 +10,7 @@
 import { type BuildFailure, build, type Message } from 'esbuild';
 import type { WorkerBundle } from './job.ts';
 import { fileOfEachLine, withoutStrings } from './outline.ts';
-import { isProtocol, OWN_DIRECTORY, ROLES_FILE } from './source-files.ts';
+import { isProtocolFile, ROLES_FILE, RUNNER_DIRECTORY } from './source-files.ts';
 
 const MAX_ERRORS_SHOWN = 3;
 
@@ -29,7 +29,7 @@ async function compile(root: string, entryPoint: string): Promise<WorkerBundle> 
   try {
     const { outputFiles } = await build({
       absWorkingDir: root,
-      entryPoints: [`./${OWN_DIRECTORY}/${entryPoint}`],
+      entryPoints: [`./${RUNNER_DIRECTORY}/${entryPoint}`],
       outfile: 'bundle.js',
       write: false,
       bundle: true,
@@ -65,7 +65,7 @@ function instrument(code: string): string {
 }
 
 function instrumentLine(line: string, file: string): string {
-  if (!line.includes('return') || !isProtocol(file)) return line;
+  if (!line.includes('return') || !isProtocolFile(file)) return line;
   const prefix = /^\s*(?:.*(?:\)|else) )?return(?=[ ;])/.exec(withoutStrings(line))?.[0];
   if (prefix === undefined) return line;
   const rest = line.slice(prefix.length);

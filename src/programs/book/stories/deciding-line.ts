@@ -17,45 +17,45 @@ import type { TraceEvent } from '../../../beyond/trace/events.ts';
 import {
   isDispatcher,
   isReportingHelper,
-  keyLineOf,
+  linePatternFor,
   ROLE_OF_MESSAGE,
   type RoleRule,
   roleRuleFor,
 } from './decision-rules.ts';
-import type { BundleLine, Outline } from './outline.ts';
+import type { BundleLine, BundleOutline } from './outline.ts';
 import { originOf, type RecordedReturn, type Stack } from './recorder.ts';
 import type { CodeLocation } from './results.ts';
-import { isPartOne } from './source-files.ts';
+import { isCoreFile } from './source-files.ts';
 
 /** Matches a `return` that gives no reason to refuse, or leaves that to the layer below. */
 const NO_REASON = /return storyProbe\.result = (?:null;|super\.)/;
 
 /** Each method returns the deciding line and then its callers, or nothing if it is unknown. */
-export class DecidingLines {
-  readonly #outline: Outline;
+export class CauseFinder {
+  readonly #outline: BundleOutline;
 
-  constructor(outline: Outline) {
+  constructor(outline: BundleOutline) {
     this.#outline = outline;
   }
 
   /** Finds the line that decided an event. */
-  ofEvent(event: TraceEvent): CodeLocation[] {
+  findForEvent(event: TraceEvent): CodeLocation[] {
     return this.#locate(this.#decidingStack(event));
   }
 
   /** Finds the line at which a server's own acceptor gave the answer that `event` reports. */
-  ofOwnAnswer(event: TraceEvent): CodeLocation[] {
+  findForReplyToSelf(event: TraceEvent): CodeLocation[] {
     const rule = ROLE_OF_MESSAGE[event.event === 'accept' ? 'accepted' : 'promise'];
     return this.#locate(this.#roleStack(rule, originOf(event)?.returns ?? []) ?? []);
   }
 
   /** Finds the line that handled a message whose first traced effect was `effect`. */
-  ofHandler(effect: TraceEvent): CodeLocation[] {
+  findHandler(effect: TraceEvent): CodeLocation[] {
     return this.#locate(this.#handlerStack(originOf(effect)?.stack() ?? []));
   }
 
   /** Finds the last known line of the handler of a client's message, which has traced nothing. */
-  ofSilentHandler(arrival: TraceEvent): CodeLocation[] {
+  findHandlerWithoutEvents(arrival: TraceEvent): CodeLocation[] {
     const returns = originOf(arrival)?.returnsOfTurn ?? [];
     const stacks = returns
       .filter(({ kind }) => kind === 'void')
@@ -69,7 +69,7 @@ export class DecidingLines {
     const index = stack.findLastIndex((line) => !isDispatcher(outline.methodAt(line)));
     const handler = stack[index];
     const isDispatched = handler !== undefined && index < stack.length - 1;
-    return isDispatched && isPartOne(outline.fileAt(handler)) ? stack.slice(index) : [];
+    return isDispatched && isCoreFile(outline.fileAt(handler)) ? stack.slice(index) : [];
   }
 
   #decidingStack(event: TraceEvent): Stack {
@@ -82,14 +82,14 @@ export class DecidingLines {
     const [reporter, ...callers] = stack.slice(helperCount);
     if (reporter === undefined) return this.#reasonStack(event, origin.returns) ?? [];
 
-    const isInPartOne = (line: BundleLine) => isPartOne(outline.fileAt(line));
+    const isInPartOne = (line: BundleLine) => isCoreFile(outline.fileAt(line));
     const rule = isInPartOne(reporter) ? roleRuleFor(event, outline.methodAt(reporter)) : undefined;
     const returned =
       this.#roleStack(rule, origin.returns) ?? this.#reasonStack(event, origin.returns);
     if (returned !== null) return returned;
     // A layer of part II that overrides a helper may have changed what the helper reports.
     if (stack.slice(0, helperCount + 1).every(isInPartOne)) {
-      return [this.#keyLineOrCause(keyLineOf(event), reporter), ...callers];
+      return [this.#keyLineOrCause(linePatternFor(event), reporter), ...callers];
     }
     const condition = event.event === 'ignore' ? outline.conditionOf(reporter) : null;
     return condition === null ? [] : [condition, ...callers];
@@ -124,7 +124,7 @@ export class DecidingLines {
     });
     const [returnLine, ...callers] = decision?.stack() ?? [];
     if (returnLine === undefined) return null;
-    return [this.#keyLineOrCause(rule.keyLine, returnLine), ...callers];
+    return [this.#keyLineOrCause(rule.linePattern, returnLine), ...callers];
   }
 
   /** Returns the stack that produced the event's reason, or null if no method returned it. */

@@ -8,11 +8,11 @@ import type { TraceEvent } from '../../../beyond/trace/events.ts';
 const REPORTING_HELPERS: ReadonlySet<string> = new Set(
   Object.values({
     tracing: ['ignore', '#trace', '#traceTimer', 'turnAway'],
-    toPeers: ['sendToPeers', '#reply', '#sendNack', '#sendTo', 'tell', 'requestFrom'],
+    toPeers: ['sendToPeers', '#reply', '#sendNack', '#sendTo', 'sendCatchUp', 'requestFrom'],
     toClients: ['reply', 'refuseClient', '#replyValue', '#answerRequest'],
     rounds: ['prepare', 'lead', 'assumeLeadership'],
-    chain: ['enter', '#apply', 'close', 'jump'],
-    queue: ['enqueue', 'giveUp'],
+    chain: ['enter', '#apply', 'applyChosenLinks', 'jump'],
+    queue: ['enqueue', 'dropAll'],
     forwarding: ['#forwarder', '#sendRequest', '#removeHead'],
     leases: ['#requestLease', '#becomeMaster'],
   }).flat(),
@@ -33,7 +33,7 @@ export interface RoleRule {
   /** The methods that decide. The latest call of any of them counts. */
   readonly methods: readonly string[];
   /** Matches the line to show, at or above the executed `return`. The default is its guard. */
-  readonly keyLine?: RegExp;
+  readonly linePattern?: RegExp;
 }
 
 const PREPARE = 'Acceptor.receivePrepare';
@@ -55,11 +55,11 @@ const ROLE_OF_EVENT: Readonly<Record<string, RoleRule>> = {
 
 /** The role that decides the contents of each message. */
 export const ROLE_OF_MESSAGE: Readonly<Record<string, RoleRule>> = {
-  prepare: { methods: ['Proposer.prepare'], keyLine: /const proposalId =/ },
-  promise: { methods: [PREPARE], keyLine: /return / },
+  prepare: { methods: ['Proposer.prepare'], linePattern: /const proposalId =/ },
+  promise: { methods: [PREPARE], linePattern: /return / },
   nack: { methods: [PREPARE, ACCEPT] },
-  accept: { methods: ['Proposer.accept'], keyLine: /const proposalValue =/ },
-  accepted: { methods: [ACCEPT], keyLine: /return / },
+  accept: { methods: ['Proposer.accept'], linePattern: /const proposalValue =/ },
+  accepted: { methods: [ACCEPT], linePattern: /return / },
 };
 
 /** Returns which role decides an event that `method` reports; undefined if a layer decides it. */
@@ -82,6 +82,6 @@ const KEY_LINES: Readonly<Record<string, RegExp>> = {
 };
 
 /** Returns a pattern for the deciding line, at or above the call that reports an event. */
-export function keyLineOf(event: TraceEvent): RegExp | undefined {
+export function linePatternFor(event: TraceEvent): RegExp | undefined {
   return KEY_LINES['what' in event ? `${event.event} ${event.what}` : event.event];
 }

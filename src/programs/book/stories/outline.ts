@@ -30,7 +30,7 @@ export function withoutStrings(line: string): string {
   return line.replaceAll(literal, (text) => `"${' '.repeat(text.length - 2)}"`);
 }
 
-export class Outline {
+export class BundleOutline {
   readonly #lines: readonly string[];
   readonly #files: readonly string[];
   readonly #sourceMap: SourceMap;

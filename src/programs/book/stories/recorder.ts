@@ -5,8 +5,8 @@
  */
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
 import { Machine } from '../../../learn/simulation/machine.ts';
-import type { BundleLine, Outline } from './outline.ts';
-import { isProtocol, OWN_DIRECTORY } from './source-files.ts';
+import type { BundleLine, BundleOutline } from './outline.ts';
+import { isProtocolFile, RUNNER_DIRECTORY } from './source-files.ts';
 
 /** The object to which instrumented `return` statements assign. `bundle.ts` declares it. */
 declare const storyProbe: object;
@@ -52,10 +52,10 @@ export function originOf(event: TraceEvent): Origin | null {
 }
 
 /** Starts to record. Call it once, before the first story runs. */
-export function startRecording(outline: Outline): void {
+export function startRecording(outline: BundleOutline): void {
   mapErrorStacks(outline);
   const protocolLines = (lines: readonly BundleLine[]) =>
-    lines.filter((line) => isProtocol(outline.fileAt(line)));
+    lines.filter((line) => isProtocolFile(outline.fileAt(line)));
   // Most stacks are never shown, so they are decoded only on demand.
   const captureStack = () => {
     const marker = new StackMarker();
@@ -83,8 +83,8 @@ export function startRecording(outline: Outline): void {
     roleResult: { set: recordRoleResult },
   });
 
-  const { turn, trace } = Machine.prototype;
-  Machine.prototype.turn = function (action, onCompleted) {
+  const { runTurn: turn, trace } = Machine.prototype;
+  Machine.prototype.runTurn = function (action, onCompleted) {
     const recordedAction = () => {
       returns = [];
       isClientTurn = false;
@@ -93,7 +93,7 @@ export function startRecording(outline: Outline): void {
       } catch (error) {
         // An error that the simulator throws is an injected fault, and not the protocol's decision.
         const lines = error instanceof Error ? linesOf(error) : [];
-        thrownAt = isProtocol(outline.fileAt(lines[0] ?? -1)) ? protocolLines(lines) : [];
+        thrownAt = isProtocolFile(outline.fileAt(lines[0] ?? -1)) ? protocolLines(lines) : [];
         throw error;
       }
     };
@@ -118,13 +118,13 @@ function linesOf(error: Error): readonly BundleLine[] {
 }
 
 /** Makes the stacks of errors available to `linesOf`, and makes their text name the sources. */
-function mapErrorStacks(outline: Outline): void {
+function mapErrorStacks(outline: BundleOutline): void {
   Error.stackTraceLimit = MAX_STACK_DEPTH;
   Error.prepareStackTrace = (error, callSites) => {
     const lines = callSites
       .filter((site) => site.getFileName() === __filename)
       .map((site) => (site.getLineNumber() ?? 0) - 1)
-      .filter((line) => !outline.fileAt(line).startsWith(OWN_DIRECTORY));
+      .filter((line) => !outline.fileAt(line).startsWith(RUNNER_DIRECTORY));
     capturedLines.set(error, lines);
     if (error instanceof StackMarker) return '';
     const frames = lines.slice(0, MAX_ERROR_FRAMES).map((bundleLine) => {

@@ -2,25 +2,25 @@
 import '../../../exports/hook-aliases.ts';
 import { parentPort, workerData } from 'node:worker_threads';
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
-import { readScript } from '../../../learn/playground/script.ts';
+import { parseScript } from '../../../learn/playground/script.ts';
 import {
+  executeStory,
   type Line,
+  StoryInterpreter,
   type StoryResult,
-  StoryTeller,
-  tellStory,
 } from '../../../learn/simulation/story/story.ts';
 import { formatVerdict } from '../../../learn/simulation/story/verdict.ts';
-import { DecidingLines } from './deciding-line.ts';
+import { CauseFinder } from './deciding-line.ts';
 import type { StoryFile, StoryJob, WorkerMessage } from './job.ts';
-import { Outline } from './outline.ts';
-import { OutputFrames } from './output-frames.ts';
+import { BundleOutline } from './outline.ts';
+import { OutputStacks } from './output-frames.ts';
 import { startRecording } from './recorder.ts';
 import type { StoryLine, StoryRun } from './results.ts';
 
 const { stories, bundle } = workerData as StoryJob;
-const outline = new Outline(bundle);
-const decidingLines = new DecidingLines(outline);
-const { obey } = StoryTeller.prototype;
+const outline = new BundleOutline(bundle);
+const decidingLines = new CauseFinder(outline);
+const { execute: obey } = StoryInterpreter.prototype;
 
 startRecording(outline);
 post({ kind: 'done', results: { runs: stories.map(runStory) } });
@@ -33,8 +33,8 @@ function runStory({ path, text }: StoryFile): StoryRun {
   const story = text.replace(/^\uFEFF/, '');
   const outputs: (readonly Line[])[] = [];
   let events: readonly TraceEvent[] = [];
-  // `tellStory` keeps only the text of each line, and nothing at all if a command fails.
-  StoryTeller.prototype.obey = function (command) {
+  // `executeStory` keeps only the text of each line, and nothing at all if a command fails.
+  StoryInterpreter.prototype.execute = function (command) {
     post({ kind: 'progress', path, command });
     events = this.events;
     const output = obey.call(this, command);
@@ -42,9 +42,9 @@ function runStory({ path, text }: StoryFile): StoryRun {
     return output;
   };
   const outcome = judge(story);
-  const outputFrames = new OutputFrames(events, decidingLines);
+  const outputFrames = new OutputStacks(events, decidingLines);
   const toStoryLines = (line: Line): StoryLine[] => {
-    const frames = outputFrames.of(line);
+    const frames = outputFrames.stackOf(line);
     return line.text.split('\n').map((text) => ({ text, kind: 'output', frames }));
   };
   const framedOutputs = outputs.map((output) => output.flatMap(toStoryLines));
@@ -54,8 +54,8 @@ function runStory({ path, text }: StoryFile): StoryRun {
 /** Runs a story as `npm run story` does. */
 function judge(story: string): Pick<StoryRun, 'verdict' | 'matchesFile'> {
   try {
-    readScript(story); // throws a clear error if the text is not a story
-    const result = tellStory(story);
+    parseScript(story); // throws a clear error if the text is not a story
+    const result = executeStory(story);
     const lines = formatVerdict(result);
     return { verdict: lines.length === 0 ? null : lines.join('\n'), matchesFile: matches(result) };
   } catch (error) {
