@@ -16,7 +16,7 @@ import type { Uid } from '../composable-paxos.ts';
 import type { Refusal } from '../contracts.ts';
 import type { Environment, Timer } from '../environment.ts';
 import { checkQueueMemory, MAX_WAITING } from '../update-queue.ts';
-import type { ReplicaEvents } from '../wire/decisions.ts';
+import type { ReplicaEvents } from '../wire/replica-events.ts';
 
 /** Time between two attempts. A master drops a request that is not repeated for ten seconds. */
 export const FORWARD_RETRY_MS = 2_000;

@@ -1,7 +1,7 @@
 /**
  * The terminal texts for trace events. `line.ts` lays them out.
  *
- * `wire/decisions.ts` and `wire/events.ts` define the events. In a line's content, `words` is the
+ * `wire/replica-events.ts` and `wire/events.ts` define the events. In a line's content, `words` is the
  * explanation, made of the text `before`, a quoted `value` and the text `after`. `mood` is its
  * colour, and `isChatter` hides the line without `--verbose`. Parts II and III register their own
  * texts as *text providers*.

@@ -95,7 +95,7 @@ test('an error in a user-defined protocol is not blamed on the state file', asyn
     'CatchUp(ReplicatedValue)',
     `CatchUp(ByMyRules(ReplicatedValue, ${brokenProtocol}))`,
     {
-      'PAXOS, buildProtocol': 'src/learn/invent/choices.ts',
+      'PAXOS, buildProtocol': 'src/learn/invent/designs.ts',
       ByMyRules: 'test/examples/by-my-rules.ts',
     },
   );

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { applyLink, EMPTY_CHAIN, type Link } from '../../src/chain.ts';
 import type { ProposalId } from '../../src/composable-paxos.ts';
-import { checkSafety } from '../../src/learn/conformance/judge.ts';
+import { checkSafety } from '../../src/learn/conformance/safety-checks.ts';
 import {
   CLIENT,
   formatEntry,

@@ -16,7 +16,7 @@ import {
   type Design,
   NAIVE_DESIGN,
   PAXOS_DESIGN,
-} from '../../src/learn/invent/choices.ts';
+} from '../../src/learn/invent/designs.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { MyLayer } from '../../src/learn/simulation/my-layer.ts';
 import { RELIABLE_NETWORK } from '../../src/learn/simulation/network.ts';

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import type { Page } from 'playwright-core';
-import { ALL_DESIGNS, formatDesign, PAXOS_DESIGN } from '../../src/learn/invent/choices.ts';
+import { ALL_DESIGNS, formatDesign, PAXOS_DESIGN } from '../../src/learn/invent/designs.ts';
 import { CHAPTERS } from '../../src/learn/invent/tour-chapters.ts';
 import { closeBrowser, openBrowser, skip } from '../support/browser.ts';
 import {

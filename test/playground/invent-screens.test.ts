@@ -8,7 +8,7 @@ import {
   DESIGN_QUESTIONS,
   formatDesign,
   PAXOS_DESIGN,
-} from '../../src/learn/invent/choices.ts';
+} from '../../src/learn/invent/designs.ts';
 import {
   compareAllSchedules,
   INVENTED_RULES,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Uid, UNTOUCHED } from '../../src/composable-paxos.ts';
 import type { Memory, Protocol } from '../../src/learn/invent/checker.ts';
-import { buildProtocol, PAXOS_DESIGN } from '../../src/learn/invent/choices.ts';
+import { buildProtocol, PAXOS_DESIGN } from '../../src/learn/invent/designs.ts';
 import { memoryToSave, rolesOf } from '../../src/learn/invent/roles.ts';
 import { serverNames } from '../../src/learn/invent/scenarios.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';

@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import type { Protocol } from '../../src/learn/invent/checker.ts';
-import { buildProtocol, PAXOS_DESIGN } from '../../src/learn/invent/choices.ts';
 import { compareWithPaxos } from '../../src/learn/invent/compare-with-paxos.ts';
+import { buildProtocol, PAXOS_DESIGN } from '../../src/learn/invent/designs.ts';
 import { findQuorumProblem } from '../../src/learn/invent/quorums.ts';
 import { runScenario, TWO_DIGIT_IDS } from '../../src/learn/invent/scenarios.ts';
 import {

@@ -27,8 +27,8 @@ import {
   NAIVE_DESIGN,
   PAXOS_DESIGN,
   parseDesign,
-} from '../../src/learn/invent/choices.ts';
-import { counterexampleFrames } from '../../src/learn/invent/moments.ts';
+} from '../../src/learn/invent/designs.ts';
+import { counterexampleFrames } from '../../src/learn/invent/frames.ts';
 import { ownProtocol } from '../../src/learn/invent/own-protocol.ts';
 import { rolesOf } from '../../src/learn/invent/roles.ts';
 import {

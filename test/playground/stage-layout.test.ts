@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
+import type { Membership, ServerSnapshot } from '../../src/learn/playground/cluster-snapshot.ts';
 import {
   type Box,
   cardSize,
@@ -18,11 +19,13 @@ import {
 import { Lesson } from '../../src/learn/playground/lesson.ts';
 import { firstDeliveredMessage } from '../../src/learn/playground/lesson-commands.ts';
 import { toSceneMessage } from '../../src/learn/playground/message-labels.ts';
-import { layOutMessageStacks, type StackLayout } from '../../src/learn/playground/piles.ts';
+import {
+  layOutMessageStacks,
+  type StackLayout,
+} from '../../src/learn/playground/message-stacks.ts';
 import { formatSceneMessage, type SceneMessage } from '../../src/learn/playground/scene.ts';
 import { layOutScene, sceneArea } from '../../src/learn/playground/scene-layout.ts';
 import { buildScene } from '../../src/learn/playground/scene-of-run.ts';
-import type { Membership, ServerSnapshot } from '../../src/learn/playground/stage.ts';
 import type { StorySession } from '../../src/learn/playground/story-session.ts';
 import { Random } from '../../src/learn/simulation/random.ts';
 import type { Message } from '../../src/messages.ts';

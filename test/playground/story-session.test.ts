@@ -1,6 +1,7 @@
 /** Tests `StorySession`: replaying, seeking, branching, undo, and writing the story back. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
+import { ordinal } from '../../src/learn/playground/cluster-snapshot.ts';
 import { landmarkAfter } from '../../src/learn/playground/landmarks.ts';
 import {
   formatScript,
@@ -8,7 +9,6 @@ import {
   MAX_STORY_COMMANDS,
   parseScript,
 } from '../../src/learn/playground/script.ts';
-import { ordinal } from '../../src/learn/playground/stage.ts';
 import { CANNOT_SPLIT_MESSAGE, StorySession } from '../../src/learn/playground/story-session.ts';
 import { Random } from '../../src/learn/simulation/random.ts';
 import { escapeStoryValue } from '../../src/learn/simulation/story/escaping.ts';

@@ -120,7 +120,7 @@ function assertNoLine(
 test('the import scanner finds the sources, and every imported file exists', () => {
   assert.ok(PROTOCOL.length >= 10 && PORTABLE.length > PROTOCOL.length);
   assert.ok(importsOf('src/trace/event-text.ts').includes('src/chain.ts'));
-  assert.ok(importsOf('src/shell/output/chalk-paint.ts').includes('chalk'));
+  assert.ok(importsOf('src/shell/output/colours.ts').includes('chalk'));
   assert.ok(importsOf('src/replicated-value.ts').includes('src/environment.ts'));
   for (const path of ALL) {
     for (const name of importsOf(path)) {

@@ -12,13 +12,13 @@ import {
   UNKNOWN_ID,
   WrongStorageError,
 } from '../../src/trouble/storage-ids.ts';
-import { claimBytesOf, decodeClaim, encodeClaim } from '../../src/wire/claims.ts';
 import {
   decodeDatagram,
   encodeDatagram,
   protocolVersionOf,
   senderHasState,
 } from '../../src/wire/datagrams.ts';
+import { claimBytesOf, decodeClaim, encodeClaim } from '../../src/wire/storage-id-claims.ts';
 
 let idsDrawn = 0;
 

@@ -6,7 +6,7 @@ import { suite, type TestContext, test } from 'node:test';
 import { Command } from 'commander';
 import { fullServerCommand } from '../../src/beyond/shell/server-options.ts';
 import { readClientOptions } from '../../src/programs/client/options.ts';
-import { EXTENSION_FLAGS } from '../../src/shell/config/other-parts.ts';
+import { EXTENSION_FLAGS } from '../../src/shell/config/extensions.ts';
 import { PLAIN_FLAGS, readPlainOptions } from '../../src/shell/plain-options.ts';
 import { onSignal, parseArguments } from '../../src/shell/program.ts';
 import { UsageError } from '../../src/shell/runtime/failure.ts';

@@ -21,7 +21,7 @@ import type {
   Promised,
   Reply,
 } from '../../src/messages.ts';
-import { createColourScheme } from '../../src/shell/output/chalk-paint.ts';
+import { createColourScheme } from '../../src/shell/output/colours.ts';
 import { type ServerState, stateAfterDiskLoss } from '../../src/state.ts';
 import {
   type ColourScheme,

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { TRAITS } from '../../src/beyond/kinds.ts';
 import '../../src/beyond/register-all.ts';
 import { UNSUPPORTED_REQUEST_MESSAGES } from '../../src/client/messages.ts';
-import { EXTENSION_REQUEST_REFUSALS, SHORT_HELP } from '../../src/shell/config/other-parts.ts';
+import { EXTENSION_REQUEST_REFUSALS, SHORT_HELP } from '../../src/shell/config/extensions.ts';
 
 test('the short help describes each kind of server as the full help does', () => {
   const shortHelp = new Map(SHORT_HELP);

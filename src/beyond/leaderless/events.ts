@@ -1,11 +1,12 @@
 /**
- * The trace events of EPaxos, in the table format of `wire/decisions.ts`.
+ * The trace events of EPaxos, in the table format of `wire/replica-events.ts`.
  *
  * The *owner* of an instance proposes its command in a pre-accept, and a *barrier* is a command
  * that is ordered against all others.
  */
-import { type EventsOf, isText } from '../../wire/decisions.ts';
+
 import { isCount, isLargePositiveInteger, isLink, isRequestId } from '../../wire/fields.ts';
+import { type EventsOf, isText } from '../../wire/replica-events.ts';
 import { isListOf, isUid, orNull, type Shape } from '../../wire/shapes.ts';
 import type { Command, EpaxosLink } from './links.ts';
 import './messages.ts';
@@ -40,7 +41,7 @@ export const LEADERLESS_EVENT_SCHEMAS = {
 };
 
 type EventsByName = EventsOf<typeof LEADERLESS_EVENT_SCHEMAS>;
-declare module '../../wire/decisions.ts' {
+declare module '../../wire/replica-events.ts' {
   interface ReplicaEvents extends EventsByName {}
 }
 

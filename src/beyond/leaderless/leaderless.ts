@@ -35,7 +35,7 @@ import type {
   Promised,
 } from '../../messages.ts';
 import { IMPLAUSIBLE_PREFIX } from '../../trouble/plausibility.ts';
-import type { ReplicaEvent } from '../../wire/decisions.ts';
+import type { ReplicaEvent } from '../../wire/replica-events.ts';
 import type {} from './events.ts'; // declares the events that it traces
 import type { LeaderlessInstance, PreAcceptVerdict } from './instance.ts';
 import { Instances } from './instances.ts';

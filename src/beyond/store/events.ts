@@ -1,6 +1,7 @@
 /** The trace events of part II. `../../wire/decisions.ts` explains the table format. */
-import { type EventsOf, isText } from '../../wire/decisions.ts';
+
 import { isLargePositiveInteger, isRequestId } from '../../wire/fields.ts';
+import { type EventsOf, isText } from '../../wire/replica-events.ts';
 import { isListOf, isOneOf, isStringMatching, isUid, orNull } from '../../wire/shapes.ts';
 
 const inInstance = { instanceNumber: isLargePositiveInteger };
@@ -47,7 +48,7 @@ export const STORE_EVENT_SCHEMAS = {
 };
 
 type StoreEvents = EventsOf<typeof STORE_EVENT_SCHEMAS>;
-declare module '../../wire/decisions.ts' {
+declare module '../../wire/replica-events.ts' {
   interface ReplicaEvents extends StoreEvents {}
 }
 

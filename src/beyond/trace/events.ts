@@ -3,21 +3,20 @@
  * invariants depend only on these events, so they work on simulated and real runs alike. In a file,
  * an event is one line of JSON.
  *
- * A replica's decisions are defined in `wire/decisions.ts` and by the layers that add to it, and
+ * A replica's decisions are defined in `wire/replica-events.ts` and by the layers that add to it, and
  * its I/O events in `wire/events.ts`. This file combines the tables and validates events against
  * them.
  */
 import '../register-all.ts';
 import { REJOIN_EVENTS } from '../../trouble/rejoin-strategy.ts';
-import { isMs, REPLICA_EVENTS } from '../../wire/decisions.ts';
 import { ENVIRONMENT_EVENTS, type TraceEvent } from '../../wire/events.ts';
 import { isCount } from '../../wire/fields.ts';
 import { excerpt } from '../../wire/mismatch.ts';
+import { isMs, REPLICA_EVENTS } from '../../wire/replica-events.ts';
 import { ANY_UID, type Fields, isRecord, isUid, validateFields } from '../../wire/shapes.ts';
 import * as leaderless from '../leaderless/events.ts';
 import * as store from '../store/events.ts';
 
-export type { ReplicaEvent } from '../../wire/decisions.ts';
 export { savedEvent } from '../../wire/digest.ts';
 export type {
   DiskLoss,
@@ -26,6 +25,7 @@ export type {
   Stamp,
   TraceEvent,
 } from '../../wire/events.ts';
+export type { ReplicaEvent } from '../../wire/replica-events.ts';
 export type { MembersEvent, StoreEvent } from '../store/events.ts';
 
 /** The schemas of all events. A module that extends `ReplicaEvents` must add its table here. */

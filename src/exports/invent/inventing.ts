@@ -11,8 +11,8 @@ import {
   type DesignDecision,
   formatDesign,
   PAXOS_DESIGN,
-} from '../../learn/invent/choices.ts';
-import { counterexampleFrames, type Frame } from '../../learn/invent/moments.ts';
+} from '../../learn/invent/designs.ts';
+import { counterexampleFrames, type Frame } from '../../learn/invent/frames.ts';
 import { rulesView } from '../../learn/invent/page/finale-views.ts';
 import { InventState } from '../../learn/invent/page/invent-state.ts';
 import { checkerProgressView } from '../../learn/invent/page/invent-views.ts';

@@ -9,8 +9,8 @@ import { compareProposalIds, type ProposalId, quorumOf, type Uid } from '../../c
 import type { Accept, PeerMessage, PrepareOrAccept } from '../../messages.ts';
 import { shorten } from '../../trace/printable.ts';
 import { digestOf } from '../../wire/digest.ts';
-import { withHighestId } from './judge.ts';
 import { chosenLink } from './knowledge.ts';
+import { withHighestId } from './safety-checks.ts';
 import type { Session } from './session.ts';
 import {
   CLIENT,

@@ -7,15 +7,15 @@ import '../../trouble/rejoin-strategy.ts';
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import { clusterName, type Message, type PeerMessage } from '../../messages.ts';
 import { shorten } from '../../trace/printable.ts';
-import { encodeClaim } from '../../wire/claims.ts';
 import {
   decodeDatagram,
   encodeDatagram,
   isPeerMessage,
   UPGRADE_HINT,
 } from '../../wire/datagrams.ts';
-import { checkSafety } from './judge.ts';
+import { encodeClaim } from '../../wire/storage-id-claims.ts';
 import { Mistake, type Rule } from './mistake.ts';
+import { checkSafety } from './safety-checks.ts';
 import {
   CLIENT,
   type MessageEntry,

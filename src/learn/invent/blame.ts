@@ -11,7 +11,7 @@ import {
   type Design,
   type DesignDecision,
   PAXOS_DESIGN,
-} from './choices.ts';
+} from './designs.ts';
 import type { Counterexample } from './trials.ts';
 
 export interface Blame {

@@ -9,7 +9,7 @@ import {
   type Protocol,
   VALUE_BY_PROPOSER,
 } from './checker.ts';
-import { buildProtocol, PAXOS_DESIGN } from './choices.ts';
+import { buildProtocol, PAXOS_DESIGN } from './designs.ts';
 import { memoryKey } from './scenarios.ts';
 
 export type Comparison =

@@ -1,5 +1,5 @@
 /** The end of "Invent it": Paxos survives every failure of the tour, and its rules are listed. */
-import { ALL_DESIGNS } from './choices.ts';
+import { ALL_DESIGNS } from './designs.ts';
 import { FULL_DETAIL } from './narration.ts';
 import { type Playback, play } from './playback.ts';
 import { illustratedScreen, playbackScreens, type Screen } from './screens.ts';

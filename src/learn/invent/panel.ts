@@ -10,7 +10,7 @@ import {
   NAIVE_DESIGN,
   PAXOS_DESIGN,
   parseDesign,
-} from './choices.ts';
+} from './designs.ts';
 import { FINALE_SCREENS } from './finale.ts';
 import { FULL_DETAIL } from './narration.ts';
 import { type Playback, play, scheduleOf } from './playback.ts';

@@ -2,7 +2,8 @@
 import type { Uid } from '../../composable-paxos.ts';
 import type { Scene } from '../playground/scene.ts';
 import type { Round } from './checker.ts';
-import { type Frame, playbackFrames } from './moments.ts';
+import { findDivergence } from './divergence.ts';
+import { type Frame, playbackFrames } from './frames.ts';
 import type { DetailLevel } from './narration.ts';
 import {
   chosenValues,
@@ -11,7 +12,6 @@ import {
   type Playback,
   type PlaybackEvent,
 } from './playback.ts';
-import { findDivergence } from './replay.ts';
 import { withoutNextMessage, withReplyInFlight } from './scenes.ts';
 import { formatNameList } from './transcript.ts';
 

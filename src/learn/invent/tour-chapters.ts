@@ -6,7 +6,7 @@
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Protocol, Step } from './checker.ts';
-import { answerOf, buildProtocol, type DesignDecision, NAIVE_DESIGN } from './choices.ts';
+import { answerOf, buildProtocol, type DesignDecision, NAIVE_DESIGN } from './designs.ts';
 import { type DetailLevel, FULL_DETAIL } from './narration.ts';
 import type { Schedule } from './playback.ts';
 import type { Screen } from './screens.ts';
@@ -58,7 +58,7 @@ const WITHOUT_PROMISES: DetailLevel = { showsPrepare: true, showsIds: true, show
 const ask = (round: number, ...asked: Uid[]): Step => ({ round, asked });
 const accept = (round: number, acceptor: Uid): Step => ({ round, acceptor });
 
-/** Returns one of the answers of `choices.ts` as a change to a protocol. */
+/** Returns one of the answers of `designs.ts` as a change to a protocol. */
 function rule(decision: DesignDecision, key: string): Partial<Protocol> {
   return { [decision]: answerOf({ ...NAIVE_DESIGN, [decision]: key }, decision).decide };
 }

@@ -1,5 +1,5 @@
 /** The reader's position in the guided tour, and the screens around it. */
-import { ALL_DESIGNS } from './choices.ts';
+import { ALL_DESIGNS } from './designs.ts';
 import { FINALE_SCREENS } from './finale.ts';
 import { play } from './playback.ts';
 import {

@@ -8,7 +8,7 @@
 import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { Random } from '../simulation/random.ts';
-import type { ClusterSnapshot, InFlightMessage } from './stage.ts';
+import type { ClusterSnapshot, InFlightMessage } from './cluster-snapshot.ts';
 
 const MIN_DELAY_MS = 20;
 const MAX_DELAY_MS = 80;

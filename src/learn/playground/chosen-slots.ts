@@ -10,9 +10,9 @@ import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Link } from '../../chain.ts';
 import { type ProposalId, quorumOf, type Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/event-text.ts';
+import type { ClusterSnapshot } from './cluster-snapshot.ts';
 import { formatUnquotedValue } from './labels.ts';
 import type { ChosenSlot } from './scene.ts';
-import type { ClusterSnapshot } from './stage.ts';
 
 /**
  * Returns one slot for each instance in which a value is chosen, followed by the next instance

@@ -23,8 +23,8 @@ import { run, type Variant } from '../simulation/run.ts';
 import type { Schedule } from '../simulation/schedule.ts';
 import { escapeStoryValue } from '../simulation/story/escaping.ts';
 import { StoryInterpreter } from '../simulation/story/story.ts';
+import { ordinal } from './cluster-snapshot.ts';
 import { formatScript, parseScript } from './script.ts';
-import { ordinal } from './stage.ts';
 
 const RUN_SECONDS = 60;
 

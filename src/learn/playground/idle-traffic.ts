@@ -5,7 +5,7 @@
  * A sync request asks a peer whether it is ahead. A `ClusterSnapshot` is a snapshot of the cluster, with one
  * card per server, and a `InFlightMessage` is a message in flight.
  */
-import type { ClusterSnapshot, InFlightMessage } from './stage.ts';
+import type { ClusterSnapshot, InFlightMessage } from './cluster-snapshot.ts';
 
 /** Returns true for a sync request whose receiver is not ahead of the sender. */
 export function isIdleSyncRequest(

@@ -9,9 +9,9 @@ import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
+import type { ServerSnapshot } from './cluster-snapshot.ts';
 import { formatUnquotedValue } from './labels.ts';
 import type { Instance, Votes } from './scene.ts';
-import type { ServerSnapshot } from './stage.ts';
 
 /** The number of commands that fit on the widest card. */
 const MAX_SHOWN_COMMANDS = 3;

@@ -8,8 +8,8 @@
  */
 
 import type { Uid } from '../../composable-paxos.ts';
+import type { ClusterSnapshot, InFlightMessage } from './cluster-snapshot.ts';
 import { formatMessageType } from './message-labels.ts';
-import type { ClusterSnapshot, InFlightMessage } from './stage.ts';
 
 /** Command patterns and their button labels. The first pattern that matches wins. */
 const STEP_LABELS: readonly (readonly [RegExp, (a: string, b: string) => string])[] = [

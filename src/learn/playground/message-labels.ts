@@ -10,9 +10,9 @@ import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
 import { formatId } from '../../trace/event-text.ts';
+import type { InFlightMessage } from './cluster-snapshot.ts';
 import { formatShortValue, withCurlyQuotes } from './labels.ts';
 import type { SceneMessage } from './scene.ts';
-import type { InFlightMessage } from './stage.ts';
 
 export function toSceneMessage({ message, name, from, to }: InFlightMessage): SceneMessage {
   const [says, carries] = describeMessage(message);

@@ -5,8 +5,8 @@
  * with one `ServerSnapshot` per server, and a `InFlightMessage` is a message in flight.
  */
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
+import type { ClusterSnapshot, InFlightMessage, ServerSnapshot } from './cluster-snapshot.ts';
 import { isNoOpSyncRequest } from './idle-traffic.ts';
-import type { ClusterSnapshot, InFlightMessage, ServerSnapshot } from './stage.ts';
 
 export function runningServers({ cards }: ClusterSnapshot): readonly ServerSnapshot[] {
   return cards.filter(({ condition }) => condition === 'running');

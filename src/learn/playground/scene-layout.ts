@@ -16,7 +16,7 @@ import {
   placeCards,
   type Size,
 } from './geometry.ts';
-import { layOutMessageStacks, type MessageStack, type StackLayout } from './piles.ts';
+import { layOutMessageStacks, type MessageStack, type StackLayout } from './message-stacks.ts';
 import type { Scene, SceneMessage } from './scene.ts';
 
 export type Density = 'calm' | 'full';

@@ -10,7 +10,7 @@
  *     drawStage(element, { ...EMPTY_SCENE, servers, chosen, owners: new Map([['plum', 'A']]) });
  */
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
-import type { Membership, ServerSnapshot } from './stage.ts';
+import type { Membership, ServerSnapshot } from './cluster-snapshot.ts';
 
 /** An instance of the chain, as one server knows it. */
 export interface Instance {

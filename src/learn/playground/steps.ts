@@ -7,11 +7,11 @@
  * a moment within it.
  */
 
+import type { InFlightMessage } from './cluster-snapshot.ts';
 import { isIdle, isIdleSyncRequest, oldestRelevantMessage } from './idle-traffic.ts';
 import { firstDeliveredMessage } from './lesson-commands.ts';
 import { toSceneMessage } from './message-labels.ts';
 import { formatSceneMessage } from './scene.ts';
-import type { InFlightMessage } from './stage.ts';
 import type { Position, StorySession } from './story-session.ts';
 
 /** The notice for a step that has nothing to do. */

@@ -26,8 +26,8 @@ import type { Violation } from '../checker/invariants/checker.ts';
 import { NOT_STARTED_VIEW, type ServerView, viewAfterEvent } from '../diagram/server-view.ts';
 import { escapeStoryLine } from '../simulation/story/escaping.ts';
 import { executeStory, type Line, StoryInterpreter } from '../simulation/story/story.ts';
+import { type ClusterSnapshot, snapshotCluster } from './cluster-snapshot.ts';
 import { commonPrefixLength, formatScript, parseScript, type ScriptItem } from './script.ts';
-import { type ClusterSnapshot, snapshotCluster } from './stage.ts';
 
 /** The result of executing one item of the script. */
 export interface Step {

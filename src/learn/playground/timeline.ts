@@ -5,7 +5,7 @@
  * position of a moment. A `ServerSnapshot` is one server's state in a snapshot.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import type { ServerSnapshot } from './stage.ts';
+import type { ServerSnapshot } from './cluster-snapshot.ts';
 import type { Position, StorySession } from './story-session.ts';
 
 /** A range of moments during which a server stays in the same state. */

@@ -4,7 +4,7 @@ import { FailureWithAdvice } from '../../shell/runtime/failure.ts';
 import { buildSitePlayground, bundleScript, bundleStyleSheet } from './assets.ts';
 import { readSourceData, readStoryData } from './pane-data.ts';
 import { ProjectFiles } from './project-files.ts';
-import { SCRIPT, STYLE_SHEET } from './render/frame.ts';
+import { SCRIPT, STYLE_SHEET } from './render/layout.ts';
 import { Site, wrapAsDataScript } from './site.ts';
 import {
   SEARCH_SCRIPT,

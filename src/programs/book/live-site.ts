@@ -6,7 +6,7 @@ import { PLAYGROUND_PAGE, sitePathOf } from '../../learn/playground/site-paths.t
 import { buildSitePlayground, bundleScript, bundleStyleSheet } from './assets.ts';
 import { readSourceData, readStoryData } from './pane-data.ts';
 import { isImage, isPage, isStory, ProjectFiles } from './project-files.ts';
-import { SCRIPT, STYLE_SHEET } from './render/frame.ts';
+import { SCRIPT, STYLE_SHEET } from './render/layout.ts';
 import { Site, wrapAsDataScript } from './site.ts';
 import {
   type Changes,

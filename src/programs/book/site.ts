@@ -1,7 +1,7 @@
 /** The content of the site, rendered on demand. The server and the static build share it. */
 import { isPage, isStory, type ProjectFiles } from './project-files.ts';
-import { type LayoutOptions, renderLayout } from './render/frame.ts';
 import { textOf } from './render/html.ts';
+import { type LayoutOptions, renderLayout } from './render/layout.ts';
 import { README, readNavigation } from './render/navigation.ts';
 import { hasAnchor, type RenderedPage, renderPage } from './render/render-page.ts';
 import { indexPage, indexSource } from './render/search-index.ts';

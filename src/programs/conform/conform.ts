@@ -4,7 +4,7 @@ import { constants } from 'node:os';
 import { join, resolve } from 'node:path';
 import { STAGES } from '../../learn/conformance/stages.ts';
 import { formatEntry } from '../../learn/conformance/transcript.ts';
-import { createColourScheme } from '../../shell/output/chalk-paint.ts';
+import { createColourScheme } from '../../shell/output/colours.ts';
 import { runProgram } from '../../shell/program.ts';
 import { describeError, errorCodeOf, Failure, UsageError } from '../../shell/runtime/failure.ts';
 import { npmScript, rewriteCommandsForNpx, shellQuote } from '../../shell/runtime/invocation.ts';

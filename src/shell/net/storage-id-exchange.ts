@@ -21,8 +21,8 @@ import {
   type StorageIdCheck,
   WrongStorageError,
 } from '../../trouble/storage-ids.ts';
-import { claimBytesOf, decodeClaim, encodeClaim } from '../../wire/claims.ts';
 import { senderHasState } from '../../wire/datagrams.ts';
+import { claimBytesOf, decodeClaim, encodeClaim } from '../../wire/storage-id-claims.ts';
 
 const QUERY = 4;
 const REPLY = 5;

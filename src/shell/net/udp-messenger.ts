@@ -41,7 +41,7 @@ import {
   isLoopback,
   splitAddress,
 } from '../config/cluster.ts';
-import { EXTENSION_REQUEST_REFUSALS } from '../config/other-parts.ts';
+import { EXTENSION_REQUEST_REFUSALS } from '../config/extensions.ts';
 import { describeError, Failure, UsageError } from '../runtime/failure.ts';
 import type { Turns } from '../runtime/turns.ts';
 import { type Lookup, type LookupReport, systemLookup } from './address-book.ts';

@@ -10,7 +10,7 @@ import type { Uid } from '../../composable-paxos.ts';
 import { NO_COLOURS, type TimeStyle } from '../../trace/console.ts';
 import { RetransmissionFilter } from '../../trace/retransmissions.ts';
 import type { Sink } from '../runtime/turns.ts';
-import { createColourScheme } from './chalk-paint.ts';
+import { createColourScheme } from './colours.ts';
 
 export interface TerminalOptions {
   readonly isVerbose: boolean;

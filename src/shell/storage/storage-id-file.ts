@@ -10,7 +10,6 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';
 import { type IdRecord, type IdStorage, UNKNOWN_ID } from '../../trouble/storage-ids.ts';
-import { STORAGE_ID } from '../../wire/claims.ts';
 import {
   ANY_UID,
   isBoolean,
@@ -20,6 +19,7 @@ import {
   isStringMatching,
   isUid,
 } from '../../wire/shapes.ts';
+import { STORAGE_ID } from '../../wire/storage-id-claims.ts';
 import { parseStateFile, withChecksum } from './json-state-file.ts';
 import { StateDirectory, withFileErrors } from './state-directory.ts';
 

@@ -2,7 +2,7 @@
  * Invariant 1: at most one value is chosen in each instance.
  *
  * A value is a *link*, an entry of the replicated log. `evidence` holds what the checker has
- * derived from the trace so far: see `evidence.ts`.
+ * derived from the trace so far: see `observed-run.ts`.
  */
 import type { Link } from '../../../chain.ts';
 import type { ProposalId } from '../../../composable-paxos.ts';

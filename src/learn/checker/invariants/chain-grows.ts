@@ -4,8 +4,9 @@
  * *Catch-up* means that a server that is behind copies the state of another one. Otherwise it
  * advances by one *link*, an entry of the chain (the replicated log), at a time.
  */
-import { perServer } from './evidence.ts';
+
 import type { Invariant } from './invariant.ts';
+import { perServer } from './observed-run.ts';
 
 export const CHAIN_ONLY_GROWS: Invariant = {
   number: 7,

@@ -10,8 +10,8 @@ import type { Uid } from '../../../composable-paxos.ts';
 import type { ServerState } from '../../../state.ts';
 import { instanceOf } from '../../../trace/fold.ts';
 import { INVARIANTS } from './all.ts';
-import { type ChosenLink, type Clocks, ObservedRun, type Server } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
+import { type ChosenLink, type Clocks, ObservedRun, type Server } from './observed-run.ts';
 import { LeaderlessInvariants, type LeaderlessViolation } from './one-order.ts';
 
 /** An event that violates an invariant. `event` is null if the end of the run does. */

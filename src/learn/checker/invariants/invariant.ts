@@ -1,10 +1,10 @@
 /**
  * An invariant: a sentence that must hold in every run, and the events at which to check it.
  *
- * `ObservedRun` is the shared record of what has really happened in the run: see `evidence.ts`.
+ * `ObservedRun` is the shared record of what has really happened in the run: see `observed-run.ts`.
  */
 import type { EventOf, TraceEvent } from '../../../beyond/trace/events.ts';
-import type { ChosenLink, ObservedRun, Server } from './evidence.ts';
+import type { ChosenLink, ObservedRun, Server } from './observed-run.ts';
 
 /**
  * The checks of an invariant, by kind of event. Each runs after `ObservedRun` has recorded the event,

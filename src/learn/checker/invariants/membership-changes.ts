@@ -16,7 +16,7 @@ import {
   MAX_REMEMBERED_ENTRIES,
   type ObservedRun,
   type Server,
-} from './evidence.ts';
+} from './observed-run.ts';
 
 export class MembershipChangeChecker {
   readonly #evidence: ObservedRun;

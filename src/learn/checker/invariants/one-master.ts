@@ -9,9 +9,9 @@ import type { EventOf } from '../../../beyond/trace/events.ts';
 import { askerOf, isLease, type Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId } from '../../../composable-paxos.ts';
 import { HOLDER_WINDOW_MS } from '../../../master-strategy.ts';
-import { type ObservedRun, perServer, type Server } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
 import { describeLink } from './links.ts';
+import { type ObservedRun, perServer, type Server } from './observed-run.ts';
 
 export const ONE_MASTER: Invariant = {
   number: 8,

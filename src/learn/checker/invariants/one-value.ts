@@ -6,10 +6,10 @@
  */
 import type { Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId } from '../../../composable-paxos.ts';
-import { perServer } from './evidence.ts';
 import { findProposalById } from './instances.ts';
 import type { Invariant } from './invariant.ts';
 import { describeLink, formatOptionalId, isSameLink } from './links.ts';
+import { perServer } from './observed-run.ts';
 
 export const ONE_VALUE_PER_ID: Invariant = {
   number: 4,

@@ -6,9 +6,9 @@
  */
 import { isMembersLink } from '../../../beyond/store/members-link.ts';
 import { compareProposalIds } from '../../../composable-paxos.ts';
-import { type ChosenLink, type ObservedRun, perServer, type Server } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
 import { formatOptionalId } from './links.ts';
+import { type ChosenLink, type ObservedRun, perServer, type Server } from './observed-run.ts';
 
 export const PROMISES_ONLY_GROW: Invariant = {
   number: 5,

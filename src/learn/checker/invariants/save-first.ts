@@ -1,9 +1,9 @@
 /** Invariant 6: an acceptor saves its state before it sends a message that reports it. */
 import { compareProposalIds } from '../../../composable-paxos.ts';
 import type { Accepted, PeerMessage, Prepare, Promised } from '../../../messages.ts';
-import type { DiskState } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
 import { formatOptionalId } from './links.ts';
+import type { DiskState } from './observed-run.ts';
 
 export const SAVE_BEFORE_SEND: Invariant = {
   number: 6,

@@ -1,7 +1,7 @@
 /// <reference lib="dom" />
 /** The state of the "Invent it" page: the tour or the panel, and the reader's saved position. */
 import { readStorage, writeStorage } from '../../playground/page/storage.ts';
-import { type DesignDecision, formatDesign, NAIVE_DESIGN } from '../choices.ts';
+import { type DesignDecision, formatDesign, NAIVE_DESIGN } from '../designs.ts';
 import { paxosReplayScreens, type ScheduleComparison } from '../finale.ts';
 import { Panel } from '../panel.ts';
 import type { Screen, Walkthrough } from '../screens.ts';

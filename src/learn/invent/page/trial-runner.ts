@@ -6,7 +6,7 @@
 import { startWorker } from '../../playground/page/worker.ts';
 import type { State, Step } from '../checker.ts';
 import { ClusterModel } from '../checker.ts';
-import { buildProtocol, type Design } from '../choices.ts';
+import { buildProtocol, type Design } from '../designs.ts';
 import { type Counterexample, runTrial, TRIALS, type Trial, type TrialOutcome } from '../trials.ts';
 
 /** The number of trials that run synchronously. */

@@ -18,6 +18,7 @@ import {
   clusterSetupCommands,
   parseClusterSettings,
 } from '../cluster-settings.ts';
+import type { ClusterSnapshot } from '../cluster-snapshot.ts';
 import { contradictedEvents } from '../contradiction.ts';
 import type { Goal } from '../goal.ts';
 import { GOALS } from '../goals.ts';
@@ -25,7 +26,6 @@ import { turnKey } from '../labels.ts';
 import { type Landmark, landmarkAfter } from '../landmarks.ts';
 import { commonPrefixLength, formatScript, parseScript, type ScriptItem } from '../script.ts';
 import { type ExpertRoute, encodeStoryFragment } from '../share.ts';
-import type { ClusterSnapshot } from '../stage.ts';
 import {
   deliverOldest,
   describeNextStep,

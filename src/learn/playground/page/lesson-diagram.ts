@@ -7,9 +7,9 @@
  * elements.
  */
 import { measureText } from '../../diagram/text.ts';
+import type { ClusterSnapshot, InFlightMessage } from '../cluster-snapshot.ts';
 import type { Point, Size } from '../geometry.ts';
 import { buildSketch, type SketchArrow, type SketchRow } from '../sketch.ts';
-import type { ClusterSnapshot, InFlightMessage } from '../stage.ts';
 import type { StorySession } from '../story-session.ts';
 import { h, svgElement } from './dom.ts';
 import { hueOf, PALETTE } from './hues.ts';

@@ -7,12 +7,12 @@
  * message in flight.
  */
 
+import type { InFlightMessage } from '../cluster-snapshot.ts';
 import { type Delivery, Lesson } from '../lesson.ts';
 import { firstDeliveredMessage } from '../lesson-commands.ts';
 import { lessonSlug } from '../lesson-follow-ups.ts';
 import type { Scene } from '../scene.ts';
 import { buildScene } from '../scene-of-run.ts';
-import type { InFlightMessage } from '../stage.ts';
 import type { NamedStory } from './expert-state.ts';
 import type { MessageAnimator } from './message-animator.ts';
 import { readStorage, writeStorage } from './storage.ts';

@@ -7,7 +7,7 @@
  *   1. `bundle.ts` compiles them into a private, instrumented bundle, in memory.
  *   2. `supervisor.ts` is a child process that runs the bundle and stops an endless loop.
  *   3. `worker.ts`, the bundle's entry point, runs the stories. `recorder.ts` records the call
- *      stacks, and `deciding-line.ts` selects the line to show.
+ *      stacks, and `cause-finder.ts` selects the line to show.
  */
 import { spawn } from 'node:child_process';
 import { readFile, realpath } from 'node:fs/promises';

@@ -10,10 +10,10 @@ import {
   type StoryResult,
 } from '../../../learn/simulation/story/story.ts';
 import { formatVerdict } from '../../../learn/simulation/story/verdict.ts';
-import { CauseFinder } from './deciding-line.ts';
+import { CauseFinder } from './cause-finder.ts';
 import type { StoryFile, StoryJob, WorkerMessage } from './job.ts';
 import { BundleOutline } from './outline.ts';
-import { OutputStacks } from './output-frames.ts';
+import { OutputStacks } from './output-stacks.ts';
 import { startRecording } from './recorder.ts';
 import type { StoryLine, StoryRun } from './results.ts';
 

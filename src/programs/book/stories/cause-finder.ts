@@ -10,7 +10,7 @@
  *
  * Within that method it is the `if` around the statement, or else the guard that let it run.
  *
- * `decision-rules.ts` names the methods. The rules are written for part I. In parts II and III only
+ * `cause-rules.ts` names the methods. The rules are written for part I. In parts II and III only
  * the `if` that ignores a message or gives a reason is certain, and other decisions get no line.
  */
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
@@ -21,7 +21,7 @@ import {
   ROLE_OF_MESSAGE,
   type RoleRule,
   roleRuleFor,
-} from './decision-rules.ts';
+} from './cause-rules.ts';
 import type { BundleLine, BundleOutline } from './outline.ts';
 import { originOf, type RecordedReturn, type Stack } from './recorder.ts';
 import type { CodeLocation } from './results.ts';

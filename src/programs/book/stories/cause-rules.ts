@@ -1,5 +1,5 @@
 /**
- * What `deciding-line.ts` needs to know about the code of part I. Methods are recognised by their
+ * What `cause-finder.ts` needs to know about the code of part I. Methods are recognised by their
  * names and lines by a part of their code, never by position, so the rules survive edits. After a
  * renaming, `test/book/decisions.long.ts` shows which rule needs the new name.
  */

@@ -2,7 +2,7 @@
  * Invariant 9: the replies that clients get agree with the chain.
  *
  * The *chain* is the replicated log, and a *link* is one of its entries. `evidence` is what the
- * checker has derived from the trace (see `evidence.ts`). It has a *gap* if a trace begins in the
+ * checker has derived from the trace (see `observed-run.ts`). It has a *gap* if a trace begins in the
  * middle of a run.
  */
 
@@ -11,16 +11,16 @@ import { askerOf, isLease, isUpdate, type RequestId, requestStatusOf } from '../
 import type { ValueReply } from '../../../client/messages.ts';
 import type { Reply } from '../../../messages.ts';
 import { RecentMap } from '../../../trace/recent.ts';
+import type { Invariant } from './invariant.ts';
+import { describeLink, requestKeyOf } from './links.ts';
+import { MembershipChangeChecker } from './membership-changes.ts';
 import {
   type ChosenLink,
   MAX_REMEMBERED_ENTRIES,
   type ObservedRun,
   perServer,
   type Server,
-} from './evidence.ts';
-import type { Invariant } from './invariant.ts';
-import { describeLink, requestKeyOf } from './links.ts';
-import { MembershipChangeChecker } from './membership-changes.ts';
+} from './observed-run.ts';
 
 export const CORRECT_REPLIES: Invariant = {
   number: 9,

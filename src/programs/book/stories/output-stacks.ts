@@ -6,7 +6,7 @@ import type { Stamp, TraceEvent } from '../../../beyond/trace/events.ts';
 import type { Line } from '../../../learn/simulation/story/story.ts';
 import type { Message } from '../../../messages.ts';
 import { isOutcomeOf } from '../../../trace/console.ts';
-import type { CauseFinder } from './deciding-line.ts';
+import type { CauseFinder } from './cause-finder.ts';
 import type { CodeLocation } from './results.ts';
 
 /** Events that may come between a message and its outcome without ending the merged line. */

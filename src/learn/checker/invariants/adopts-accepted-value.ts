@@ -15,9 +15,9 @@ import {
   type Uid,
 } from '../../../composable-paxos.ts';
 import type { Promised } from '../../../messages.ts';
-import { countSetBits, type ObservedRun, perServer, type Server } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
 import { describeLink, formatOptionalId, isSameLink } from './links.ts';
+import { countSetBits, type ObservedRun, perServer, type Server } from './observed-run.ts';
 
 export const ADOPTS_ACCEPTED_VALUE: Invariant = {
   number: 12,
