@@ -88,14 +88,14 @@ function writeServerWithLayer(t: TestContext): Promise<string> {
 }
 
 test('an error in a user-defined protocol is not blamed on the state file', async (t) => {
-  const brokenProtocol = '{ ...buildProtocol(PAXOS), quorum: () => 0 }';
+  const brokenProtocol = '{ ...buildProtocol(PAXOS_DESIGN), quorum: () => 0 }';
   const { directory, ...cluster } = await prepareCluster(t, { uids: ['A'] });
   const file = await writeServerWith(
     t,
     'CatchUp(ReplicatedValue)',
     `CatchUp(ByMyRules(ReplicatedValue, ${brokenProtocol}))`,
     {
-      'PAXOS, buildProtocol': 'src/learn/invent/designs.ts',
+      'PAXOS_DESIGN, buildProtocol': 'src/learn/invent/designs.ts',
       ByMyRules: 'test/examples/by-my-rules.ts',
     },
   );

@@ -78,7 +78,7 @@ class StoryRunnerBuilder {
   async buildWith(path: string, contents: string): Promise<typeof executeStory> {
     this.#override = { path: join(PROJECT, path), contents };
     const { outputFiles = [] } = await (await this.#context).rebuild();
-    return runInThisContext(outputFiles[0]?.text ?? '').tellStory;
+    return runInThisContext(outputFiles[0]?.text ?? '').executeStory;
   }
 
   async dispose(): Promise<void> {

@@ -230,10 +230,10 @@ const READING_LISTS: Readonly<Record<string, string>> = {
       state sync-strategy update-queue
     src/client: answers forwarding messages tracking
     src/exports: alias-members hook-aliases old-replica-members
-    src/shell/config: argument-values cluster-file cluster npm-flags other-parts typos
+    src/shell/config: argument-values cluster-file cluster extensions npm-flags typos
     src/shell/net: address-book envelope fragmentation hmac-envelope shared-key storage-id-exchange
       udp-messenger udp-socket udp-transport
-    src/shell/output: chalk-paint terminal trace-file
+    src/shell/output: colours terminal trace-file
     src/shell: plain-options plain-server program recovery-advice startup-errors system-environment
     src/shell/runtime: alarm check-node-version failure heap-limit invocation text-file throttle
       turns
@@ -242,7 +242,8 @@ const READING_LISTS: Readonly<Record<string, string>> = {
     src/trace: console encode event-text fold line-content line message-text printable recent
       retransmissions
     src/trouble: cluster-check divergence-check new-name plausibility rejoin-strategy storage-ids
-    src/wire: claims datagrams digest fields legacy-replies mismatch shapes text-providers version
+    src/wire: datagrams digest fields legacy-replies mismatch shapes storage-id-claims
+      text-providers version
   `,
   'client.ts': `
     .: client config
