@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { MasterStoreReplica } from '../../src/beyond/store/replicas.ts';
+import { BASE_SETTING, measureSimulated } from '../lab/bench/leaderless.ts';
 import { CONCURRENCY_LEVELS, type Report, SUBJECTS } from '../lab/bench/report.ts';
 import { STORE_CONCURRENCY_LEVELS, type StoreReport } from '../lab/bench/store-report.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
@@ -127,4 +129,11 @@ test('the benchmark rejects incompatible flags', async () => {
     const { code, stderr } = await run(BENCH, ...flags.split(' '));
     assert.deepEqual([code, stderr], [2, `error: ${message}\n`]);
   }
+});
+
+test('the simulated benchmark summarises a run of more than 130,000 updates', () => {
+  const setting = { ...BASE_SETTING, wayMs: 0.1, saveMs: 1, clientsEach: 21 };
+  const { aSecond, othersMs, slowestMs } = measureSimulated(MasterStoreReplica, setting);
+  assert.ok(aSecond > 26_000, `${aSecond} updates in each of five seconds`);
+  assert.ok(slowestMs >= othersMs, `slowest ${slowestMs} ms, mean ${othersMs} ms`);
 });

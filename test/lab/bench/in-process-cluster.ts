@@ -37,7 +37,7 @@ export class Stopwatch {
   }
 
   get longestMs(): number {
-    return Math.max(0, ...this.#durationsMs);
+    return this.#durationsMs.reduce((a, b) => Math.max(a, b), 0);
   }
 
   /** Formats the count, p50, p99.9 and maximum of the recorded turns, and clears them. */

@@ -176,7 +176,8 @@ class SimulatedLoad {
       firstMs: mean(this.#latenciesMs.get(firstUid) ?? []),
       othersMs: mean(otherLatenciesMs),
       aSecond: allLatenciesMs.length / (MEASUREMENT_MS / 1_000),
-      slowestMs: Math.max(...allLatenciesMs),
+      // A fast run has more latencies than a call of `Math.max` can take arguments.
+      slowestMs: allLatenciesMs.reduce((a, b) => Math.max(a, b), 0),
       datagrams: this.#datagrams / allLatenciesMs.length,
     };
   }
