@@ -60,7 +60,9 @@ export function addAliases(prototype: object): ReadonlySet<string> {
     if (hasUnrelatedMember(prototype, oldName, name)) taken.add(oldName);
     if (!taken.has(oldName)) addAlias(prototype, oldName, name);
   }
-  for (const [oldName, name] of RENAMED_AFTER_1_2) addMemberAlias(prototype, oldName, name);
+  if (prototype !== Hooks.prototype) {
+    for (const [oldName, name] of RENAMED_AFTER_1_2) addMemberAlias(prototype, oldName, name);
+  }
   takenNames.set(prototype, taken);
   return taken;
 }
@@ -145,5 +147,6 @@ Object.setPrototypeOf(ReplicatedValue, AliasingHooks);
 addRemovedGetters(Hooks.prototype);
 // Fields, and the members of classes that have no instance yet, are reached through the base class.
 for (const [oldName, name] of RENAMED_AFTER_1_2) {
-  defineForwardingProperty(AliasingHooks.prototype, oldName, name);
+  if (Object.hasOwn(Hooks.prototype, name)) addMemberAlias(Hooks.prototype, oldName, name);
+  else defineForwardingProperty(Hooks.prototype, oldName, name);
 }

@@ -55,6 +55,38 @@ function generateExportCheck(modules: readonly (readonly string[])[]): string {
 }`;
 }
 
+/** A program for version 1.2 that overrides and uses members which have been renamed since. */
+const OLD_MEMBERS_PROGRAM = `
+import type { Environment } from '${PACKAGE_NAME}/environment';
+import { LeaderlessReplica, StoreReplica } from '${PACKAGE_NAME}/replicas';
+
+class SmallStore extends StoreReplica {
+  protected override get mostClients(): number {
+    return super.mostClients > 1 ? this.servers.length : 0;
+  }
+  get limit(): number {
+    return this.mostClients;
+  }
+}
+class Logging extends LeaderlessReplica {
+  protected override sayHowFar(): void {
+    console.log('heartbeat after', this.places.floor.number, 'with', this.waiting, 'waiting');
+    super.sayHowFar();
+  }
+}
+const timers: (() => void)[] = [];
+const environment: Environment = {
+  clock: { now: () => 0, wallNow: () => 0, after: (_ms, run) => (timers.push(run), { cancel() {} }) },
+  random: () => 0,
+  messenger: { send() {}, reply() {} },
+  storage: { load: () => null, save() {} },
+  trace() {},
+};
+console.log('limit', new SmallStore('A', ['A', 'B'], environment).limit);
+new Logging('A', ['A', 'B'], environment).start();
+for (const run of timers.splice(0)) run();
+`;
+
 suite('The package', () => {
   before(async () => {
     appDirectory = mkdtempSync(join(tmpdir(), 'paxos-app-'));
@@ -110,6 +142,15 @@ suite('The package', () => {
     writeFileSync(join(appDirectory, 'tsconfig.json'), JSON.stringify(config));
     assert.equal(await run(TSC), '');
     assert.equal(await run(TSX, 'exports.ts'), '');
+  });
+
+  test('still has the class members of version 1.2, with their types', async () => {
+    writeFileSync(join(appDirectory, 'members.ts'), OLD_MEMBERS_PROGRAM);
+    const compilerOptions = { ...SETTINGS['strict settings'], noEmit: true };
+    const config = { compilerOptions, files: ['members.ts'] };
+    writeFileSync(join(appDirectory, 'tsconfig.json'), JSON.stringify(config));
+    assert.equal(await run(TSC), '');
+    assert.match(await run(TSX, 'members.ts'), /^limit 2\n(heartbeat after 0 with 0 waiting\n)+$/);
   });
 
   for (const release of ['627b37e', '80536e9']) {

@@ -11,8 +11,8 @@ import { PROJECT } from '../../support/project.ts';
 type Renames = Readonly<Record<string, string>>;
 type RenamesByClass = Readonly<Record<string, Renames>>;
 
-/** Matches a class from its first line to its closing brace. Captures its indentation and name. */
-const CLASS = /^( *)(?:export |return )(?:abstract )?class (\w+)\b.*?^\1\}/gms;
+/** Matches a whole class, unless it is empty. Captures its indentation and its name. */
+const CLASS = /^( *)(?:export |return )(?:abstract )?class (\w+)\b(?![^\n]*\{\}$).*?^\1\}/gms;
 
 /** Reads `old-members.json`. Returns the renamed members of each file's classes. */
 export function readRenamedMembers(): ReadonlyMap<string, RenamesByClass> {

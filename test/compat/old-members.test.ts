@@ -1,0 +1,144 @@
+/** Tests that programs for version 1.2 can call and override class members by their old names. */
+import assert from 'node:assert/strict';
+import { createRequire } from 'node:module';
+import { suite, test } from 'node:test';
+import { pathToFileURL } from 'node:url';
+import { register } from 'tsx/esm/api';
+import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
+import { aliasMembers } from '../../src/exports/alias-members.ts';
+import '../../src/exports/hook-aliases.ts';
+import { RENAMED_REPLICA_MEMBERS } from '../../src/exports/old-replica-members.ts';
+import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
+import { writeForwarders } from '../lab/package/forwarders.ts';
+import { readRenamedMembers, withOldMemberTypes } from '../lab/package/member-aliases.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
+import { readSourceFile } from '../support/sources.ts';
+
+/** Hides the members of a class from the compiler, which does not know their old names here. */
+// biome-ignore lint/suspicious/noExplicitAny: the old names exist only at run time
+const untyped = (Class: unknown) => Class as new (...args: any[]) => any;
+
+suite('aliasMembers', () => {
+  class Parent {
+    count = 1;
+
+    describe(suffix: string) {
+      return `parent${suffix}`;
+    }
+
+    get size() {
+      return this.count;
+    }
+
+    report() {
+      return `${this.describe('!')} ${this.size}`;
+    }
+  }
+  class Child extends Parent {
+    override describe(suffix: string) {
+      return `child of ${super.describe(suffix)}`;
+    }
+  }
+  aliasMembers(Parent.prototype, { say: 'describe', many: 'size', tally: 'count' });
+  aliasMembers(Child.prototype, { say: 'describe' });
+
+  test('makes a method, a getter and a field available under their old names', () => {
+    const child = new (untyped(Child))();
+    child.tally = 3;
+    assert.deepEqual([child.say('?'), child.many, child.count], ['child of parent?', 3, 3]);
+  });
+
+  test('lets a subclass override a method and a getter under their old names', () => {
+    class Old extends untyped(Child) {
+      say(suffix: string) {
+        return `old ${super.say(suffix)}`;
+      }
+
+      get many() {
+        return super.many + 10;
+      }
+    }
+    assert.equal(new Old()['report'](), 'old child of parent! 11');
+  });
+
+  test('lets a call by the old name reach an override of the current name', () => {
+    class Current extends Parent {
+      override describe(suffix: string) {
+        return `current ${super.describe(suffix)}`;
+      }
+    }
+    assert.equal(new (untyped(Current))().say('.'), 'current parent.');
+  });
+});
+
+suite('A mixin layer that uses the member names of version 1.2', () => {
+  test('overrides a method without calling super, and reads a field', () => {
+    class Picky extends untyped(PlainReplica) {
+      whyNot() {
+        return { why: `not at ${this['servers'].join(' or ')}`, master: null };
+      }
+    }
+    const { replica, decisions } = new ReplicaHarness(untyped(Picky), ['A', 'B']);
+    replica.start();
+    replica.submit('hello');
+    assert.match(JSON.stringify(decisions.at(-1)), /not at A or B/);
+  });
+
+  test('is called between layers that use the current names', () => {
+    const calls: string[] = [];
+    class Old extends untyped(LeaderlessReplica) {
+      carryOut(...args: unknown[]) {
+        calls.push('old');
+        super.carryOut(...args);
+      }
+    }
+    class Current extends untyped(Old) {
+      executeCommand(...args: unknown[]) {
+        calls.push('current');
+        super.executeCommand(...args);
+      }
+    }
+    const { replica, decisions } = new ReplicaHarness(untyped(Current), ['A']);
+    replica.start();
+    replica.submit('set color red');
+    assert.deepEqual(calls, ['current', 'old']);
+    assert.match(JSON.stringify(decisions), /"answers":\["ok"\]/);
+  });
+
+  test('keeps a field of its own whose name only another kind of replica had', () => {
+    const { replica } = new ReplicaHarness(PlainReplica, ['A']);
+    Object.assign(replica, { finished: true });
+    assert.equal(Reflect.get(replica, 'finished'), true);
+    assert.equal('executedInstances' in replica, false);
+  });
+});
+
+test('a source path of the package adds the aliases of every class that it loads', async (t) => {
+  t.after(register());
+  writeForwarders();
+  const path = createRequire(import.meta.url).resolve(
+    'multi-paxos-example/src/learn/simulation/story.ts',
+  );
+  const { StoryTeller } = await import(pathToFileURL(path).href);
+  const story = new StoryTeller();
+  for (const command of ['cluster A B C', 'start A']) story.obey(command);
+  assert.equal(story.at('A').condition, 'running');
+});
+
+test('every entry of the two tables names a member, whose old name gets a type', () => {
+  const oldNamesByFile = [
+    ...Object.entries(RENAMED_REPLICA_MEMBERS),
+    ...[...readRenamedMembers()].flatMap(([file, classes]) => {
+      return Object.values(classes).map((renames) => [file, renames] as const);
+    }),
+  ];
+  const missing = oldNamesByFile.flatMap(([file, renames]) => {
+    const types = withOldMemberTypes(file, readSourceFile(`src/${file}`));
+    const isDeclared = ([oldName, name]: [string, string]) =>
+      new RegExp(`@deprecated Use \`${name}\`\\. \\*/\\n[a-z *]*\\b${oldName}\\b`).test(types);
+    return Object.entries(renames)
+      .filter((entry) => !isDeclared(entry))
+      .map(([oldName]) => `${file}: ${oldName}`);
+  });
+  assert.deepEqual(missing, []);
+});
