@@ -1,4 +1,10 @@
-/** The HTML skeleton and the base CSS of the playground's page. */
+/**
+ * The HTML skeleton and the base CSS of the playground's page.
+ *
+ * The page has three views, and `data-mode` on the body selects the visible one: `invent` is the
+ * tutorial "Invent it", `lessons` has the lessons and exercises, and `free` is the expert view. In
+ * each view, the *stage* is the picture of the servers and their messages.
+ */
 import { declareVariables, THEMES, type ThemeName } from '../diagram/palette.ts';
 import { FONT_FAMILY } from '../diagram/text.ts';
 import { INVENT_CONTAINERS, INVENT_STYLE } from '../invent/page-html.ts';
@@ -10,9 +16,9 @@ import { STAGE_STYLE } from '../playground/stage-style.ts';
  * Returns the complete HTML page.
  *
  * - `program`: the bundled script.
- * - `stories`: the project's stories, compressed with `packed`.
+ * - `stories`: the project's stories (scripted runs) as JSON, compressed with `compressText`.
  * - `previewImageUrl`: the URL of a preview image for shared links, or null.
- * - `bookUrl`: the base URL of the book, or null.
+ * - `bookUrl`: the base URL of the project's documentation, or null.
  */
 export function renderPlaygroundHtml(
   program: string,
@@ -75,6 +81,7 @@ const LESSON_CONTAINERS = [
   '<main id="lesson-text" aria-live="polite" tabindex="-1"></main>',
   '<section id="lesson-stage" aria-label="stage"></section>',
   '<aside id="lesson-time" aria-label="what has happened"></aside>',
+  // The servers' terminal output.
   '<section id="lesson-lines" class="lines" aria-label="terminal lines" tabindex="0" hidden>',
   '</section>',
   '<footer id="lesson-steps"></footer>',
@@ -86,23 +93,29 @@ const EXPERT_CONTAINERS = [
   '<div id="free">',
   '<header id="top">',
   '<h1>Paxos playground</h1>',
+  // The buttons that step and play, the timeline slider, and the buttons for the whole page.
   '<div id="time" class="buttons" role="toolbar" aria-label="time"></div>',
   '<div id="tape" class="tape"></div>',
   '<div id="whole" class="buttons"></div>',
+  // The cluster's settings.
   '<details><summary>Cluster</summary>',
   '<div id="choices" class="buttons"></div></details>',
+  // The playing speed, and the events at which playing pauses.
   '<details><summary>More</summary><div id="pace" class="buttons"></div>',
   '<div id="stops" class="stops" role="group" aria-label="stop playing at"></div></details>',
   '</header>',
   '<main>',
+  // The sidebar: the menu of stories, and below it the narration.
   '<div id="side"><div id="pick"></div><div id="told"></div></div>',
   '<div id="middle">',
   '<div id="stage" role="group" aria-label="stage" tabindex="-1"></div>',
+  // The input for a value, and one button per server to submit that value.
   '<div id="ask">',
   '<input id="value" data-key="value" aria-label="value" maxlength="200" value="hello">',
   '<span id="askers" class="buttons"></span>',
   '<p id="notice" class="notice" role="status"></p>',
   '</div></div>',
+  // The space-time diagram of the run.
   '<div id="run">',
   '<details><summary>What the diagram shows</summary>',
   '<div id="options" class="stops" role="group" aria-label="what the diagram shows"></div>',
@@ -110,6 +123,7 @@ const EXPERT_CONTAINERS = [
   '<div id="diagram" role="group" aria-label="space-time diagram"></div>',
   '</div>',
   '</main>',
+  // The servers' terminal output, with one tab per server.
   '<footer id="lines"><div id="tabs" class="buttons"></div>',
   '<div id="log" class="lines" role="listbox" aria-label="terminal lines" tabindex="0"></div>',
   '</footer>',
@@ -139,6 +153,11 @@ const COLOURS = `
 :root[data-theme=dark] { ${colourDeclarations('dark')} }
 `;
 
+/**
+ * The CSS of the whole page and of the expert view. `pxToRem` leaves an upper-case `PX`
+ * unconverted. The colours come from `diagram/palette.ts`: `--ink` is for text, `--quiet` for muted
+ * text, `--guide` for borders, `--trouble` for errors, and `--hue0` is the accent.
+ */
 const STYLE = pxToRem(`
 * { box-sizing: border-box; }
 html { font-size: max(16PX, min(1.111vw, 1.95vh)); }
@@ -163,6 +182,7 @@ button.strong { background: var(--strong); color: var(--onStrong); border-color:
 .buttons { display: flex; flex-wrap: wrap; gap: 5px; align-items: center; }
 #top { display: flex; flex-wrap: wrap; gap: 6px 12px; align-items: center; padding: 7px 12px;
   border-bottom: 1px solid var(--guide); }
+/* The timeline: a slider on top of strips that show each server's state over time. */
 .tape { flex: 1 1 240px; display: grid; grid-template-columns: minmax(60px, 1fr) auto;
   gap: 0 10px; align-items: center; }
 .strips { grid-area: 1 / 1; height: 26px; background: var(--panel); border-radius: 3px; }
@@ -206,6 +226,7 @@ button.strong { background: var(--strong); color: var(--onStrong); border-color:
 .seed { width: 4.5em; }
 #ask .asker { min-width: 32px; }
 .notice { margin: 0; color: var(--trouble); font-weight: bold; }
+/* The button for a message that a story has set aside to deliver later. */
 .kept { border-style: dashed; }
 .empty { padding: 20px; }
 .violation { border: 2px solid var(--trouble); border-radius: 6px; padding: 8px 10px;
@@ -224,9 +245,11 @@ kbd { font: inherit; color: var(--quiet); }
   border-left: 1px solid var(--guide); }
 #diagram { overflow: auto; position: relative; }
 #diagram svg { display: block; }
+/* The diagram's column headers and its legend stay in view. */
 #heads { position: sticky; top: 0; z-index: 1; background: var(--background); }
 #legend { position: sticky; bottom: 0; background: var(--background); }
 #rows .row { fill: transparent; cursor: pointer; }
+/* Here and in the terminal, "now" marks the current event and "lit" the highlighted one. */
 #rows .row.now { fill: var(--hue0); opacity: 0.1; }
 #rows .row.lit { fill: var(--ink); opacity: 0.1; }
 #rows [role=listbox]:focus-visible { outline-offset: -3px; }

@@ -1,9 +1,10 @@
 /// <reference lib="dom" />
 /**
- * The router: uses the URL fragment to choose between "Invent it", a lesson, an exercise and the
- * expert view.
+ * The playground's router. The URL fragment selects the tutorial "Invent it", a lesson, an exercise
+ * or the expert view.
  */
 import { InventPage } from '../invent/page/invent-page.ts';
+import type { Goal } from '../playground/goal.ts';
 import { THREE_SERVERS } from '../playground/goals.ts';
 import { elementById } from '../playground/page/dom.ts';
 import { ExercisePage } from '../playground/page/exercise-page.ts';
@@ -13,6 +14,7 @@ import { LessonPage } from '../playground/page/lesson-page.ts';
 import { readStorage, writeStorage } from '../playground/page/storage.ts';
 import { formatScript, parseScript } from '../playground/script.ts';
 import { decompressStory, type PlaygroundRoute, parseFragment } from '../playground/share.ts';
+import type { StorySession } from '../playground/story-session.ts';
 
 export async function showPage(): Promise<void> {
   const compressed = elementById('stories').textContent ?? '';
@@ -26,7 +28,7 @@ export async function showPage(): Promise<void> {
   router.restoreRun();
 }
 
-/** The stories that `npm run play` embeds in the page. */
+/** The stories (scripted runs) that `npm run play` embeds in the page. */
 export interface EmbeddedStories {
   readonly lessons: readonly NamedStory[];
   readonly stories: readonly NamedStory[];
@@ -34,6 +36,10 @@ export interface EmbeddedStories {
 
 /** The `sessionStorage` key for this tab's run. The value is the URL fragment, then the story. */
 const RUN_STORAGE_KEY = 'paxos-run';
+/** Splits that value into its first line and the rest. */
+const SAVED_RUN_FORMAT = /^([^\n]*)\n(.*)$/s;
+/** The expert view's value of `data-mode`, and also its URL fragment. */
+const EXPERT_MODE = 'free';
 
 class Router {
   readonly #stories: readonly NamedStory[];
@@ -41,8 +47,10 @@ class Router {
   readonly #exercises: ExercisePage;
   /** The start page for first-time visitors. */
   readonly #invent: InventPage;
-  /** What is shown on the stage of the lessons. */
-  #stageContent: 'lesson' | 'exercise' = 'lesson';
+  /**
+   * Lessons and exercises share one picture of the cluster. This says which of them is using it.
+   */
+  #lessonViewContent: 'lesson' | 'exercise' = 'lesson';
   /** The expert view. It is created lazily, so that the lessons start faster. */
   #expertPage: ExpertPage | null = null;
 
@@ -53,8 +61,9 @@ class Router {
         location.hash = `exercise=${name}`;
       },
       playFreely: () => this.#openFreePlay(),
+      // Called whenever a lesson is shown.
       shown: () => {
-        this.#stageContent = 'lesson';
+        this.#lessonViewContent = 'lesson';
       },
     });
     this.#exercises = new ExercisePage(this.#lessons.app, () => this.#openExpert());
@@ -68,18 +77,21 @@ class Router {
     });
   }
 
-  /** Opens what a URL fragment asks for. Shows an error in the expert view if it is invalid. */
+  /**
+   * Opens the view that a URL fragment names. Shows an error in the expert view if it is invalid.
+   */
   async open(fragment: string): Promise<void> {
     try {
       this.#open(await parseFragment(fragment));
     } catch (error) {
-      this.#showExpertPage().app.say(error);
+      const { app: expertState } = this.#showExpertPage();
+      expertState.say(error); // shows the error as a notice
     }
   }
 
   onKeyDown(event: KeyboardEvent): void {
     const { ctrlKey, altKey, metaKey, defaultPrevented } = event;
-    if (document.body.dataset['mode'] === 'free') return this.#expertPage?.handleKey(event);
+    if (document.body.dataset['mode'] === EXPERT_MODE) return this.#expertPage?.handleKey(event);
     if (ctrlKey || altKey || metaKey || defaultPrevented) return;
     if (this.#handleKey(event)) event.preventDefault();
   }
@@ -87,94 +99,107 @@ class Router {
   /** Passes a key press to the visible page. Returns true if the page handled it. */
   #handleKey(event: KeyboardEvent): boolean {
     if (document.body.dataset['mode'] === 'invent') return this.#invent.handleKey(event);
-    return this.#stageContent === 'exercise'
+    return this.#lessonViewContent === 'exercise'
       ? this.#exercises.handleKey(event)
       : this.#lessons.handleKey(event);
   }
 
   /** Saves the open run, so that it survives a reload of the page. */
   saveRun(): void {
-    const isExpertView = document.body.dataset['mode'] === 'free';
+    const isExpertView = document.body.dataset['mode'] === EXPERT_MODE;
     const session = isExpertView ? this.#expertPage?.app.session : this.#exercises.exercise.session;
-    if (session === undefined || (!isExpertView && this.#stageContent !== 'exercise')) return;
-    const { script, place } = session;
-    const story = formatScript(script.slice(0, place.item));
+    if (session === undefined || (!isExpertView && this.#lessonViewContent !== 'exercise')) return;
+    const story = formatScript(commandsSoFar(session));
     writeStorage(RUN_STORAGE_KEY, `${location.hash}\n${story}`, 'sessionStorage');
   }
 
+  /** After a reload of the page, restores the run that `saveRun` saved. */
   restoreRun(): void {
     const [navigation] = performance.getEntriesByType('navigation');
     const isReload = (navigation as PerformanceNavigationTiming | undefined)?.type === 'reload';
     const [, hash, story = ''] =
-      /^([^\n]*)\n(.*)$/s.exec(readStorage(RUN_STORAGE_KEY, 'sessionStorage')) ?? [];
+      SAVED_RUN_FORMAT.exec(readStorage(RUN_STORAGE_KEY, 'sessionStorage')) ?? [];
     if (!isReload || hash !== location.hash || story.trim() === '') return;
-    if (this.#stageContent === 'exercise') return this.#exercises.resume(story);
-    const app = this.#expertPage?.app;
-    const goal = app?.goal ?? null;
-    void app?.paste(story).then(() => app.update({ goal }));
+    if (this.#lessonViewContent === 'exercise') return this.#exercises.resume(story);
+    if (this.#expertPage !== null) loadStory(this.#expertPage, story, this.#expertPage.app.goal);
   }
 
   resize(): void {
     const { mode } = document.body.dataset;
     if (mode === 'invent') return this.#invent.render();
     if (mode !== 'lessons') return;
-    if (this.#stageContent === 'exercise') this.#exercises.render();
+    if (this.#lessonViewContent === 'exercise') this.#exercises.render();
     else this.#lessons.render();
   }
 
   #open(route: PlaygroundRoute | null): void {
-    const { app } = this.#lessons;
-    if (route === null) return app.hasBegun ? app.resume() : this.#showInvent('');
+    const { app: lessonsState } = this.#lessons;
+    if (route === null) {
+      const { hasBegun: hasSavedProgress } = lessonsState;
+      return hasSavedProgress ? lessonsState.resume() : this.#showInvent('');
+    }
     switch (route.kind) {
       case 'invent':
         return this.#showInvent(route.name);
       case 'lessons':
-        return app.resume();
-      case 'lesson':
-        return app.openNamed(route.name, route.pressed);
+        return lessonsState.resume();
+      case 'lesson': {
+        const { name, pressed: stepIndex } = route;
+        return lessonsState.openNamed(name, stepIndex);
+      }
+      // `#lie=` holds a run that violates an invariant, which a user has shared as a lesson.
       case 'lie':
-        return app.openSharedRun(route.text);
+        return lessonsState.openSharedRun(route.text);
       case 'exercise':
-        this.#stageContent = 'exercise';
+        this.#lessonViewContent = 'exercise';
         return this.#exercises.openGoal(route.name);
       case 'play':
-        this.#stageContent = 'exercise';
+        this.#lessonViewContent = 'exercise';
         return this.#exercises.openFreePlay(parseScript(THREE_SERVERS));
       default:
         return this.#showExpertPage().app.open(route);
     }
   }
 
-  #showInvent(protocol: string): void {
-    this.#stageContent = 'lesson';
+  #showInvent(urlPosition: string): void {
+    this.#lessonViewContent = 'lesson';
     this.#lessons.app.cancelAnimation();
-    this.#invent.state.open(protocol);
+    this.#invent.state.open(urlPosition);
   }
 
   #showExpertPage(): ExpertPage {
-    // Empty the other stage: the focus is restored by `data-key`, and both stages use the same
-    // keys.
+    // Empty the lessons' picture of the cluster. The keyboard focus is restored by `data-key`, and
+    // the expert view's picture uses the same keys.
     elementById('lesson-stage').replaceChildren();
-    this.#stageContent = 'lesson';
+    this.#lessonViewContent = 'lesson';
     this.#lessons.app.cancelAnimation();
-    document.body.dataset['mode'] = 'free';
+    document.body.dataset['mode'] = EXPERT_MODE;
     this.#expertPage ??= createExpertPage(this.#stories);
     return this.#expertPage;
   }
 
-  /** Switches to free play on the same stage, from the lesson's current state. */
+  /** Switches from a lesson to free play, which continues from the lesson's current state. */
   #openFreePlay(): void {
     const { session } = this.#lessons.app.lesson;
     history.pushState(null, '', '#play');
-    this.#stageContent = 'exercise';
-    this.#exercises.openFreePlay(session.script.slice(0, session.place.item));
+    this.#lessonViewContent = 'exercise';
+    this.#exercises.openFreePlay(commandsSoFar(session));
   }
 
   /** Switches to the expert view, from the exercise's current state. */
   #openExpert(): void {
     const { story, goal } = this.#exercises.exercise;
-    history.pushState(null, '', '#free');
-    const { app } = this.#showExpertPage();
-    void app.paste(story).then(() => app.update({ goal }));
+    history.pushState(null, '', `#${EXPERT_MODE}`);
+    loadStory(this.#showExpertPage(), story, goal);
   }
+}
+
+/** Returns the commands of a session's script that have been executed. */
+function commandsSoFar({ script, place: position }: StorySession) {
+  return script.slice(0, position.item);
+}
+
+/** Plays the text of a story in the expert view, and then sets the exercise's goal, if any. */
+function loadStory({ app: expertState }: ExpertPage, story: string, goal: Goal | null): void {
+  void expertState.paste(story).then(() => expertState.update({ goal }));
 }
