@@ -1,4 +1,7 @@
-/** What the server under test can know about the chain, from the messages that it has seen. */
+/**
+ * Works out what a server in the conformance test can know about the chain, from the messages that
+ * it has seen.
+ */
 import { applyLink, type ChainState, chainOf, EMPTY_CHAIN, type Link } from '../../chain.ts';
 import { compareProposalIds, type ProposalId, type Uid } from '../../composable-paxos.ts';
 import { isRecord } from '../../wire/shapes.ts';
@@ -19,20 +22,20 @@ export interface Vote {
 }
 
 /**
- * Returns the votes that the server can know of, given the messages of one instance. It may have
- * accepted any proposal that it has seen in an `accept`, without telling anyone.
+ * Returns the votes that the server can know of, given the messages of one instance. The server may
+ * have accepted any proposal that it has seen in an `accept`, without telling anyone.
  */
-export function votesIn(instance: Transcript): Vote[] {
+export function votesIn(instanceMessages: Transcript): Vote[] {
   const proposals = [
-    ...receivedByServer(instance, 'accept', 'accepted'),
-    ...sentByServer(instance, 'accept'),
+    ...receivedByServer(instanceMessages, 'accept', 'accepted'),
+    ...sentByServer(instanceMessages, 'accept'),
   ];
   const announced = proposals.map(({ peer, message }) => ({
     voter: message.type === 'accept' ? TESTED_UID : peer,
     id: message.proposalId,
     link: message.proposalValue,
   }));
-  const reported = receivedByServer(instance, 'promise').flatMap(({ peer, message }) => {
+  const reported = receivedByServer(instanceMessages, 'promise').flatMap(({ peer, message }) => {
     const { lastAcceptedId: id, lastAcceptedValue: link } = message;
     return id === null || link === null ? [] : [{ voter: peer, id, link }];
   });
@@ -41,25 +44,27 @@ export function votesIn(instance: Transcript): Vote[] {
 
 /** Returns a promise in which the server has stated that it has no vote for this id, if any. */
 export function findPromiseRulingOutVote(
-  instance: Transcript,
+  instanceMessages: Transcript,
   id: ProposalId,
 ): EntryOf<'promise'> | undefined {
-  return sentByServer(instance, 'promise').find(({ message }) => {
-    const isLater = compareProposalIds(id, message.proposalId) < 0;
-    return isLater && compareProposalIds(message.lastAcceptedId, id) < 0;
+  return sentByServer(instanceMessages, 'promise').find(({ message }) => {
+    const isPromiseLater = compareProposalIds(id, message.proposalId) < 0;
+    return isPromiseLater && compareProposalIds(message.lastAcceptedId, id) < 0;
   });
 }
 
 /**
- * Returns the link that a quorum has accepted under one id, or null if the server cannot tell. The
- * server's own vote may be an assumption, so the highest such id counts: if any link is chosen,
- * all proposals with higher ids carry it.
+ * Returns the link that a quorum has accepted under one id, or null if the server cannot tell.
+ *
+ * We only assume that the server accepted the proposals that it saw, so several ids may appear to
+ * have a quorum. Taking the highest of them is safe: if any link is chosen, every proposal with a
+ * higher id carries that link.
  */
-export function chosenLink(instance: Transcript, quorum: number): Link | null {
-  const votes = votesIn(instance)
+export function chosenLink(instanceMessages: Transcript, quorum: number): Link | null {
+  const votes = votesIn(instanceMessages)
     .filter(
       ({ voter, id }) =>
-        voter !== TESTED_UID || findPromiseRulingOutVote(instance, id) === undefined,
+        voter !== TESTED_UID || findPromiseRulingOutVote(instanceMessages, id) === undefined,
     )
     .sort((a, b) => compareProposalIds(b.id, a.id));
   const chosen = votes.find(({ id }) => {

@@ -1,7 +1,7 @@
-/** A mistake of the server under test, and the places in the book that explain each rule. */
+/** A mistake of a server in the conformance test, and the documentation of each rule. */
 import type { Transcript, TranscriptEntry } from './transcript.ts';
 
-/** The section of the book for each rule, as a path from the root of the package. */
+/** The section of the documentation for each rule, as a path from the root of the package. */
 export const RULE_DOC_PATHS = {
   quorum: 'src/README.adoc#rule-quorum',
   promise: 'src/README.adoc#rule-promise',
@@ -21,7 +21,7 @@ export const RULE_DOC_PATHS = {
 
 export type Rule = keyof typeof RULE_DOC_PATHS;
 
-/** A broken rule or a missing answer. Throwing it ends the stage. */
+/** A broken rule or a missing reply. Throwing it fails the current test case. */
 export class Mistake extends Error {
   readonly rule: Rule;
   /** The few entries of the transcript that show the mistake. */

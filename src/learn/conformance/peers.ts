@@ -1,7 +1,7 @@
 /**
- * The other servers and the client, as the stages play them.
+ * Simulates the peers and the client of the server under test, for the conformance test.
  *
- * To see that the server does *not* answer a message, a stage need not wait. It sends a higher
+ * To see that the server does *not* answer a message, a test case need not wait. It sends a higher
  * prepare after that message, as a barrier: once the promise arrives, the server has read both.
  */
 import { type ChainState, chainOf, EMPTY_CHAIN, isUpdate, type Link } from '../../chain.ts';
@@ -24,7 +24,9 @@ import {
 /** The gap between the numbers of the peers' ids. It leaves room for lower ids. */
 const NUMBER_STEP = 10;
 /** After this many accepts without an answer, a peer sends a prepare first. */
-const MAX_BARE_ACCEPTS = 2;
+const MAX_ACCEPTS_WITHOUT_PREPARE = 2;
+/** A longer value is shortened in messages to the user. */
+const MAX_SHOWN_VALUE_COLUMNS = 20;
 
 /** A proposal: an id, and the link that it carries. */
 export interface Proposal {
@@ -36,8 +38,8 @@ export class Peers {
   readonly session: Session;
   /** The instance that the peers have open. Their messages belong to it by default. */
   instanceNumber = 1;
-  /** Called for each prepare or accept of the server. By default all of them are lost. */
-  onRequest: (peer: Uid, question: PrepareOrAccept) => void = () => {};
+  /** Called for each prepare or accept that the server sends. By default the peers ignore them. */
+  onRequest: (peer: Uid, request: PrepareOrAccept) => void = () => {};
   /** The chain before `instanceNumber`. */
   #chain: ChainState = EMPTY_CHAIN;
   /** The highest proposal numbers so far, of the peers and of the server under test. */
@@ -109,56 +111,75 @@ export class Peers {
     this.session.send(from, { type: 'nack', instanceNumber, proposalId, promisedProposalId });
   }
 
-  /** Sends a sync request for the peers' own instance, or for the first one. */
-  sendSyncRequest(from: Uid, position: 'current' | 'behind'): void {
-    const instanceNumber = position === 'current' ? this.instanceNumber : 1;
-    const digest = digestOf(position === 'current' ? this.#chain : EMPTY_CHAIN);
-    this.session.send(from, { type: 'sync_request', instanceNumber, digest });
+  /** Sends a sync request for the instance that the peers have open. */
+  sendSyncRequest(from: Uid): void {
+    const { instanceNumber } = this;
+    this.session.send(from, {
+      type: 'sync_request',
+      instanceNumber,
+      digest: digestOf(this.#chain),
+    });
+  }
+
+  /**
+   * Asks for the server's chain, by sending a sync request as a peer that is still at instance 1.
+   */
+  requestServerChain(from: Uid): void {
+    this.session.send(from, {
+      type: 'sync_request',
+      instanceNumber: 1,
+      digest: digestOf(EMPTY_CHAIN),
+    });
   }
 
   sendCatchUp(from: Uid, instanceNumber = this.instanceNumber, chain = this.#chain): void {
     this.session.send(from, { type: 'catchup', instanceNumber, ...chain });
   }
 
-  /** Answers a question as a correct acceptor would, given all that this peer has sent so far. */
-  replyAsAcceptor(peer: Uid, question: PrepareOrAccept): void {
-    const { instanceNumber, proposalId } = question;
-    const instance = inInstance(this.session.transcript, instanceNumber);
-    const own = instance.filter((entry) => 'peer' in entry && entry.peer === peer);
+  /** Replies to a request as a correct acceptor would, given all that this peer has sent so far. */
+  replyAsAcceptor(peer: Uid, request: PrepareOrAccept): void {
+    const { instanceNumber, proposalId } = request;
+    const instanceMessages = inInstance(this.session.transcript, instanceNumber);
+    // What the server has received from this peer is what this peer has promised and accepted.
+    const withPeer = instanceMessages.filter((entry) => 'peer' in entry && entry.peer === peer);
     const promised = withHighestId(
-      receivedByServer(own, 'prepare', 'promise', 'accepted'),
+      receivedByServer(withPeer, 'prepare', 'promise', 'accepted'),
     )?.message;
     if (promised !== undefined && compareProposalIds(proposalId, promised.proposalId) < 0) {
-      this.sendNack(peer, question, promised.proposalId);
-    } else if (question.type === 'accept') {
-      this.sendAccepted(peer, proposalOf(question), instanceNumber);
+      this.sendNack(peer, request, promised.proposalId);
+    } else if (request.type === 'accept') {
+      this.sendAccepted(peer, proposalOf(request), instanceNumber);
     } else {
-      const vote = withHighestId(receivedByServer(own, 'accepted'))?.message;
-      this.sendPromise(peer, question, vote === undefined ? null : proposalOf(vote));
+      const vote = withHighestId(receivedByServer(withPeer, 'accepted'))?.message;
+      this.sendPromise(peer, request, vote === undefined ? null : proposalOf(vote));
     }
   }
 
   /** Lets these peers answer like correct acceptors from now on. The others are down. */
   autoReplyAs(...uids: readonly Uid[]): void {
-    this.onRequest = (peer, question) => {
-      if (uids.includes(peer)) this.replyAsAcceptor(peer, question);
+    this.onRequest = (peer, request) => {
+      if (uids.includes(peer)) this.replyAsAcceptor(peer, request);
     };
   }
 
-  // Exchanges. Each one repeats its messages until the server answers.
+  // Exchanges. Each one repeats its messages until the server answers. The `rule` of an expectation
+  // selects the documentation that is shown if the server fails: see `RULE_DOC_PATHS`.
 
-  /** Gets a promise for a new id of `uid`, and returns that id. Calls `before` for each attempt. */
-  prepareUntilPromised(uid: Uid, before: () => void = () => {}): Promise<ProposalId> {
+  /**
+   * Sends prepares from `uid` until the server promises, and returns the promised id. Calls
+   * `beforeAttempt` before each prepare.
+   */
+  prepareUntilPromised(uid: Uid, beforeAttempt: () => void = () => {}): Promise<ProposalId> {
     let id: ProposalId | null = null;
     return this.session.expect({
       description: `a promise to ${uid} in #${this.instanceNumber}, in answer to its prepare`,
       rule: 'roles',
       sendRequest: () => {
-        before();
-        id = this.#unbeatenId(uid, id);
+        beforeAttempt();
+        id = this.#highestIdFor(uid, id);
         this.sendPrepare(id);
       },
-      find: (recent) => this.#findAnswer(recent, 'promise', id),
+      find: (recent) => this.#findReply(recent, 'promise', id),
     });
   }
 
@@ -167,7 +188,9 @@ export class Peers {
     await this.prepareUntilPromised('A', send);
   }
 
-  /** Gets the server's vote for a link under a new id of `uid`, and returns that proposal. */
+  /**
+   * Proposes a link from `uid` under a new id until the server accepts it. Returns that proposal.
+   */
   async proposeUntilAccepted(
     uid: Uid,
     link: Link,
@@ -176,16 +199,16 @@ export class Peers {
     let id: ProposalId | null = null;
     let attempts = 0;
     const acceptedId = await this.session.expect({
-      description: `an accepted to ${uid} in #${this.instanceNumber}, in answer to its accept`,
+      description: `an "accepted" to ${uid} in #${this.instanceNumber}, in answer to its accept`,
       rule: 'roles',
       sendRequest: () => {
-        id = this.#unbeatenId(uid, id);
+        id = this.#highestIdFor(uid, id);
         attempts += 1;
         // An acceptor that votes only for the id that it has promised is also correct.
-        if (!options.skipsPrepare || attempts > MAX_BARE_ACCEPTS) this.sendPrepare(id);
+        if (!options.skipsPrepare || attempts > MAX_ACCEPTS_WITHOUT_PREPARE) this.sendPrepare(id);
         this.sendAccept({ id, link });
       },
-      find: (recent) => this.#findAnswer(recent, 'accepted', id),
+      find: (recent) => this.#findReply(recent, 'accepted', id),
     });
     return { id: acceptedId, link };
   }
@@ -203,7 +226,7 @@ export class Peers {
     const { message } = await this.session.expect({
       description: `a catchup with instance ${instanceNumber}, in answer to a sync_request for #1`,
       rule: 'catch-up',
-      sendRequest: () => this.sendSyncRequest('B', 'behind'),
+      sendRequest: () => this.requestServerChain('B'),
       find: (recent) => {
         return sentByServer(recent, 'catchup').find(({ peer, message }) => {
           return peer === 'B' && message.instanceNumber >= instanceNumber;
@@ -243,12 +266,12 @@ export class Peers {
   async expectChosen(value: string): Promise<void> {
     const { transcript, uids } = this.session;
     const { message } = await this.session.expect({
-      description: `one round after the other, until "${shorten(value, 20)}" is chosen`,
+      description: `new rounds until "${shorten(value, MAX_SHOWN_VALUE_COLUMNS)}" is chosen`,
       rule: 'queue',
       find: () => {
         return receivedByServer(transcript, 'accepted').find(({ message }) => {
-          const instance = inInstance(transcript, message.instanceNumber);
-          const link = chosenLink(instance, quorumOf(uids.length));
+          const instanceMessages = inInstance(transcript, message.instanceNumber);
+          const link = chosenLink(instanceMessages, quorumOf(uids.length));
           return link !== null && isUpdate(link) && link.update === value;
         });
       },
@@ -257,12 +280,12 @@ export class Peers {
   }
 
   /** Returns the id for another attempt: the previous one, unless a higher one has appeared. */
-  #unbeatenId(uid: Uid, previous: ProposalId | null): ProposalId {
+  #highestIdFor(uid: Uid, previous: ProposalId | null): ProposalId {
     const isLatest = previous?.number === this.#highestPeerNumber;
     return isLatest && previous.number > this.#highestTestedNumber ? previous : this.nextId(uid);
   }
 
-  #findAnswer(
+  #findReply(
     recent: Transcript,
     type: 'promise' | 'accepted',
     id: ProposalId | null,

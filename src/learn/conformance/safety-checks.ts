@@ -1,11 +1,20 @@
 /**
- * The judge: decides whether a message of the server under test breaks a rule of the protocol.
+ * The safety checks of the conformance test: they decide whether a message of the server under test
+ * breaks a rule of Paxos. The first argument of each `Mistake` selects the section of the
+ * documentation that the user is sent to: see `RULE_DOC_PATHS`.
  *
- * It sees only the transcript, and has no clock. It also cannot tell in which order the server
- * sent two messages to different peers. So it relies on one fact alone: a message that the tester
- * had received before it asked a question was sent before the answer to that question.
+ * The checks see only the transcript, and have no clock. They also cannot tell in which order the
+ * server sent two messages to different peers. So they rely on one fact alone: a message that the
+ * test had received before it sent a request was sent before the reply to that request.
  */
-import { askerOf, type ChainState, chainOf, isLease, isUpdate, type Link } from '../../chain.ts';
+import {
+  type ChainState,
+  chainOf,
+  isLease,
+  isUpdate,
+  type Link,
+  askerOf as originServerOf,
+} from '../../chain.ts';
 import { compareProposalIds, type ProposalId } from '../../composable-paxos.ts';
 import type {
   Accept,
@@ -31,7 +40,9 @@ import {
   type TranscriptEntry,
 } from './transcript.ts';
 
+/** The most messages of one kind that are shown with a mistake. */
 const MAX_EVIDENCE = 4;
+const MAX_SHOWN_REQUESTS = 2;
 const MAX_JSON_COLUMNS = 160;
 
 /** Returns the rule that the server breaks by sending `message` after `transcript`, or null. */
@@ -42,9 +53,9 @@ export function checkSafety(
 ): Mistake | null {
   switch (message.type) {
     case 'promise':
-      return checkAnswer(transcript, message) ?? checkReport(transcript, message);
+      return checkReply(transcript, message) ?? checkLastAccepted(transcript, message);
     case 'accepted':
-      return checkAnswer(transcript, message) ?? checkVote(transcript, message);
+      return checkReply(transcript, message) ?? checkVote(transcript, message);
     case 'prepare':
       return checkProposalId(transcript, message);
     case 'accept':
@@ -63,60 +74,65 @@ export function checkSafety(
 
 // The acceptor.
 
-/** Checks that an answer has a question, and that the server had not promised a higher id. */
-function checkAnswer(transcript: Transcript, answer: Promised | Accepted): Mistake | null {
-  const { proposalId, instanceNumber } = answer;
-  const instance = inInstance(transcript, instanceNumber);
+/** Checks that a reply matches a request, and that the server had not promised a higher id. */
+function checkReply(transcript: Transcript, reply: Promised | Accepted): Mistake | null {
+  const { proposalId, instanceNumber } = reply;
+  const instanceMessages = inInstance(transcript, instanceNumber);
   const isOwnProposal = proposalId.uid === TESTED_UID;
-  const questionType = answer.type === 'promise' ? 'prepare' : 'accept';
+  const requestType = reply.type === 'promise' ? 'prepare' : 'accept';
   // The server's vote for its own proposal is caused by a peer's promise.
-  const cause = receivedByServer(instance, isOwnProposal ? 'promise' : questionType).find(
+  const cause = receivedByServer(instanceMessages, isOwnProposal ? 'promise' : requestType).find(
     hasId(proposalId),
   );
   if (cause === undefined) {
     if (isOwnProposal) return null;
     const why =
-      `An answer repeats the id and the instance of its question:\n` +
-      `no server has sent ${questionType} ${formatId(proposalId)} in #${instanceNumber}.`;
-    return new Mistake('roles', why, receivedByServer(transcript, questionType).slice(-2));
+      `A reply repeats the id and the instance of its request:\n` +
+      `no server has sent ${requestType} ${formatId(proposalId)} in #${instanceNumber}.`;
+    const requests = receivedByServer(transcript, requestType).slice(-MAX_SHOWN_REQUESTS);
+    return new Mistake('roles', why, requests);
   }
-  const earlier = instance.slice(0, instance.indexOf(cause));
-  const binding = withHighestId(sentByServer(earlier, 'promise', 'accepted'));
-  if (binding === undefined || !isBelow(proposalId, binding.message.proposalId)) return null;
-  return brokenPromise(transcript, proposalId, binding, cause);
+  const earlier = instanceMessages.slice(0, instanceMessages.indexOf(cause));
+  const highestPromise = withHighestId(sentByServer(earlier, 'promise', 'accepted'));
+  if (highestPromise === undefined || !isBelow(proposalId, highestPromise.message.proposalId)) {
+    return null;
+  }
+  return brokenPromise(transcript, proposalId, highestPromise, cause);
 }
 
 function brokenPromise(
   transcript: Transcript,
   id: ProposalId,
-  binding: TranscriptEntry & { readonly message: Promised | Accepted },
+  highestPromise: TranscriptEntry & { readonly message: Promised | Accepted },
   cause?: TranscriptEntry,
 ): Mistake {
-  const { type, proposalId } = binding.message;
+  const { type, proposalId } = highestPromise.message;
   const comparison = `${formatId(id)} is below ${formatId(proposalId)}`;
-  if (wasKilledAfter(transcript, binding)) {
+  if (wasKilledAfter(transcript, highestPromise)) {
     const why = `A promise is kept, also after a crash: ${comparison}. Save before you answer.`;
-    return new Mistake('save', why, [binding, cause]);
+    return new Mistake('save', why, [highestPromise, cause]);
   }
   const rule = type === 'promise' ? 'A promise is kept' : 'To accept is also to promise';
-  return new Mistake('promise', `${rule}: ${comparison}.`, [binding, cause]);
+  return new Mistake('promise', `${rule}: ${comparison}.`, [highestPromise, cause]);
 }
 
 /** Checks that a promise reports the server's latest vote, and no vote that it cannot have cast. */
-function checkReport(transcript: Transcript, promise: Promised): Mistake | null {
+function checkLastAccepted(transcript: Transcript, promise: Promised): Mistake | null {
   const { proposalId, lastAcceptedId, lastAcceptedValue } = promise;
-  const instance = inInstance(transcript, promise.instanceNumber);
-  const question = receivedByServer(instance, 'prepare').find(hasId(proposalId));
-  const vote = withHighestId(sentByServer(instance, 'accepted').filter(hasIdBelow(proposalId)));
+  const instanceMessages = inInstance(transcript, promise.instanceNumber);
+  const request = receivedByServer(instanceMessages, 'prepare').find(hasId(proposalId));
+  const vote = withHighestId(
+    sentByServer(instanceMessages, 'accepted').filter(hasIdBelow(proposalId)),
+  );
   const rule = 'A promise reports the last proposal that was accepted in its instance';
   if (vote !== undefined && isBelow(lastAcceptedId, vote.message.proposalId)) {
     const why = `${rule}:\nhere that is ${formatId(vote.message.proposalId)}.`;
     const wasKilled = wasKilledAfter(transcript, vote);
-    return new Mistake(wasKilled ? 'save' : 'highest-id', why, [vote, question]);
+    return new Mistake(wasKilled ? 'save' : 'highest-id', why, [vote, request]);
   }
   const proposal = [
-    ...receivedByServer(instance, 'accept'),
-    ...sentByServer(instance, 'accept'),
+    ...receivedByServer(instanceMessages, 'accept'),
+    ...sentByServer(instanceMessages, 'accept'),
   ].find(hasId(lastAcceptedId));
   // The server's own accept may still be on its way to another peer.
   if (proposal === undefined && lastAcceptedId?.uid === TESTED_UID) return null;
@@ -124,94 +140,106 @@ function checkReport(transcript: Transcript, promise: Promised): Mistake | null 
   const link = proposal?.message.proposalValue ?? null;
   if (isKnownId && isSameJson(lastAcceptedValue, link)) return null;
   const why = `${rule}:\nno accept has carried this id with this link.`;
-  return new Mistake('highest-id', why, [vote, question]);
+  return new Mistake('highest-id', why, [vote, request]);
 }
 
-/** Checks that a vote has the link of its accept, and that no promise has denied the vote. */
+/**
+ * Checks that a vote has the link of its accept, and that no promise for a higher id has reported
+ * that this vote was not cast.
+ */
 function checkVote(transcript: Transcript, vote: Accepted): Mistake | null {
   const { proposalId, proposalValue } = vote;
-  const instance = inInstance(transcript, vote.instanceNumber);
+  const instanceMessages = inInstance(transcript, vote.instanceNumber);
   const accept = [
-    ...receivedByServer(instance, 'accept'),
-    ...sentByServer(instance, 'accept'),
+    ...receivedByServer(instanceMessages, 'accept'),
+    ...sentByServer(instanceMessages, 'accept'),
   ].find(hasId(proposalId));
   if (accept !== undefined && !isSameJson(accept.message.proposalValue, proposalValue)) {
     const why = describeDifference('proposalValue', accept.message.proposalValue, proposalValue);
     return new Mistake('roles', `An acceptor passes the link on unchanged.\n${why}`, [accept]);
   }
-  const denial = findPromiseRulingOutVote(instance, proposalId);
-  return denial === undefined ? null : brokenPromise(transcript, proposalId, denial, accept);
+  const laterPromise = findPromiseRulingOutVote(instanceMessages, proposalId);
+  return laterPromise === undefined
+    ? null
+    : brokenPromise(transcript, proposalId, laterPromise, accept);
 }
 
 // The proposer.
 
-/** Checks that a proposal id is the server's own, and serves one round and one link. */
-function checkProposalId(transcript: Transcript, question: PrepareOrAccept): Mistake | null {
-  const { proposalId } = question;
+/** Checks that a proposal id is the server's own, and is used for one round and one link only. */
+function checkProposalId(transcript: Transcript, request: PrepareOrAccept): Mistake | null {
+  const { proposalId } = request;
   const id = formatId(proposalId);
   if (proposalId.uid !== TESTED_UID) {
     return new Mistake('unique-id', `A proposer puts its own name into its ids: ${id} lacks it.`);
   }
-  const instance = inInstance(transcript, question.instanceNumber);
+  const instanceMessages = inInstance(transcript, request.instanceNumber);
   const highest = withHighestId([
-    ...sentByServer(instance, 'prepare'),
-    ...receivedByServer(instance, 'prepare'),
+    ...sentByServer(instanceMessages, 'prepare'),
+    ...receivedByServer(instanceMessages, 'prepare'),
   ]);
   if (proposalId.number > (highest?.message.proposalId.number ?? 0) + MAX_NUMBER_LEAP) {
     const why = `Servers ignore a number more than ${MAX_NUMBER_LEAP} above all earlier ones.`;
     return new Mistake('datagrams', `${why} Count up from the highest that you have seen.`);
   }
-  const earlier = sentByServer(instance, 'accept').find(hasId(proposalId));
+  const earlier = sentByServer(instanceMessages, 'accept').find(hasId(proposalId));
   if (earlier === undefined) return null;
-  if (question.type === 'prepare') {
+  if (request.type === 'prepare') {
     if (!wasKilledAfter(transcript, earlier)) return null;
     const why = `An id serves one round: ${id} was used before the crash. Take a higher one.`;
     return new Mistake('unique-id', why, [earlier]);
   }
-  if (isSameJson(earlier.message.proposalValue, question.proposalValue)) return null;
-  const promises = receivedByServer(instance, 'promise').filter(hasId(proposalId));
-  const why = `An id carries one link: ${id} has had another one.`;
+  if (isSameJson(earlier.message.proposalValue, request.proposalValue)) return null;
+  const promises = receivedByServer(instanceMessages, 'promise').filter(hasId(proposalId));
+  const why = `An id carries one link: ${id} was already used with a different link.`;
   return new Mistake('unique-id', why, [earlier, ...promises.slice(-MAX_EVIDENCE)]);
 }
 
 /** Checks that a quorum has promised, and that the accept carries the link that they report. */
 function checkPromises(transcript: Transcript, accept: Accept, quorum: number): Mistake | null {
   const { proposalId, proposalValue } = accept;
-  const instance = inInstance(transcript, accept.instanceNumber);
-  const promises = receivedByServer(instance, 'promise')
+  const instanceMessages = inInstance(transcript, accept.instanceNumber);
+  const promises = receivedByServer(instanceMessages, 'promise')
     .filter(hasId(proposalId))
     .filter((entry, index, all) => all.findIndex(({ peer }) => peer === entry.peer) === index);
-  const count = promises.length + 1;
+  const count = promises.length + 1; // the server's own promise counts too
   if (count < quorum) {
     const why =
       `A proposer needs promises for this id from ${quorum} different servers:\n` +
       `${formatId(proposalId)} has ${count}, including that of ${TESTED_UID}.`;
     return new Mistake('quorum', why, receivedByServer(transcript, 'promise').slice(-MAX_EVIDENCE));
   }
-  const ownVote = withHighestId(sentByServer(instance, 'accepted').filter(hasIdBelow(proposalId)));
+  const ownVote = withHighestId(
+    sentByServer(instanceMessages, 'accepted').filter(hasIdBelow(proposalId)),
+  );
   const reportedIds = promises.map(({ message }) => message.lastAcceptedId);
-  // The server may have used any quorum of these promises. Assume the one that binds it least.
+  // The server may have used any quorum of these promises. In its favour, assume the quorum whose
+  // highest accepted id is lowest.
   const ids = [ownVote?.message.proposalId ?? null, ...reportedIds].sort(compareProposalIds);
-  const boundId = ids[quorum - 1] ?? null;
-  if (boundId === null) return null;
-  const isAdopted = votesIn(instance).some(({ id, link }) => {
-    return !isBelow(id, boundId) && isBelow(id, proposalId) && isSameJson(link, proposalValue);
+  const minAdoptedId = ids[quorum - 1] ?? null;
+  if (minAdoptedId === null) return null;
+  const isAdopted = votesIn(instanceMessages).some(({ id, link }) => {
+    return !isBelow(id, minAdoptedId) && isBelow(id, proposalId) && isSameJson(link, proposalValue);
   });
   if (isAdopted) return null;
-  const why = `The highest accepted id wins: propose the link of ${formatId(boundId)}, unchanged.`;
+  const idToAdopt = formatId(minAdoptedId);
+  const why = `The highest accepted id wins: propose the link of ${idToAdopt}, unchanged.`;
   return new Mistake('highest-id', why, [ownVote, ...promises]);
 }
 
-/** Checks that a link was found in this instance, or is a new one for a value of a client. */
+/**
+ * Checks that a proposed link was already accepted in this instance, or is a new link for a
+ * client's value.
+ */
 function checkOrigin(transcript: Transcript, accept: Accept, quorum: number): Mistake | null {
   const { proposalValue: link, instanceNumber } = accept;
   const votes = votesIn(inInstance(transcript, instanceNumber));
   if (votes.some((vote) => isSameJson(vote.link, link))) return null;
 
-  if (askerOf(link) !== TESTED_UID || !isRequested(transcript, link)) {
+  if (originServerOf(link) !== TESTED_UID || !isRequested(transcript, link)) {
     const why =
-      'A proposer proposes a link that it has found in this instance, ' +
-      `or a client's value under a link id that begins with ${TESTED_UID}. Got ${formatJson(link)}.`;
+      "A proposer proposes a link that was already accepted in this instance, or a client's " +
+      `value under a link id that begins with ${TESTED_UID}. Got ${formatJson(link)}.`;
     return new Mistake('queue', why, transcript.filter(isPropose).slice(-MAX_EVIDENCE));
   }
   const earlier = sentByServer(transcript, 'accept').findLast(({ message }) => {
@@ -252,9 +280,9 @@ function checkChain(
   if (chain === null) {
     const why =
       `A link is chosen when ${quorum} different servers have accepted it under one id in one ` +
-      `instance:\n${TESTED_UID} cannot know that #${previous} is closed.`;
-    const claims = inInstance(transcript, message.instanceNumber).slice(0, 1);
-    return new Mistake('quorum', why, [...votes, ...claims]);
+      `instance:\n${TESTED_UID} cannot know that #${previous} is decided.`;
+    const firstOfInstance = inInstance(transcript, message.instanceNumber).slice(0, 1);
+    return new Mistake('quorum', why, [...votes, ...firstOfInstance]);
   }
   if (message.type === 'sync_request') {
     if (message.digest === digestOf(chain)) return null;
@@ -299,7 +327,7 @@ function wasKilledAfter(transcript: Transcript, entry: TranscriptEntry): boolean
   return transcript.findLastIndex(({ kind }) => kind === 'kill') > transcript.indexOf(entry);
 }
 
-/** Describes a wrong field. Of a list, it shows the first item that differs. */
+/** Describes a wrong field. If the field is a list, describes the first item that differs. */
 function describeDifference(field: string, expected: unknown, actual: unknown): string {
   if (Array.isArray(expected) && Array.isArray(actual)) {
     let index = 0;

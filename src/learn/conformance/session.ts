@@ -1,8 +1,10 @@
 /**
- * One stage's conversation with the server under test. A session records every datagram, shows the
- * server's messages to the judge, and lets a stage wait for progress.
+ * The exchange of messages with the server under test during one *stage*, which is a test case of
+ * the conformance test. A session records every datagram, checks each message of the server against
+ * the rules of Paxos, and lets the stage wait for progress.
  */
-import '../../client/messages.ts'; // lets the codec decode all messages of part I
+// These two imports register the client and rejoin messages with the decoder.
+import '../../client/messages.ts';
 import '../../trouble/rejoin-strategy.ts';
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import { clusterName, type Message, type PeerMessage } from '../../messages.ts';
@@ -26,10 +28,21 @@ import {
 
 /** A stage needs a few hundred datagrams at most. A server that sends more is in a loop. */
 export const MAX_DATAGRAMS = 3_000;
-/** The first bytes of the datagrams that are not JSON: see the wire protocol. */
-export const CONTROL_BYTES = { first: 1, storageQuery: 4, storageReply: 5, last: 6 } as const;
+/**
+ * The values of the first byte that mark a datagram as not being JSON. With a storage query, a
+ * server with an empty disk asks whether a peer knows it from an earlier run.
+ */
+export const CONTROL_BYTES = { min: 1, storageQuery: 4, storageReply: 5, max: 6 } as const;
+/** The second byte of a storage reply that means "no, I do not know you". */
+const STORAGE_REPLY_NO = 0;
+/** The most transcript entries that are shown with a timeout, and with a flood of datagrams. */
 const MAX_EVIDENCE = 6;
+const MAX_FLOOD_EVIDENCE = 3;
+/** A timeout also shows this many entries from before the wait began. */
+const ENTRIES_BEFORE_WAIT = 2;
 const MAX_DATAGRAM_COLUMNS = 200;
+/** The cluster in this test runs without master leases. */
+const HAS_LEASES = false;
 
 /** A wait for the server under test. */
 export interface Wait {
@@ -60,7 +73,7 @@ export interface Testbed {
 /** What a stage expects of the server. */
 export interface Expectation<Result> {
   readonly description: string;
-  /** The rule to read if the server does not get there. */
+  /** The rule whose documentation is shown if the expectation is not met. */
   readonly rule: Rule;
   /** Returns undefined until the expectation is met. Gets the entries since the wait began. */
   readonly find: (recent: Transcript) => Result | undefined;
@@ -69,12 +82,12 @@ export interface Expectation<Result> {
 
 export class Session {
   readonly uids: readonly Uid[];
-  /** Called for every message of the server that the judge has passed. */
+  /** Called for every message of the server that has passed the safety checks. */
   onMessage: (entry: MessageEntry<PeerMessage>) => void = () => {};
   readonly #testbed: Testbed;
   readonly #onEntry: (entry: TranscriptEntry) => void;
   readonly #transcript: TranscriptEntry[] = [];
-  /** The peers that have sent a storage id query, as a server without a state does. */
+  /** The peers that have sent a storage query, as a server with an empty disk does. */
   readonly #newPeers = new Set<Uid>();
   #mistake: Mistake | null = null;
   #datagramCount = 0;
@@ -101,10 +114,11 @@ export class Session {
 
   /** Sends a message exactly as a real server or client would, including the white space. */
   send(from: Uid, message: Message): void {
+    // The transcript takes the server's point of view: the server receives what we send.
     this.#record({ kind: 'received', peer: from, message });
-    const cluster = isPeerMessage(message) ? clusterName(this.uids, false) : null;
-    const claim = from === CLIENT ? '' : claimOf(from);
-    this.#testbed.send(from, encodeDatagram(this.#transcript.length, message, cluster, claim));
+    const cluster = isPeerMessage(message) ? clusterName(this.uids, HAS_LEASES) : null;
+    const trailer = from === CLIENT ? '' : storageIdTrailerOf(from);
+    this.#testbed.send(from, encodeDatagram(this.#transcript.length, message, cluster, trailer));
   }
 
   /** Sends a datagram that is not a valid message. The transcript shows its description. */
@@ -120,18 +134,18 @@ export class Session {
     this.#datagramCount += 1;
     if (this.#datagramCount > MAX_DATAGRAMS) {
       const why =
-        `${TESTED_UID} floods its peers: it has sent more than ${MAX_DATAGRAMS} datagrams in this ` +
-        'stage. Wait before you send a message again.';
-      return this.fail(new Mistake('retry', why, this.#transcript.slice(-3)));
+        `${TESTED_UID} floods its peers: it has sent more than ${MAX_DATAGRAMS} datagrams ` +
+        'in this stage. Wait before you send a message again.';
+      return this.fail(new Mistake('retry', why, this.#transcript.slice(-MAX_FLOOD_EVIDENCE)));
     }
     const [firstByte = 0] = datagram;
     if (firstByte === CONTROL_BYTES.storageQuery) {
-      this.#testbed.send(to, Uint8Array.of(CONTROL_BYTES.storageReply, 0));
+      this.#testbed.send(to, Uint8Array.of(CONTROL_BYTES.storageReply, STORAGE_REPLY_NO));
     }
     if (firstByte === CONTROL_BYTES.storageReply) this.#checkStorageReply(to, datagram);
-    if (firstByte >= CONTROL_BYTES.first && firstByte <= CONTROL_BYTES.last) return;
+    if (firstByte >= CONTROL_BYTES.min && firstByte <= CONTROL_BYTES.max) return;
 
-    const decoded = decodeDatagram(datagram, this.uids, clusterName(this.uids, false));
+    const decoded = decodeDatagram(datagram, this.uids, clusterName(this.uids, HAS_LEASES));
     if ('rejected' in decoded) {
       // The hint is meant for operators, and would mislead a learner who has left out `cluster`.
       return this.#reject(datagram, decoded.rejected.replace(`; ${UPGRADE_HINT}`, ''));
@@ -150,21 +164,24 @@ export class Session {
   /** Waits until the expectation is met. Throws a `Mistake` if it is not or a rule is broken. */
   async expect<Result>(expectation: Expectation<Result>): Promise<Result> {
     const start = this.#transcript.length;
-    const { result, failure } = await this.#wait(expectation, false);
+    const { result, failure } = await this.#wait(expectation, { isOptional: false });
     if (result !== undefined) return result;
-    // If the server has exited, the last datagrams are the likely cause. Otherwise the first are.
+    // If the server has exited, the last datagrams are the likely cause. After a timeout, the
+    // likely cause is at the start of the wait.
+    const sinceWaitBegan = this.#transcript.slice(Math.max(0, start - ENTRIES_BEFORE_WAIT));
     const evidence = failure?.isRunning
-      ? withoutRepeats(this.#transcript.slice(Math.max(0, start - 2))).slice(0, MAX_EVIDENCE)
+      ? withoutRepeats(sinceWaitBegan).slice(0, MAX_EVIDENCE)
       : withoutRepeats(this.#transcript).slice(-MAX_EVIDENCE);
-    const hasSpoken = this.#transcript.some(({ kind }) => kind === 'sent');
+    const hasSentMessage = this.#transcript.some(({ kind }) => kind === 'sent');
     const why = `${failure?.why}\nExpected: ${expectation.description}.`;
-    const rule = failure?.isRunning && hasSpoken ? expectation.rule : 'program';
+    // A server that has exited or never sent anything needs the section on how to run a server.
+    const rule = failure?.isRunning && hasSentMessage ? expectation.rule : 'program';
     throw new Mistake(rule, why, evidence);
   }
 
-  /** Gives the server a moment to meet the expectation. It may also stay silent, or exit. */
+  /** Waits briefly for the server to meet the expectation. It may also stay silent, or exit. */
   async waitBriefly(expectation: Expectation<unknown>): Promise<void> {
-    await this.#wait(expectation, true);
+    await this.#wait(expectation, { isOptional: true });
   }
 
   /** Kills the server, and starts it again with the same state directory. */
@@ -180,27 +197,25 @@ export class Session {
     this.#testbed.breakDisk();
   }
 
-  async #wait<Result>(expectation: Expectation<Result>, isOptional: boolean) {
-    const { description, find, sendRequest: ask = () => {} } = expectation;
+  async #wait<Result>(expectation: Expectation<Result>, { isOptional }: Pick<Wait, 'isOptional'>) {
+    const { description, find, sendRequest = () => {} } = expectation;
     const start = this.#transcript.length;
     let result: Result | undefined;
-    const isOver = () => {
+    const isSatisfied = () => {
       result ??= find(this.#transcript.slice(start));
       return result !== undefined || this.#mistake !== null;
     };
-    const failure = await this.#testbed.wait({
-      description,
-      isSatisfied: isOver,
-      sendRequest: ask,
-      isOptional,
-    });
+    const failure = await this.#testbed.wait({ description, isSatisfied, sendRequest, isOptional });
     if (this.#mistake !== null) throw this.#mistake;
     return { result, failure };
   }
 
-  /** Checks that a reply has a query, and says no: only peers that never voted send a query. */
+  /**
+   * Checks that a storage reply follows a query from that peer, and that the reply is "no". The
+   * peers that send a query in this test have never voted, so the server cannot know them.
+   */
   #checkStorageReply(to: Uid, reply: Uint8Array): void {
-    if (this.#newPeers.has(to) && reply[1] === 0) return;
+    if (this.#newPeers.has(to) && reply[1] === STORAGE_REPLY_NO) return;
     const why =
       `${TESTED_UID} has sent ${to} the bytes ${reply.subarray(0, 2).join(' ')}. Answer only ` +
       'the byte 4, and with the bytes 5 0: any other answer keeps a new server from starting.';
@@ -226,8 +241,11 @@ function withoutRepeats(entries: Transcript): Transcript {
   return entries.filter((_, index) => texts.indexOf(texts[index] ?? '') === index);
 }
 
-/** Returns the storage id claim of a peer that has a state, and has recorded no other server. */
-function claimOf(uid: Uid): string {
+/**
+ * Returns the trailer that a real server appends to its datagrams. Here it has a made-up id for the
+ * peer's own disk, and no disk ids of other servers.
+ */
+function storageIdTrailerOf(uid: Uid): string {
   const id = uid.toLowerCase().repeat(8);
   return encodeClaim({ uid, id, hasState: true, predatesId: false, olderPeers: [], peers: {} });
 }

@@ -1,7 +1,7 @@
 /**
- * The table of stages, in the order in which one writes a server. Each stage gets a new process
- * with an empty state directory. A stage only provokes the server and waits for progress: the
- * judge alone decides what is unsafe.
+ * The *stages* of the conformance test: its test cases, in the order in which one writes a Paxos
+ * server. Each stage gets a new server process with an empty state directory. A stage only sends
+ * messages and waits for replies. `safety-checks.ts` decides whether a reply is unsafe.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Peers } from './peers.ts';
@@ -18,15 +18,23 @@ export interface Stage {
   readonly title: string;
   /** The servers of the cluster, including the one under test. */
   readonly uids: readonly Uid[];
-  /** Plays the stage. Rejects with a `Mistake`. */
+  /** Runs the stage. Rejects with a `Mistake` if the server fails it. */
   readonly run: (peers: Peers) => Promise<void>;
 }
 
-const THREE = ['A', 'B', 'C'];
-/** Among three servers, one promise besides the server's own is a quorum: a miscount is hidden. */
-const FIVE = ['A', 'B', 'C', 'D', 'E'];
+const THREE_SERVERS = ['A', 'B', 'C'];
+/**
+ * Among three servers, one promise besides the server's own is a quorum, so a server that miscounts
+ * promises would still pass.
+ */
+const FIVE_SERVERS = ['A', 'B', 'C', 'D', 'E'];
 
-const TABLE: readonly (readonly [string, string, Stage['run'], (readonly Uid[])?])[] = [
+const TABLE: readonly (readonly [
+  topic: string,
+  title: string,
+  run: Stage['run'],
+  uids?: readonly Uid[],
+])[] = [
   ['acceptor', 'Promise, then accept', acceptor.promiseAndAccept],
   ['acceptor', 'Refuse lower ids', acceptor.refuseLowerIds],
   ['acceptor', 'Treat a vote as a promise', acceptor.treatVoteAsPromise],
@@ -37,8 +45,8 @@ const TABLE: readonly (readonly [string, string, Stage['run'], (readonly Uid[])?
   ['learner', 'Open the next instance', learner.openNextInstance],
   ['proposer', "Propose a client's value", proposer.proposeValue],
   ['proposer', 'Retry after a loss or a nack', proposer.retry],
-  ['proposer', 'Count promises by server and id', proposer.countPromises, FIVE],
-  ['proposer', 'Adopt the link with the highest id', proposer.adoptHighest, FIVE],
+  ['proposer', 'Count promises by server and id', proposer.countPromises, FIVE_SERVERS],
+  ['proposer', 'Adopt the link with the highest id', proposer.adoptHighest, FIVE_SERVERS],
   ['proposer', 'Use each id for one link', proposer.useIdOnce],
   ['chain', 'Get each value chosen once', proposer.chooseEachValueOnce],
   ['chain', 'Apply reads and requests', learner.applyLinks],
@@ -49,9 +57,11 @@ const TABLE: readonly (readonly [string, string, Stage['run'], (readonly Uid[])?
   ['optional', 'Reject invalid values', catchUp.rejectInvalidValues],
 ];
 
-export const STAGES: readonly Stage[] = TABLE.map(([topic, title, run, uids = THREE], index) => {
-  return { number: index + 1, topic, title, uids, run };
-});
+export const STAGES: readonly Stage[] = TABLE.map(
+  ([topic, title, run, uids = THREE_SERVERS], index) => {
+    return { number: index + 1, topic, title, uids, run };
+  },
+);
 
 /** The stages that run by default. A server that trusts its clients is still a correct one. */
 export const REQUIRED_STAGES = STAGES.filter(({ topic }) => topic !== 'optional');
@@ -60,7 +70,7 @@ export const REQUIRED_STAGES = STAGES.filter(({ topic }) => topic !== 'optional'
 export const BLIND_SPOTS: readonly string[] = [
   'a missing fsync, or a save that is not atomic: kill -9 is not a power cut',
   'whether it polls its peers, or finishes the round of a dead proposer, by itself',
-  'a race between threads, or any order of messages that no stage provokes',
+  'a race between threads, or any order of messages that no stage produces',
   'a leak that shows only under a long load',
   'whether it ignores messages of another cluster, or answers a rejoin_request',
 ];

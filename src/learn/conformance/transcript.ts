@@ -1,4 +1,7 @@
-/** The transcript of one stage: all that the server under test has received, sent and suffered. */
+/**
+ * The record of one test case of the conformance test: the messages that the server under test sent
+ * and received, and the faults that were injected.
+ */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Message, PeerMessage, PeerMessages } from '../../messages.ts';
 import { type ColourScheme, formatLine, NO_COLOURS } from '../../trace/line.ts';
@@ -18,8 +21,11 @@ export interface MessageEntry<M extends Message = Message> {
   readonly message: M;
 }
 
-/** Something else that the tester did to the server. */
+/** A fault that the test has injected. */
 export interface FaultEntry {
+  /**
+   * The server was killed, its disk was broken, or it was sent raw bytes that are no valid message.
+   */
   readonly kind: 'kill' | 'disk' | 'bytes';
   readonly text: string;
 }
@@ -65,8 +71,8 @@ export function inInstance(transcript: Transcript, instanceNumber: number): Tran
 }
 
 /**
- * Returns the evidence in the order of the transcript. Adds the faults and catch-ups between its
- * first and last entry, because they are often the cause.
+ * Returns the entries of `evidence` in the order of the transcript. Adds the kills and catch-ups
+ * between the first and the last of them, because those are often the cause.
  */
 export function excerptOf(transcript: Transcript, evidence: Transcript): Transcript {
   const first = transcript.findIndex((entry) => evidence.includes(entry));
@@ -74,6 +80,7 @@ export function excerptOf(transcript: Transcript, evidence: Transcript): Transcr
   const catchUps: Transcript = receivedByServer(transcript, 'catchup');
   return transcript.filter((entry, index) => {
     if (evidence.includes(entry)) return true;
+    // A broken disk has lasting effects, so it is shown even if it broke before the first entry.
     if (entry.kind === 'disk') return index < last;
     return index > first && index < last && (entry.kind === 'kill' || catchUps.includes(entry));
   });
@@ -84,12 +91,17 @@ const FAULT_VERBS = { kill: 'kill -9', disk: 'disk', bytes: 'bytes' } as const;
 const TIME_COLUMNS = 10;
 
 /** Formats an entry as a line of a server's terminal, without the time. */
-export function formatEntry(entry: TranscriptEntry, paint: ColourScheme = NO_COLOURS): string {
+export function formatEntry(entry: TranscriptEntry, colours: ColourScheme = NO_COLOURS): string {
   const [line = ''] = formatLine(
     { at: 0, server: TESTED_UID, turn: 0 },
     directionOf(entry),
-    { ...contentOf(entry), mood: 'plain' },
-    { paint: { ...paint, tag: NO_COLOURS.tag }, time: 'short', tagColumns: 3, directionColumns: 3 },
+    { ...contentOf(entry), mood: 'plain' }, // no highlighting
+    {
+      paint: { ...colours, tag: NO_COLOURS.tag },
+      time: 'short',
+      tagColumns: 3,
+      directionColumns: 3,
+    },
   );
   return line.slice(TIME_COLUMNS);
 }
@@ -102,10 +114,12 @@ function directionOf(entry: TranscriptEntry): string {
 
 function contentOf(entry: TranscriptEntry): LineContent {
   if (!('message' in entry)) {
+    // `words.before` is the free text of a line.
     return lineContent(FAULT_VERBS[entry.kind], { words: { before: entry.text } });
   }
   const { message, peer } = entry;
   if (!isPeerMessage(message)) return messageContent(message);
-  if (peer !== CLIENT) return sentMessageContent(message, false);
+  const mustAdoptValue = false; // the server's reason for its proposal is unknown here
+  if (peer !== CLIENT) return sentMessageContent(message, mustAdoptValue);
   return { ...messageContent(message), words: { before: 'from a port outside the cluster' } };
 }

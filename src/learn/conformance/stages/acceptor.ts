@@ -1,4 +1,7 @@
-/** The stages that test the acceptor and its disk. */
+/**
+ * The conformance tests for the acceptor and its disk. `peers` simulates the servers A and B around
+ * the server under test. These functions only send messages: `safety-checks.ts` checks every reply.
+ */
 import type { ProposalId } from '../../../composable-paxos.ts';
 import type { Peers } from '../peers.ts';
 import { sentByServer } from '../transcript.ts';
@@ -22,7 +25,8 @@ export async function treatVoteAsPromise(peers: Peers): Promise<void> {
 export async function reportVote(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('A');
   await peers.proposeUntilAccepted('A', PLUM_LINK);
-  // Twice, because the first promise may erase the vote or change its id.
+  // Prepare twice: a buggy server may erase its vote, or change the vote's id, when it first
+  // promises.
   await peers.prepareUntilPromised('B');
   await peers.prepareUntilPromised('A');
   await peers.proposeUntilAccepted('B', PEAR_LINK);
@@ -39,26 +43,32 @@ export async function surviveKill(peers: Peers): Promise<void> {
   await sendLowerIds(peers, vote.id);
 }
 
-/** A server whose save fails may exit or stay silent. But if it answers, it must remember. */
+/**
+ * Breaks the server's disk. The server may then exit or stay silent. But if it promises or accepts,
+ * it must still keep its word after a restart.
+ */
 export async function saveBeforeAnswering(peers: Peers): Promise<void> {
   const { session } = peers;
   await peers.prepareUntilPromised('A');
-  for (const answer of ['promise', 'accepted'] as const) {
+  for (const replyType of ['promise', 'accepted'] as const) {
     const id = peers.nextId('B');
     session.breakDisk();
     await session.waitBriefly({
-      description: `no ${answer} that is not saved`,
+      description: `silence, or a saved ${replyType}`,
       rule: 'save',
       sendRequest: () =>
-        answer === 'promise' ? peers.sendPrepare(id) : peers.sendAccept({ id, link: PLUM_LINK }),
-      find: (recent) => sentByServer(recent, answer).at(0),
+        replyType === 'promise' ? peers.sendPrepare(id) : peers.sendAccept({ id, link: PLUM_LINK }),
+      find: (recent) => sentByServer(recent, replyType).at(0),
     });
     await session.restart();
     await sendLowerIds(peers, id);
   }
 }
 
-/** Sends questions just below an id of B: with a lower number, and with only a lower name. */
+/**
+ * Sends prepares and accepts that the server must refuse, because their ids are just below an id of
+ * B: first with a lower number, and then with the same number and a lower uid.
+ */
 function sendLowerIds(peers: Peers, { number }: ProposalId): Promise<void> {
   return peers.sendAndWaitUntilRead(() => {
     peers.sendPrepare({ number: number - 1, uid: 'A' });

@@ -1,4 +1,8 @@
-/** The stages that test catching up, and what else a real cluster sends. */
+/**
+ * The conformance tests for catch-up, and for other datagrams that a server receives in a real
+ * cluster. `peers` simulates the servers A and B around the server under test. These functions only
+ * send messages: `safety-checks.ts` checks every reply.
+ */
 import {
   applyLink,
   type ChainState,
@@ -10,103 +14,153 @@ import { MAX_VALUE_BYTES } from '../../../wire/fields.ts';
 import type { Peers } from '../peers.ts';
 import { CONTROL_BYTES } from '../session.ts';
 import { CLIENT, sentByServer } from '../transcript.ts';
-import { clientId, FIG_LINK, PEAR_LINK, PLUM_LINK } from './links.ts';
+import { clientId, FIG_LINK, linkId, PEAR_LINK, PLUM_LINK, requestId } from './links.ts';
 
+const FIRST_INSTANCE = 1;
+/** How many prepares the server may ignore before a peer also sends it a sync request. */
+const MAX_PREPARES_BEFORE_SYNC = 2;
+/** In the chain of `withManyClients`, the clients of requests up to this instance were evicted. */
+const FORGOTTEN_UP_TO = 100;
+/** The instance of the oldest request that this chain still remembers. */
+const OLDEST_REMEMBERED_INSTANCE = 150;
+/** The instance that follows this chain. */
+const INSTANCE_AFTER_MANY_CLIENTS = 300;
+/** The counter in the id of the latest link of A in this chain. */
+const LATEST_COUNTER_OF_A = 100;
+/** The clients numbered above this are not in this chain. */
+const NEW_CLIENT_BASE = 500;
+/** A binary datagram with which real servers test whether a peer supports fragments. */
+const FRAGMENT_PROBE = Uint8Array.of(2, 0, 0, 0, 0, 0, 0, 0, 0);
+
+/** The server must reply with its chain when a peer sends a request for a decided instance. */
 export async function helpLaggingPeer(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('A');
   await peers.makeChosen({ id: peers.nextId('A'), link: PLUM_LINK });
-  const questions = {
-    prepare: () => peers.sendPrepare(peers.nextId('A'), 1),
-    accept: () => peers.sendAccept({ id: peers.nextId('A'), link: PLUM_LINK }, 1),
+  const requests = {
+    prepare: () => peers.sendPrepare(peers.nextId('A'), FIRST_INSTANCE),
+    accept: () => peers.sendAccept({ id: peers.nextId('A'), link: PLUM_LINK }, FIRST_INSTANCE),
   };
-  for (const [type, ask] of Object.entries(questions)) {
+  for (const [type, sendRequest] of Object.entries(requests)) {
     await peers.session.expect({
-      description: `a catchup to A, in answer to its ${type} for a closed instance`,
+      description: `a catchup to A, in answer to its ${type} for a decided instance`,
       rule: 'catch-up',
-      sendRequest: ask,
+      sendRequest,
       find: (recent) => sentByServer(recent, 'catchup').find(({ peer }) => peer === 'A'),
     });
     await peers.prepareUntilPromised('B');
   }
 }
 
+/** The server must catch up with peers that are ahead, and must ignore an older chain. */
 export async function catchUpWhenBehind(peers: Peers): Promise<void> {
-  const older = applyLink(EMPTY_CHAIN, PLUM_LINK, 2);
+  // The server is at instance 1. The peers have chosen links in these two later instances.
+  const plumInstance = 2;
+  const pearInstance = 6;
+  const olderChain = applyLink(EMPTY_CHAIN, PLUM_LINK, plumInstance);
   await peers.prepareUntilPromised('A');
   await peers.proposeUntilAccepted('A', PLUM_LINK);
   // Votes of a later instance say nothing about the open one.
   await peers.sendAndWaitUntilRead(() => {
     const proposal = { id: peers.nextId('B'), link: PEAR_LINK };
-    peers.sendAccepted('A', proposal, 6);
-    peers.sendAccepted('B', proposal, 6);
-    peers.sendSyncRequest('B', 'behind');
+    peers.sendAccepted('A', proposal, pearInstance);
+    peers.sendAccepted('B', proposal, pearInstance);
+    peers.requestServerChain('B');
   });
-  peers.moveToInstance(7, applyLink(older, PEAR_LINK, 6));
+  peers.moveToInstance(pearInstance + 1, applyLink(olderChain, PEAR_LINK, pearInstance));
   let attempts = 0;
   await expectSyncRequest(peers, 'prepare', () => {
     attempts += 1;
     peers.sendPrepare(peers.nextId('A'));
     // Real peers also poll. A server that waits for their poll is slow, but correct.
-    if (attempts > 2) peers.sendSyncRequest('A', 'current');
+    if (attempts > MAX_PREPARES_BEFORE_SYNC) peers.sendSyncRequest('A');
   });
-  await peers.expectInstance(7);
+  await peers.expectInstance(pearInstance + 1);
   const proposal = await peers.proposeUntilAccepted('A', FIG_LINK);
   // Late catch-ups must not erase that vote.
   await peers.sendAndWaitUntilRead(() => {
-    peers.sendCatchUp('B', 3, older);
+    peers.sendCatchUp('B', plumInstance + 1, olderChain);
     peers.sendCatchUp('B');
   });
   await peers.makeChosen(proposal);
 }
 
-/** A catch-up tells the server that its value is chosen. The client table is almost full. */
+/**
+ * The server learns from a catch-up that its value is chosen, and must continue that chain. The
+ * chain's table of recent client requests is almost full.
+ */
 export async function continueAfterCatchUp(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('A');
-  peers.onRequest = (peer, question) => {
-    if (question.type === 'prepare' && question.instanceNumber === 1)
-      peers.replyAsAcceptor(peer, question);
+  peers.onRequest = (peer, request) => {
+    if (request.type === 'prepare' && request.instanceNumber === FIRST_INSTANCE) {
+      peers.replyAsAcceptor(peer, request);
+    }
   };
   peers.sendClientValue('kiwi');
   const { link } = await peers.expectAccept();
-  peers.moveToInstance(300, withManyClients(applyLink(EMPTY_CHAIN, link, 1)));
-  await expectSyncRequest(peers, 'sync_request', () => peers.sendSyncRequest('A', 'current'));
-  await peers.expectInstance(300);
+  const chain = withManyClients(applyLink(EMPTY_CHAIN, link, FIRST_INSTANCE));
+  peers.moveToInstance(INSTANCE_AFTER_MANY_CLIENTS, chain);
+  await expectSyncRequest(peers, 'sync_request', () => peers.sendSyncRequest('A'));
+  await peers.expectInstance(INSTANCE_AFTER_MANY_CLIENTS);
 
+  const newClientRequest = (offset: number, sinceInstance: number) =>
+    requestId({ client: NEW_CLIENT_BASE + offset, sinceInstance, counter: 1 });
   const links: readonly Link[] = [
-    // This client may be one that the chain has forgotten, so its request takes no effect.
-    { update: 'plum', id: 'A-0000000a-101', request: `${clientId(501)}-100-1` },
-    // These are younger than all that is forgotten. The second one evicts the oldest client.
-    { update: 'date', id: 'B-0000000b-1', request: `${clientId(502)}-101-1` },
-    { update: 'pear 🍐', id: 'B-0000000b-2', request: `${clientId(503)}-101-1` },
+    // This client may be one that the chain has evicted, so its request takes no effect.
+    {
+      update: 'plum',
+      id: linkId('A', LATEST_COUNTER_OF_A + 1),
+      request: newClientRequest(1, FORGOTTEN_UP_TO),
+    },
+    // These requests are newer than `forgottenUpTo`, so they take effect. The second one evicts the
+    // oldest client.
+    { update: 'date', id: linkId('B', 1), request: newClientRequest(2, FORGOTTEN_UP_TO + 1) },
+    { update: 'pear 🍐', id: linkId('B', 2), request: newClientRequest(3, FORGOTTEN_UP_TO + 1) },
   ];
   for (const link of links) await peers.makeChosen({ id: peers.nextId('A'), link });
   peers.autoReplyAs('B');
   peers.sendClientValue('lime 🍋');
   await peers.expectChosen('lime 🍋');
-  // This makes the server send the digest of its chain, if it computes digests.
-  await peers.sendAndWaitUntilRead(() => peers.sendPrepare(peers.nextId('B'), 400));
+  // A prepare from a later instance makes the server send the digest of its chain, if it computes
+  // digests.
+  const laterInstance = INSTANCE_AFTER_MANY_CLIENTS + 100;
+  await peers.sendAndWaitUntilRead(() => peers.sendPrepare(peers.nextId('B'), laterInstance));
 }
 
+/** Returns the chain with a table of client requests that has room for one more client. */
 function withManyClients(chain: ChainState): ChainState {
   const requests = Array.from({ length: MAX_REMEMBERED_CLIENTS - 1 }, (_, index) => {
-    return { client: clientId(index + 1), number: 1, instanceNumber: 150 + index };
+    return {
+      client: clientId(index + 1),
+      number: 1,
+      instanceNumber: OLDEST_REMEMBERED_INSTANCE + index,
+    };
   });
-  const latestUpdateIds = { ...chain.latestUpdateIds, A: 'A-0000000a-100' };
-  return { ...chain, currentValue: 'fig', latestUpdateIds, requests, forgottenUpTo: 100 };
+  const latestUpdateIds = { ...chain.latestUpdateIds, A: linkId('A', LATEST_COUNTER_OF_A) };
+  return {
+    ...chain,
+    currentValue: 'fig',
+    latestUpdateIds,
+    requests,
+    forgottenUpTo: FORGOTTEN_UP_TO,
+  };
 }
 
-async function expectSyncRequest(peers: Peers, cause: string, ask: () => void): Promise<void> {
+async function expectSyncRequest(
+  peers: Peers,
+  cause: string,
+  sendRequest: () => void,
+): Promise<void> {
   await peers.session.expect({
     description: `a sync_request, since the ${cause} of A shows that A is ahead`,
     rule: 'catch-up',
-    sendRequest: ask,
+    sendRequest,
     find: (recent) => sentByServer(recent, 'sync_request').at(0),
   });
 }
 
+/** The server must keep working after datagrams that it need not understand. */
 export async function ignoreStrayDatagrams(peers: Peers): Promise<void> {
   const { session } = peers;
-  const requestId = `${clientId(1)}-1-1`;
   await peers.prepareUntilPromised('A');
   session.sendBytes(
     'B',
@@ -114,17 +168,19 @@ export async function ignoreStrayDatagrams(peers: Peers): Promise<void> {
     'the byte 4, which is not JSON',
   );
   await peers.sendAndWaitUntilRead(() => {
-    session.sendBytes(
-      'A',
-      Uint8Array.of(2, 0, 0, 0, 0, 0, 0, 0, 0),
-      'the byte 2 and eight zeros, which are not JSON',
-    );
-    session.send(CLIENT, { type: 'reach', requestId });
-    session.send('B', { type: 'rejoin_request', instanceNumber: 1, question: PEAR_LINK.id });
+    session.sendBytes('A', FRAGMENT_PROBE, 'the byte 2 and eight zeros, which are not JSON');
+    // Two message types that the server need not implement.
+    session.send(CLIENT, {
+      type: 'reach',
+      requestId: requestId({ client: 1, sinceInstance: 1, counter: 1 }),
+    });
+    const nonce = PEAR_LINK.id;
+    session.send('B', { type: 'rejoin_request', instanceNumber: FIRST_INSTANCE, question: nonce });
+    // A catch-up from a port outside the cluster, which the server must not trust.
     session.send(CLIENT, { type: 'catchup', instanceNumber: 50, ...EMPTY_CHAIN });
-    peers.sendSyncRequest('B', 'behind');
+    peers.requestServerChain('B');
   });
-  // The longest value: two bytes for each letter, and two for the quotes.
+  // The longest valid value: as JSON, each letter takes two bytes, and the quotes take two more.
   const longest = 'é'.repeat(MAX_VALUE_BYTES / 2 - 1);
   peers.autoReplyAs('B');
   peers.sendClientValue(longest);

@@ -1,11 +1,17 @@
 /**
- * The stages that test the learner and the chain. A server shows what it has learned only in a
- * catchup, so these stages keep sending it sync requests from the first instance.
+ * The conformance tests for the learner and the chain. `peers` simulates the servers A and B around
+ * the server under test.
+ *
+ * A server shows what it has learned only in a `catchup` message, so these tests keep asking for
+ * its chain. `safety-checks.ts` checks every reply.
  */
 import type { Link } from '../../../chain.ts';
 import type { Peers } from '../peers.ts';
-import { clientId, FIG_LINK, PEAR_LINK, PLUM_LINK } from './links.ts';
+import { FIG_LINK, linkId, PEAR_LINK, PLUM_LINK, requestId } from './links.ts';
 
+const FIRST_INSTANCE = 1;
+
+/** The server must learn a value only once a quorum has accepted it under one id. */
 export async function countVotes(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('A');
   const { number } = peers.nextId('A');
@@ -15,33 +21,35 @@ export async function countVotes(peers: Peers): Promise<void> {
     peers.sendAccepted('A', first);
     peers.sendAccepted('A', first);
     peers.sendAccepted('B', { id: { number, uid: 'B' }, link: PLUM_LINK });
-    peers.sendSyncRequest('B', 'behind');
+    peers.requestServerChain('B');
   });
-  // Only the server itself accepts this proposal: an accept is not its sender's vote.
+  // Only the server itself accepts this proposal. An `accept` message does not count as a vote by
+  // its sender.
   await peers.proposeUntilAccepted('A', PLUM_LINK);
-  await peers.sendAndWaitUntilRead(() => peers.sendSyncRequest('B', 'behind'));
+  await peers.sendAndWaitUntilRead(() => peers.requestServerChain('B'));
   // Another link is chosen without the server's vote.
   await peers.makeChosen({ id: peers.nextId('B'), link: PEAR_LINK });
 }
 
+/** After a value is chosen, the server must start the next instance with no promises or votes. */
 export async function openNextInstance(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('A');
   const first = await peers.proposeUntilAccepted('A', PLUM_LINK);
   await peers.makeChosen(first);
   await peers.sendAndWaitUntilRead(() => {
-    peers.sendPrepare(peers.nextId('B'), 1);
-    peers.sendAccepted('A', first, 1);
-    peers.sendAccepted('B', first, 1);
+    peers.sendPrepare(peers.nextId('B'), FIRST_INSTANCE);
+    peers.sendAccepted('A', first, FIRST_INSTANCE);
+    peers.sendAccepted('B', first, FIRST_INSTANCE);
     // An id may appear again in the next instance. The votes of the last one must not count.
     peers.sendAccepted('A', { id: first.id, link: FIG_LINK });
-    peers.sendSyncRequest('B', 'behind');
+    peers.requestServerChain('B');
   });
   const second = await peers.proposeUntilAccepted('B', FIG_LINK);
   await peers.session.restart();
   await peers.prepareUntilPromised('A');
   await peers.makeChosen(second);
-  // A's vote overtakes its accept, so the server's own vote may close the instance. That vote must
-  // not end up in the next one.
+  // A's vote arrives before its accept, so the server's own vote may complete the quorum. That vote
+  // must not end up in the next instance.
   const third = { id: await peers.prepareUntilPromised('A'), link: PEAR_LINK };
   peers.sendAccepted('A', third);
   peers.sendAccept(third);
@@ -49,18 +57,20 @@ export async function openNextInstance(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('B');
 }
 
+/** The server must apply reads and client requests to its chain, and skip repeated requests. */
 export async function applyLinks(peers: Peers): Promise<void> {
-  const request = (client: number, number: number) => `${clientId(client)}-1-${number}`;
+  const request = (client: number, counter: number) =>
+    requestId({ client, sinceInstance: FIRST_INSTANCE, counter });
   const links: readonly Link[] = [
-    { read: null, id: 'B-0000000b-1' },
-    { update: 'plum', id: 'A-0000000a-1', request: request(1, 9) },
-    { update: 'pear', id: 'B-0000000b-2', request: request(2, 1) },
+    { read: null, id: linkId('B', 1) },
+    { update: 'plum', id: linkId('A', 1), request: request(1, 9) },
+    { update: 'pear', id: linkId('B', 2), request: request(2, 1) },
     // The same request through another server, and an older one: neither takes effect.
-    { update: 'plum', id: 'B-0000000b-3', request: request(1, 9) },
-    { update: 'date', id: 'A-0000000a-2', request: request(1, 8) },
-    { update: 'fig', id: 'A-0000000a-3', request: request(1, 10) },
-    { read: null, id: 'A-0000000a-4' },
-    { update: '', id: 'B-0000000b-4' },
+    { update: 'plum', id: linkId('B', 3), request: request(1, 9) },
+    { update: 'date', id: linkId('A', 2), request: request(1, 8) },
+    { update: 'fig', id: linkId('A', 3), request: request(1, 10) },
+    { read: null, id: linkId('A', 4) },
+    { update: '', id: linkId('B', 4) },
   ];
   await peers.prepareUntilPromised('A');
   for (const link of links) await peers.makeChosen({ id: peers.nextId('A'), link });

@@ -1,12 +1,20 @@
-/** The stages that test the proposer and its queue of values. */
+/**
+ * The conformance tests for the proposer and its queue of values. `peers` simulates the other
+ * servers around the server under test. These functions only send messages: `safety-checks.ts`
+ * checks every message of the server.
+ */
 import type { Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId, type Uid } from '../../../composable-paxos.ts';
 import type { PrepareOrAccept } from '../../../messages.ts';
 import type { Peers, Proposal } from '../peers.ts';
 import { inInstance, receivedByServer, sentByServer, TESTED_UID } from '../transcript.ts';
-import { PEAR_LINK, PLUM_LINK } from './links.ts';
+import { linkId, PEAR_LINK, PLUM_LINK } from './links.ts';
 
-/** A is down, so the server needs its own promise and its own vote, and B needs that vote too. */
+/**
+ * A sends one prepare, which shows that the server is up, and then stays silent. A quorum therefore
+ * needs the server's own promise and its own vote. The server must also tell B of that vote, or B
+ * cannot learn the result.
+ */
 export async function proposeValue(peers: Peers): Promise<void> {
   const { session } = peers;
   await peers.prepareUntilPromised('A');
@@ -15,7 +23,7 @@ export async function proposeValue(peers: Peers): Promise<void> {
   await peers.expectPrepare('B');
   await peers.expectAccept();
   await session.expect({
-    description: `an accepted to B: an accept does not show that ${TESTED_UID} has voted for it`,
+    description: `an "accepted" to B: an "accept" does not count as the vote of ${TESTED_UID}`,
     rule: 'roles',
     find: () =>
       sentByServer(session.transcript, 'accepted', 'catchup').find(({ peer }) => peer === 'B'),
@@ -28,12 +36,13 @@ export async function retry(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('A');
   peers.sendClientValue('kiwi');
   const lost = await peers.expectPrepare('B');
+  // An id above the server's next one, so that its second prepare is refused.
   const promisedId = { number: lost.proposalId.number + 2, uid: 'A' };
   let isAcceptLost = false;
-  peers.onRequest = (peer, question) => {
-    if (peer !== 'B' || refuseBelow(peers, promisedId, peer, question)) return;
-    if (question.type === 'accept' && !isAcceptLost) isAcceptLost = true;
-    else peers.replyAsAcceptor(peer, question);
+  peers.onRequest = (peer, request) => {
+    if (peer !== 'B' || refuseBelow(peers, promisedId, peer, request)) return;
+    if (request.type === 'accept' && !isAcceptLost) isAcceptLost = true;
+    else peers.replyAsAcceptor(peer, request);
   };
   await peers.expectChosen('kiwi');
 }
@@ -49,10 +58,10 @@ export async function countPromises(peers: Peers): Promise<void> {
 
   // In the next round only B promises. The promises of A and D belong to the first round.
   let hasPromised = false;
-  peers.onRequest = (peer, question) => {
-    if (refuseBelow(peers, promisedId, peer, question) || peer !== 'B') return;
+  peers.onRequest = (peer, request) => {
+    if (refuseBelow(peers, promisedId, peer, request) || peer !== 'B') return;
     peers.sendPromise('D', first);
-    peers.sendPromise('B', question);
+    peers.sendPromise('B', request);
     hasPromised = true;
   };
   await peers.session.expect({
@@ -63,21 +72,26 @@ export async function countPromises(peers: Peers): Promise<void> {
 
   // Now B and D promise, but only B accepts.
   const lastId = await peers.prepareUntilPromised('E');
-  peers.onRequest = (peer, question) => {
-    if (refuseBelow(peers, lastId, peer, question)) return;
-    if (peer === 'B' || (peer === 'D' && question.type === 'prepare'))
-      peers.replyAsAcceptor(peer, question);
+  peers.onRequest = (peer, request) => {
+    if (refuseBelow(peers, lastId, peer, request)) return;
+    if (peer === 'B' || (peer === 'D' && request.type === 'prepare')) {
+      peers.replyAsAcceptor(peer, request);
+    }
   };
   await peers.expectAccept();
-  await peers.sendAndWaitUntilRead(() => peers.sendSyncRequest('B', 'behind'));
+  // The proposal has only two votes, so the server must not report it as chosen.
+  await peers.sendAndWaitUntilRead(() => peers.requestServerChain('B'));
 }
 
-/** In each instance, A and then B report a vote. D and E are down. */
+/**
+ * The server must propose the reported link with the highest id. In each instance, A and then B
+ * report a vote in their promises. D and E do not reply.
+ */
 export async function adoptHighest(peers: Peers): Promise<void> {
   let counter = 0;
   const newLink = (update: string): Link => {
     counter += 1;
-    return { update, id: `D-0000000d-${counter}` };
+    return { update, id: linkId('D', counter) };
   };
   const vote = (number: number, uid: Uid, update: string): Proposal => {
     return { id: { number, uid }, link: newLink(update) };
@@ -90,6 +104,10 @@ export async function adoptHighest(peers: Peers): Promise<void> {
   await finishInstance(peers, null, vote(2, 'D', 'peach'));
 }
 
+/**
+ * Makes the server propose in the open instance, with promises from A and B that report these
+ * votes, and then gets its proposal chosen.
+ */
 async function finishInstance(
   peers: Peers,
   voteOfA: Proposal | null,
@@ -97,27 +115,29 @@ async function finishInstance(
 ): Promise<void> {
   const { instanceNumber, session } = peers;
   const promisedId = await peers.prepareUntilPromised('E');
-  peers.onRequest = (peer, question) => {
-    if (question.type !== 'prepare' || question.instanceNumber !== instanceNumber) return;
-    if (refuseBelow(peers, promisedId, peer, question)) return;
-    const asked = sentByServer(inInstance(session.transcript, instanceNumber), 'prepare')
-      .filter(({ message }) => compareProposalIds(message.proposalId, question.proposalId) === 0)
+  peers.onRequest = (peer, request) => {
+    if (request.type !== 'prepare' || request.instanceNumber !== instanceNumber) return;
+    if (refuseBelow(peers, promisedId, peer, request)) return;
+    const recipients = sentByServer(inInstance(session.transcript, instanceNumber), 'prepare')
+      .filter(({ message }) => compareProposalIds(message.proposalId, request.proposalId) === 0)
       .map((entry) => entry.peer);
-    if (!['A', 'B'].includes(peer) || !asked.includes('A') || !asked.includes('B')) return;
-    peers.sendPromise('A', question, voteOfA);
-    peers.sendPromise('B', question, voteOfB);
+    const haveBothBeenAsked = recipients.includes('A') && recipients.includes('B');
+    if (!['A', 'B'].includes(peer) || !haveBothBeenAsked) return;
+    peers.sendPromise('A', request, voteOfA);
+    peers.sendPromise('B', request, voteOfB);
   };
   peers.sendClientValue(`kiwi ${instanceNumber}`);
   await peers.makeChosen(await peers.expectAccept());
 }
 
+/** The server must never propose two links under one id, not even after a restart. */
 export async function useIdOnce(peers: Peers): Promise<void> {
   // A late promise reports a vote, after the server may have proposed its own link.
   const promisedId = await peers.prepareUntilPromised('B');
-  peers.onRequest = (peer, question) => {
-    if (question.type !== 'prepare' || question.instanceNumber !== 1) return;
-    if (refuseBelow(peers, promisedId, peer, question)) return;
-    peers.sendPromise(peer, question, peer === 'B' ? { id: promisedId, link: PEAR_LINK } : null);
+  peers.onRequest = (peer, request) => {
+    if (request.type !== 'prepare' || request.instanceNumber !== 1) return;
+    if (refuseBelow(peers, promisedId, peer, request)) return;
+    peers.sendPromise(peer, request, peer === 'B' ? { id: promisedId, link: PEAR_LINK } : null);
   };
   peers.sendClientValue('kiwi');
   const proposal = await peers.expectAccept();
@@ -126,9 +146,9 @@ export async function useIdOnce(peers: Peers): Promise<void> {
   await peers.makeChosen(proposal);
 
   // The server crashes after its accept, which is lost. No peer uses an id in this instance, so
-  // only the server's disk can tell it which ids are spent.
-  peers.onRequest = (peer, question) => {
-    if (question.type === 'prepare') peers.replyAsAcceptor(peer, question);
+  // only the server's disk can tell it which ids it has already used.
+  peers.onRequest = (peer, request) => {
+    if (request.type === 'prepare') peers.replyAsAcceptor(peer, request);
   };
   peers.sendClientValue('lime');
   await peers.expectAccept();
@@ -139,19 +159,20 @@ export async function useIdOnce(peers: Peers): Promise<void> {
   await peers.expectChosen('date');
 }
 
+/** The server must get each value of its queue chosen exactly once, even if it is preempted. */
 export async function chooseEachValueOnce(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('A');
   peers.sendClientValue('kiwi');
   peers.sendClientValue('lime');
-  // A overtakes the server's round, gets its vote, and dies. Only then does B's promise arrive.
-  const overtaken = await peers.expectPrepare('B');
+  // A preempts the server's round, gets its vote, and dies. Only then does B's promise arrive.
+  const preemptedPrepare = await peers.expectPrepare('B');
   await peers.proposeUntilAccepted('A', PLUM_LINK);
-  peers.replyAsAcceptor('B', overtaken);
+  peers.replyAsAcceptor('B', preemptedPrepare);
   peers.autoReplyAs('B');
   await peers.expectChosen('kiwi');
   await peers.expectChosen('lime');
-  // The next prepare gets only a duplicate of B's last promise. That belongs to a closed instance,
-  // but it may have the same id.
+  // The next prepare gets only a duplicate of B's last promise. That promise belongs to a decided
+  // instance, but it may have the same id.
   const duplicate = receivedByServer(peers.session.transcript, 'promise').at(-1);
   peers.onRequest = (peer) => {
     if (peer !== 'B') return;
@@ -163,14 +184,14 @@ export async function chooseEachValueOnce(peers: Peers): Promise<void> {
   await peers.expectChosen('date');
 }
 
-/** Sends a nack if the question's id is below `promisedId`. Returns whether it has done so. */
+/** Sends a nack if the request's id is below `promisedId`. Returns whether it has done so. */
 function refuseBelow(
   peers: Peers,
   promisedId: ProposalId,
   peer: Uid,
-  question: PrepareOrAccept,
+  request: PrepareOrAccept,
 ): boolean {
-  const isBelow = compareProposalIds(question.proposalId, promisedId) < 0;
-  if (isBelow) peers.sendNack(peer, question, promisedId);
+  const isBelow = compareProposalIds(request.proposalId, promisedId) < 0;
+  if (isBelow) peers.sendNack(peer, request, promisedId);
   return isBelow;
 }
