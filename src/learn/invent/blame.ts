@@ -1,9 +1,11 @@
 /**
- * Finds the decision that caused a failure, and the step at which it did. The failing schedule is
- * replayed with one answer replaced by that of Paxos. If the replay diverges, the replaced answer
- * is to blame, at the step where it diverges.
+ * Finds the wrong answer that made a protocol fail. In "Invent it", the user designs a protocol by
+ * answering four design questions: see `designs.ts`.
+ *
+ * The counterexample is replayed with one of the user's answers replaced by the answer of Paxos. If
+ * the replay diverges, the replaced answer is to blame, at the step where it diverges.
  */
-import { ClusterModel } from './checker.ts';
+import { ClusterModel, isPrepareStep } from './checker.ts';
 import {
   answerOf,
   buildProtocol,
@@ -15,20 +17,23 @@ import {
 import type { Counterexample } from './trials.ts';
 
 export interface Blame {
-  /** One decision, or several that prevent the failure only if they are changed together. */
+  /** One design decision, or several that prevent the failure only if they are changed together. */
   readonly decisions: readonly DesignDecision[];
-  /** The index of the step. The schedule's length stands for what happens after the last step. */
+  /**
+   * The index of the step that goes wrong. Equals the schedule's length if the runs differ only
+   * after the last step.
+   */
   readonly step: number;
 }
 
-export function findBlame(choice: Design, fault: Counterexample): Blame {
+export function findBlame(design: Design, counterexample: Counterexample): Blame {
   const wrongDecisions = DESIGN_QUESTIONS.map(({ decision }) => decision).filter(
-    (decision) => choice[decision] !== PAXOS_DESIGN[decision],
+    (decision) => design[decision] !== PAXOS_DESIGN[decision],
   );
   const pairs = wrongDecisions.flatMap((first, index) =>
     wrongDecisions.slice(index + 1).map((second) => [first, second]),
   );
-  // Try the quorum size first: while it is wrong, no other change helps for long.
+  // Try the quorum size first: with a wrong size, fixing another answer only postpones the failure.
   const quorumFirst = wrongDecisions.toSorted(
     (a, b) => Number(b === 'quorum') - Number(a === 'quorum'),
   );
@@ -37,10 +42,10 @@ export function findBlame(choice: Design, fault: Counterexample): Blame {
     ...pairs,
     wrongDecisions,
   ]) {
-    const step = firstDivergence(choice, decisions, fault);
+    const step = firstDivergence(design, decisions, counterexample);
     if (step !== null) return { decisions, step };
   }
-  throw new Error(`no design choice explains the failure of ${JSON.stringify(choice)}`);
+  throw new Error(`no design choice explains the failure of ${JSON.stringify(design)}`);
 }
 
 /**
@@ -48,41 +53,42 @@ export function findBlame(choice: Design, fault: Counterexample): Blame {
  * that differs, or null if the failure still occurs.
  */
 function firstDivergence(
-  choice: Design,
+  design: Design,
   decisions: readonly DesignDecision[],
-  fault: Counterexample,
+  { world: originalModel, schedule, down: crashedServer }: Counterexample,
 ): number | null {
   const paxosAnswers = Object.fromEntries(
     decisions.map((decision) => [decision, PAXOS_DESIGN[decision]]),
   );
-  const world = new ClusterModel(
-    buildProtocol({ ...choice, ...paxosAnswers }),
-    fault.world.proposers,
+  const model = new ClusterModel(
+    buildProtocol({ ...design, ...paxosAnswers }),
+    originalModel.proposers,
   );
-  let state = world.initialState;
-  for (const [index, { step, state: originalState }] of fault.schedule.entries()) {
-    const hasQuorum = !('asked' in step) || step.asked.length >= world.acceptQuorum;
-    const next = hasQuorum ? world.applyStep(state, step) : null;
+  let state = model.initialState;
+  for (const [index, { step, state: originalState }] of schedule.entries()) {
+    const hasQuorum = !isPrepareStep(step) || step.asked.length >= model.acceptQuorum;
+    const next = hasQuorum ? model.applyStep(state, step) : null;
     const value = originalState.rounds[step.round]?.value;
     if (next === null || next.rounds[step.round]?.value !== value) return index;
     state = next;
   }
   const stillFails =
-    fault.down === null
-      ? world.chosenValues(state).length > 1
-      : world.findBlockingCrash(state) !== null;
-  return stillFails ? null : fault.schedule.length;
+    crashedServer === null
+      ? model.chosenValues(state).length > 1
+      : model.findBlockingCrash(state) !== null;
+  return stillFails ? null : schedule.length;
 }
 
-/** Why each wrong answer fails. The answers of Paxos have no entry. */
+/** Why each wrong answer fails, by the answer's key in `designs.ts`. */
 const EXPLANATIONS: Readonly<Record<DesignDecision, Readonly<Record<string, string>>>> = {
   prepare: {
-    yes: 'This yes costs nothing: the server goes on to accept what older proposals ask for.',
+    yes: 'This yes is not a promise: the server goes on to accept what older proposals ask for.',
     first: 'If the first proposer goes down, nobody else may ever propose.',
   },
   accept: {
     always: 'The server said yes to a higher id, and accepts an older proposal all the same.',
     first: 'Each server sticks to its first value, and the votes can be split for ever.',
+    // "Yes, unless I promised a higher id."
     unless:
       'A server that was never asked has promised nothing. It accepts under a high id, and then ' +
       'an older proposal overwrites that.',
@@ -98,6 +104,6 @@ const EXPLANATIONS: Readonly<Record<DesignDecision, Readonly<Record<string, stri
 };
 
 /** Explains why the chosen answer to this question fails. Returns '' for Paxos's answer. */
-export function explainWrongAnswer(choice: Design, decision: DesignDecision): string {
-  return EXPLANATIONS[decision][answerOf(choice, decision).key] ?? '';
+export function explainWrongAnswer(design: Design, decision: DesignDecision): string {
+  return EXPLANATIONS[decision][answerOf(design, decision).key] ?? '';
 }

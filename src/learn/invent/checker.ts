@@ -24,27 +24,31 @@ export interface Accepted {
   readonly value: string;
 }
 
-/** The state of an acceptor. A user's protocol may add fields of its own. */
-export interface Memory {
+/** The state that an acceptor remembers. A user's protocol may add fields of its own. */
+export interface AcceptorMemory {
   /** The promised id, or 0 for none. The protocol decides what a promise means. */
   readonly promised: number;
   /** The proposal that the server accepted last. */
   readonly accepted: Accepted | null;
 }
 
-/** Phase 1 is `prepare`, and phase 2 is `accept`. */
-export type Phase = 1 | 2;
+/** The name of `AcceptorMemory` in a user's protocol file. */
+export type Memory = AcceptorMemory;
+
+export const PREPARE_PHASE = 1;
+export const ACCEPT_PHASE = 2;
+export type Phase = typeof PREPARE_PHASE | typeof ACCEPT_PHASE;
 
 /** The four decisions. `prepare` and `accept` return the server's new state, or null to refuse. */
 export interface Protocol {
   /** Answers a proposer that asks: "may I propose under this id?" */
-  prepare(memory: Memory, id: number): Memory | null;
+  prepare(memory: AcceptorMemory, id: number): AcceptorMemory | null;
   /** Answers a proposer that asks: "please accept this value". */
-  accept(memory: Memory, id: number, value: string): Memory | null;
+  accept(memory: AcceptorMemory, id: number, value: string): AcceptorMemory | null;
   /** Returns how many servers must say yes in this phase. */
   quorum(servers: number, phase?: Phase): number;
   /** Picks the value to propose. `accepted` lists what the servers that said yes had accepted. */
-  propose(own: string, accepted: readonly Accepted[]): string;
+  propose(ownValue: string, accepted: readonly Accepted[]): string;
 }
 
 /** A round that has begun: the value it proposes, and the servers that have accepted it. */
@@ -53,34 +57,53 @@ export interface Round {
   readonly acceptedBy: readonly Uid[];
 }
 
+/** The state of the whole cluster. */
 export interface State {
-  readonly memories: Readonly<Record<Uid, Memory>>;
+  readonly memories: Readonly<Record<Uid, AcceptorMemory>>;
   /** Null for a round that has not begun. */
   readonly rounds: readonly (Round | null)[];
 }
 
-/** One step: all of `asked` say yes and the proposer proposes, or `acceptor` accepts. */
-export type Step = { readonly round: number } & (
-  | { readonly asked: readonly Uid[] }
-  | { readonly acceptor: Uid }
-);
+/** Phase 1 of a round: all servers in `asked` say yes, and the proposer picks its value. */
+export interface PrepareStep {
+  /** The index of the round, from 0. */
+  readonly round: number;
+  readonly asked: readonly Uid[];
+}
+
+/** One vote in phase 2 of a round: `acceptor` accepts the round's value. */
+export interface AcceptStep {
+  readonly round: number;
+  readonly acceptor: Uid;
+}
+
+export type Step = PrepareStep | AcceptStep;
+
+export function isPrepareStep(step: Step): step is PrepareStep {
+  return 'asked' in step;
+}
 
 export const SERVERS: readonly Uid[] = ['A', 'B', 'C'];
 /** The value that each server wants to get chosen. */
 export const VALUE_BY_PROPOSER: Readonly<Record<Uid, string>> = { A: 'plum', B: 'pear', C: 'fig' };
-export const INITIAL_MEMORY: Memory = { promised: 0, accepted: null };
+export const INITIAL_MEMORY: AcceptorMemory = { promised: 0, accepted: null };
+/** Real servers reserve the proposal number 1 for a master, so their first round has number 2. */
+const DEFAULT_FIRST_ID = 2;
 
 export interface ModelOptions {
   /** The default is A, B and C. */
   readonly servers?: readonly Uid[];
-  /** The id of the first round. The default is 2. */
+  /** The proposal number of the first round. */
   readonly firstId?: number;
 }
 
 /** The model: a few servers that follow one protocol, and a fixed list of possible rounds. */
 export class ClusterModel {
   readonly protocol: Protocol;
-  /** The proposer of each round. In `ABA`, A runs 2.A and 4.A, and B 3.B. Rounds may overlap. */
+  /**
+   * One letter per round, which names its proposer. `ABA` means that A proposes with the number 2,
+   * B with 3, and A again with 4. Rounds may overlap.
+   */
   readonly proposers: string;
   readonly servers: readonly Uid[];
   readonly firstId: number;
@@ -94,9 +117,9 @@ export class ClusterModel {
     this.protocol = protocol;
     this.proposers = proposers;
     this.servers = options.servers ?? SERVERS;
-    this.firstId = options.firstId ?? 2;
-    this.prepareQuorum = protocol.quorum(this.servers.length, 1);
-    this.acceptQuorum = protocol.quorum(this.servers.length, 2);
+    this.firstId = options.firstId ?? DEFAULT_FIRST_ID;
+    this.prepareQuorum = protocol.quorum(this.servers.length, PREPARE_PHASE);
+    this.acceptQuorum = protocol.quorum(this.servers.length, ACCEPT_PHASE);
     const memories = Object.fromEntries(this.servers.map((uid) => [uid, INITIAL_MEMORY]));
     this.initialState = { memories, rounds: [...proposers].map(() => null) };
   }
@@ -114,8 +137,9 @@ export class ClusterModel {
   /** Returns every step that could come next, provided that the servers say yes. */
   possibleSteps({ rounds }: State): Step[] {
     return rounds.flatMap((roundState, round): Step[] => {
-      if (roundState === null)
+      if (roundState === null) {
         return subsets(this.servers, this.prepareQuorum).map((asked) => ({ round, asked }));
+      }
       const others = this.servers.filter((uid) => !roundState.acceptedBy.includes(uid));
       return others.map((acceptor) => ({ round, acceptor }));
     });
@@ -125,10 +149,10 @@ export class ClusterModel {
   applyStep({ memories, rounds }: State, step: Step): State | null {
     const { number, uid } = this.idOfRound(step.round);
     const roundState = rounds[step.round] ?? null;
-    const servers = 'asked' in step ? step.asked : [step.acceptor];
+    const servers = isPrepareStep(step) ? step.asked : [step.acceptor];
     const nextMemories = { ...memories };
     for (const server of servers) {
-      const memory = memories[server] as Memory;
+      const memory = memories[server] as AcceptorMemory;
       const answer =
         roundState === null
           ? this.protocol.prepare(memory, number)
@@ -156,30 +180,32 @@ export class ClusterModel {
   }
 
   /**
-   * Returns a server whose crash would prevent any value from being chosen, or null. The others
-   * get every chance: one proposes, alone and under the highest id, and no message is lost.
+   * Returns a server whose crash would prevent any value from being chosen, or null. This assumes
+   * the best case for the surviving servers: one of them proposes, alone and under the highest id,
+   * and no message is lost.
    */
   findBlockingCrash(state: State): Uid | null {
     if (this.chosenValues(state).length > 0) return null;
-    const isStuckWithout = (down: Uid) => {
-      const up = this.servers.filter((uid) => uid !== down);
-      return !up.some((uid) => this.#canFinish(state, uid, up));
+    const isStuckWithout = (crashedServer: Uid) => {
+      const survivors = this.servers.filter((uid) => uid !== crashedServer);
+      return !survivors.some((uid) => this.#canFinish(state, uid, survivors));
     };
     return this.servers.find(isStuckWithout) ?? null;
   }
 
-  #canFinish({ memories, rounds }: State, proposer: Uid, up: readonly Uid[]): boolean {
-    const extendedWorld = this.withExtraRound(proposer);
+  #canFinish({ memories, rounds }: State, proposer: Uid, survivors: readonly Uid[]): boolean {
+    const extendedModel = this.withExtraRound(proposer);
     const round = rounds.length;
-    return subsets(up, this.prepareQuorum).some((asked) => {
-      let state = extendedWorld.applyStep(
+    return subsets(survivors, this.prepareQuorum).some((asked) => {
+      let state = extendedModel.applyStep(
         { memories, rounds: [...rounds, null] },
         { round, asked },
       );
       if (state === null) return false;
-      for (const acceptor of up)
-        state = extendedWorld.applyStep(state, { round, acceptor }) ?? state;
-      return extendedWorld.chosenValues(state).length > 0;
+      for (const acceptor of survivors) {
+        state = extendedModel.applyStep(state, { round, acceptor }) ?? state;
+      }
+      return extendedModel.chosenValues(state).length > 0;
     });
   }
 }
@@ -192,7 +218,7 @@ export interface SearchResult {
 }
 
 export interface SearchOptions {
-  /** Serialises a state. The default covers A, B and C, and the standard fields of `Memory`. */
+  /** Serialises a state. The default covers A, B and C, and ignores a user's extra fields. */
   readonly keyOf?: (state: State) => string;
   /** The search gives up when it has seen this many states. */
   readonly maxStates?: number;
@@ -200,7 +226,7 @@ export interface SearchOptions {
 
 /** Searches all reachable states, breadth first, for one in which `isViolation` holds. */
 export function search(
-  world: ClusterModel,
+  model: ClusterModel,
   isViolation: (state: State) => boolean,
   { keyOf = stateKey, maxStates = Number.POSITIVE_INFINITY }: SearchOptions = {},
 ): SearchResult {
@@ -208,14 +234,14 @@ export function search(
   const pathTo = ({ state, step, from }: SearchNode): { step: Step; state: State }[] =>
     step === null || from === null ? [] : [...pathTo(from), { step, state }];
 
-  const seen = new Set([keyOf(world.initialState)]);
-  const queue: SearchNode[] = [{ state: world.initialState, step: null, from: null }];
+  const seen = new Set([keyOf(model.initialState)]);
+  const queue: SearchNode[] = [{ state: model.initialState, step: null, from: null }];
   // The queue grows while this loop reads it.
   for (const node of queue) {
     if (isViolation(node.state)) return { states: seen.size, schedule: pathTo(node) };
     if (seen.size >= maxStates) continue;
-    for (const step of world.possibleSteps(node.state)) {
-      const state = world.applyStep(node.state, step);
+    for (const step of model.possibleSteps(node.state)) {
+      const state = model.applyStep(node.state, step);
       if (state === null) continue;
       const key = keyOf(state);
       if (seen.has(key)) continue;
@@ -230,7 +256,7 @@ export function search(
 function stateKey({ memories, rounds }: State): string {
   let key = '';
   for (const uid of SERVERS) {
-    const { promised, accepted } = memories[uid] as Memory;
+    const { promised, accepted } = memories[uid] as AcceptorMemory;
     key += `${promised} ${accepted?.id} ${accepted?.value};`;
   }
   for (const round of rounds) key += `${round?.value} ${round?.acceptedBy.join('')};`;

@@ -1,11 +1,12 @@
 /**
- * Compares a protocol's decisions with those of Paxos. Only answers are compared, so it does not
- * matter how the protocol is written, or in which field it keeps its promise.
+ * Compares a user's protocol with Paxos, by giving both the same inputs. Only their replies and
+ * proposed values are compared, so it does not matter how the protocol is written, or in which
+ * field it stores its promise.
  */
 import {
   type Accepted,
+  type AcceptorMemory,
   INITIAL_MEMORY,
-  type Memory,
   type Protocol,
   VALUE_BY_PROPOSER,
 } from './checker.ts';
@@ -19,14 +20,27 @@ export type Comparison =
   /** The acceptor has too many states to compare them all. */
   | { readonly kind: 'incomplete' };
 
-/** The ids that are tried. They differ in length, so that their order as text is wrong. */
+/**
+ * The ids that are tried. They have different numbers of digits, to catch a protocol that compares
+ * ids as strings.
+ */
 export const COMPARED_IDS: readonly number[] = [2, 3, 4, 9, 10, 21, 100, 1_001, 1_000_000];
 export const MAX_COMPARED_PROMISES = 9;
 export const MAX_ACCEPTOR_STATES = 2_000;
 /** Longer lists of promises are tried only in ascending and descending order. */
 const MAX_PROMISES_IN_EVERY_ORDER = 4;
+/**
+ * The ids of three proposals that promises may report. In all but the first set, the order as
+ * strings differs from the numeric order.
+ */
+const REPORTED_ID_SETS = [
+  [2, 3, 4],
+  [9, 10, 21],
+  [21, 100, 1_001],
+  [9, 1_001, 1_000_000],
+];
 
-const REFERENCE = buildProtocol(PAXOS_DESIGN);
+const PAXOS = buildProtocol(PAXOS_DESIGN);
 const VALUES = Object.values(VALUE_BY_PROPOSER);
 
 /** A prepare request if `value` is null, and otherwise an accept request. */
@@ -37,8 +51,8 @@ interface Request {
 
 /** The user's acceptor and that of Paxos, after both have received the same requests. */
 interface AcceptorPair {
-  readonly own: Memory;
-  readonly paxos: Memory;
+  readonly user: AcceptorMemory;
+  readonly paxos: AcceptorMemory;
   readonly requests: readonly Request[];
 }
 
@@ -54,39 +68,40 @@ function compareAcceptors(protocol: Protocol): Comparison {
     [null, ...VALUES].map((value) => ({ id, value })),
   );
   const seen = new Set<string>();
-  const queue: AcceptorPair[] = [{ own: INITIAL_MEMORY, paxos: INITIAL_MEMORY, requests: [] }];
+  const queue: AcceptorPair[] = [{ user: INITIAL_MEMORY, paxos: INITIAL_MEMORY, requests: [] }];
   for (const pair of queue) {
     if (seen.size > MAX_ACCEPTOR_STATES) return { kind: 'incomplete' };
     for (const request of allRequests.filter((next) => isPossible(pair.paxos, next))) {
-      const own = deliver(protocol, pair.own, request);
-      const paxos = deliver(REFERENCE, pair.paxos, request);
-      // Paxos is described both ways: a repeated request may be confirmed or refused.
-      if (own.memory === null && isRepeated(pair.paxos, request)) continue;
+      const user = deliver(protocol, pair.user, request);
+      const paxos = deliver(PAXOS, pair.paxos, request);
+      // Textbooks differ on whether a repeated request is confirmed or refused, so both are
+      // allowed.
+      if (user.memory === null && isRepeated(pair.paxos, request)) continue;
       const requests = [...pair.requests, request];
-      if (own.answer !== paxos.answer) {
+      if (user.answer !== paxos.answer) {
         const input = `A server receives ${requests.map(formatRequest).join(', then ')}.`;
-        return difference(input, own.answer, paxos.answer);
+        return difference(input, user.answer, paxos.answer);
       }
-      if (own.memory === null || paxos.memory === null) continue;
-      const key = `${memoryKey(own.memory)} ${memoryKey(paxos.memory)}`;
-      if (!seen.has(key)) queue.push({ own: own.memory, paxos: paxos.memory, requests });
+      if (user.memory === null || paxos.memory === null) continue;
+      const key = `${memoryKey(user.memory)} ${memoryKey(paxos.memory)}`;
+      if (!seen.has(key)) queue.push({ user: user.memory, paxos: paxos.memory, requests });
       seen.add(key);
     }
   }
   return { kind: 'same' };
 }
 
-/** Rules out a second value under the accepted id, which no proposer sends. */
-function isPossible({ accepted }: Memory, { id, value }: Request): boolean {
+/** Whether a proposer could send this request. None sends a second value under the accepted id. */
+function isPossible({ accepted }: AcceptorMemory, { id, value }: Request): boolean {
   return value === null || id !== accepted?.id || value === accepted.value;
 }
 
-function isRepeated({ promised, accepted }: Memory, { id, value }: Request): boolean {
+function isRepeated({ promised, accepted }: AcceptorMemory, { id, value }: Request): boolean {
   return id === (value === null ? promised : accepted?.id);
 }
 
 /** Returns the acceptor's next memory, and its answer as the proposer sees it. */
-function deliver(protocol: Protocol, before: Memory, { id, value }: Request) {
+function deliver(protocol: Protocol, before: AcceptorMemory, { id, value }: Request) {
   const memory = value === null ? protocol.prepare(before, id) : protocol.accept(before, id, value);
   if (memory === null) return { memory, answer: 'no' };
   if (value !== null) return { memory, answer: 'yes' };
@@ -100,21 +115,20 @@ function compareProposers(protocol: Protocol): Comparison {
   for (const indexes of listPromisePatterns()) {
     for (const proposals of proposalSets) {
       const accepted = indexes.map((index) => proposals[index] as Accepted);
-      const own = protocol.propose(ownValue, accepted);
-      const paxos = REFERENCE.propose(ownValue, accepted);
-      if (own === paxos) continue;
+      const user = protocol.propose(ownValue, accepted);
+      const paxos = PAXOS.propose(ownValue, accepted);
+      if (user === paxos) continue;
       const reports = accepted.map(formatAccepted).join(', ') || 'no accepted value';
       const input = `A proposer wants "${ownValue}", and the promises report ${reports}.`;
-      return difference(input, `propose "${own}"`, `propose "${paxos}"`);
+      return difference(input, `propose "${user}"`, `propose "${paxos}"`);
     }
   }
   return { kind: 'same' };
 }
 
-/** Returns sets of three proposals: three neighbouring ids, with every combination of values. */
+/** Returns sets of three proposals: each set of ids with every combination of values. */
 function listProposalSets(): Accepted[][] {
-  const idSets = [COMPARED_IDS.slice(0, 3), COMPARED_IDS.slice(3, 6), COMPARED_IDS.slice(5, 8)];
-  return [...idSets, [9, 1_001, 1_000_000]].flatMap((ids) =>
+  return REPORTED_ID_SETS.flatMap((ids) =>
     sequences(VALUES, ids.length).map((values) =>
       ids.map((id, index) => ({ id, value: values[index] as string })),
     ),
@@ -142,8 +156,8 @@ function sequences<T>(items: readonly T[], length: number): T[][] {
   return sequences(items, length - 1).flatMap((list) => items.map((item) => [...list, item]));
 }
 
-function difference(input: string, own: string, paxos: string): Comparison {
-  return { kind: 'different', lines: [input, `Your rules: ${own}`, `Paxos:      ${paxos}`] };
+function difference(input: string, user: string, paxos: string): Comparison {
+  return { kind: 'different', lines: [input, `Your rules: ${user}`, `Paxos:      ${paxos}`] };
 }
 
 function formatRequest({ id, value }: Request): string {

@@ -1,16 +1,19 @@
 /**
- * The four questions of "Invent it", and the answers to choose from: 3 × 4 × 3 × 3 = 108 protocols.
- * In a URL, a protocol is written as the keys of its answers: `yes,always,one,own`.
+ * The four design questions of the tutorial "Invent it", and the answers to choose from. One answer
+ * to each question makes a *design*, so there are 3 × 4 × 3 × 3 = 108 protocols. In a URL, a design
+ * is written as the keys of its answers: `yes,always,one,own`.
  */
 import { quorumOf } from '../../composable-paxos.ts';
-import type { Accepted, Memory, Protocol } from './checker.ts';
+import type { Accepted, AcceptorMemory, Protocol } from './checker.ts';
 
+/** The name of the protocol's function that a design question is about. */
 export type DesignDecision = keyof Protocol;
 
 export interface Answer<Name extends DesignDecision = DesignDecision> {
   /** The answer's name in URLs. */
   readonly key: string;
   readonly label: string;
+  /** The function that implements the answer. */
   readonly decide: Protocol[Name];
 }
 
@@ -23,7 +26,7 @@ export interface DesignQuestion<Name extends DesignDecision = DesignDecision> {
 /** The key of one answer to each question. */
 export type Design = Readonly<Record<DesignDecision, string>>;
 
-const withAccepted = (memory: Memory, id: number, value: string): Memory => ({
+const withAccepted = (memory: AcceptorMemory, id: number, value: string): AcceptorMemory => ({
   ...memory,
   accepted: { id, value },
 });
@@ -60,7 +63,7 @@ const ACCEPT: DesignQuestion<'accept'> = {
     },
     {
       key: 'promise',
-      label: 'The same, and this yes is a promise too',
+      label: 'As above, and this yes is a promise too',
       decide: (memory, id, value) =>
         id < memory.promised ? null : withAccepted({ ...memory, promised: id }, id, value),
     },
@@ -90,16 +93,16 @@ const PROPOSE: DesignQuestion<'propose'> = {
   decision: 'propose',
   text: 'Which value does the proposer propose?',
   answers: [
-    { key: 'own', label: 'Its own', decide: (own) => own },
+    { key: 'own', label: 'Its own', decide: (ownValue) => ownValue },
     {
       key: 'highest',
       label: 'The accepted value with the highest id',
-      decide: (own, accepted) => highestAccepted(accepted)?.value ?? own,
+      decide: (ownValue, accepted) => highestAccepted(accepted)?.value ?? ownValue,
     },
     {
       key: 'accepted',
       label: 'Any value that a server has accepted, if any',
-      decide: (own, accepted) => accepted[0]?.value ?? own,
+      decide: (ownValue, accepted) => accepted[0]?.value ?? ownValue,
     },
   ],
 };
@@ -121,34 +124,34 @@ export const PAXOS_DESIGN: Design = {
 };
 
 export const ALL_DESIGNS: readonly Design[] = DESIGN_QUESTIONS.reduce<Design[]>(
-  (choices, { decision, answers }) =>
-    choices.flatMap((choice) => answers.map(({ key }) => ({ ...choice, [decision]: key }))),
+  (designs, { decision, answers }) =>
+    designs.flatMap((design) => answers.map(({ key }) => ({ ...design, [decision]: key }))),
   [NAIVE_DESIGN],
 );
 
 export function answerOf<Name extends DesignDecision>(
-  choice: Design,
+  design: Design,
   decision: Name,
 ): Answer<Name> {
   const answers =
     DESIGN_QUESTIONS.find((question) => question.decision === decision)?.answers ?? [];
-  return answers.find(({ key }) => key === choice[decision]) as Answer<Name>;
+  return answers.find(({ key }) => key === design[decision]) as Answer<Name>;
 }
 
-export function buildProtocol(choice: Design): Protocol {
+export function buildProtocol(design: Design): Protocol {
   return {
-    prepare: answerOf(choice, 'prepare').decide,
-    accept: answerOf(choice, 'accept').decide,
-    quorum: answerOf(choice, 'quorum').decide,
-    propose: answerOf(choice, 'propose').decide,
+    prepare: answerOf(design, 'prepare').decide,
+    accept: answerOf(design, 'accept').decide,
+    quorum: answerOf(design, 'quorum').decide,
+    propose: answerOf(design, 'propose').decide,
   };
 }
 
-export function formatDesign(choice: Design): string {
-  return DESIGN_QUESTIONS.map(({ decision }) => choice[decision]).join(',');
+export function formatDesign(design: Design): string {
+  return DESIGN_QUESTIONS.map(({ decision }) => design[decision]).join(',');
 }
 
 /** Parses the output of `formatDesign`. Returns null if the text names no protocol. */
 export function parseDesign(text: string): Design | null {
-  return ALL_DESIGNS.find((choice) => formatDesign(choice) === text) ?? null;
+  return ALL_DESIGNS.find((design) => formatDesign(design) === text) ?? null;
 }

@@ -1,4 +1,4 @@
-/** Compares two playbacks of one schedule, to find where a changed protocol stops a failure. */
+/** Compares two runs of one schedule, to find where a changed protocol stops a failure. */
 import { completesQuorum, type Playback, type PlaybackEvent } from './playback.ts';
 
 /** The first event that goes differently under the changed protocol. */
@@ -8,12 +8,12 @@ export interface Divergence {
   readonly oldBehaviourText: string;
 }
 
-/** Returns the turning point of `replay`, or null if `replay` also fails. */
+/** Returns where `replay` first differs from `original`, or null if `replay` also fails. */
 export function findDivergence(original: Playback, replay: Playback): Divergence | null {
   if (replay.ending !== 'agreed') return null;
   for (const event of replay.events) {
-    const before = describeDifference(original, replay, event);
-    if (before !== null) return { event, oldBehaviourText: before };
+    const oldBehaviourText = describeDifference(original, replay, event);
+    if (oldBehaviourText !== null) return { event, oldBehaviourText };
   }
   return null;
 }
@@ -44,9 +44,9 @@ function describeDifference(
   if (kind === 'propose' && oldValue !== event.stateAfter.rounds[round]?.value) {
     return `Before, ${server} proposed “${oldValue}” here.`;
   }
-  const wasDeciding = completesQuorum(original.model, old);
-  if (wasDeciding === completesQuorum(replay.model, event)) return null;
-  return wasDeciding
+  const didCompleteQuorum = completesQuorum(original.model, old);
+  if (didCompleteQuorum === completesQuorum(replay.model, event)) return null;
+  return didCompleteQuorum
     ? `Before, “${oldValue}” already had enough votes at this point.`
     : 'Before, this was too few votes.';
 }

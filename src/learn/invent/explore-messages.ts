@@ -1,10 +1,12 @@
 /**
- * Runs a user's protocol in the explorer, on the real server code. Its steps are single messages,
- * so it also finds failures that need a duplicate, or a prepare that reaches only some servers.
+ * Runs a user's protocol on the real server code in the *explorer*, a model checker whose steps are
+ * single messages. So it also finds failures that need a duplicate message, or a prepare that
+ * reaches only some servers.
  */
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { InstanceMessage } from '../../messages.ts';
+import { INVARIANT } from '../checker/invariants/numbers.ts';
 import { CORRECT_RULES, type Rules } from '../simulation/broken/roles.ts';
 import { type Exploration, Explorer } from '../simulation/explorer/explorer.ts';
 import { messageText } from '../simulation/explorer/format.ts';
@@ -13,27 +15,35 @@ import { type Protocol, SERVERS } from './checker.ts';
 import { memoryToSave, rolesOf } from './roles.ts';
 import { MAX_STATES } from './scenarios.ts';
 
-const PROPOSERS = 2;
-const AGREEMENT = 1;
+const PROPOSER_COUNT = 2;
+/**
+ * The explorer's text for a step with a crash has one line for the event, one for each effect that
+ * took place, and one for the crash.
+ */
+const LINES_BESIDES_EFFECTS = 2;
 
 /**
- * Explores two rounds with three servers, whose quorums must be majorities. The explorer's disks
- * hold only the standard fields, so it tries a crash only if those contain the whole memory.
+ * Explores two rounds with three servers, whose quorums must be majorities. The simulated disks
+ * store only the promised id and the accepted proposal, so crashes are explored only if the user's
+ * acceptor has no other state.
  */
 export function exploreMessages(protocol: Protocol): Exploration & { hasCrashes: boolean } {
   const rules = rulesOf(protocol);
   const instances: ReturnType<Rules['createInstance']>[] = [];
-  const withoutCrashes = explore(0, {
+  const recordingRules: Rules = {
     ...rules,
     createInstance: (...args) => {
       const instance = rules.createInstance(...args);
       instances.push(instance);
       return instance;
     },
-  });
-  const needsMore = instances.some(({ acceptor }) => memoryToSave(acceptor.state, SERVERS));
-  if (needsMore || !withoutCrashes.isComplete) return { ...withoutCrashes, hasCrashes: false };
-  return { ...explore(1, rules), hasCrashes: true };
+  };
+  const withoutCrashes = explore(recordingRules, { crashes: 0 });
+  const hasExtraFields = instances.some(
+    ({ acceptor }) => memoryToSave(acceptor.state, SERVERS) !== undefined,
+  );
+  if (hasExtraFields || !withoutCrashes.isComplete) return { ...withoutCrashes, hasCrashes: false };
+  return { ...explore(rules, { crashes: 1 }), hasCrashes: true };
 }
 
 function rulesOf(protocol: Protocol): Rules {
@@ -43,14 +53,14 @@ function rulesOf(protocol: Protocol): Rules {
   };
 }
 
-function explore(crashes: number, rules: Rules): Exploration {
+function explore(rules: Rules, { crashes }: { crashes: number }): Exploration {
   const exploration = new Explorer({
     servers: SERVERS.length,
-    proposers: PROPOSERS,
+    proposers: PROPOSER_COUNT,
     proposals: 1,
     crashes,
     maxStates: MAX_STATES,
-    invariants: [AGREEMENT],
+    invariants: [INVARIANT.agreement],
     rules,
   }).explore();
   let step = exploration.next();
@@ -58,15 +68,16 @@ function explore(crashes: number, rules: Rules): Exploration {
   return step.value;
 }
 
-/** Calls the protocol as the explorer's schedule does. Yields after each step. */
+/** Replays a schedule that the explorer has found. Yields after each step. */
 export function* replayMessages(
   protocol: Protocol,
   schedule: readonly (readonly string[])[],
 ): Generator<void> {
   const servers = new Map(
     SERVERS.map((uid, index) => {
-      const rounds = index < PROPOSERS ? 1 : 0;
-      const server = new ExploredServer(uid, SERVERS, rulesOf(protocol), rounds, false);
+      const rounds = index < PROPOSER_COUNT ? 1 : 0;
+      const prunes = false; // the replay must not skip any step
+      const server = new ExploredServer(uid, SERVERS, rulesOf(protocol), rounds, prunes);
       return [uid, { server, state: server.initialState() }];
     }),
   );
@@ -84,7 +95,9 @@ export function* replayMessages(
     else if (event.endsWith('starts a round')) turn = server.startRound(state);
 
     const crashes = lines.at(-1)?.endsWith('crashes and restarts') === true;
-    const effects = crashes ? turn.effects.slice(0, lines.length - 2) : turn.effects;
+    const effects = crashes
+      ? turn.effects.slice(0, lines.length - LINES_BESIDES_EFFECTS)
+      : turn.effects;
     let { disk } = state;
     for (const effect of effects) {
       if (effect.kind === 'save') {

@@ -3,11 +3,13 @@
  * server attempts, and which servers refuse it.
  */
 import type { ProposalId, Uid } from '../../composable-paxos.ts';
-import type { Memory } from './checker.ts';
+import type { AcceptorMemory } from './checker.ts';
 import type { Counterexample } from './trials.ts';
 
 export interface FinalAttempt {
+  /** The server that has crashed. */
   readonly down: Uid;
+  /** The surviving servers. */
   readonly up: readonly Uid[];
   /** The proposal id of the attempt, which is higher than all earlier ones. */
   readonly id: ProposalId;
@@ -17,23 +19,36 @@ export interface FinalAttempt {
   readonly acceptedBy: readonly Uid[];
 }
 
-export function simulateFinalAttempt({ world, schedule }: Counterexample, down: Uid): FinalAttempt {
-  const up = world.servers.filter((uid) => uid !== down);
-  const state = schedule.at(-1)?.state ?? world.initialState;
-  const extendedWorld = world.withExtraRound(up[0] as Uid);
+/** Simulates one more round after a counterexample's schedule, without `crashedServer`. */
+export function simulateFinalAttempt(
+  { world: model, schedule }: Counterexample,
+  crashedServer: Uid,
+): FinalAttempt {
+  const survivors = model.servers.filter((uid) => uid !== crashedServer);
+  const state = schedule.at(-1)?.state ?? model.initialState;
+  const extendedModel = model.withExtraRound(survivors[0] as Uid);
   const round = state.rounds.length;
-  const id = extendedWorld.idOfRound(round);
-  const promisedBy = up.filter((uid) => {
-    return world.protocol.prepare(state.memories[uid] as Memory, id.number) !== null;
+  const id = extendedModel.idOfRound(round);
+  const promisedBy = survivors.filter((uid) => {
+    return model.protocol.prepare(state.memories[uid] as AcceptorMemory, id.number) !== null;
   });
-  const withoutProposal = { down, up, id, promisedBy, value: null, acceptedBy: [] };
-  if (promisedBy.length < world.prepareQuorum) return withoutProposal;
+  const withoutProposal = {
+    down: crashedServer,
+    up: survivors,
+    id,
+    promisedBy,
+    value: null,
+    acceptedBy: [],
+  };
+  if (promisedBy.length < model.prepareQuorum) return withoutProposal;
+  // The extra round starts as null, which means that it has not begun.
   const beforePrepare = { ...state, rounds: [...state.rounds, null] };
-  const asked = promisedBy.slice(0, world.prepareQuorum);
-  const afterPrepare = extendedWorld.applyStep(beforePrepare, { round, asked });
+  const asked = promisedBy.slice(0, model.prepareQuorum);
+  const afterPrepare = extendedModel.applyStep(beforePrepare, { round, asked });
   if (afterPrepare === null) return withoutProposal;
-  const acceptedBy = up.filter(
-    (acceptor) => extendedWorld.applyStep(afterPrepare, { round, acceptor }) !== null,
+  const acceptedBy = survivors.filter(
+    // `applyStep` returns null if the server refuses.
+    (acceptor) => extendedModel.applyStep(afterPrepare, { round, acceptor }) !== null,
   );
   return { ...withoutProposal, value: afterPrepare.rounds[round]?.value ?? null, acceptedBy };
 }

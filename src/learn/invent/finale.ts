@@ -1,39 +1,49 @@
-/** The end of "Invent it": Paxos survives every failure of the tour, and its rules are listed. */
+/**
+ * The last screens of the tutorial "Invent it". Its guided tour has shown the reader schedules that
+ * break simpler protocols. These screens replay each schedule under Paxos, and list the rules of
+ * Paxos.
+ */
 import { ALL_DESIGNS } from './designs.ts';
 import { FULL_DETAIL } from './narration.ts';
 import { type Playback, play } from './playback.ts';
 import { illustratedScreen, playbackScreens, type Screen } from './screens.ts';
 import { CHAPTERS, type FailingSchedule, rulesAfterChapters } from './tour-chapters.ts';
 
-/** A schedule of the tour, played under the protocol that it broke and under the final one. */
+/** A failing schedule, played under the protocol that it broke and under Paxos. */
 export interface ScheduleComparison {
   readonly name: string;
   readonly underBrokenProtocol: Playback;
   readonly underPaxos: Playback;
 }
 
-/** Plays every schedule of the tour again, including those that follow wrong answers. */
+/**
+ * Plays every failing schedule of the tour again, including those that are shown only when the
+ * reader answers a chapter's question wrongly.
+ */
 export function compareAllSchedules(): ScheduleComparison[] {
   const finalProtocol = rulesAfterChapters(CHAPTERS.length).protocol;
-  const rematches = new Map<FailingSchedule, ScheduleComparison>();
+  const comparisons = new Map<FailingSchedule, ScheduleComparison>();
   for (const [index, chapter] of CHAPTERS.entries()) {
-    for (const { failure, rules } of [{ ...chapter, rules: {} }, ...chapter.answers]) {
-      if (failure === undefined || rematches.has(failure)) continue;
-      const before = play({ ...rulesAfterChapters(index).protocol, ...rules }, failure);
-      rematches.set(failure, {
+    // The chapter's own schedule fails with no change to the rules. An answer's schedule fails with
+    // that answer's rules.
+    const cases = [{ failure: chapter.failure, rules: {} }, ...chapter.answers];
+    for (const { failure, rules } of cases) {
+      if (failure === undefined || comparisons.has(failure)) continue;
+      const brokenProtocol = { ...rulesAfterChapters(index).protocol, ...rules };
+      comparisons.set(failure, {
         name: failure.name,
-        underBrokenProtocol: before,
+        underBrokenProtocol: play(brokenProtocol, failure),
         underPaxos: play(finalProtocol, failure),
       });
     }
   }
-  return [...rematches.values()];
+  return [...comparisons.values()];
 }
 
-export function paxosReplayScreens({ name, underPaxos: now }: ScheduleComparison): Screen[] {
+export function paxosReplayScreens({ name, underPaxos }: ScheduleComparison): Screen[] {
   const opening = 'This schedule broke an earlier protocol. Now the servers follow all your rules.';
-  const captions = { title: name, opening, takeaway: '', next: 'Back to all schedules' };
-  return playbackScreens(now, FULL_DETAIL, captions);
+  const captions = { title: name, opening, takeaway: '', nextLabel: 'Back to all schedules' };
+  return playbackScreens(underPaxos, FULL_DETAIL, captions);
 }
 
 export const FINALE_SCREENS: readonly Screen[] = [
@@ -45,22 +55,23 @@ export const FINALE_SCREENS: readonly Screen[] = [
       'A model checker also finds no failure in any order of events, with three servers and up ' +
       'to four attempts.',
     takeaway: `Of the ${ALL_DESIGNS.length} ways to vote, only this one passes.`,
-    next: 'See what you built',
+    nextLabel: 'See what you built',
   }),
   illustratedScreen('solved', {
     title: 'You have invented Paxos',
     tone: 'good',
     narration: 'These rules choose one value. The lessons show them on real servers.',
-    next: 'Start the lessons',
+    nextLabel: 'Start the lessons',
   }),
 ];
 
-/** A rule of Paxos, and the section of the book that shows the line that implements it. */
+/** A rule of Paxos, and the section of the documentation that shows its implementation. */
 export interface PaxosRule {
   readonly name: string;
   readonly explanation: string;
-  /** The file and anchor of the line, and the heading above it. */
+  /** The section's file and anchor. */
   readonly section: string;
+  /** The section's title. */
   readonly heading: string;
 }
 

@@ -1,4 +1,7 @@
-/** Divides a playback into button presses, each of which delivers at most one message. */
+/**
+ * Splits the playback of a Paxos run into *frames*. The page of "Invent it" shows one frame per
+ * click on its main button, and each click delivers at most one message.
+ */
 import type { Scene } from '../playground/scene.ts';
 import type { ClusterModel } from './checker.ts';
 import { type DetailLevel, describeEvent, FULL_DETAIL, labelEvent } from './narration.ts';
@@ -6,56 +9,56 @@ import { type Playback, type PlaybackEvent, play, scheduleOf } from './playback.
 import { buildPlaybackScene, isDelivery } from './scenes.ts';
 import type { Counterexample } from './trials.ts';
 
-/** What the page shows between two button presses. */
+/** What the page shows between two clicks. */
 export interface Frame {
+  /** The picture of the servers and their messages. */
   readonly scene: Scene;
-  /** The events of the last press. Empty at the beginning. */
+  /** The events of the last click. Empty at the beginning. */
   readonly events: readonly PlaybackEvent[];
-  /** A description of those events. */
+  /** The narration of those events. */
   readonly told: string;
-  /** The label of the next press, or null at the end of the schedule. */
+  /** The button's label for the next click, or null at the end of the schedule. */
   readonly next: string | null;
   /** The number of completed steps of the schedule. */
   readonly steps: number;
 }
 
-/** Returns the moments of a counterexample that the checker has found. */
-export function counterexampleFrames(fault: Counterexample): readonly Frame[] {
-  return playbackFrames(play(fault.world.protocol, scheduleOf(fault)), FULL_DETAIL);
+/** Returns the frames of a counterexample that the model checker has found. */
+export function counterexampleFrames(counterexample: Counterexample): readonly Frame[] {
+  const { world: model } = counterexample;
+  return playbackFrames(play(model.protocol, scheduleOf(counterexample)), FULL_DETAIL);
 }
 
-/** Returns the moment before the first press, and the moment after each press. */
+/** Returns the frame before the first click, and the frame after each click. */
 export function playbackFrames(playback: Playback, detail: DetailLevel): readonly Frame[] {
-  const { model: world, events } = playback;
+  const { model, events } = playback;
   const shown = events.filter(({ kind }) => detail.showsPrepare || kind !== 'prepare');
-  const presses = groupIntoPresses(world, shown);
-  return [[], ...presses].map((press, index): Frame => {
-    const last = press.at(-1);
+  const eventGroups = groupByClick(model, shown);
+  return [[], ...eventGroups].map((group, index): Frame => {
+    const last = group.at(-1);
     const past = last === undefined ? [] : events.slice(0, events.indexOf(last) + 1);
-    const next = presses[index]?.[0] ?? null;
-    const sentences = press.map((event) => describeEvent(world, event, detail));
+    const nextEvent = eventGroups[index]?.[0] ?? null;
+    const stepsUpToLastEvent = last === undefined ? 0 : last.stepIndex + 1;
+    const sentences = group.map((event) => describeEvent(model, event, detail));
     return {
-      scene: buildPlaybackScene(playback, detail, past, next),
-      events: press,
+      scene: buildPlaybackScene(playback, detail, past, nextEvent),
+      events: group,
       told: sentences.filter((sentence) => sentence !== '').join(' '),
-      next: next === null ? null : labelEvent(playback, next),
-      steps: next?.stepIndex ?? (last?.stepIndex ?? -1) + 1,
+      next: nextEvent === null ? null : labelEvent(playback, nextEvent),
+      steps: nextEvent?.stepIndex ?? stepsUpToLastEvent,
     };
   });
 }
 
-/** Groups the events, so that what a proposer does on its own needs no extra press. */
-function groupIntoPresses(
-  world: ClusterModel,
-  events: readonly PlaybackEvent[],
-): PlaybackEvent[][] {
-  const presses: PlaybackEvent[][] = [];
+/** Groups the events, so that what a proposer does on its own needs no extra click. */
+function groupByClick(model: ClusterModel, events: readonly PlaybackEvent[]): PlaybackEvent[][] {
+  const eventGroups: PlaybackEvent[][] = [];
   for (const [index, event] of events.entries()) {
     const previous = events[index - 1];
     const isSameRound = previous?.round === event.round;
     const isStarting = previous?.kind === 'prepare' || previous?.kind === 'propose';
-    if (isSameRound && isStarting && !isDelivery(world, event)) presses.at(-1)?.push(event);
-    else presses.push([event]);
+    if (isSameRound && isStarting && !isDelivery(model, event)) eventGroups.at(-1)?.push(event);
+    else eventGroups.push([event]);
   }
-  return presses;
+  return eventGroups;
 }

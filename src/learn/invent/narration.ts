@@ -1,17 +1,23 @@
-/** Describes the events of a playback in words, using only terms that the reader has met. */
+/**
+ * Narrates a Paxos run for the tutorial "Invent it", one event at a time, using only terms that the
+ * reader has met. In the tutorial's example, the value to agree on is the customer who gets the
+ * last seat.
+ */
 import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/line-content.ts';
 import {
   type Accepted,
+  type AcceptorMemory,
   type ClusterModel,
-  type Memory,
   type Round,
   VALUE_BY_PROPOSER,
 } from './checker.ts';
 import { completesQuorum, type Playback, type PlaybackEvent } from './playback.ts';
 import { formatNameList } from './transcript.ts';
 
-/** The parts of the protocol that the page shows. The tour hides each one until it is needed. */
+/**
+ * The parts of the protocol that the page shows. The tutorial hides each part until it is needed.
+ */
 export interface DetailLevel {
   readonly showsPrepare: boolean;
   readonly showsIds: boolean;
@@ -21,43 +27,47 @@ export interface DetailLevel {
 
 export const FULL_DETAIL: DetailLevel = { showsPrepare: true, showsIds: true, showsPromises: true };
 
-/** Returns the proposal id that a server's memory stores as `number`. */
-export function idOfNumber(world: ClusterModel, number: number) {
-  return world.idOfRound(number - world.idOfRound(0).number);
+/** Returns the full proposal id for a proposal number that an acceptor has stored. */
+export function idOfNumber(model: ClusterModel, number: number) {
+  const roundIndex = number - model.firstId;
+  return model.idOfRound(roundIndex);
 }
 
 /** Returns the label of the button that plays this event. */
-export function labelEvent({ model: world, schedule }: Playback, event: PlaybackEvent): string {
-  const { kind, round, server, stateAfter: after } = event;
-  const proposer = world.idOfRound(round).uid;
-  const value = `“${after.rounds[round]?.value}”`;
+export function labelEvent({ model, schedule }: Playback, event: PlaybackEvent): string {
+  const { kind, round, server, stateAfter } = event;
+  const proposer = model.idOfRound(round).uid;
+  const value = `“${stateAfter.rounds[round]?.value}”`;
   if (kind === 'crash') return `${server} goes down`;
   if (kind === 'accept') {
-    const isOld = after.rounds.slice(round + 1).some((later) => later !== null);
+    const isLate = stateAfter.rounds.slice(round + 1).some((later) => later !== null);
     if (server === proposer) return `${server} votes on ${value}`;
-    return `Deliver ${isOld ? 'the late ' : ''}${value} to ${server}`;
+    return `Deliver ${isLate ? 'the late ' : ''}${value} to ${server}`;
   }
   if (kind === 'prepare' && server !== proposer) return `${proposer} asks ${server}`;
-  if (round === schedule.proposers.length) return `${proposer} tries to sell the seat`;
+  // If the scheduled rounds have chosen no value, one extra round tests whether progress is
+  // possible.
+  const isExtraRound = round === schedule.proposers.length;
+  if (isExtraRound) return `${proposer} tries to sell the seat`;
   return kind === 'propose' ? `${proposer} proposes ${value}` : `${proposer} starts`;
 }
 
 /** Describes an event in one or two sentences. Returns '' if there is nothing to tell. */
 export function describeEvent(
-  world: ClusterModel,
+  model: ClusterModel,
   event: PlaybackEvent,
   detail: DetailLevel,
 ): string {
   const { kind, server } = event;
   switch (kind) {
     case 'prepare':
-      return describePrepare(world, event, detail);
+      return describePrepare(model, event, detail);
     case 'propose':
-      return describeProposal(world, event, detail);
+      return describeProposal(model, event, detail);
     case 'accept':
-      return event.isRefused ? describeRefusal(world, event) : describeVote(world, event);
+      return event.isRefused ? describeRefusal(model, event) : describeVote(model, event);
     case 'blocked':
-      return describeBlocked(world, server, detail);
+      return describeBlocked(model, server, detail);
     case 'crash':
       return event.stateBefore.rounds.every((round) => round === null)
         ? `${server} goes down.`
@@ -65,75 +75,75 @@ export function describeEvent(
   }
 }
 
-function describeBlocked(world: ClusterModel, server: Uid, detail: DetailLevel): string {
+function describeBlocked(model: ClusterModel, server: Uid, detail: DetailLevel): string {
   const reply = detail.showsPrepare && !detail.showsPromises ? 'an answer' : 'a yes';
-  return `${server} needs ${reply} from ${world.acceptQuorum} servers, and cannot get that many.`;
+  return `${server} needs ${reply} from ${model.acceptQuorum} servers, and cannot get that many.`;
 }
 
-function describePrepare(world: ClusterModel, event: PlaybackEvent, detail: DetailLevel): string {
+function describePrepare(model: ClusterModel, event: PlaybackEvent, detail: DetailLevel): string {
   const { showsIds, showsPromises } = detail;
-  const { round, server, isRefused, stateBefore: before } = event;
-  const { promised, accepted } = before.memories[server] as Memory;
-  const id = world.idOfRound(round);
+  const { round, server, isRefused, stateBefore } = event;
+  const { promised, accepted } = stateBefore.memories[server] as AcceptorMemory;
+  const id = model.idOfRound(round);
   const isProposer = server === id.uid;
   if (isRefused) {
-    const earlier = idOfNumber(world, promised);
-    const asker = showsIds ? formatId(earlier) : earlier.uid;
-    const reason = `it has already ${showsPromises ? 'said yes to' : 'answered'} ${asker}`;
+    const earlier = idOfNumber(model, promised);
+    const promisedTo = showsIds ? formatId(earlier) : earlier.uid;
+    const reason = `it has already ${showsPromises ? 'said yes to' : 'answered'} ${promisedTo}`;
     const refusal = showsPromises ? 'says no' : 'refuses to answer';
     return `${server} ${isProposer ? 'cannot count itself' : refusal}: ${reason}.`;
   }
-  const report = accepted === null ? 'nothing' : formatAccepted(world, accepted, showsIds);
+  const report = accepted === null ? 'nothing' : formatAccepted(model, accepted, showsIds);
   if (isProposer) return accepted === null ? '' : `${server} itself has accepted ${report}.`;
   if (!showsPromises) return `${server} answers that it has accepted ${report}.`;
   return `${server} says yes to ${formatId(id)}, and has accepted ${report}.`;
 }
 
-function formatAccepted(world: ClusterModel, { id, value }: Accepted, showsIds: boolean): string {
-  return showsIds ? `“${value}” under ${formatId(idOfNumber(world, id))}` : `“${value}”`;
+function formatAccepted(model: ClusterModel, { id, value }: Accepted, showsIds: boolean): string {
+  return showsIds ? `“${value}” under ${formatId(idOfNumber(model, id))}` : `“${value}”`;
 }
 
 function describeProposal(
-  world: ClusterModel,
+  model: ClusterModel,
   event: PlaybackEvent,
   { showsIds }: DetailLevel,
 ): string {
-  const { round, server, stateAfter: after } = event;
-  const { value } = after.rounds[round] as Round;
-  const id = showsIds ? ` under ${formatId(world.idOfRound(round))}` : '';
+  const { round, server, stateAfter } = event;
+  const { value } = stateAfter.rounds[round] as Round;
+  const id = showsIds ? ` under ${formatId(model.idOfRound(round))}` : '';
   const ownValue = VALUE_BY_PROPOSER[server];
   const change = value === ownValue ? '' : `, instead of “${ownValue}”`;
   return `${server} proposes “${value}”${id}${change}.`;
 }
 
-function describeVote(world: ClusterModel, event: PlaybackEvent): string {
-  const { round, server, stateBefore: before, stateAfter: after } = event;
-  const { value, acceptedBy } = after.rounds[round] as Round;
-  const previous = before.memories[server]?.accepted?.value ?? value;
+function describeVote(model: ClusterModel, event: PlaybackEvent): string {
+  const { round, server, stateBefore, stateAfter } = event;
+  const { value, acceptedBy } = stateAfter.rounds[round] as Round;
+  const previous = stateBefore.memories[server]?.accepted?.value ?? value;
   const dropped = previous === value ? '' : ` and drops “${previous}”`;
   const vote = `${server} accepts “${value}”${dropped}`;
-  if (acceptedBy.length > world.acceptQuorum) return `${vote}.`;
-  if (!completesQuorum(world, event)) {
-    return `${vote}: ${acceptedBy.length} of the ${world.acceptQuorum} votes needed.`;
+  if (acceptedBy.length > model.acceptQuorum) return `${vote}.`;
+  if (!completesQuorum(model, event)) {
+    return `${vote}: ${acceptedBy.length} of the ${model.acceptQuorum} votes needed.`;
   }
-  const chosenBefore = world.chosenValues(before);
+  const chosenBefore = model.chosenValues(stateBefore);
   const repeat = chosenBefore.includes(value) ? ' again' : ' too';
   const chosen = chosenBefore.length === 0 ? 'chosen' : `chosen${repeat}`;
   return `${vote}. Now “${value}” is ${chosen}, by ${formatNameList(acceptedBy)}.`;
 }
 
 function describeRefusal(
-  world: ClusterModel,
-  { round, server, stateBefore: before }: PlaybackEvent,
+  model: ClusterModel,
+  { round, server, stateBefore }: PlaybackEvent,
 ): string {
-  const memory = before.memories[server] as Memory;
-  const { value } = before.rounds[round] as Round;
-  const id = world.idOfRound(round);
+  const memory = stateBefore.memories[server] as AcceptorMemory;
+  const { value } = stateBefore.rounds[round] as Round;
+  const id = model.idOfRound(round);
   // The promise is the reason if the server would accept without it.
-  const isPromiseKept =
-    world.protocol.accept({ ...memory, promised: 0 }, id.number, value) !== null;
-  const promise = formatId(idOfNumber(world, memory.promised));
-  const reason = isPromiseKept
+  const isRefusedByPromise =
+    model.protocol.accept({ ...memory, promised: 0 }, id.number, value) !== null;
+  const promise = formatId(idOfNumber(model, memory.promised));
+  const reason = isRefusedByPromise
     ? `it has promised ${promise}, and ${formatId(id)} is older`
     : `it keeps “${memory.accepted?.value}”`;
   const verb = server === id.uid ? 'cannot vote for' : 'refuses';

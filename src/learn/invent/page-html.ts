@@ -1,4 +1,9 @@
-/** The HTML containers of "Invent it", which the script fills, and their CSS. */
+/**
+ * The HTML containers of the tutorial "Invent it", which the script fills, and their CSS.
+ *
+ * The colours come from `diagram/palette.ts`: `--ink` is for text, `--quiet` for muted text,
+ * `--guide` for borders, and `--trouble` for errors.
+ */
 import { pxToRem } from '../playground/px-to-rem.ts';
 
 export const INVENT_CONTAINERS = [
@@ -23,11 +28,11 @@ const LAYOUT_STYLE = `
   justify-content: space-between; border-bottom: 1px solid var(--guide); }
 #invent-top h1 { font-size: 16px; }
 #invent-top .buttons, #invent-steps button { flex-wrap: nowrap; white-space: nowrap; }
-.fixes { display: flex; gap: 0 12px; align-items: center; color: var(--label); }
-.fixes span { display: flex; gap: 4px; }
-.fixes i { width: 36px; height: 8px; border-radius: 4px; background: var(--guide); }
-.fixes .done { background: var(--good); }
-.fixes small { font-size: 13px; white-space: nowrap; }
+.tour-progress { display: flex; gap: 0 12px; align-items: center; color: var(--label); }
+.tour-progress span { display: flex; gap: 4px; }
+.tour-progress i { width: 36px; height: 8px; border-radius: 4px; background: var(--guide); }
+.tour-progress .done { background: var(--good); }
+.tour-progress small { font-size: 13px; white-space: nowrap; }
 #invent-side { grid-area: 2 / 1; overflow: auto; border-right: 1px solid var(--guide);
   outline-offset: -3px; }
 #invent-verdict { display: flex; flex-direction: column; align-items: flex-start; font-size: 17px;
@@ -38,9 +43,9 @@ const LAYOUT_STYLE = `
 #invent .bad { color: var(--trouble); }
 #invent .good { color: var(--good); }
 #invent-verdict code { white-space: nowrap; }
-#invent-verdict .why { font-weight: bold; }
+#invent-verdict .takeaway { font-weight: bold; }
 #invent-verdict .note { font-size: 14px; color: var(--label); }
-#invent-verdict .said { font-size: 14px; padding: 8px 12px; border-radius: 9px;
+#invent-verdict .invent-notice { font-size: 14px; padding: 8px 12px; border-radius: 9px;
   background: var(--panel); }
 #invent-verdict .result { order: 1; align-self: center; width: 250px; margin-top: 20px; }
 .options { display: grid; gap: 10px; width: 100%; }
@@ -61,29 +66,33 @@ const LAYOUT_STYLE = `
 #invent-steps [aria-disabled] { opacity: 0.7; cursor: progress; }
 `;
 
+/** Styles the panel in which the reader can change the answer to each design question. */
 const PANEL_STYLE = `
 #invent-questions { padding: 0 26px 16px; font-size: 14px; }
 #invent-questions h2 { font-size: 18px; color: var(--ink); margin: 0; }
-.ask { margin: 6px -10px 0; padding: 6px 10px 10px; border-radius: 12px; }
-.ask p { font-weight: bold; margin: 0 0 4px; }
+.design-question { margin: 6px -10px 0; padding: 6px 10px 10px; border-radius: 12px; }
+.design-question p { font-weight: bold; margin: 0 0 4px; }
 .answers { display: grid; gap: 4px; }
 .answers.brief { grid-template-columns: repeat(3, auto); }
 #invent #invent-questions .answers button { text-align: left; padding: 5px 10px; }
 #invent #invent-questions [aria-pressed=true] { border-color: var(--strong);
   box-shadow: inset 0 0 0 1px var(--strong); background: var(--panel); }
-.ask.blamed { background: color-mix(in srgb, var(--trouble) 9%, var(--background)); }
-#invent #invent-questions .blamed [aria-pressed=true] { border-color: var(--trouble);
+.design-question.at-fault { background: color-mix(in srgb, var(--trouble) 9%, var(--background)); }
+#invent #invent-questions .at-fault [aria-pressed=true] { border-color: var(--trouble);
   color: var(--trouble); box-shadow: inset 0 0 0 1px var(--trouble); }
-.trying { position: absolute; inset: 0; display: grid; place-content: center; gap: 6px; margin: 0;
-  padding: 0; list-style: none; color: var(--label); }
+.checker-progress { position: absolute; inset: 0; display: grid; place-content: center; gap: 6px;
+  margin: 0; padding: 0; list-style: none; color: var(--label); }
 `;
 
-/** Marks the endings, so that failure and success differ in shape and colour, not only in text. */
+/**
+ * Styles the picture of the cluster. It marks how a run has ended (agreed, conflict or stuck), so
+ * that failure and success differ in shape and colour, not only in text.
+ */
 const STAGE_STYLE = `
 #invent .instance i { font-size: 0; }
 #invent .small .instance { display: flex; gap: 5px; }
 #invent .instance i::before { content: 'accepted'; font-size: 11px; }
-#invent .server.turning { border-color: var(--good); box-shadow: 0 0 0 4px var(--good),
+#invent .server.diverging { border-color: var(--good); box-shadow: 0 0 0 4px var(--good),
   0 0 0 12px color-mix(in srgb, var(--good) 22%, transparent); }
 #invent-stage[data-ending=agreed] { --ending: var(--good); }
 #invent-stage:is([data-ending=conflict], [data-ending=stuck]) { --ending: var(--trouble); }
@@ -103,6 +112,10 @@ const STAGE_STYLE = `
 #invent .chosen-strip li > i { display: none; }
 `;
 
+/**
+ * Styles the SVG drawings of the customers and the seat. Their sizes use an upper-case `PX`, which
+ * `pxToRem` leaves unconverted.
+ */
 const DRAWING_STYLE = `
 .drawing { stroke-linecap: round; stroke-linejoin: round; }
 .drawing.whole { position: absolute; inset: 4%; width: 92%; height: 92%; max-height: 620px;
@@ -124,17 +137,18 @@ const DRAWING_STYLE = `
 .drawing .network { fill: none; stroke: var(--quiet); stroke-width: 1.5PX; stroke-dasharray: 3 5; }
 `;
 
+/** Styles the last two screens: the grid of before-and-after results, and the rules of Paxos. */
 const FINALE_STYLE = `
-.rematches { position: absolute; inset: 0; display: grid; gap: 12px; padding: 24px;
+.comparisons { position: absolute; inset: 0; display: grid; gap: 12px; padding: 24px;
   grid-template: repeat(4, minmax(0, 1fr)) / repeat(2, minmax(0, 330px)); justify-content: center; }
-.rematches button { display: grid; grid-template: auto minmax(0, 1fr) / 2fr 3fr; min-height: 0; }
-.rematches b { grid-column: 1 / -1; overflow: hidden; text-overflow: ellipsis;
+.comparisons button { display: grid; grid-template: auto minmax(0, 1fr) / 2fr 3fr; min-height: 0; }
+.comparisons b { grid-column: 1 / -1; overflow: hidden; text-overflow: ellipsis;
   white-space: nowrap; }
-.rematches span { display: flex; flex-direction: column-reverse; align-items: center; height: 100%;
-  min-width: 0; }
-.rematches small { font-size: 11px; line-height: 1.2; color: var(--label); }
-.rematches svg { flex: 1; min-height: 0; width: 100%; }
-.rematches .before svg { padding-top: 14%; }
+.comparisons span { display: flex; flex-direction: column-reverse; align-items: center;
+  height: 100%; min-width: 0; }
+.comparisons small { font-size: 11px; line-height: 1.2; color: var(--label); }
+.comparisons svg { flex: 1; min-height: 0; width: 100%; }
+.comparisons .before svg { padding-top: 14%; }
 .paxos { position: absolute; inset: 0; display: grid; place-content: safe center; font-size: 17px;
   padding: 12px 24px; overflow: auto; outline-offset: -3px; }
 .paxos .result { display: block; width: 190px; margin: 0 auto; }
@@ -167,10 +181,10 @@ const RESPONSIVE_STYLE = `
     clip-path: inset(50%); }
   #invent-top .buttons { margin-left: auto; }
   #invent #invent-top button { padding: 5px 8px; }
-  .fixes { flex-direction: column; align-items: flex-start; }
-  .fixes span { gap: 3px; margin-top: 4px; }
-  .fixes i { width: 16px; height: 6px; }
-  .fixes small { font-size: 12px; }
+  .tour-progress { flex-direction: column; align-items: flex-start; }
+  .tour-progress span { gap: 3px; margin-top: 4px; }
+  .tour-progress i { width: 16px; height: 6px; }
+  .tour-progress small { font-size: 12px; }
   [data-key=invent-theme], #invent-steps .steps { display: none; }
   #invent-verdict { display: flow-root; padding: 12px 16px 4px; font-size: 15px; line-height: 1.4; }
   #invent-verdict h3 { font-size: 19px; margin-bottom: 8px; }
@@ -185,8 +199,8 @@ const RESPONSIVE_STYLE = `
   #invent #invent-steps button { padding: 9px; }
   #invent #invent-steps .main { flex: 1; min-width: 0; padding: 4px; min-height: 46px;
     font-size: 15px; line-height: 1.15; white-space: normal; }
-  .rematches { gap: 6px; padding: 8px; }
-  #invent #invent-stage .rematches button { padding: 3px 4px; font-size: 12px; }
+  .comparisons { gap: 6px; padding: 8px; }
+  #invent #invent-stage .comparisons button { padding: 3px 4px; font-size: 12px; }
   .paxos { padding: 0 16px; font-size: 14px; line-height: 1.35; }
   .paxos .result { width: 110px; }
   .paxos h2 { margin: 10px 0 4px; }
@@ -195,13 +209,13 @@ const RESPONSIVE_STYLE = `
 @media (max-width: 440px) {
   #invent-top:has(a) .buttons { gap: 3px; font-size: 13px; }
   #invent #invent-top:has(a) button { padding: 5px; font-size: inherit; }
-  #invent-top:has(a) .fixes i { width: 10px; }
+  #invent-top:has(a) .tour-progress i { width: 10px; }
 }
 @media (max-width: 380px) {
   #invent-top:has(a) h1 { position: absolute; clip-path: inset(50%); }
 }
 @media (max-width: 340px) {
-  #invent-top:has(a) .fixes { position: absolute; clip-path: inset(50%); }
+  #invent-top:has(a) .tour-progress { position: absolute; clip-path: inset(50%); }
 }
 @media (max-width: 760px) and (min-height: 501px), (max-width: 1100px) and (orientation: portrait) {
   #invent { grid-template: 48px minmax(0, 12fr) minmax(0, 8fr) 64px / minmax(0, 1fr); }
@@ -219,15 +233,15 @@ const RESPONSIVE_STYLE = `
   #invent-verdict h3 { font-size: 16px; }
   #invent-verdict .result { width: 72px; }
   #invent #invent-verdict .options button { gap: 8px; padding: 4px 8px; font-size: 13px; }
-  /* The cards need the room of the legend, which slides under the footer. */
+  /* The servers' cards need the legend's space, so the legend slides under the footer. */
   [data-picture=stage] #invent-stage { margin-bottom: -46px; }
   #invent .legend { display: none; }
   #invent-steps { position: relative; background: var(--background); }
   #invent .server:has(.notes) .votes, .paxos .result { display: none; }
-  .rematches b { white-space: normal; line-height: 1.2; }
-  .rematches { grid-template: repeat(2, minmax(0, 1fr)) / repeat(4, minmax(0, 1fr)); }
+  .comparisons b { white-space: normal; line-height: 1.2; }
+  .comparisons { grid-template: repeat(2, minmax(0, 1fr)) / repeat(4, minmax(0, 1fr)); }
 }
-/* Cards this low have no room for the votes. */
+/* In a window this short, the servers' cards have no space for the votes. */
 @media (max-height: 350px) and (orientation: landscape) {
   #invent .server .votes { display: none; }
 }

@@ -1,4 +1,9 @@
-/** The state of the panel with all four questions, in which the reader can try any protocol. */
+/**
+ * The state of the panel of the tutorial "Invent it". A protocol is defined by the answers to four
+ * design questions. The panel lets the reader change each answer, model-checks the result, and
+ * plays any counterexample. In the tutorial's example, the value to agree on is the customer who
+ * gets the last seat.
+ */
 import { type Blame, explainWrongAnswer, findBlame } from './blame.ts';
 import {
   buildProtocol,
@@ -24,16 +29,22 @@ import {
 } from './screens.ts';
 import { type Counterexample, TRIALS, type TrialOutcome } from './trials.ts';
 
-/** Checks a protocol, and reports each trial. Returns a function that cancels the check. */
+/**
+ * Starts the model checker's runs (trials), and reports the outcome of each. Returns a function
+ * that cancels them.
+ */
 export type StartTrials = (
-  choice: Design,
+  design: Design,
   onOutcome: (outcome: TrialOutcome) => void,
 ) => () => void;
+
+/** The keys of the four answers, and optionally a colon and the index of a screen. */
+const URL_POSITION = /^([^:]*)(?::(\d+))?$/;
 
 const CHECKING_SCREEN = illustratedScreen('checking', {
   title: 'Checking your rules …',
   narration: 'A model checker is trying every order of events.',
-  next: null,
+  nextLabel: null,
 });
 
 export class Panel implements Walkthrough {
@@ -41,9 +52,9 @@ export class Panel implements Walkthrough {
   /** The outcome of each finished trial, in order. */
   outcomes: readonly TrialOutcome[] = [];
   /** The screens that replay the previous protocol's failure under this protocol. */
-  #replay: readonly Screen[] = [];
-  /** The screens that follow the replay: this protocol's own failure, or the finale. */
-  #verdict: readonly Screen[] = [CHECKING_SCREEN];
+  #replayScreens: readonly Screen[] = [];
+  /** The screens that follow the replay: this protocol's own failure, or the tutorial's end. */
+  #resultScreens: readonly Screen[] = [CHECKING_SCREEN];
   /** The requested screen. It may lie beyond the last one until the check has finished. */
   #index = 0;
   #failure: { readonly playback: Playback; readonly blame: Blame } | null = null;
@@ -58,17 +69,17 @@ export class Panel implements Walkthrough {
   }
 
   /** Goes to a position such as `yes,always,one,own:2`. Returns false if it names no protocol. */
-  open(address: string): boolean {
-    const [, name = '', index = '0'] = /^([^:]*)(?::(\d+))?$/.exec(address) ?? [];
-    const choice = parseDesign(name);
-    if (choice === null) return false;
-    this.#replay = [];
-    this.#check(choice, Number(index));
+  open(urlPosition: string): boolean {
+    const [, name = '', index = '0'] = URL_POSITION.exec(urlPosition) ?? [];
+    const design = parseDesign(name);
+    if (design === null) return false;
+    this.#replayScreens = [];
+    this.#check(design, Number(index));
     return true;
   }
 
   get screens(): readonly Screen[] {
-    return [...this.#replay, ...this.#verdict];
+    return [...this.#replayScreens, ...this.#resultScreens];
   }
 
   get index(): number {
@@ -77,8 +88,8 @@ export class Panel implements Walkthrough {
 
   get urlPosition(): string {
     // A URL does not name the previous protocol, so it cannot point into the replay.
-    const isChecking = this.#verdict[0] === CHECKING_SCREEN;
-    const index = (isChecking ? this.#index : this.index) - this.#replay.length;
+    const isChecking = this.#resultScreens[0] === CHECKING_SCREEN;
+    const index = (isChecking ? this.#index : this.index) - this.#replayScreens.length;
     return `${formatDesign(this.design)}${index > 0 ? `:${index}` : ''}`;
   }
 
@@ -88,6 +99,7 @@ export class Panel implements Walkthrough {
 
   /** The decisions that caused the failure. Empty until the failure is on the screen. */
   get blamedDecisions(): readonly DesignDecision[] {
+    // The last two screens show the failure and the question about it.
     const isRevealed = this.index >= this.screens.length - 2;
     return isRevealed ? (this.#failure?.blame.decisions ?? []) : [];
   }
@@ -110,54 +122,57 @@ export class Panel implements Walkthrough {
   /** Changes one answer, and replays the failure of the previous protocol under the new one. */
   changeAnswer(decision: DesignDecision, key: string): void {
     if (this.design[decision] === key) return;
-    const choice = { ...this.design, [decision]: key };
+    const design = { ...this.design, [decision]: key };
     const original = this.#failure?.playback;
-    this.#replay = [];
+    this.#replayScreens = [];
     if (original !== undefined) {
-      const replay = play(buildProtocol(choice), original.schedule);
-      const next = replay.ending === 'agreed' ? 'Try to break it' : 'See why';
-      const captions = { opening: '', takeaway: '', next };
-      this.#replay = replayScreens(original, replay, FULL_DETAIL, captions);
+      const replay = play(buildProtocol(design), original.schedule);
+      const nextLabel = replay.ending === 'agreed' ? 'Try to break it' : 'See why';
+      const captions = { opening: '', takeaway: '', nextLabel };
+      this.#replayScreens = replayScreens(original, replay, FULL_DETAIL, captions);
     }
-    this.#check(choice, 0);
+    this.#check(design, 0);
   }
 
-  #check(choice: Design, index: number): void {
+  #check(design: Design, index: number): void {
     this.#cancelTrials();
-    this.design = choice;
+    this.design = design;
     this.outcomes = [];
     this.#index = index;
-    this.#verdict = [CHECKING_SCREEN];
+    this.#resultScreens = [CHECKING_SCREEN];
     this.#failure = null;
     let isInBackground = false;
-    this.#cancelTrials = this.#startTrials(choice, (outcome) => {
+    this.#cancelTrials = this.#startTrials(design, (outcome) => {
       this.outcomes = [...this.outcomes, outcome];
-      if (outcome.fault !== null) this.#showFault(outcome.fault);
-      else if (this.outcomes.length === TRIALS.length) this.#verdict = FINALE_SCREENS;
+      const { fault: counterexample } = outcome;
+      if (counterexample !== null) this.#showCounterexample(counterexample);
+      else if (this.outcomes.length === TRIALS.length) this.#resultScreens = FINALE_SCREENS;
       if (isInBackground) this.#onProgress();
     });
     isInBackground = true;
   }
 
-  #showFault(fault: Counterexample): void {
-    const { design: choice } = this;
-    const playback = play(fault.world.protocol, scheduleOf(fault));
-    const blame = findBlame(choice, fault);
+  #showCounterexample(counterexample: Counterexample): void {
+    const { design } = this;
+    const { world: model, down: crashedServer } = counterexample;
+    const playback = play(model.protocol, scheduleOf(counterexample));
+    const blame = findBlame(design, counterexample);
     this.#failure = { playback, blame };
-    const result = fault.down === null ? 'both get it' : 'one crash blocks the sale for ever';
+    const result =
+      crashedServer === null ? 'both customers get the seat' : 'one crash blocks the sale for ever';
     const preview = `Here is a shortest schedule in which ${result}.`;
     const screens = playbackScreens(playback, FULL_DETAIL, {
       title: 'These rules can fail',
       opening: `“plum” and “pear” want the last seat. ${preview}`,
-      takeaway: blame.decisions.map((decision) => explainWrongAnswer(choice, decision)).join(' '),
-      next: 'Change an answer',
+      takeaway: blame.decisions.map((decision) => explainWrongAnswer(design, decision)).join(' '),
+      nextLabel: 'Change an answer',
     });
     const { decision, text, answers } = DESIGN_QUESTIONS.find((question) => {
       return question.decision === blame.decisions[0];
     }) as DesignQuestion;
     const options = answers.map(({ key, label }) => {
-      return { key, label, hasFailed: key === choice[decision] };
+      return { key, label, hasFailed: key === design[decision] };
     });
-    this.#verdict = [...screens, questionScreen(screens.at(-1) as Screen, text, options)];
+    this.#resultScreens = [...screens, questionScreen(screens.at(-1) as Screen, text, options)];
   }
 }

@@ -1,12 +1,14 @@
 /**
- * Plays a schedule under any protocol, one message at a time. The checker asks a whole quorum in
- * one step and explores only steps that succeed. A playback also records refusals, so it can show
- * where a changed protocol stops a schedule that broke the old one.
+ * Plays a schedule (an order of events) under any protocol, one message at a time. The model
+ * checker asks a whole quorum in one step, and explores only steps that succeed. A *playback* also
+ * records refusals, so it can show where a changed protocol stops a schedule that broke the old
+ * one.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import {
+  type AcceptorMemory,
   ClusterModel,
-  type Memory,
+  isPrepareStep,
   type Protocol,
   SERVERS,
   type State,
@@ -16,7 +18,7 @@ import type { Counterexample } from './trials.ts';
 
 /** An order of events that does not depend on a protocol. */
 export interface Schedule {
-  /** The proposer of each round: see `ClusterModel`. */
+  /** One letter per round, which names its proposer: `ABA` means A, then B, then A again. */
   readonly proposers: string;
   readonly steps: readonly Step[];
   /** The server that crashes after the last step, or null. */
@@ -33,7 +35,7 @@ export interface PlaybackEvent {
   readonly round: number;
   readonly server: Uid;
   readonly isRefused: boolean;
-  /** The index in the schedule. The number of steps stands for everything after the last step. */
+  /** The index in the schedule's `steps`. Equals `steps.length` for events after the last step. */
   readonly stepIndex: number;
   readonly stateBefore: State;
   readonly stateAfter: State;
@@ -50,17 +52,21 @@ export interface Playback {
   readonly ending: Ending;
 }
 
-export function scheduleOf({ world, schedule, down }: Counterexample): Schedule {
+export function scheduleOf({
+  world: model,
+  schedule,
+  down: crashedServer,
+}: Counterexample): Schedule {
   return {
-    proposers: world.proposers,
+    proposers: model.proposers,
     steps: schedule.map(({ step }) => step),
-    crashedServer: down,
+    crashedServer,
   };
 }
 
 /**
- * Plays the schedule. If it leaves no value chosen, the servers that are up get every chance to
- * choose one: each may make a final attempt, and the first that succeeds is returned.
+ * Plays the schedule. If it leaves no value chosen, each surviving server is tried as the proposer
+ * of one final round, and the first playback that chooses a value is returned.
  */
 export function play(protocol: Protocol, schedule: Schedule): Playback {
   const playbacks = SERVERS.filter((uid) => uid !== schedule.crashedServer).map((finalProposer) =>
@@ -70,53 +76,61 @@ export function play(protocol: Protocol, schedule: Schedule): Playback {
 }
 
 /** Returns the values that these events have chosen, in the order they were chosen. */
-export function chosenValues(world: ClusterModel, events: readonly PlaybackEvent[]): string[] {
-  return [...new Set(events.flatMap(({ stateAfter: after }) => world.chosenValues(after)))];
+export function chosenValues(model: ClusterModel, events: readonly PlaybackEvent[]): string[] {
+  return [...new Set(events.flatMap(({ stateAfter }) => model.chosenValues(stateAfter)))];
 }
 
 /** Returns whether this event is the vote that completes a quorum. */
-export function completesQuorum(world: ClusterModel, event: PlaybackEvent): boolean {
-  const { kind, isRefused, stateAfter: after, round } = event;
+export function completesQuorum(model: ClusterModel, event: PlaybackEvent): boolean {
+  const { kind, isRefused, stateAfter, round } = event;
   return (
-    kind === 'accept' && !isRefused && after.rounds[round]?.acceptedBy.length === world.acceptQuorum
+    kind === 'accept' &&
+    !isRefused &&
+    stateAfter.rounds[round]?.acceptedBy.length === model.acceptQuorum
   );
+}
+
+function endingFor(chosenCount: number): Ending {
+  if (chosenCount === 0) return 'stuck';
+  return chosenCount === 1 ? 'agreed' : 'conflict';
 }
 
 class Player {
   readonly #schedule: Schedule;
-  readonly #world: ClusterModel;
+  readonly #model: ClusterModel;
   readonly #events: PlaybackEvent[] = [];
   #state: State;
-  #step = 0;
+  #stepIndex = 0;
 
   constructor(protocol: Protocol, schedule: Schedule, finalProposer: Uid) {
     this.#schedule = schedule;
-    this.#world = new ClusterModel(protocol, schedule.proposers + finalProposer);
-    this.#state = this.#world.initialState;
+    this.#model = new ClusterModel(protocol, schedule.proposers + finalProposer);
+    this.#state = this.#model.initialState;
   }
 
   play(): Playback {
-    const { steps, crashedServer: down, proposers } = this.#schedule;
+    const { steps, crashedServer, proposers } = this.#schedule;
     for (const step of steps) {
-      if ('asked' in step) this.#prepare(step.round, this.#resizeQuorum(step.round, step.asked));
+      if (isPrepareStep(step))
+        this.#prepare(step.round, this.#resizeQuorum(step.round, step.asked));
       else this.#accept(step.round, step.acceptor);
-      this.#step += 1;
+      this.#stepIndex += 1;
     }
     const finalRound = proposers.length;
-    if (down === null) {
+    if (crashedServer === null) {
       for (let round = finalRound - 1; round >= 0; round -= 1) this.#finishRound(round, SERVERS);
     } else {
-      this.#record('crash', finalRound, down, this.#state);
+      this.#record('crash', finalRound, crashedServer, this.#state);
     }
-    const up = SERVERS.filter((uid) => uid !== down);
-    if (this.#chosenCount === 0) this.#prepare(finalRound, up);
-    this.#finishRound(finalRound, up);
-    const ending = (['stuck', 'agreed'] as const)[this.#chosenCount] ?? 'conflict';
-    return { schedule: this.#schedule, model: this.#world, events: this.#events, ending };
+    const survivors = SERVERS.filter((uid) => uid !== crashedServer);
+    if (this.#chosenCount === 0) this.#prepare(finalRound, survivors);
+    this.#finishRound(finalRound, survivors);
+    const ending = endingFor(this.#chosenCount);
+    return { schedule: this.#schedule, model: this.#model, events: this.#events, ending };
   }
 
   get #chosenCount(): number {
-    return this.#world.chosenValues(this.#state).length;
+    return this.#model.chosenValues(this.#state).length;
   }
 
   /** Adds or drops servers, because the schedule may come from a protocol with another quorum. */
@@ -125,27 +139,27 @@ class Player {
       ...this.#proposerFirst(round, asked),
       ...this.#proposerFirst(round, SERVERS),
     ];
-    return [...new Set(preferred)].slice(0, this.#world.acceptQuorum);
+    return [...new Set(preferred)].slice(0, this.#model.acceptQuorum);
   }
 
   #proposerFirst(round: number, servers: readonly Uid[]): Uid[] {
-    const { uid } = this.#world.idOfRound(round);
+    const { uid } = this.#model.idOfRound(round);
     return servers.toSorted((a, b) => Number(b === uid) - Number(a === uid));
   }
 
   /** Asks the servers until a quorum has said yes. The proposer answers its own request last. */
   #prepare(round: number, servers: readonly Uid[]): void {
-    const { number, uid } = this.#world.idOfRound(round);
+    const { number, uid } = this.#model.idOfRound(round);
     const start = this.#state;
     const asked: Uid[] = [];
     for (const server of servers.toSorted((a, b) => Number(a === uid) - Number(b === uid))) {
       const { memories, rounds } = this.#state;
-      const memory = this.#world.protocol.prepare(memories[server] as Memory, number);
+      const memory = this.#model.protocol.prepare(memories[server] as AcceptorMemory, number);
       const after = memory && { memories: { ...memories, [server]: memory }, rounds };
       this.#record('prepare', round, server, after);
       if (after !== null) asked.push(server);
-      if (asked.length === this.#world.acceptQuorum) {
-        const proposed = this.#world.applyStep(start, { round, asked: asked.toSorted() });
+      if (asked.length === this.#model.acceptQuorum) {
+        const proposed = this.#model.applyStep(start, { round, asked: asked.toSorted() });
         return this.#record('propose', round, uid, proposed);
       }
     }
@@ -162,11 +176,14 @@ class Player {
       'accept',
       round,
       acceptor,
-      this.#world.applyStep(this.#state, { round, acceptor }),
+      this.#model.applyStep(this.#state, { round, acceptor }),
     );
   }
 
-  /** Delivers a round's proposal until some value is chosen: to C before any rival proposer. */
+  /**
+   * Delivers a round's proposal until some value is chosen. The proposer gets it first, and then
+   * the other servers in reverse order. So C, which rarely proposes, comes before a rival proposer.
+   */
   #finishRound(round: number, servers: readonly Uid[]): void {
     for (const server of this.#proposerFirst(round, servers.toReversed())) {
       if (this.#chosenCount === 0) this.#accept(round, server);
@@ -183,7 +200,7 @@ class Player {
       round,
       server,
       isRefused,
-      stepIndex: this.#step,
+      stepIndex: this.#stepIndex,
       stateBefore: before,
       stateAfter: this.#state,
     });

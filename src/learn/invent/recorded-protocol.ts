@@ -1,13 +1,13 @@
 /**
- * Detects functions that are not pure. The checker calls one set of functions for all servers and
- * all schedules, in no particular order. Its verdict therefore means nothing if an answer depends
- * on anything but the arguments, such as a module-level variable.
+ * Detects functions of a user's protocol that are not pure. The model checker calls one set of
+ * functions for all servers and all schedules, in no particular order. Its verdict therefore means
+ * nothing if a result depends on anything but the arguments, such as a module-level variable.
  */
-import type { Memory, Protocol } from './checker.ts';
+import type { AcceptorMemory, Protocol } from './checker.ts';
 import type { ProtocolFunctionName } from './own-protocol.ts';
 import { memoryKey } from './scenarios.ts';
 
-/** A call that has given two different answers. All fields but `decision` are text for the user. */
+/** A call that has given two different results. The call and the results are text for the user. */
 export interface Inconsistency {
   readonly functionName: ProtocolFunctionName;
   readonly call: string;
@@ -34,11 +34,11 @@ export class RecordedProtocol implements Protocol {
     this.#protocol = protocol;
   }
 
-  prepare(memory: Memory, id: number): Memory | null {
+  prepare(memory: AcceptorMemory, id: number): AcceptorMemory | null {
     return this.#call('prepare', `${id} ${memoryKey(memory)}`, [memory, id]);
   }
 
-  accept(memory: Memory, id: number, value: string): Memory | null {
+  accept(memory: AcceptorMemory, id: number, value: string): AcceptorMemory | null {
     return this.#call('accept', `${id} ${value} ${memoryKey(memory)}`, [memory, id, value]);
   }
 
@@ -55,38 +55,44 @@ export class RecordedProtocol implements Protocol {
    * and refusals first, since earlier calls may have caused them, and then the newest first.
    */
   takeNewCalls(): RecordedCall[] {
-    const rank = ({ answer }: RecordedCall) => [THROWS, 'null'].includes(answer);
-    const calls = this.#newCalls.toReversed().sort((a, b) => Number(rank(b)) - Number(rank(a)));
+    const isErrorOrRefusal = ({ answer }: RecordedCall) => [THROWS, 'null'].includes(answer);
+    const calls = this.#newCalls
+      .toReversed()
+      .sort((a, b) => Number(isErrorOrRefusal(b)) - Number(isErrorOrRefusal(a)));
     this.#newCalls = [];
     return calls;
   }
 
-  #call<Result>(decision: ProtocolFunctionName, argsKey: string, args: readonly unknown[]): Result {
-    const key = `${decision} ${argsKey}`;
+  #call<Result>(
+    functionName: ProtocolFunctionName,
+    argsKey: string,
+    args: readonly unknown[],
+  ): Result {
+    const key = `${functionName} ${argsKey}`;
     const known = this.#results.get(key);
     if (known !== undefined) return known as Result;
     let answer = THROWS;
     try {
-      const result = Reflect.apply(this.#protocol[decision], this.#protocol, args);
+      const result = Reflect.apply(this.#protocol[functionName], this.#protocol, args);
       answer = JSON.stringify(result);
       this.#results.set(key, result);
       return result;
     } finally {
-      this.#newCalls.push({ functionName: decision, args, answer });
+      this.#newCalls.push({ functionName, args, answer });
     }
   }
 }
 
 /** Repeats a recorded call on `protocol`. Returns null if the answer is the same. */
 export function repeatCall(protocol: Protocol, recorded: RecordedCall): Inconsistency | null {
-  const { functionName: decision, args, answer: first } = recorded;
+  const { functionName, args, answer: first } = recorded;
   let second: string;
   try {
-    second = JSON.stringify(Reflect.apply(protocol[decision], protocol, args));
+    second = JSON.stringify(Reflect.apply(protocol[functionName], protocol, args));
   } catch {
     second = THROWS;
   }
   if (second === first) return null;
-  const call = `${decision}(${args.map((arg) => JSON.stringify(arg)).join(', ')})`;
-  return { functionName: decision, call, first, second };
+  const call = `${functionName}(${args.map((arg) => JSON.stringify(arg)).join(', ')})`;
+  return { functionName, call, first, second };
 }

@@ -1,7 +1,8 @@
 /**
- * Adapts the four decisions to the roles of `composable-paxos.ts`. Anything that runs the real
- * roles can then run your own protocol: the explorer, which tries every message order, loss and
- * crash, and real servers over UDP.
+ * Adapts a protocol that a user has invented (its four functions `prepare`, `accept`, `propose` and
+ * `quorum`) to the proposer, acceptor and learner of `composable-paxos.ts`. Anything that runs
+ * those roles can then run the user's protocol: the message-level model checker, and real servers
+ * over UDP. The protocol's *memory* is the state that its acceptor keeps.
  */
 import {
   type AcceptedMessage,
@@ -19,7 +20,13 @@ import {
   type ProposerState,
   type Uid,
 } from '../../composable-paxos.ts';
-import type { Accepted, Memory, Protocol } from './checker.ts';
+import {
+  ACCEPT_PHASE,
+  type Accepted,
+  type AcceptorMemory,
+  PREPARE_PHASE,
+  type Protocol,
+} from './checker.ts';
 import { InvalidFunctionError } from './own-protocol.ts';
 
 /** A placeholder for the proposer's own value. It is not JSON, so no real value equals it. */
@@ -27,16 +34,16 @@ const OWN_VALUE_PLACEHOLDER = 'its own value';
 
 /**
  * The acceptor state of an invented protocol. `promisedId` is the highest id to which the server
- * has said yes, wherever the protocol keeps its promise. Proposers rely on that to pick a higher
- * id, and to reuse none after a crash.
+ * has said yes, in whichever field the protocol stores its promise. Proposers rely on `promisedId`
+ * to pick a higher id, and to reuse no id after a crash.
  */
 class InventedAcceptorState<Value> implements AcceptorState<Value> {
   readonly promisedId: ProposalId | null;
   readonly acceptedId: ProposalId | null;
   readonly acceptedValue: Value | null;
-  readonly #memory: Memory;
+  readonly #memory: AcceptorMemory;
 
-  constructor(memory: Memory, highestId: ProposalId | null, codec: ProposalIdCodec) {
+  constructor(memory: AcceptorMemory, highestId: ProposalId | null, codec: ProposalIdCodec) {
     const { accepted } = memory;
     const proposal = accepted === null ? null : codec.fromAccepted<Value>(accepted);
     this.acceptedId = proposal?.id ?? null;
@@ -45,11 +52,11 @@ class InventedAcceptorState<Value> implements AcceptorState<Value> {
     this.#memory = memory;
   }
 
-  get memory(): Memory {
+  get memory(): AcceptorMemory {
     return this.#memory;
   }
 
-  /** Includes `memory`, because the explorer compares states by their JSON. */
+  /** Includes `memory`, because the model checker compares states by their JSON. */
   toJSON(): object {
     return { ...this, memory: this.#memory };
   }
@@ -68,7 +75,7 @@ export function rolesOf<Value>(
   uid: Uid,
   uids: readonly Uid[],
   restored: AcceptorState<Value>,
-  savedMemory?: Memory,
+  savedMemory?: AcceptorMemory,
 ): PaxosInstance<Value> {
   const codec = new ProposalIdCodec(uids);
   const { promisedId } = restored;
@@ -77,27 +84,36 @@ export function rolesOf<Value>(
       ? restored
       : new InventedAcceptorState<Value>(savedMemory, promisedId, codec);
   return new PaxosInstance<Value>(
-    new InventedProposer(protocol, codec, uid, protocol.quorum(uids.length, 1), promisedId),
+    new InventedProposer(
+      protocol,
+      codec,
+      uid,
+      protocol.quorum(uids.length, PREPARE_PHASE),
+      promisedId,
+    ),
     new InventedAcceptor(protocol, codec, state),
-    new Learner(protocol.quorum(uids.length, 2)),
+    new Learner(protocol.quorum(uids.length, ACCEPT_PHASE)),
   );
 }
 
 /**
  * Returns the protocol's memory if it must be saved in addition to the acceptor's state, or
- * undefined if the three standard fields of that state already determine it.
+ * undefined if `promisedId`, `acceptedId` and `acceptedValue` already determine it.
  */
 export function memoryToSave<Value>(
   state: AcceptorState<Value>,
   uids: readonly Uid[],
-): Memory | undefined {
+): AcceptorMemory | undefined {
   if (!(state instanceof InventedAcceptorState)) return undefined;
   const { memory } = state;
   const standard = new ProposalIdCodec(uids).toMemory(state);
   return JSON.stringify(memory) === JSON.stringify(standard) ? undefined : memory;
 }
 
-/** Converts proposal ids to plain numbers and back, preserving their order: 3.B is 32. */
+/**
+ * Converts proposal ids to plain numbers and back, preserving their order. For example, proposal
+ * number 3 of the second server becomes 32.
+ */
 class ProposalIdCodec {
   readonly #uids: readonly Uid[];
   /** The lowest power of ten above the number of servers. */
@@ -138,7 +154,7 @@ class ProposalIdCodec {
     );
   }
 
-  toMemory<Value>({ promisedId, acceptedId, acceptedValue }: AcceptorState<Value>): Memory {
+  toMemory<Value>({ promisedId, acceptedId, acceptedValue }: AcceptorState<Value>): AcceptorMemory {
     const accepted = this.toAccepted(acceptedId, acceptedValue);
     return { promised: this.encode(promisedId), accepted };
   }
@@ -178,12 +194,12 @@ class InventedAcceptor<Value> extends Acceptor<Value> {
     return { type: 'nack', proposalId, promisedProposalId };
   }
 
-  get #memory(): Memory {
+  get #memory(): AcceptorMemory {
     const { state } = this;
     return state instanceof InventedAcceptorState ? state.memory : this.#codec.toMemory(state);
   }
 
-  #recordYes(proposalId: ProposalId, memory: Memory): void {
+  #recordYes(proposalId: ProposalId, memory: AcceptorMemory): void {
     const { promisedId } = this.state;
     const isNewId = compareProposalIds(proposalId, promisedId) > 0;
     if (!isNewId && JSON.stringify(memory) === JSON.stringify(this.#memory)) return;
@@ -206,8 +222,8 @@ class InventedProposer<Value> extends Proposer<Value> {
   }
 
   /**
-   * Asks the protocol for the value after each promise. `heard` collects the accepted values
-   * reported in this round; a new round starts without it.
+   * Asks the protocol for the value after each promise. The extra state field `heard` collects the
+   * accepted values that the promises of this round have reported. A new round starts without it.
    */
   protected override highestAccepted(message: PromiseMessage<Value>) {
     const { heard = [] } = this.state as ProposerState<Value> & { heard?: readonly Accepted[] };

@@ -1,11 +1,13 @@
 /**
- * Model-checks a protocol that a user has written. Unlike the protocols of the browser page, it may
- * keep fields of its own, and may fail only with more servers or with larger ids.
+ * Model-checks a protocol that a user has written for `npm run invent`. Such a protocol is
+ * arbitrary code: its acceptor may keep extra fields, and it may fail only with more servers or
+ * with larger ids.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import {
+  type AcceptorMemory,
   ClusterModel,
-  type Memory,
+  isPrepareStep,
   type ModelOptions,
   type Protocol,
   type State,
@@ -14,6 +16,11 @@ import {
 } from './checker.ts';
 import type { Counterexample, Trial } from './trials.ts';
 
+/**
+ * One configuration of the model checker. `proposers` has one letter per round: `ABA` means A, then
+ * B, then A again. `isOneDown` adds the check that a value can still be chosen with any one server
+ * down.
+ */
 export type Scenario = Trial & ModelOptions;
 
 export interface ScenarioOutcome {
@@ -31,7 +38,7 @@ export function serverNames(count: number): Uid[] {
   return [...'ABCDEFGHI'].slice(0, count);
 }
 
-/** Finds ids that are compared as text: "10" sorts before "9". */
+/** Catches a protocol that compares ids as strings: "10" sorts before "9". */
 export const TWO_DIGIT_IDS: Scenario = {
   name: 'ids 9 to 11',
   proposers: 'ABA',
@@ -50,11 +57,11 @@ export const LARGER_SCENARIOS: readonly Scenario[] = [
  * A model in which the promises of a quorum arrive in every order. A search that ignores the names
  * of the servers needs this, because `ClusterModel` delivers promises in the order of those names.
  */
-class AnyOrderWorld extends ClusterModel {
+class AnyOrderModel extends ClusterModel {
   override possibleSteps(state: State): Step[] {
     const reportOf = (uid: Uid) => JSON.stringify(state.memories[uid]?.accepted);
     return super.possibleSteps(state).flatMap((step): Step[] => {
-      if (!('asked' in step)) return [step];
+      if (!isPrepareStep(step)) return [step];
       // `propose` sees only the promises that report a value, so only their order matters.
       const silent = step.asked.filter((uid) => state.memories[uid]?.accepted === null);
       const reporting = step.asked.filter((uid) => !silent.includes(uid));
@@ -78,31 +85,35 @@ function distinctOrders(servers: readonly Uid[], keyOf: (uid: Uid) => string): U
 /** Searches one scenario for a shortest counterexample. */
 export function runScenario(protocol: Protocol, scenario: Scenario): ScenarioOutcome {
   const isLargerCluster = scenario.servers !== undefined;
-  const Model = isLargerCluster ? AnyOrderWorld : ClusterModel;
-  const world = new Model(protocol, scenario.proposers, scenario);
-  const hasTwoChosen = (state: State) => world.chosenValues(state).length > 1;
+  const Model = isLargerCluster ? AnyOrderModel : ClusterModel;
+  const model = new Model(protocol, scenario.proposers, scenario);
+  const hasTwoChosen = (state: State) => model.chosenValues(state).length > 1;
   const isViolation = (state: State) =>
-    hasTwoChosen(state) || (scenario.isOneDown && world.findBlockingCrash(state) !== null);
-  const keyOf = createStateKey(world, isLargerCluster);
-  const { states, schedule } = search(world, isViolation, { keyOf, maxStates: MAX_STATES });
+    hasTwoChosen(state) || (scenario.isOneDown && model.findBlockingCrash(state) !== null);
+  const keyOf = createStateKey(model, isLargerCluster);
+  const { states, schedule } = search(model, isViolation, { keyOf, maxStates: MAX_STATES });
   const isComplete = states < MAX_STATES;
   if (schedule === null) return { stateCount: states, isComplete, counterexample: null };
 
-  const state = schedule.at(-1)?.state ?? world.initialState;
-  const chosen = [...new Set(schedule.flatMap((entry) => world.chosenValues(entry.state)))];
-  const down = hasTwoChosen(state) ? null : world.findBlockingCrash(state);
-  return { stateCount: states, isComplete, counterexample: { world, schedule, chosen, down } };
+  const state = schedule.at(-1)?.state ?? model.initialState;
+  const chosen = [...new Set(schedule.flatMap((entry) => model.chosenValues(entry.state)))];
+  const crashedServer = hasTwoChosen(state) ? null : model.findBlockingCrash(state);
+  return {
+    stateCount: states,
+    isComplete,
+    counterexample: { world: model, schedule, chosen, down: crashedServer },
+  };
 }
 
 /**
  * Returns a function that serialises states. With `usesSymmetry`, states that differ only in the
  * names of the servers get the same key, which makes five servers small enough to search.
  */
-function createStateKey(world: ClusterModel, usesSymmetry: boolean): (state: State) => string {
+function createStateKey(model: ClusterModel, usesSymmetry: boolean): (state: State) => string {
   const shortKeys = new Map<string, number>();
   return ({ memories, rounds }) => {
-    const servers = world.servers.map((uid) => {
-      const key = memoryKey(memories[uid] as Memory);
+    const servers = model.servers.map((uid) => {
+      const key = memoryKey(memories[uid] as AcceptorMemory);
       if (!shortKeys.has(key)) shortKeys.set(key, shortKeys.size);
       const votes = rounds.map((round) => (round?.acceptedBy.includes(uid) ? 'y' : 'n'));
       return `${shortKeys.get(key)}${votes.join('')}`;
@@ -112,13 +123,13 @@ function createStateKey(world: ClusterModel, usesSymmetry: boolean): (state: Sta
   };
 }
 
-const memoryKeys = new WeakMap<Memory, string>();
+const memoryKeys = new WeakMap<AcceptorMemory, string>();
 
-/** Serialises a memory with all its fields. The memory must not be mutated afterwards. */
-export function memoryKey(memory: Memory): string {
+/** Serialises an acceptor's state with all its fields. It must not be mutated afterwards. */
+export function memoryKey(memory: AcceptorMemory): string {
   let key = memoryKeys.get(memory);
   if (key === undefined) {
-    // JSON alone would not tell `Infinity` from `NaN`.
+    // `promised` is added separately, because JSON turns both `Infinity` and `NaN` into null.
     key = `${memory.promised} ${JSON.stringify(memory)}`;
     memoryKeys.set(memory, key);
   }

@@ -1,4 +1,7 @@
-/** Builds the scene for the stage at any point of a playback. */
+/**
+ * Builds the *scene*, the picture of the servers and their messages, for one point in the playback
+ * of a schedule.
+ */
 import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/line-content.ts';
 import {
@@ -11,8 +14,8 @@ import {
   type Votes,
 } from '../playground/scene.ts';
 import {
+  type AcceptorMemory,
   type ClusterModel,
-  type Memory,
   SERVERS,
   type State,
   VALUE_BY_PROPOSER,
@@ -24,10 +27,10 @@ import { chosenValues, type Playback, type PlaybackEvent } from './playback.ts';
 export const PROPOSER_BY_VALUE: ReadonlyMap<string, Uid> = new Map(
   SERVERS.map((uid) => [VALUE_BY_PROPOSER[uid] as string, uid]),
 );
-/** More groups would be hard to tell apart on the stage. */
+/** How many groups of voters are outlined at once. More would be hard to tell apart. */
 const MAX_GROUPS = 2;
 
-/** A point of a playback. */
+/** A point of a playback: the events so far, and the cluster's state after them. */
 interface Point {
   readonly playback: Playback;
   readonly detail: DetailLevel;
@@ -35,42 +38,42 @@ interface Point {
   readonly state: State;
 }
 
-/** Returns the scene after the events `past`. `next` is the event that the next press plays. */
+/** Returns the scene after the events `past`. `next` is the event that will be played next. */
 export function buildPlaybackScene(
   playback: Playback,
   detail: DetailLevel,
   past: readonly PlaybackEvent[],
   next: PlaybackEvent | null,
 ): Scene {
-  const { model: world } = playback;
-  const point = { playback, detail, past, state: past.at(-1)?.stateAfter ?? world.initialState };
-  const arriving = next !== null && isDelivery(world, next) ? [toMessage(point, next)] : [];
+  const { model } = playback;
+  const point = { playback, detail, past, state: past.at(-1)?.stateAfter ?? model.initialState };
+  const arriving = next !== null && isDelivery(model, next) ? [toMessage(point, next)] : [];
   const waiting = proposalsInFlight(point).filter(({ name }) => name !== arriving[0]?.name);
   return {
     ...EMPTY_SCENE,
-    chosen: [{ number: 1, values: chosenValues(world, past) }],
+    chosen: [{ number: 1, values: chosenValues(model, past) }],
     servers: SERVERS.map((uid) => serverAt(point, uid)),
     messages: [...arriving, ...waiting],
     next: arriving[0]?.name ?? null,
     groups: groupsAt(point),
-    enough: 'enough',
+    enough: 'enough', // the word for a quorum: the reader has not met that term yet
     owners: PROPOSER_BY_VALUE,
   };
 }
 
 /**
- * Returns the scene with the answer to `event` in place of the next message: a nack if the server
+ * Returns the scene with the reply to `event` in place of the next message: a nack if the server
  * has refused, and otherwise nothing.
  */
 export function withReplyInFlight(
-  { model: world }: Playback,
+  { model }: Playback,
   { showsIds, showsPromises }: DetailLevel,
   scene: Scene,
   event: PlaybackEvent,
 ): Scene {
   const paused = withoutNextMessage(scene);
-  if (!event.isRefused || !isDelivery(world, event)) return paused;
-  const id = world.idOfRound(event.round);
+  if (!event.isRefused || !isDelivery(model, event)) return paused;
+  const id = model.idOfRound(event.round);
   const value = event.stateBefore.rounds[event.round]?.value;
   const prepareRefusal = showsPromises ? 'no, you may not' : 'I will not answer';
   const nack: SceneMessage = {
@@ -80,6 +83,7 @@ export function withReplyInFlight(
     type: 'nack',
     id: showsIds ? formatId(id) : '',
     instance: '',
+    // `says` is the message's caption. `carries` is a short form of its payload, not shown here.
     says: value === undefined ? prepareRefusal : `no, I refuse “${value}”`,
     carries: '',
     owner: id.uid,
@@ -94,8 +98,8 @@ export function withoutNextMessage(scene: Scene): Scene {
 }
 
 /** Returns whether the event answers a message from another server. */
-export function isDelivery(world: ClusterModel, { kind, round, server }: PlaybackEvent): boolean {
-  return (kind === 'prepare' || kind === 'accept') && server !== world.idOfRound(round).uid;
+export function isDelivery(model: ClusterModel, { kind, round, server }: PlaybackEvent): boolean {
+  return (kind === 'prepare' || kind === 'accept') && server !== model.idOfRound(round).uid;
 }
 
 function toMessage(
@@ -120,40 +124,40 @@ function toMessage(
 /** Returns the accept requests that have been sent, and neither answered nor lost in a crash. */
 function proposalsInFlight(point: Point): SceneMessage[] {
   const crashIndex = point.past.findIndex(({ kind }) => kind === 'crash');
-  const down = point.past[crashIndex]?.server;
+  const crashedServer = point.past[crashIndex]?.server;
   const recent = point.past.slice(crashIndex + 1);
   const proposals = recent.filter(({ kind }) => kind === 'propose');
   return proposals.flatMap(({ round, server: proposer }) => {
     const answers = recent.filter((event) => event.kind === 'accept' && event.round === round);
-    const done = [proposer, down, ...answers.map(({ server }) => server)];
-    const receivers = SERVERS.filter((uid) => !done.includes(uid));
+    const excluded = [proposer, crashedServer, ...answers.map(({ server }) => server)];
+    const receivers = SERVERS.filter((uid) => !excluded.includes(uid));
     return receivers.map((server) => toMessage(point, { kind: 'accept', round, server }));
   });
 }
 
 function serverAt(point: Point, uid: Uid): SceneServer {
   const { playback, detail, past, state } = point;
-  const { model: world } = playback;
-  const { promised, accepted } = state.memories[uid] as Memory;
+  const { model } = playback;
+  const { promised, accepted } = state.memories[uid] as AcceptorMemory;
   const isDown = past.some(({ kind, server }) => kind === 'crash' && server === uid);
   const round = past.findLast((event) => {
-    return event.kind === 'prepare' && world.idOfRound(event.round).uid === uid;
+    return event.kind === 'prepare' && model.idOfRound(event.round).uid === uid;
   })?.round;
-  const isBusy = round !== undefined && !isDown;
+  const isProposing = round !== undefined && !isDown;
   const showsId = accepted !== null && detail.showsIds;
-  const id = showsId ? formatId(idOfNumber(world, accepted.id)) : '';
-  const promise = idOfNumber(world, promised);
-  const askerName = promise.uid === uid ? 'itself' : promise.uid;
-  const asker = detail.showsIds ? formatId(promise) : askerName;
-  const note = `${detail.showsPromises ? 'promised' : 'answered'} ${asker}`;
+  const id = showsId ? formatId(idOfNumber(model, accepted.id)) : '';
+  const promisedId = idOfNumber(model, promised);
+  const promisedToName = promisedId.uid === uid ? 'itself' : promisedId.uid;
+  const promisedTo = detail.showsIds ? formatId(promisedId) : promisedToName;
+  const note = `${detail.showsPromises ? 'promised' : 'answered'} ${promisedTo}`;
   return {
     ...IDLE_SERVER,
     uid,
     condition: isDown ? 'down' : 'running',
     headline: isDown ? 'is down' : headlineOf(point, uid, round),
-    role: isBusy ? 'busy' : 'calm',
+    role: isProposing ? 'busy' : 'calm', // whether the server is drawn as running a round
     chain: [{ number: 1, isChosen: false, value: accepted?.value ?? '', id }],
-    votes: isBusy ? votesIn(point, round) : null,
+    votes: isProposing ? votesIn(point, round) : null,
     notes: promised === 0 ? [] : [note],
   };
 }
@@ -180,25 +184,26 @@ function votesIn({ playback, detail, past, state }: Point, round: number): Votes
   const promises = past.filter((event) => {
     return event.kind === 'prepare' && event.round === round && !event.isRefused;
   });
-  const by = proposal?.acceptedBy ?? promises.map(({ server }) => server);
-  const missing = Math.max(0, playback.model.acceptQuorum - by.length);
+  const voters = proposal?.acceptedBy ?? promises.map(({ server }) => server);
+  const missing = Math.max(0, playback.model.acceptQuorum - voters.length);
   const prepareLabel = detail.showsPromises ? 'said yes' : 'answered';
   const label = proposal === null ? prepareLabel : 'accepted by';
-  return { label, by, servers: SERVERS.length, missing };
+  return { label, by: voters, servers: SERVERS.length, missing };
 }
 
 /**
- * Groups the servers that have accepted the same proposal. Returns the last two groups, or the last
- * two quorums if there are that many. The labels are in the past tense, because a server may have
- * replaced its vote since, and name the attempt, because two attempts may propose the same value.
+ * Groups the servers that have accepted the same proposal. If at least two groups are quorums,
+ * returns the last two quorums, and otherwise the last two groups.
  */
-function groupsAt({ playback: { model: world }, detail, state }: Point): VoteGroup[] {
+function groupsAt({ playback: { model }, detail, state }: Point): VoteGroup[] {
   const groups = state.rounds.flatMap((proposal, round): VoteGroup[] => {
     if (proposal === null || proposal.acceptedBy.length === 0) return [];
     const { value, acceptedBy: uids } = proposal;
     const owner = PROPOSER_BY_VALUE.get(value) as Uid;
-    const isQuorum = uids.length >= world.acceptQuorum;
-    const id = world.idOfRound(round);
+    const isQuorum = uids.length >= model.acceptQuorum;
+    const id = model.idOfRound(round);
+    // The label names the attempt, because two attempts may propose the same value. It is in the
+    // past tense, because a server may have replaced its vote since.
     const name = detail.showsIds ? `“${value}” under ${formatId(id)}` : `${id.uid}’s “${value}”`;
     return [{ kind: 'accepted', uids, owner, label: `${name} got votes from`, isQuorum }];
   });

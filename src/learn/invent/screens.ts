@@ -1,4 +1,8 @@
-/** The view model of "Invent it": what the page shows between two presses, as plain data. */
+/**
+ * The view model of the tutorial "Invent it": a *screen* is what the page shows between two clicks
+ * on its main button, as plain data. In the tutorial's example, the value to agree on is the
+ * customer who gets the last seat.
+ */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Scene } from '../playground/scene.ts';
 import type { Round } from './checker.ts';
@@ -17,6 +21,7 @@ import { formatNameList } from './transcript.ts';
 
 export type Tone = 'neutral' | 'good' | 'bad';
 
+/** The picture of the servers and their messages, which the page calls the *stage*. */
 export interface ClusterPicture {
   readonly kind: 'stage';
   readonly scene: Scene;
@@ -26,7 +31,14 @@ export interface ClusterPicture {
   readonly divergingServer: Uid | null;
 }
 
-/** The pictures other than the stage. */
+/**
+ * A picture other than that of the cluster. Its kind is one of:
+ *
+ * - `problem`: the example problem, on the first screen.
+ * - `checking`: the model checker's progress.
+ * - `survived`: the list of schedules that Paxos survives.
+ * - `solved`: the rules of Paxos, on the last screen.
+ */
 export interface Illustration {
   readonly kind: 'problem' | 'checking' | 'survived' | 'solved';
 }
@@ -51,10 +63,13 @@ export interface Screen {
   /** The answers to choose from, if the title is a question. */
   readonly answers: readonly AnswerOnScreen[];
   /** The label of the main button, or null if the reader has to wait. */
-  readonly next: string | null;
+  readonly nextLabel: string | null;
 }
 
-/** A sequence of screens that the reader steps through: the tour, or the panel of questions. */
+/**
+ * A sequence of screens that the reader steps through: the guided tour, or the panel in which the
+ * reader can combine any rules.
+ */
 export interface Walkthrough {
   readonly screens: readonly Screen[];
   /** The index of the current screen. */
@@ -71,77 +86,81 @@ export interface Walkthrough {
 /** The texts around a playback. */
 export interface Captions {
   readonly title: string;
-  /** The narration before the first press. */
+  /** The narration before the first click. */
   readonly opening: string;
-  /** The takeaway and the label of the main button at the end. */
+  /** The conclusion on the last screen. */
   readonly takeaway: string;
-  readonly next: string;
+  /** The label of the main button on the last screen. */
+  readonly nextLabel: string;
 }
 
 const NO_EXTRAS = { tone: 'neutral', takeaway: '', note: '', answers: [] } as const;
 const NACK_NOTE = 'A refusal is called a *nack*, short for negative acknowledgement.';
 
-/** Returns one screen per press. The title reveals the ending only when the picture shows it. */
+/** Returns one screen per click. The title reveals the ending only when the picture shows it. */
 export function playbackScreens(
   playback: Playback,
   detail: DetailLevel,
   captions: Captions,
 ): Screen[] {
-  const { title, opening, takeaway, next } = captions;
-  return playbackFrames(playback, detail).map((moment) => {
-    if (moment.next === null) return { ...endingScreen(playback, moment), takeaway, next };
-    const narration = moment.told === '' ? opening : moment.told;
-    return { ...NO_EXTRAS, title, narration, picture: stagePicture(moment), next: moment.next };
+  const { title, opening, takeaway, nextLabel: lastLabel } = captions;
+  return playbackFrames(playback, detail).map((frame) => {
+    const { next: nextLabel } = frame;
+    if (nextLabel === null)
+      return { ...endingScreen(playback, frame), takeaway, nextLabel: lastLabel };
+    const narration = narrationOf(frame) || opening;
+    return { ...NO_EXTRAS, title, narration, picture: clusterPicture(frame), nextLabel };
   });
 }
 
-/** The texts around a replay. */
+/** The texts around the replay of a failing schedule under a changed protocol. */
 export interface ReplayCaptions {
   /** Introduces the changed rule. May be empty. */
   readonly opening: string;
   readonly takeaway: string;
-  readonly next: string;
+  readonly nextLabel: string;
 }
 
 /**
- * Returns the screens that replay a failure under a changed protocol: just before the turning
- * point, just after it, and the ending. If the schedule still fails, returns only the ending.
+ * Returns three screens that replay a failure under a changed protocol: just before the first event
+ * that differs from the original, just after that event, and the ending. If the schedule still
+ * fails, returns only the ending.
  */
 export function replayScreens(
   original: Playback,
   replay: Playback,
   detail: DetailLevel,
-  { opening, takeaway, next }: ReplayCaptions,
+  { opening, takeaway, nextLabel }: ReplayCaptions,
 ): Screen[] {
-  const moments = playbackFrames(replay, detail);
-  const last = moments.at(-1) as Frame;
-  const ending = { ...endingScreen(replay, last), takeaway, next };
-  const turningPoint = findDivergence(original, replay);
-  if (turningPoint === null) {
-    return [{ ...ending, narration: `The same schedule still fails. ${last.told}` }];
+  const frames = playbackFrames(replay, detail);
+  const last = frames.at(-1) as Frame;
+  const ending = { ...endingScreen(replay, last), takeaway, nextLabel };
+  const divergence = findDivergence(original, replay);
+  if (divergence === null) {
+    return [{ ...ending, narration: `The same schedule still fails. ${narrationOf(last)}` }];
   }
-  const index = moments.findIndex(({ events }) => events.includes(turningPoint.event));
-  const [before, after] = moments.slice(index - 1) as [Frame, Frame];
+  const index = frames.findIndex(({ events }) => events.includes(divergence.event));
+  const [before, after] = frames.slice(index - 1) as [Frame, Frame];
   const where = index === 1 ? 'from its start' : 'paused just before your rule takes effect';
   const paused: Screen = {
     ...NO_EXTRAS,
     title: 'The same schedule, with your new rule',
     narration: `${opening} Here is the schedule that just failed, ${where}.`.trim(),
-    picture: stagePicture(before),
-    next: before.next,
+    picture: clusterPicture(before),
+    nextLabel: before.next,
   };
-  const scene = withReplyInFlight(replay, detail, after.scene, turningPoint.event);
-  const turned: Screen = {
+  const scene = withReplyInFlight(replay, detail, after.scene, divergence.event);
+  const divergenceScreen: Screen = {
     title: 'Your rule makes the difference',
     tone: 'good',
-    narration: after.told,
-    takeaway: turningPoint.oldBehaviourText,
+    narration: narrationOf(after),
+    takeaway: divergence.oldBehaviourText,
     note: scene.messages.some(({ type }) => type === 'nack') ? NACK_NOTE : '',
-    picture: { ...stagePicture(after), scene, divergingServer: turningPoint.event.server },
+    picture: { ...clusterPicture(after), scene, divergingServer: divergence.event.server },
     answers: [],
-    next: after === last ? 'See the result' : 'Play the rest',
+    nextLabel: after === last ? 'See the result' : 'Play the rest',
   };
-  return [paused, turned, { ...ending, narration: describeAgreement(replay) }];
+  return [paused, divergenceScreen, { ...ending, narration: describeAgreement(replay) }];
 }
 
 /** Returns a screen that asks a question, and keeps the picture of the failure that raised it. */
@@ -151,7 +170,7 @@ export function questionScreen(
   answers: readonly AnswerOnScreen[],
 ): Screen {
   const { picture, takeaway: narration } = failure;
-  return { ...NO_EXTRAS, title, narration, picture, answers, next: 'Show me the answer' };
+  return { ...NO_EXTRAS, title, narration, picture, answers, nextLabel: 'Show me the answer' };
 }
 
 /** Returns a copy of a question's screen that shows the picture of an earlier screen. */
@@ -162,19 +181,24 @@ export function withEarlierPicture(question: Screen, { picture }: Screen): Scree
 
 export function illustratedScreen(
   kind: Illustration['kind'],
-  texts: Pick<Screen, 'title' | 'narration' | 'next'> & Partial<Pick<Screen, 'tone' | 'takeaway'>>,
+  texts: Pick<Screen, 'title' | 'narration' | 'nextLabel'> &
+    Partial<Pick<Screen, 'tone' | 'takeaway'>>,
 ): Screen {
   return { ...NO_EXTRAS, ...texts, picture: { kind } };
 }
 
-function stagePicture({ scene }: Frame): ClusterPicture {
+function narrationOf({ told: narration }: Frame): string {
+  return narration;
+}
+
+function clusterPicture({ scene }: Frame): ClusterPicture {
   return { kind: 'stage', scene, ending: null, divergingServer: null };
 }
 
-function endingScreen(playback: Playback, last: Frame): Omit<Screen, 'next'> {
-  const { ending, model: world, events } = playback;
+function endingScreen(playback: Playback, last: Frame): Omit<Screen, 'nextLabel'> {
+  const { ending, model, events } = playback;
   const titles: Record<Ending, string> = {
-    agreed: `Only “${chosenValues(world, events)[0]}” gets the seat`,
+    agreed: `Only “${chosenValues(model, events)[0]}” gets the seat`,
     conflict: 'The seat is sold twice',
     stuck: 'Nobody can get the seat',
   };
@@ -182,16 +206,16 @@ function endingScreen(playback: Playback, last: Frame): Omit<Screen, 'next'> {
     ...NO_EXTRAS,
     title: titles[ending],
     tone: ending === 'agreed' ? 'good' : 'bad',
-    narration: last.told,
-    picture: { ...stagePicture(last), ending },
+    narration: narrationOf(last),
+    picture: { ...clusterPicture(last), ending },
   };
 }
 
-function describeAgreement({ model: world, events }: Playback): string {
-  const { stateAfter: after, round } = events.find((event) =>
-    completesQuorum(world, event),
+function describeAgreement({ model, events }: Playback): string {
+  const { stateAfter, round } = events.find((event) =>
+    completesQuorum(model, event),
   ) as PlaybackEvent;
-  const { value, acceptedBy } = after.rounds[round] as Round;
+  const { value, acceptedBy } = stateAfter.rounds[round] as Round;
   const voters = formatNameList(acceptedBy);
   return `In the end “${value}” is chosen, by ${voters}, and no other value is.`;
 }

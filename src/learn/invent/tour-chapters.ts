@@ -1,8 +1,11 @@
 /**
- * The content of the guided tour from a plain vote to Paxos. Each chapter shows one failure and
- * asks one question about it. The schedules are fixed, so that each isolates one idea,
- * but what happens in them is computed by playing them under the reader's rules. After changing a
- * schedule, check the screen indexes in `texts` and `questionPictureIndex`.
+ * The content of the guided tour of "Invent it", which leads from a naive protocol, in which one
+ * vote decides, to Paxos. In its example two customers, “plum” and “pear”, want the last seat, and
+ * the servers must agree on who gets it.
+ *
+ * Each chapter shows one failure and asks one question about it. The schedules are fixed, so that
+ * each isolates one idea, but what happens in them is computed by playing them under the reader's
+ * rules. After changing a schedule, check the screen indexes in `texts` and `questionPictureIndex`.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Protocol, Step } from './checker.ts';
@@ -25,7 +28,7 @@ export interface TourAnswer {
   /** The answer's name in URLs. */
   readonly key: string;
   readonly label: string;
-  /** The decisions that the answer replaces. */
+  /** The functions of the protocol that the answer replaces. */
   readonly rules: Partial<Protocol>;
   /** What the page must show from now on, to explain these rules. */
   readonly detail: DetailLevel;
@@ -55,13 +58,28 @@ const VOTES_ONLY: DetailLevel = { showsPrepare: false, showsIds: false, showsPro
 const WITHOUT_IDS: DetailLevel = { showsPrepare: true, showsIds: false, showsPromises: false };
 const WITHOUT_PROMISES: DetailLevel = { showsPrepare: true, showsIds: true, showsPromises: false };
 
-const ask = (round: number, ...asked: Uid[]): Step => ({ round, asked });
+// The steps of a schedule. Rounds count from 0, and a schedule's `proposers` has one letter per
+// round: in `ABA`, A runs the rounds 0 and 2, and B runs round 1.
+
+/** The round's proposer completes phase 1 with these servers. */
+const prepare = (round: number, ...asked: Uid[]): Step => ({ round, asked });
+/** This server accepts the round's value. */
 const accept = (round: number, acceptor: Uid): Step => ({ round, acceptor });
 
 /** Returns one of the answers of `designs.ts` as a change to a protocol. */
-function rule(decision: DesignDecision, key: string): Partial<Protocol> {
+function answerFor(decision: DesignDecision, key: string): Partial<Protocol> {
   return { [decision]: answerOf({ ...NAIVE_DESIGN, [decision]: key }, decision).decide };
 }
+
+const MAJORITY_QUORUM = answerFor('quorum', 'majority');
+const UNANIMOUS_QUORUM = answerFor('quorum', 'all');
+const ANSWER_FIRST_PROPOSER_ONLY = answerFor('prepare', 'first');
+const PROMISE_ON_PREPARE = answerFor('prepare', 'promise');
+const KEEP_FIRST_VALUE = answerFor('accept', 'first');
+const ACCEPT_UNLESS_PROMISED_HIGHER = answerFor('accept', 'unless');
+const PROMISE_ON_ACCEPT = answerFor('accept', 'promise');
+const ADOPT_ANY_VALUE = answerFor('propose', 'accepted');
+const ADOPT_HIGHEST_VALUE = answerFor('propose', 'highest');
 
 const SERVER_DOWN: FailingSchedule = {
   name: 'A server is down',
@@ -81,7 +99,7 @@ const QUORUM: Chapter = {
   failure: {
     name: 'One vote is enough',
     proposers: 'AB',
-    steps: [ask(0, 'A'), accept(0, 'A'), ask(1, 'B'), accept(1, 'B')],
+    steps: [prepare(0, 'A'), accept(0, 'A'), prepare(1, 'B'), accept(1, 'B')],
     crashedServer: null,
     opening:
       'A server *proposes* its customer’s name as the value to agree on. The simplest rule: a ' +
@@ -101,7 +119,7 @@ const QUORUM: Chapter = {
     {
       key: 'majority',
       label: 'Two of the three',
-      rules: rule('quorum', 'majority'),
+      rules: MAJORITY_QUORUM,
       detail: VOTES_ONLY,
       opening: SCHEDULE_OPENING,
       takeaway: 'Two of three is a majority, and any two majorities share a server.',
@@ -112,7 +130,7 @@ const QUORUM: Chapter = {
     {
       key: 'all',
       label: 'All three, so that every server knows',
-      rules: rule('quorum', 'all'),
+      rules: UNANIMOUS_QUORUM,
       detail: VOTES_ONLY,
       opening: SCHEDULE_OPENING,
       takeaway: 'No server can decide alone any more.',
@@ -135,8 +153,8 @@ const ASK_FIRST: Chapter = {
     name: 'A second proposal',
     proposers: 'AB',
     steps: [
-      ...[ask(0, 'A', 'C'), accept(0, 'A'), accept(0, 'C')],
-      ...[ask(1, 'B', 'C'), accept(1, 'B'), accept(1, 'C')],
+      ...[prepare(0, 'A', 'C'), accept(0, 'A'), accept(0, 'C')],
+      ...[prepare(1, 'B', 'C'), accept(1, 'B'), accept(1, 'C')],
     ],
     crashedServer: null,
     opening: 'A value now needs two votes. This time A is quick, and B hears nothing of it.',
@@ -147,7 +165,7 @@ const ASK_FIRST: Chapter = {
     {
       key: 'keep',
       label: 'Each server keeps the first value it accepts, and refuses all others',
-      rules: rule('accept', 'first'),
+      rules: KEEP_FIRST_VALUE,
       detail: VOTES_ONLY,
       takeaway: 'With one vote per server, only one value can get a majority.',
       texts: {
@@ -158,7 +176,7 @@ const ASK_FIRST: Chapter = {
       failure: {
         name: 'A split vote',
         proposers: 'AB',
-        steps: [ask(0, 'A', 'C'), accept(0, 'A'), ask(1, 'B', 'C'), accept(1, 'B')],
+        steps: [prepare(0, 'A', 'C'), accept(0, 'A'), prepare(1, 'B', 'C'), accept(1, 'B')],
         crashedServer: 'C',
         opening: 'No server ever changes its vote. What if the votes are split?',
         takeaway: 'A and B are tied for ever. Servers must be able to change their votes.',
@@ -167,7 +185,7 @@ const ASK_FIRST: Chapter = {
     {
       key: 'adopt',
       label: 'B asks a majority first, and adopts any value it finds',
-      rules: rule('propose', 'accepted'),
+      rules: ADOPT_ANY_VALUE,
       detail: WITHOUT_IDS,
       opening: 'A proposer now asks first, with a *prepare* message. Its own answer counts too.',
       takeaway: 'If a value is chosen, every majority includes a server that has accepted it.',
@@ -189,7 +207,7 @@ const PROMISE: Chapter = {
     name: 'A late message',
     proposers: 'AB',
     steps: [
-      ...[ask(0, 'A', 'C'), accept(0, 'A'), ask(1, 'B', 'C'), accept(1, 'B')],
+      ...[prepare(0, 'A', 'C'), accept(0, 'A'), prepare(1, 'B', 'C'), accept(1, 'B')],
       ...[accept(0, 'C'), accept(1, 'C')],
     ],
     crashedServer: null,
@@ -209,7 +227,7 @@ const PROMISE: Chapter = {
     {
       key: 'first',
       label: 'Answer only the first proposer that asks',
-      rules: rule('prepare', 'first'),
+      rules: ANSWER_FIRST_PROPOSER_ONLY,
       detail: WITHOUT_IDS,
       takeaway: 'The first proposer holds a lock, so nobody can interfere.',
       texts: {
@@ -218,7 +236,7 @@ const PROMISE: Chapter = {
       failure: {
         name: 'The proposer crashes',
         proposers: 'AB',
-        steps: [ask(0, 'A', 'C')],
+        steps: [prepare(0, 'A', 'C')],
         crashedServer: 'A',
         opening: 'C answers one proposer only. What if that proposer never finishes?',
         takeaway: 'C waits for A for ever. A newer attempt must be able to take over.',
@@ -227,7 +245,7 @@ const PROMISE: Chapter = {
     {
       key: 'promise',
       label: 'Number the attempts. After answering one, refuse older attempts’ values',
-      rules: { ...rule('prepare', 'promise'), ...rule('accept', 'unless') },
+      rules: { ...PROMISE_ON_PREPARE, ...ACCEPT_UNLESS_PROMISED_HIGHER },
       detail: FULL_DETAIL,
       opening: `${ID_OPENING} By answering 3.B, C has made a *promise* to refuse older ids.`,
       takeaway: 'A promise shuts out older attempts, and still lets newer ones take over.',
@@ -235,7 +253,7 @@ const PROMISE: Chapter = {
     {
       key: 'questions',
       label: 'Number the attempts. After answering one, ignore older attempts’ prepare messages',
-      rules: rule('prepare', 'promise'),
+      rules: PROMISE_ON_PREPARE,
       detail: WITHOUT_PROMISES,
       takeaway:
         'A asked before B did, so C had no prepare message to ignore. C must refuse the ' +
@@ -252,9 +270,9 @@ const HIGHEST_ID: Chapter = {
     name: 'Two different answers',
     proposers: 'ABA',
     steps: [
-      ...[ask(0, 'A', 'C'), accept(0, 'A')],
-      ...[ask(1, 'B', 'C'), accept(1, 'B'), accept(1, 'C')],
-      ...[ask(2, 'A', 'C'), accept(2, 'A'), accept(2, 'C')],
+      ...[prepare(0, 'A', 'C'), accept(0, 'A')],
+      ...[prepare(1, 'B', 'C'), accept(1, 'B'), accept(1, 'C')],
+      ...[prepare(2, 'A', 'C'), accept(2, 'A'), accept(2, 'C')],
     ],
     crashedServer: null,
     opening: 'Servers now keep their promises. This time A’s first attempt stalls, and A retries.',
@@ -275,14 +293,14 @@ const HIGHEST_ID: Chapter = {
     },
     6: {
       narration:
-        'A is about to retry. It will ask itself and C, and cannot see that “pear” is ' + 'chosen.',
+        'A is about to retry. It will ask itself and C, and cannot see that “pear” is chosen.',
     },
   },
   answers: [
     {
       key: 'highest',
       label: 'The one with the highest id',
-      rules: rule('propose', 'highest'),
+      rules: ADOPT_HIGHEST_VALUE,
       detail: FULL_DETAIL,
       takeaway:
         'B asked a majority first. If “plum” had been chosen, B would have found it and ' +
@@ -300,24 +318,26 @@ const HIGHEST_ID: Chapter = {
         },
         2: {
           narration:
-            'C accepts A’s proposal. Two proposals got enough votes, but both are for ' + '“pear”.',
+            'C accepts A’s proposal. Two proposals got enough votes, but both are for “pear”.',
         },
       },
     },
     {
       key: 'lowest',
       label: 'The one with the lowest id: first come, first served',
-      rules: { propose: (own, found) => found.toSorted((a, b) => a.id - b.id)[0]?.value ?? own },
+      rules: {
+        propose: (ownValue, found) => found.toSorted((a, b) => a.id - b.id)[0]?.value ?? ownValue,
+      },
       detail: FULL_DETAIL,
       takeaway: '“plum” came first, but it had only one vote when “pear” was chosen.',
     },
     {
       key: 'own',
-      label: 'Neither: they conflict, so its own',
+      label: 'Neither: they conflict, so A proposes its own value',
       rules: {
-        propose: (own, found) => {
+        propose: (ownValue, found) => {
           const values = new Set(found.map(({ value }) => value));
-          return values.size === 1 ? (found[0]?.value ?? own) : own;
+          return values.size === 1 ? (found[0]?.value ?? ownValue) : ownValue;
         },
       },
       detail: FULL_DETAIL,
@@ -327,14 +347,15 @@ const HIGHEST_ID: Chapter = {
   solution: 'highest',
 };
 
-const ACCEPT_PROMISES: Chapter = {
+const ACCEPT_IMPLIES_PROMISE: Chapter = {
   key: 'accept',
   failure: {
     name: 'A server left out',
     proposers: 'ABA',
     steps: [
-      ...[ask(0, 'A', 'B'), ask(1, 'A', 'B'), accept(1, 'B'), accept(1, 'C'), accept(0, 'C')],
-      ...[ask(2, 'A', 'C'), accept(2, 'A'), accept(2, 'C')],
+      ...[prepare(0, 'A', 'B'), prepare(1, 'A', 'B')],
+      ...[accept(1, 'B'), accept(1, 'C'), accept(0, 'C')],
+      ...[prepare(2, 'A', 'C'), accept(2, 'A'), accept(2, 'C')],
     ],
     crashedServer: null,
     opening: 'One gap is left. Watch C: nobody asks it at first, so it promises nothing.',
@@ -352,7 +373,7 @@ const ACCEPT_PROMISES: Chapter = {
     4: { note: 'C has promised nothing, so no rule makes it refuse the older id.' },
     5: {
       narration:
-        'A retries under 4.A. C reports only “plum”, so A proposes “plum”, and votes ' + 'for it.',
+        'A retries under 4.A. C reports only “plum”, so A proposes “plum”, and votes for it.',
     },
     7: { narration: 'Nobody had asked C for a promise, so no rule made it refuse the older id.' },
   },
@@ -360,7 +381,7 @@ const ACCEPT_PROMISES: Chapter = {
     {
       key: 'promise',
       label: 'Accepting a value is also a promise to refuse older ids',
-      rules: rule('accept', 'promise'),
+      rules: PROMISE_ON_ACCEPT,
       detail: FULL_DETAIL,
       takeaway: 'A server never goes back to an older id, whether it was asked first or not.',
       texts: {
@@ -375,7 +396,7 @@ const ACCEPT_PROMISES: Chapter = {
     {
       key: 'all',
       label: 'Require all three servers, so that none is left out',
-      rules: rule('quorum', 'all'),
+      rules: UNANIMOUS_QUORUM,
       detail: FULL_DETAIL,
       takeaway: 'Every server has now promised before it votes.',
       texts: {
@@ -395,13 +416,16 @@ export const CHAPTERS: readonly Chapter[] = [
   ASK_FIRST,
   PROMISE,
   HIGHEST_ID,
-  ACCEPT_PROMISES,
+  ACCEPT_IMPLIES_PROMISE,
 ];
 
-/** Returns the protocol and the detail after the first `solved` chapters. */
-export function rulesAfterChapters(solved: number): { protocol: Protocol; detail: DetailLevel } {
+/** Returns the protocol and the level of detail after the first `solvedCount` chapters. */
+export function rulesAfterChapters(solvedCount: number): {
+  protocol: Protocol;
+  detail: DetailLevel;
+} {
   let rules = { protocol: buildProtocol(NAIVE_DESIGN), detail: VOTES_ONLY };
-  for (const { answers, solution } of CHAPTERS.slice(0, solved)) {
+  for (const { answers, solution } of CHAPTERS.slice(0, solvedCount)) {
     const answer = answers.find(({ key }) => key === solution) as TourAnswer;
     rules = { protocol: { ...rules.protocol, ...answer.rules }, detail: answer.detail };
   }

@@ -1,4 +1,4 @@
-/** The reader's position in the guided tour, and the screens around it. */
+/** The reader's position in the guided tour of "Invent it", and the screens around it. */
 import { ALL_DESIGNS } from './designs.ts';
 import { FINALE_SCREENS } from './finale.ts';
 import { play } from './playback.ts';
@@ -25,7 +25,7 @@ const PROBLEM_SCREEN = illustratedScreen('problem', {
     '“plum” and “pear” book the last seat at the same moment, through different servers. The ' +
     'three servers must agree on who gets it, even if messages are late or one server crashes.',
   takeaway: `There are ${ALL_DESIGNS.length} ways for them to vote. One works. Can you find it?`,
-  next: 'Try the simplest way',
+  nextLabel: 'Try the simplest way',
 });
 
 /** The positions before the first chapter and after the last. */
@@ -33,6 +33,10 @@ const START = -1;
 const END = CHAPTERS.length;
 /** The URL names of the start, the chapters and the end. */
 const SECTION_KEYS = ['start', ...CHAPTERS.map(({ key }) => key), 'end'];
+/** `tour/SECTION`, then optionally `/ANSWER`, and optionally `:SCREEN_INDEX`. */
+const URL_POSITION = /^tour\/(\w+)(?:\/(\w+))?(?::(\d+))?$/;
+/** A screen index that selects the last screen. */
+const LAST_SCREEN = Number.POSITIVE_INFINITY;
 
 export class Tour implements Walkthrough {
   screens: readonly Screen[] = [PROBLEM_SCREEN];
@@ -42,10 +46,10 @@ export class Tour implements Walkthrough {
   #answer: TourAnswer | null = null;
   readonly #failedAnswers = new Set<TourAnswer>();
 
-  /** Goes to a position such as `tour/promise/first:2`. Returns false if there is no such one. */
-  open(address: string): boolean {
-    const [, section = '', answerKey, index = '0'] =
-      /^tour\/(\w+)(?:\/(\w+))?(?::(\d+))?$/.exec(address) ?? [];
+  /** Goes to a position such as `tour/promise/first:2`. Returns false if it does not exist. */
+  open(urlPosition: string): boolean {
+    const [, section = '', answerKey, index = '0'] = URL_POSITION.exec(urlPosition) ?? [];
+    // The first section is the start, so an unknown section gives an index below `START`.
     const chapterIndex = SECTION_KEYS.indexOf(section) + START;
     const answer = CHAPTERS[chapterIndex]?.answers.find(({ key }) => key === answerKey) ?? null;
     if (chapterIndex < START || (answerKey !== undefined && answer === null)) return false;
@@ -81,17 +85,17 @@ export class Tour implements Walkthrough {
       this.#goTo(this.#chapterIndex + 1, null, 0);
     } else if (this.#answer !== null) {
       this.#failedAnswers.add(this.#answer);
-      this.#goTo(this.#chapterIndex, null, Number.POSITIVE_INFINITY);
+      this.#goTo(this.#chapterIndex, null, LAST_SCREEN);
     } else if (chapter !== undefined) this.answer(chapter.solution);
   }
 
   back(): void {
     if (this.index > 0) this.index -= 1;
-    else if (this.#answer !== null) this.#goTo(this.#chapterIndex, null, Number.POSITIVE_INFINITY);
+    else if (this.#answer !== null) this.#goTo(this.#chapterIndex, null, LAST_SCREEN);
     else if (this.canGoBack) {
       const previous = CHAPTERS[this.#chapterIndex - 1];
       const solution = previous?.answers.find(({ key }) => key === previous.solution) ?? null;
-      this.#goTo(this.#chapterIndex - 1, solution, Number.POSITIVE_INFINITY);
+      this.#goTo(this.#chapterIndex - 1, solution, LAST_SCREEN);
     }
   }
 
@@ -118,22 +122,21 @@ export class Tour implements Walkthrough {
 
 /** Returns the screens that play a chapter's failure, followed by its question. */
 function failureScreens(chapterIndex: number, failedAnswers: ReadonlySet<TourAnswer>): Screen[] {
-  const {
-    failure,
-    question,
-    questionPictureIndex: questionPicture,
-    answers,
-    texts,
-  } = CHAPTERS[chapterIndex] as Chapter;
+  const { failure, question, questionPictureIndex, answers, texts } = CHAPTERS[
+    chapterIndex
+  ] as Chapter;
   const { protocol, detail } = rulesAfterChapters(chapterIndex);
-  const captions = { ...failure, title: failure.name, next: 'Fix it' };
+  const captions = { ...failure, title: failure.name, nextLabel: 'Fix it' };
   const screens = playbackScreens(play(protocol, failure), detail, captions);
   const options = answers.map((answer) => {
     return { key: answer.key, label: answer.label, hasFailed: failedAnswers.has(answer) };
   });
-  const asked = questionScreen(screens.at(-1) as Screen, question, options);
-  const earlier = questionPicture === undefined ? undefined : screens[questionPicture];
-  return withTexts([...screens, earlier ? withEarlierPicture(asked, earlier) : asked], texts);
+  const lastScreen = questionScreen(screens.at(-1) as Screen, question, options);
+  const earlier = questionPictureIndex === undefined ? undefined : screens[questionPictureIndex];
+  return withTexts(
+    [...screens, earlier ? withEarlierPicture(lastScreen, earlier) : lastScreen],
+    texts,
+  );
 }
 
 /** Returns the screens that replay the failure with an answer, and then any failure it causes. */
@@ -143,15 +146,16 @@ function answerScreens(chapterIndex: number, answer: TourAnswer): Screen[] {
   const { rules, detail, opening = '', takeaway, failure, texts } = answer;
   const changed = { ...protocol, ...rules };
   const retry = 'Try another answer';
-  const survives = answer.key === chapter.solution || failure !== undefined;
+  // Some wrong answers stop the chapter's failure too, but then cause a failure of their own.
+  const stopsChapterFailure = answer.key === chapter.solution || failure !== undefined;
   const replay = replayScreens(
     play(protocol, chapter.failure),
     play(changed, chapter.failure),
     detail,
-    { opening, takeaway, next: survives ? 'Try to break it' : retry },
+    { opening, takeaway, nextLabel: stopsChapterFailure ? 'Try to break it' : retry },
   );
   if (failure === undefined) return withTexts(replay, texts);
-  const captions = { ...failure, title: failure.name, next: retry };
+  const captions = { ...failure, title: failure.name, nextLabel: retry };
   const nextFailure = playbackScreens(play(changed, failure), detail, captions);
   return withTexts([...replay, ...nextFailure], texts);
 }

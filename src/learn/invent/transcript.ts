@@ -1,9 +1,16 @@
 /**
- * Formats counterexamples as text: what each server says in each step, as in a server's terminal.
+ * Formats the model checker's counterexamples as text: what each server says in each step, as in a
+ * server's terminal.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/line-content.ts';
-import type { ClusterModel, Memory, State, Step } from './checker.ts';
+import {
+  type AcceptorMemory,
+  type ClusterModel,
+  isPrepareStep,
+  type State,
+  type Step,
+} from './checker.ts';
 import { type FinalAttempt, simulateFinalAttempt } from './final-attempt.ts';
 import type { Counterexample } from './trials.ts';
 
@@ -44,44 +51,50 @@ export function formatNameList(names: readonly string[]): string {
 }
 
 /** Describes the failure in one sentence. */
-export function describeCounterexample({ chosen, down }: Counterexample): string {
-  if (down !== null) return `${down} is down, and nothing can be chosen any more`;
+export function describeCounterexample({ chosen, down: crashedServer }: Counterexample): string {
+  if (crashedServer !== null) return `${crashedServer} is down, and nothing can be chosen any more`;
   const [first, second] = chosen;
   return `"${first}" is chosen, and then "${second}"`;
 }
 
-/** Returns the lines of each step. If a server is down, appends the others' failed last attempt. */
-export function counterexampleTranscript(fault: Counterexample): TranscriptLine[][] {
-  const { world, schedule, down } = fault;
-  let before = world.initialState;
+/**
+ * Returns the lines of each step. If the counterexample is that a crash blocks progress, appends
+ * one more round, which shows that the surviving servers cannot choose a value.
+ */
+export function counterexampleTranscript(counterexample: Counterexample): TranscriptLine[][] {
+  const { world: model, schedule, down: crashedServer } = counterexample;
+  let before = model.initialState;
   const lines = schedule.map(({ step, state }) => {
-    const stepLines = stepTranscript(world, before, step, state);
+    const stepLines = stepTranscript(model, before, step, state);
     before = state;
     return stepLines;
   });
-  return down === null
+  return crashedServer === null
     ? lines
-    : [...lines, finalAttemptLines(world, before, simulateFinalAttempt(fault, down))];
+    : [
+        ...lines,
+        finalAttemptLines(model, before, simulateFinalAttempt(counterexample, crashedServer)),
+      ];
 }
 
 export function stepTranscript(
-  world: ClusterModel,
+  model: ClusterModel,
   before: State,
   step: Step,
   after: State,
 ): TranscriptLine[] {
-  const proposalId = world.idOfRound(step.round);
+  const proposalId = model.idOfRound(step.round);
   const { uid } = proposalId;
   const id = formatId(proposalId);
   const value = after.rounds[step.round]?.value;
-  if ('asked' in step) {
+  if (isPrepareStep(step)) {
     const others = step.asked.filter((server) => server !== uid).sort();
     return [
       { uid, direction: formatRecipients(others), verb: 'prepare', id, words: 'may I propose?' },
-      ...step.asked.map((server) => promiseLine(world, before, server, uid, id)),
+      ...step.asked.map((server) => promiseLine(model, before, server, uid, id)),
       {
         uid,
-        direction: formatRecipients(otherServers(world, uid)),
+        direction: formatRecipients(otherServers(model, uid)),
         verb: 'accept',
         id,
         words: `please accept "${value}"`,
@@ -98,35 +111,42 @@ export function stepTranscript(
     words: `yes: I accept "${value}"`,
   };
   const acceptedBy = after.rounds[step.round]?.acceptedBy ?? [];
-  if (acceptedBy.length !== world.acceptQuorum) return [accepted];
+  if (acceptedBy.length !== model.acceptQuorum) return [accepted];
   const words = `★ "${value}" is CHOSEN: ${formatNameList(acceptedBy)} accepted it`;
   return [accepted, { uid: acceptor, direction: '·', verb: 'chosen', id, words }];
 }
 
 function promiseLine(
-  world: ClusterModel,
+  model: ClusterModel,
   { memories }: State,
   uid: Uid,
   proposer: Uid,
   id: string,
 ): TranscriptLine {
-  const { accepted } = memories[uid] as Memory;
+  const { accepted } = memories[uid] as AcceptorMemory;
   const acceptedText =
     accepted === null
       ? 'I have accepted nothing yet'
-      : `I have accepted "${accepted.value}" under ${formatIdNumber(world, accepted.id)}`;
+      : `I have accepted "${accepted.value}" under ${formatIdNumber(model, accepted.id)}`;
   const direction = uid === proposer ? '·' : formatRecipients([proposer]);
   return { uid, direction, verb: 'promise', id, words: `yes: ${acceptedText}` };
 }
 
 /** Explains why the other servers cannot finish without the one that is down. */
-export function explainLivenessFailure(fault: Counterexample, down: Uid): string {
-  const { up, id, promisedBy, value, acceptedBy } = simulateFinalAttempt(fault, down);
-  const { acceptQuorum: quorum } = fault.world;
-  const survivorsText = `${formatNameList(up)} are left`;
-  if (quorum > up.length) return `${survivorsText}, and ${quorum} must say yes.`;
+export function explainLivenessFailure(counterexample: Counterexample, crashedServer: Uid): string {
+  const {
+    up: survivors,
+    id,
+    promisedBy,
+    value,
+    acceptedBy,
+  } = simulateFinalAttempt(counterexample, crashedServer);
+  const { world: model } = counterexample;
+  const { acceptQuorum: quorum } = model;
+  const survivorsText = `${formatNameList(survivors)} are left`;
+  if (quorum > survivors.length) return `${survivorsText}, and ${quorum} must say yes.`;
   const agreeing = value === null ? promisedBy : acceptedBy;
-  const refusing = up.filter((uid) => !agreeing.includes(uid));
+  const refusing = survivors.filter((uid) => !agreeing.includes(uid));
   const refuserNames = refusing.map((uid) => (uid === id.uid ? `${uid} itself` : uid));
   const attemptText = value === null ? 'asks again' : `proposes "${value}"`;
   const verb = refuserNames.length === 1 ? 'says' : 'say';
@@ -134,12 +154,13 @@ export function explainLivenessFailure(fault: Counterexample, down: Uid): string
   return `${survivorsText}. ${id.uid} ${attemptText}, but ${refusal}.`;
 }
 
+/** Returns the lines of the extra round in which the surviving servers fail to choose a value. */
 function finalAttemptLines(
-  world: ClusterModel,
+  model: ClusterModel,
   state: State,
   attempt: FinalAttempt,
 ): TranscriptLine[] {
-  const { down, up, promisedBy, value, acceptedBy } = attempt;
+  const { down: crashedServer, up: survivors, promisedBy, value, acceptedBy } = attempt;
   const { uid } = attempt.id;
   const id = formatId(attempt.id);
   const replyLine = (server: Uid, verb: string, words: string): TranscriptLine => {
@@ -151,40 +172,41 @@ function finalAttemptLines(
       words,
     };
   };
-  const others = up.filter((server) => server !== uid);
+  const others = survivors.filter((server) => server !== uid);
   const prepareLines = [
-    { uid: down, direction: '·', verb: 'crash', id: '', words: 'I am down' },
+    { uid: crashedServer, direction: '·', verb: 'crash', id: '', words: 'I am down' },
     { uid, direction: formatRecipients(others), verb: 'prepare', id, words: 'may I propose?' },
-    ...up.map((server) =>
+    ...survivors.map((server) =>
       promisedBy.includes(server)
-        ? promiseLine(world, state, server, uid, id)
+        ? promiseLine(model, state, server, uid, id)
         : replyLine(server, 'nack', 'no'),
     ),
   ];
   if (value === null) {
-    const { prepareQuorum } = world;
+    const { prepareQuorum } = model;
     const reason = `${promisedBy.length} said yes, ${prepareQuorum} must: I can never propose`;
     return [...prepareLines, replyLine(uid, 'wait', reason)];
   }
   const words = `please accept "${value}"`;
-  const votes = up.map((server) =>
+  const votes = survivors.map((server) =>
     acceptedBy.includes(server)
       ? replyLine(server, 'accepted', `yes: I accept "${value}"`)
       : replyLine(server, 'nack', 'no'),
   );
   return [
     ...prepareLines,
-    { uid, direction: formatRecipients(otherServers(world, uid)), verb: 'accept', id, words },
+    { uid, direction: formatRecipients(otherServers(model, uid)), verb: 'accept', id, words },
     ...votes,
   ];
 }
 
 /** Formats a number as a proposal id. A user's protocol may store a number that is not an id. */
-function formatIdNumber(world: ClusterModel, number: number): string {
-  const id = world.idOfRound(number - world.firstId);
-  return id.uid === '' ? `${number}` : formatId(id);
+function formatIdNumber(model: ClusterModel, number: number): string {
+  const roundIndex = number - model.firstId;
+  const isKnownRound = model.proposers.charAt(roundIndex) !== '';
+  return isKnownRound ? formatId(model.idOfRound(roundIndex)) : `${number}`;
 }
 
-const otherServers = (world: ClusterModel, uid: Uid) =>
-  world.servers.filter((other) => other !== uid);
+const otherServers = (model: ClusterModel, uid: Uid) =>
+  model.servers.filter((other) => other !== uid);
 const formatRecipients = (uids: readonly Uid[]) => (uids.length === 0 ? '·' : `→${uids.join('')}`);

@@ -1,6 +1,7 @@
 /**
- * Checks a protocol in five small models, from the smallest to the largest, until one fails.
- * Passing them is not a proof: it covers only the states that were explored.
+ * Model-checks a protocol in five *trials*: small models that differ in their rounds and proposers.
+ * The trials run from the smallest to the largest, until one fails. Passing them is not a proof: it
+ * covers only the states that were explored.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { ClusterModel, type Protocol, type State, type Step, search } from './checker.ts';
@@ -8,7 +9,7 @@ import { ClusterModel, type Protocol, type State, type Step, search } from './ch
 /** One model to check, and the properties to check in it. */
 export interface Trial {
   readonly name: string;
-  /** The proposer of each round: see `ClusterModel`. */
+  /** One letter per round, which names its proposer: `ABA` means A, then B, then A again. */
   readonly proposers: string;
   /** Whether to check, too, that a value can still be chosen with any one server down. */
   readonly isOneDown: boolean;
@@ -22,10 +23,11 @@ export const TRIALS: readonly Trial[] = [
   { name: 'four rounds', proposers: 'ABAB', isOneDown: true },
 ];
 
-/** A failed trial: two values are chosen (safety), or none can be (liveness). */
+/** A run in which two values are chosen (a safety failure), or none can be (a liveness failure). */
 export interface Counterexample {
+  /** The model in which the run takes place. */
   readonly world: ClusterModel;
-  /** A shortest counterexample: each step, and the state after it. */
+  /** A shortest path to the failure: each step, and the state after it. */
   readonly schedule: readonly { readonly step: Step; readonly state: State }[];
   /** The two chosen values, in the order they were chosen. Empty for a liveness failure. */
   readonly chosen: readonly string[];
@@ -37,22 +39,23 @@ export interface TrialOutcome {
   readonly trial: Trial;
   /** The number of distinct states that the search has seen. */
   readonly states: number;
+  /** The counterexample, or null if the trial has passed. */
   readonly fault: Counterexample | null;
 }
 
 /** Model-checks the protocol in one trial. */
 export function runTrial(protocol: Protocol, trial: Trial): TrialOutcome {
-  const world = new ClusterModel(protocol, trial.proposers);
-  const hasTwoChosen = (state: State) => world.chosenValues(state).length > 1;
+  const model = new ClusterModel(protocol, trial.proposers);
+  const hasTwoChosen = (state: State) => model.chosenValues(state).length > 1;
   const isViolation = (state: State) =>
-    hasTwoChosen(state) || (trial.isOneDown && world.findBlockingCrash(state) !== null);
-  const { states, schedule } = search(world, isViolation);
+    hasTwoChosen(state) || (trial.isOneDown && model.findBlockingCrash(state) !== null);
+  const { states, schedule } = search(model, isViolation);
   if (schedule === null) return { trial, states, fault: null };
 
-  const state = schedule.at(-1)?.state ?? world.initialState;
-  const chosen = [...new Set(schedule.flatMap((entry) => world.chosenValues(entry.state)))];
-  const down = hasTwoChosen(state) ? null : world.findBlockingCrash(state);
-  return { trial, states, fault: { world, schedule, chosen, down } };
+  const state = schedule.at(-1)?.state ?? model.initialState;
+  const chosen = [...new Set(schedule.flatMap((entry) => model.chosenValues(entry.state)))];
+  const crashedServer = hasTwoChosen(state) ? null : model.findBlockingCrash(state);
+  return { trial, states, fault: { world: model, schedule, chosen, down: crashedServer } };
 }
 
 /** Runs the trials in order, and stops after the first failure. */

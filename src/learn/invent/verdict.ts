@@ -1,4 +1,7 @@
-/** Words the verdict on a protocol that has passed every check. It claims only what was checked. */
+/**
+ * Formats the verdict on a user's protocol that has passed every check. The verdict claims only
+ * what was checked.
+ */
 import { quorumOf } from '../../composable-paxos.ts';
 import type { Protocol } from './checker.ts';
 import {
@@ -51,7 +54,7 @@ function describeDifference(comparison: Comparison, sizes: readonly QuorumSizes[
     const limit = MAX_ACCEPTOR_STATES.toLocaleString('en');
     return [
       `The comparison with Paxos found no difference, but stopped after ${limit} states of one`,
-      'server. Does your memory have a field that keeps growing, such as a counter or a list?',
+      'server. Does your Memory type have a field that keeps growing, such as a counter or a list?',
     ];
   }
   const isFlexible = sizes.some(({ prepare, accept }) => prepare !== accept);
@@ -62,7 +65,7 @@ function describeDifference(comparison: Comparison, sizes: readonly QuorumSizes[
     indent(`${label.padEnd(9)}${sizes.map(cell).join('  ')}`);
   return [
     heading,
-    'Your other three functions decided as Paxos does on every input that was compared.',
+    'Your prepare, accept and propose decided as Paxos does on every input that was compared.',
     row('servers', ({ servers }) => servers),
     row('phase 1', ({ prepare }) => prepare),
     row('phase 2', ({ accept }) => accept),

@@ -1,5 +1,9 @@
 /// <reference lib="dom" />
-/** Renders the finale: the schedules that Paxos survives, and its rules with links to the book. */
+/**
+ * Renders the last two screens of the tutorial "Invent it": the schedules that Paxos survives, and
+ * its rules with links to the documentation. The tutorial's example is two customers who want the
+ * last seat, so a result is drawn as the customers who got that seat.
+ */
 import { bookReferenceView } from '../../playground/page/book.ts';
 import { h } from '../../playground/page/dom.ts';
 import {
@@ -12,21 +16,24 @@ import {
 import { chosenValues, type Playback } from '../playback.ts';
 import { seatView } from './seat-pictures.ts';
 
-/** Renders one button per schedule, with its result before and now. */
+/** The customer who has the seat in the picture above the rules. */
+const EXAMPLE_WINNER = 'plum';
+
+/** Renders one button per schedule, with its result under the broken protocol and under Paxos. */
 export function scheduleComparisonsView(
-  onPick: (rematch: ScheduleComparison) => void,
+  onPick: (comparison: ScheduleComparison) => void,
 ): HTMLElement {
-  const result = ({ model: world, events }: Playback) => seatView(chosenValues(world, events));
-  const tiles = compareAllSchedules().map((rematch, index) =>
+  const resultView = ({ model, events }: Playback) => seatView(chosenValues(model, events));
+  const tiles = compareAllSchedules().map((comparison, index) =>
     h(
       'button',
-      { type: 'button', 'data-key': `rematch ${index}`, onclick: () => onPick(rematch) },
-      h('b', rematch.name),
-      h('span.before', h('small', 'before'), result(rematch.underBrokenProtocol)),
-      h('span.now', h('small', 'now'), result(rematch.underPaxos)),
+      { type: 'button', 'data-key': `comparison ${index}`, onclick: () => onPick(comparison) },
+      h('b', comparison.name),
+      h('span.before', h('small', 'before'), resultView(comparison.underBrokenProtocol)),
+      h('span.now', h('small', 'now'), resultView(comparison.underPaxos)),
     ),
   );
-  return h('div.rematches', ...tiles);
+  return h('div.comparisons', ...tiles);
 }
 
 export function rulesView(): HTMLElement {
@@ -37,7 +44,7 @@ export function rulesView(): HTMLElement {
     { tabindex: 0, role: 'group', 'aria-label': 'the rules of Paxos' },
     h(
       'div',
-      seatView(['plum']),
+      seatView([EXAMPLE_WINNER]),
       h('h2', 'The rules that you found'),
       h('ol', ...INVENTED_RULES.map(ruleView)),
       h('h2', 'Two more that real servers need'),

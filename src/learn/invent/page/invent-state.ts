@@ -1,5 +1,8 @@
 /// <reference lib="dom" />
-/** The state of the "Invent it" page: the tour or the panel, and the reader's saved position. */
+/**
+ * The state of the page of the tutorial "Invent it". The reader is either in the guided *tour*, or
+ * in the *panel*, where any answers to the four design questions can be combined into a protocol.
+ */
 import { readStorage, writeStorage } from '../../playground/page/storage.ts';
 import { type DesignDecision, formatDesign, NAIVE_DESIGN } from '../designs.ts';
 import { paxosReplayScreens, type ScheduleComparison } from '../finale.ts';
@@ -8,7 +11,7 @@ import type { Screen, Walkthrough } from '../screens.ts';
 import { Tour } from '../tour.ts';
 import { startTrials } from './trial-runner.ts';
 
-/** The `localStorage` key for the position in the tour. A shared protocol does not replace it. */
+/** The `localStorage` key for the position in the tour. Opening the panel does not replace it. */
 const TOUR_STORAGE_KEY = 'paxos-invent-tour';
 
 export class InventState {
@@ -16,11 +19,14 @@ export class InventState {
   readonly panel: Panel;
   notice = '';
   #walkthrough: Walkthrough = this.tour;
-  /** The schedule that the reader has picked in the finale, or null. */
-  #rematch: { readonly screens: readonly Screen[]; index: number } | null = null;
+  /**
+   * The replay under Paxos of an earlier failing schedule, which the reader has picked from the
+   * list at the tutorial's end. Null if none is being shown.
+   */
+  #paxosReplay: { readonly screens: readonly Screen[]; index: number } | null = null;
   readonly #onChange: () => void;
 
-  /** Calls `onChange` after each action, and `onProgress` when a background check advances. */
+  /** Calls `onChange` after each action, and `onProgress` when the model checker advances. */
   constructor(onChange: () => void, onProgress: () => void) {
     this.#onChange = onChange;
     this.panel = new Panel(startTrials, onProgress);
@@ -32,7 +38,7 @@ export class InventState {
 
   /** The current sequence of screens, and the position in it. */
   get position(): Pick<Walkthrough, 'screens' | 'index'> {
-    return this.#rematch ?? this.#walkthrough;
+    return this.#paxosReplay ?? this.#walkthrough;
   }
 
   get screen(): Screen {
@@ -40,7 +46,7 @@ export class InventState {
   }
 
   get canGoBack(): boolean {
-    return this.#rematch !== null || this.#walkthrough.canGoBack;
+    return this.#paxosReplay !== null || this.#walkthrough.canGoBack;
   }
 
   /** The URL fragment of the current position, including the `#`. */
@@ -49,21 +55,21 @@ export class InventState {
   }
 
   /**
-   * Opens the position named in a URL. Without one, returns to where the reader left off. For an
-   * unknown one, opens the plain vote with a notice.
+   * Opens the position named in a URL. If that is empty, returns to where the reader left off. If
+   * it is unknown, opens the naive starting protocol with a notice.
    */
-  open(address: string): void {
-    this.#rematch = null;
+  open(urlPosition: string): void {
+    this.#paxosReplay = null;
     this.notice = '';
-    if (address === '') {
+    if (urlPosition === '') {
       if (!this.isPanelOpen) this.tour.open(readStorage(TOUR_STORAGE_KEY));
-    } else if (this.tour.open(address)) {
+    } else if (this.tour.open(urlPosition)) {
       this.#walkthrough = this.tour;
     } else {
       this.#walkthrough = this.panel;
-      if (!this.panel.open(address)) {
+      if (!this.panel.open(urlPosition)) {
         this.panel.open(formatDesign(NAIVE_DESIGN));
-        this.notice = 'This URL does not name a protocol. Here is a plain vote.';
+        this.notice = 'This URL does not name a protocol. Here is the simplest one.';
       }
     }
     this.#saveAndRender();
@@ -71,44 +77,44 @@ export class InventState {
 
   /** Switches from the panel to the saved position in the tour, or from the tour to its start. */
   openTour(): void {
-    this.#act(() => {
+    this.#update(() => {
       if (this.isPanelOpen) this.tour.open(readStorage(TOUR_STORAGE_KEY));
       else this.tour.restart();
       this.#walkthrough = this.tour;
-      this.#rematch = null;
+      this.#paxosReplay = null;
     });
   }
 
   advance(): void {
-    this.#act(() => {
-      if (this.#rematch === null) this.#walkthrough.advance();
-      else this.#stepRematch(1);
+    this.#update(() => {
+      if (this.#paxosReplay === null) this.#walkthrough.advance();
+      else this.#stepPaxosReplay(1);
     });
   }
 
   back(): void {
-    this.#act(() => {
-      if (this.#rematch === null) this.#walkthrough.back();
-      else this.#stepRematch(-1);
+    this.#update(() => {
+      if (this.#paxosReplay === null) this.#walkthrough.back();
+      else this.#stepPaxosReplay(-1);
     });
   }
 
   /** Takes an answer to the question on the current screen. */
   answer(key: string): void {
-    this.#act(() => this.#walkthrough.answer(key));
+    this.#update(() => this.#walkthrough.answer(key));
   }
 
-  /** Changes one of the four answers in the panel. */
+  /** Changes the answer to one of the four design questions in the panel. */
   choose(decision: DesignDecision, key: string): void {
-    this.#act(() => {
-      this.#rematch = null;
+    this.#update(() => {
+      this.#paxosReplay = null;
       this.panel.changeAnswer(decision, key);
     });
   }
 
-  replayUnderPaxos(rematch: ScheduleComparison): void {
-    this.#act(() => {
-      this.#rematch = { screens: paxosReplayScreens(rematch), index: 0 };
+  replayUnderPaxos(comparison: ScheduleComparison): void {
+    this.#update(() => {
+      this.#paxosReplay = { screens: paxosReplayScreens(comparison), index: 0 };
     });
   }
 
@@ -118,14 +124,17 @@ export class InventState {
     this.#onChange();
   }
 
-  /** Moves through the picked schedule. Leaving it at either end returns to the finale. */
-  #stepRematch(offset: number): void {
-    if (this.#rematch === null) return;
-    this.#rematch.index += offset;
-    if (this.#rematch.screens[this.#rematch.index] === undefined) this.#rematch = null;
+  /**
+   * Moves through the replay under Paxos. Leaving it at either end returns to the list of
+   * schedules.
+   */
+  #stepPaxosReplay(offset: number): void {
+    if (this.#paxosReplay === null) return;
+    this.#paxosReplay.index += offset;
+    if (this.#paxosReplay.screens[this.#paxosReplay.index] === undefined) this.#paxosReplay = null;
   }
 
-  #act(change: () => void): void {
+  #update(change: () => void): void {
     this.notice = '';
     change();
     this.#saveAndRender();

@@ -1,5 +1,8 @@
 /// <reference lib="dom" />
-/** Draws what is at stake: two customers, “plum” and “pear”, and the last seat. */
+/**
+ * Draws the example problem of the tutorial "Invent it": two customers, “plum” and “pear”, compete
+ * for the last seat. Each is drawn as that fruit.
+ */
 import type { Uid } from '../../../composable-paxos.ts';
 import { svgElement } from '../../playground/page/dom.ts';
 import { hueVariables } from '../../playground/page/hues.ts';

@@ -1,7 +1,8 @@
 /// <reference lib="dom" />
 /**
- * Model-checks a protocol in the browser. The small trials take a few milliseconds. The larger ones
- * run in a Web Worker, so that the page stays responsive.
+ * Model-checks a protocol in the browser. A *trial* is one run of the model checker, with a fixed
+ * list of proposers. The small trials take a few milliseconds. The larger ones run in a Web Worker,
+ * so that the page stays responsive.
  */
 import { startWorker } from '../../playground/page/worker.ts';
 import type { State, Step } from '../checker.ts';
@@ -14,13 +15,17 @@ const SYNCHRONOUS_TRIALS = 2;
 
 /** The request to the worker. */
 export interface TrialRequest {
+  /** The protocol to check, as the reader's answers in the tutorial "Invent it". */
   readonly invent: Design;
 }
 
 /** An outcome as the worker sends it: without the protocol, whose functions cannot be cloned. */
 export interface SerializedOutcome {
+  /** The trial's index in `TRIALS`. */
   readonly trial: number;
+  /** The number of states that were searched. */
   readonly states: number;
+  /** The counterexample, or null if the trial has passed. */
   readonly fault: {
     readonly schedule: readonly { readonly step: Step; readonly state: State }[];
     readonly chosen: Counterexample['chosen'];
@@ -33,21 +38,26 @@ export interface SerializedOutcome {
  * that cancels the remaining trials.
  */
 export function startTrials(
-  choice: Design,
+  design: Design,
   onOutcome: (outcome: TrialOutcome) => void,
 ): () => void {
-  const protocol = buildProtocol(choice);
+  const protocol = buildProtocol(design);
   for (const trial of TRIALS.slice(0, SYNCHRONOUS_TRIALS)) {
     const outcome = runTrial(protocol, trial);
     onOutcome(outcome);
-    if (outcome.fault !== null) return () => {};
+    const { fault: counterexample } = outcome;
+    if (counterexample !== null) return () => {};
   }
-  const onWorkerResult = ({ trial: index, states, fault }: SerializedOutcome) => {
+  const onWorkerResult = ({ trial: index, states, fault: counterexample }: SerializedOutcome) => {
     const trial = TRIALS[index] as Trial;
-    const world = new ClusterModel(protocol, trial.proposers);
-    onOutcome({ trial, states, fault: fault === null ? null : { ...fault, world } });
+    const model = new ClusterModel(protocol, trial.proposers);
+    onOutcome({
+      trial,
+      states,
+      fault: counterexample === null ? null : { ...counterexample, world: model },
+    });
   };
-  const task: TrialRequest = { invent: choice };
+  const task: TrialRequest = { invent: design };
   // If workers are not allowed, run on the main thread, which blocks the page for about a second.
   const runOnMainThread = () => runLargeTrials(task, onWorkerResult);
   try {
@@ -60,20 +70,20 @@ export function startTrials(
 
 /** Runs the larger trials, normally inside the worker, up to the first failure. */
 export function runLargeTrials(
-  { invent }: TrialRequest,
+  { invent: design }: TrialRequest,
   onResult: (outcome: SerializedOutcome) => void,
 ): void {
-  const protocol = buildProtocol(invent);
+  const protocol = buildProtocol(design);
   for (const [index, trial] of TRIALS.entries()) {
     if (index < SYNCHRONOUS_TRIALS) continue;
-    const { states, fault } = runTrial(protocol, trial);
-    const { schedule = [], chosen = [], down = null } = fault ?? {};
+    const { states, fault: counterexample } = runTrial(protocol, trial);
+    const { schedule = [], chosen = [], down: crashedServer = null } = counterexample ?? {};
     const outcome: SerializedOutcome = {
       trial: index,
       states,
-      fault: fault === null ? null : { schedule, chosen, down },
+      fault: counterexample === null ? null : { schedule, chosen, down: crashedServer },
     };
     onResult(outcome);
-    if (fault !== null) return;
+    if (counterexample !== null) return;
   }
 }
