@@ -1,4 +1,7 @@
-/** Measures strategies in the simulator: how long a scenario takes, and how many messages. */
+/**
+ * Compares strategies for retrying and for catching up, in the simulator: how long a scenario takes
+ * with each, and how many messages it needs. A strategy is a mixin of the server's replica class.
+ */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Resolution } from '../../contracts.ts';
 import type { Constructor } from '../../replicated-value.ts';
@@ -10,7 +13,7 @@ import { addRemainingLayers } from './replicas.ts';
 const UIDS: readonly Uid[] = ['A', 'B', 'C'];
 /** Enough time for the servers to start, and to elect a master. */
 const WARM_UP_MS = 5_000;
-/** A scenario begins up to this much later, so that it meets every phase of the periodic timers. */
+/** A scenario begins up to this much later, at a random offset from the periodic timers. */
 const START_SPREAD_MS = 10_000;
 const TIME_LIMIT_MS = 600_000;
 
@@ -81,7 +84,7 @@ export const SCENARIOS: readonly Scenario[] = [
         ['B', 'C'],
       ]);
       chooseValue(world);
-      world.network.setCuts([]);
+      world.network.setCuts([]); // heals the partition
     },
     run: (world) => runUntilLearned(world, 1),
   },
@@ -94,15 +97,16 @@ export const SCENARIOS: readonly Scenario[] = [
 
 /**
  * Returns the mean duration and the mean number of messages over the seeds 1 to `runs`.
- * `ActiveReplica` is the base class with the strategies to measure, as in `server.ts`.
+ * `ReplicaWithStrategies` is `ReplicatedValue` with the strategies to measure. One of them must
+ * implement `Resolution`, which decides when a proposer starts and retries its rounds.
  */
 export function meanCost(
   scenario: Scenario,
-  ActiveReplica: Constructor<Resolution>,
+  ReplicaWithStrategies: Constructor<Resolution>,
   runs: number,
 ): Cost {
   const costs = Array.from({ length: runs }, (_, index) =>
-    measureCost(scenario, ActiveReplica, index + 1),
+    measureCost(scenario, ReplicaWithStrategies, index + 1),
   );
   return {
     durationMs: mean(costs.map(({ durationMs }) => durationMs)),
@@ -112,17 +116,18 @@ export function meanCost(
 
 function measureCost(
   scenario: Scenario,
-  ActiveReplica: Constructor<Resolution>,
+  ReplicaWithStrategies: Constructor<Resolution>,
   seed: number,
 ): Cost {
   const sends: { readonly atMs: number; readonly datagrams: number }[] = [];
   const world: World = new World({
     uids: UIDS,
-    replicaClass: addRemainingLayers(ActiveReplica, scenario.hasLeases ?? false),
+    replicaClass: addRemainingLayers(ReplicaWithStrategies, scenario.hasLeases ?? false),
     seed,
     trace(event) {
       if (event.event === 'send') sends.push({ atMs: world.nowMs, datagrams: event.to.length });
     },
+    // Called when the simulation violates an invariant.
     wrong(invariant, why) {
       throw new Error(`invariant ${invariant} does not hold: ${why}`);
     },

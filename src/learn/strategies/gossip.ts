@@ -7,7 +7,7 @@
  *
  * A server catches up without ever noticing that it is behind. The price is traffic that never
  * stops, and a delay: a server that has missed a link cannot vote until gossip reaches it. Unlike
- * `CatchUp`, this layer does not compare digests, so it does not detect that states have diverged.
+ * `CatchUp`, this mixin does not compare digests, so it does not detect that states have diverged.
  */
 import { chainOf } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
@@ -23,12 +23,15 @@ import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
 
 const GOSSIP_INTERVAL_MS = 500;
 
-/** Sends the chain to random peers, and adopts a later one. Needs only the base below it. */
+/**
+ * Sends the chain to random peers, and adopts a later one. Can be applied directly to
+ * `ReplicatedValue`: it needs no other mixin.
+ */
 export function Gossip<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class Gossip extends Base {
     #gossipTimer: Timer | null = null;
     /** The latest prepare or accept for an instance that is not open here yet. */
-    #buffered: { readonly from: Uid; readonly question: PrepareOrAccept } | null = null;
+    #buffered: { readonly from: Uid; readonly request: PrepareOrAccept } | null = null;
 
     override start(): void {
       super.start();
@@ -54,24 +57,30 @@ export function Gossip<TBase extends Constructor<ReplicatedValue>>(Base: TBase) 
     protected override receiveFromOtherInstance(from: Uid, message: PeerMessage): void {
       super.receiveFromOtherInstance(from, message);
       const isEarly = message.instanceNumber > this.instanceNumber;
-      if (isEarly && isPrepareOrAccept(message)) this.#buffered = { from, question: message };
+      if (isEarly && isPrepareOrAccept(message)) this.#buffered = { from, request: message };
     }
 
-    /** Answers the buffered message once its instance is open: a quorum may need our vote. */
+    /**
+     * Runs whenever the server may have new work, such as after an instance has opened. Answers the
+     * buffered request once its instance is open, because a quorum may need our vote.
+     */
     protected override pursue(): void {
       super.pursue();
       const buffered = this.#buffered;
-      if (buffered?.question.instanceNumber !== this.instanceNumber) return;
+      if (buffered?.request.instanceNumber !== this.instanceNumber) return;
       this.#buffered = null;
-      this.environment.trace({ event: 'recall', ...buffered });
-      this.receive(buffered.from, buffered.question);
+      const { from, request } = buffered;
+      // The trace event `recall` records that a buffered request is handled now.
+      this.environment.trace({ event: 'recall', from, question: request });
+      this.receive(from, request);
     }
 
     #gossipLater(): void {
       this.#gossipTimer = this.environment.clock.after(GOSSIP_INTERVAL_MS, () => {
         this.#gossipLater();
-        // An empty chain helps no peer. Sending it would also make peers record the storage id of
-        // a server that has saved nothing yet: see `trouble/storage-ids.ts`.
+        // An empty chain helps no peer. Sending it would also make peers record the id of our disk
+        // before we have saved anything, so that a restart would look like a lost disk: see
+        // `trouble/storage-ids.ts`.
         if (this.instanceNumber === 1) return;
         const peer = this.peers[Math.floor(this.environment.random() * this.peers.length)];
         if (peer !== undefined) this.#sendChain(peer);
@@ -84,6 +93,7 @@ export function Gossip<TBase extends Constructor<ReplicatedValue>>(Base: TBase) 
     }
 
     #receiveChain(from: Uid, message: CatchUpMessage): void {
+      // Ignore a message whose instance number no server can have reached yet.
       if (this.isImplausible(message)) return;
       const { instanceNumber } = message;
       if (instanceNumber === this.instanceNumber) return this.ignore('we are equally far');

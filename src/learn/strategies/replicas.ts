@@ -1,4 +1,7 @@
-/** The replica classes of `server.ts`, for each combination of strategies. */
+/**
+ * The replica classes of `server.ts`, for each combination of two strategies: how a server catches
+ * up, and how competing proposers retry (`Resolution`).
+ */
 import { ClientAnswers } from '../../client/answers.ts';
 import type { Resolution } from '../../contracts.ts';
 import { MasterLeases } from '../../master-strategy.ts';
@@ -11,7 +14,7 @@ import type { ReplicaClass } from '../simulation/machine.ts';
 import { Gossip } from './gossip.ts';
 import { TakingTurns } from './taking-turns.ts';
 
-/** The possible values of `ActiveReplica` in `server.ts`, by name. */
+/** Each combination of strategies, by name. Any of them can be `ActiveReplica` in `server.ts`. */
 export const STRATEGIES: Readonly<Record<string, Constructor<Resolution>>> = {
   default: BackoffResolution(CatchUp(ReplicatedValue)),
   TakingTurns: TakingTurns(CatchUp(ReplicatedValue)),
@@ -19,11 +22,11 @@ export const STRATEGIES: Readonly<Record<string, Constructor<Resolution>>> = {
   both: TakingTurns(Gossip(ReplicatedValue)),
 };
 
-/** Adds the remaining layers of `server.ts`, with or without master leases. */
+/** Adds the remaining mixin layers of `server.ts`, with or without master leases. */
 export function addRemainingLayers(
-  ActiveReplica: Constructor<Resolution>,
+  ReplicaWithStrategies: Constructor<Resolution>,
   hasLeases: boolean,
 ): ReplicaClass {
-  if (hasLeases) return ClientAnswers(Rejoin(MasterLeases(UpdateQueue(ActiveReplica))));
-  return ClientAnswers(Rejoin(UpdateQueue(ActiveReplica)));
+  if (hasLeases) return ClientAnswers(Rejoin(MasterLeases(UpdateQueue(ReplicaWithStrategies))));
+  return ClientAnswers(Rejoin(UpdateQueue(ReplicaWithStrategies)));
 }

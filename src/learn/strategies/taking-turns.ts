@@ -1,15 +1,15 @@
 /**
- * `TakingTurns`: a resolution strategy that avoids duels instead of recovering from them. It
- * replaces `BackoffResolution`, and uses no random numbers.
+ * `TakingTurns`: a strategy that avoids conflicts between proposers instead of recovering from
+ * them. It replaces `BackoffResolution`, and uses no random numbers.
  *
  * The wall clock is divided into *slots*, which belong to the servers in rotation: A, B, C, A, and
  * so on. This is time-division multiplexing. A server starts a round only in its own slot, so two
- * proposers rarely overtake each other. The price is latency: a value waits for its server's slot
+ * proposers rarely preempt each other. The price is latency: a value waits for its server's slot
  * even if no other server has anything to propose. A master has no rival, and does not wait.
  *
- * A round may take longer than a slot, and then the next server overtakes it. So slots double in
+ * A round may take longer than a slot, and then the next server preempts it. So slots double in
  * length with every such round. The servers need no extra message to agree on the length: each
- * overtaking round has a higher proposal number, which they all see. The next instance starts with
+ * preempting round has a higher proposal number, which they all see. The next instance starts with
  * short slots again.
  *
  * Safety does not depend on the clocks. If they disagree, slots overlap, and some rounds are
@@ -28,7 +28,9 @@ const RETRANSMIT_INTERVAL_MS = 1_000;
 /** After this much silence, a server uses its next slot to finish what others began. */
 const SILENCE_MS = 3_000;
 
-/** Implements `Resolution` by starting rounds only in this server's slot. Needs only the base. */
+/**
+ * Implements `Resolution` by starting rounds only in this server's slot. Depends on no other mixin.
+ */
 export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class TakingTurns extends (Base as TBase & Constructor<AbstractResolution>) {
     /** The timer of a busy server: it repeats a prepare or accept, or waits for the next slot. */
@@ -41,12 +43,15 @@ export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TB
       return this.#workTimer !== null;
     }
 
-    /** Without this limit, servers would take over each other's empty rounds forever. */
+    /**
+     * Whether the open instance may hold an accepted value. False after a round of ours has found
+     * none: otherwise servers would take over each other's empty rounds forever.
+     */
     protected get mayBeUnfinished(): boolean {
       return !this.#foundNothing || this.#hasAccepted;
     }
 
-    /** Nothing is measured: a slot is assumed to hold the two round trips of a round. */
+    /** An estimate, not a measurement: a slot is assumed to hold the two round trips of a round. */
     protected get roundTripMs(): number {
       return this.#slotMs / 2;
     }
@@ -61,32 +66,39 @@ export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TB
       super.stop();
     }
 
+    /** Runs whenever there may be a link to propose. If there is one, schedules a round for it. */
     protected override pursue(): void {
       super.pursue();
-      if (!this.isBusy && !this.isCatchingUp && this.nextLink() !== null) this.#driveInOwnSlot();
+      if (!this.isBusy && !this.isCatchingUp && this.nextLink() !== null) {
+        this.#startRoundInOwnSlot();
+      }
     }
 
+    /** Starts a round now. */
     protected override drive(): void {
       super.drive();
       this.prepare();
     }
 
-    protected override ask(question: PrepareOrAccept): void {
-      this.#retransmitLater(question);
-      super.ask(question);
+    /** Sends a prepare or accept to all servers, and repeats it until a quorum has answered. */
+    protected override ask(request: PrepareOrAccept): void {
+      this.#retransmitLater(request);
+      super.ask(request);
     }
 
+    /** Runs when a server's proposal is seen. Prepares to take over if that server falls silent. */
     protected override heard(from: Uid): void {
       super.heard(from);
       if (from !== this.uid && !this.isBusy && this.mayBeUnfinished) this.#takeOverAfterSilence();
     }
 
-    /** Gives up the rest of this slot, so that the server that overtook us can finish. */
+    /** Gives up the rest of this slot, so that the server that preempted us can finish. */
     protected override preempted(from: Uid): void {
       super.preempted(from);
-      this.#setWorkTimer(this.#slotMs, () => this.#driveInOwnSlot());
+      this.#setWorkTimer(this.#slotMs, () => this.#startRoundInOwnSlot());
     }
 
+    /** Runs when a round of ours has a quorum of promises, but no value to propose. */
     protected override rested(): void {
       super.rested();
       this.#cancelTimers();
@@ -95,6 +107,7 @@ export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TB
       if (this.#hasAccepted) this.#takeOverAfterSilence();
     }
 
+    /** Runs when the server has moved on to a later instance. */
     protected override advanced(link: Link | null): void {
       this.#cancelTimers();
       this.#foundNothing = false;
@@ -102,12 +115,12 @@ export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TB
     }
 
     /** Starts a round now if the slot is ours. Otherwise checks again when our slot begins. */
-    #driveInOwnSlot(): void {
+    #startRoundInOwnSlot(): void {
       const waitMs = this.isMaster ? 0 : this.#untilOwnSlotMs();
       if (waitMs === 0) return this.drive();
       this.#setWorkTimer(waitMs, () => {
         this.#traceTimer('the wait for our slot is over');
-        this.#driveInOwnSlot();
+        this.#startRoundInOwnSlot();
       });
     }
 
@@ -124,6 +137,7 @@ export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TB
 
     /** The length of a slot. It doubles with each proposal number after the first. */
     get #slotMs(): number {
+      // The lowest number is reserved for the master, so the first ordinary round has the next one.
       const firstNumber = RESERVED_NUMBER + 1;
       const promisedNumber = this.acceptorState.promisedId?.number ?? firstNumber;
       const doublings = Math.max(0, promisedNumber - firstNumber);
@@ -135,12 +149,12 @@ export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TB
       return this.acceptorState.acceptedValue !== null;
     }
 
-    /** Repeats a prepare or accept, in any slot: a repetition overtakes no other round. */
-    #retransmitLater(question: PrepareOrAccept): void {
+    /** Repeats a prepare or accept, in any slot: a repetition preempts no other round. */
+    #retransmitLater(request: PrepareOrAccept): void {
       this.#setWorkTimer(RETRANSMIT_INTERVAL_MS, () => {
-        this.#traceTimer(`no quorum has answered: send ${question.type} again`);
-        this.#retransmitLater(question);
-        this.sendToPeers(question);
+        this.#traceTimer(`no quorum has answered: send ${request.type} again`);
+        this.#retransmitLater(request);
+        this.sendToPeers(request);
       });
     }
 
@@ -149,7 +163,7 @@ export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TB
       this.#silenceTimer?.cancel();
       this.#silenceTimer = this.environment.clock.after(SILENCE_MS, () => {
         this.#traceTimer('silence: finish what the others began');
-        this.#driveInOwnSlot();
+        this.#startRoundInOwnSlot();
       });
     }
 
