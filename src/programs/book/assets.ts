@@ -1,4 +1,7 @@
-/** Builds the parts of the site that do not come from pages: script, style sheet, playground. */
+/**
+ * Builds the parts of the documentation site that do not come from pages: script, style sheet and
+ * playground.
+ */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -33,12 +36,18 @@ async function bundle(entryPoint: string): Promise<string> {
 }
 
 /** Builds the playground from the current sources. Throws a `Failure` if they are broken. */
-export async function buildSitePlayground(root: string, picture?: string): Promise<string> {
+export async function buildSitePlayground(root: string, previewImageUrl?: string): Promise<string> {
   const program = join(import.meta.dirname, 'print-playground.ts');
-  const args = ['--import', 'tsx', program, ...(picture === undefined ? [] : [picture])];
+  const args = [
+    '--import',
+    'tsx',
+    program,
+    ...(previewImageUrl === undefined ? [] : [previewImageUrl]),
+  ];
   const options = { cwd: root, timeout: PLAYGROUND_TIMEOUT_MS, maxBuffer: MAX_PLAYGROUND_BYTES };
   const run = promisify(execFile)(process.execPath, args, options);
-  // After an edit the build may loop forever, so it must not outlive this process.
+  // The build runs the protocol, which may loop forever after a reader's edit. So the child must
+  // not outlive this process.
   const kill = () => run.child.kill('SIGKILL');
   process.once('exit', kill);
   try {

@@ -1,4 +1,7 @@
-/** `npm run book`: serves the book as a site with the source beside it, or writes it as files. */
+/**
+ * `npm run book`: serves the documentation (the *book*) as a site with the source beside it, or
+ * writes it as files.
+ */
 import { createRequire } from 'node:module';
 import { join, sep } from 'node:path';
 import { Command, Option } from 'commander';
@@ -14,8 +17,8 @@ const DEFAULT_PORT = 7_280;
 const DEVELOPMENT_DEPENDENCIES = ['@asciidoctor/core', 'shiki'];
 
 const HELP = `
-While the book is served, edit a source file: the open page shows your change, runs the story again
-and reports the verdict.
+While the book is served, edit a source file: the open page shows your change, reruns the story
+(scripted run) that it shows, and reports whether the output still matches.
 
 The files that --output writes need no server: open index.html in a browser. That build fails if a
 link is dead, or if a quotation or a story no longer matches the source.
@@ -33,16 +36,19 @@ await runProgram(async (args) => {
     .option('--picture <URL>', 'with --output: the preview image for links to the playground')
     .addHelpText('after', HELP);
   parseArguments(command, args);
-  const { output, picture } = command.opts<{ output?: string; picture?: string }>();
+  const { output, picture: previewImageUrl } = command.opts<{
+    output?: string;
+    picture?: string;
+  }>();
   if (output === '') throw new UsageError('--output must name a directory, such as site');
-  if (picture !== undefined && output === undefined) {
+  if (previewImageUrl !== undefined && output === undefined) {
     throw new UsageError('--picture is only for a published site: add --output DIR');
   }
-  if (picture !== undefined && !/^https?:\/\/\S+$/.test(picture)) {
-    throw new UsageError(`--picture must be a URL like https://…, not "${picture}"`);
+  if (previewImageUrl !== undefined && !/^https?:\/\/\S+$/.test(previewImageUrl)) {
+    throw new UsageError(`--picture must be a URL like https://…, not "${previewImageUrl}"`);
   }
   checkIsCheckout();
-  await (output === undefined ? serve(command) : write(output, picture));
+  await (output === undefined ? serve(command) : write(output, previewImageUrl));
 });
 
 /** The modules that need development dependencies are imported only after this check. */
@@ -82,11 +88,11 @@ async function serve(command: Command): Promise<void> {
   openBrowser(url, command);
 }
 
-async function write(directory: string, picture: string | undefined): Promise<void> {
+async function write(directory: string, previewImageUrl: string | undefined): Promise<void> {
   checkOutputDirectory(directory);
   const { buildSite } = await import('./build.ts');
   const files = await buildSite(PROJECT, {
-    previewImageUrl: picture,
+    previewImageUrl,
     onProgress: (step) => console.log(step),
   });
   const note = writeOutputDirectory(directory, files) ? ' (replaced the earlier build)' : '';

@@ -1,4 +1,6 @@
-/** Builds the whole site as static files. The build is strict: any problem fails it. */
+/**
+ * Builds the whole documentation site as static files. The build is strict: any problem fails it.
+ */
 import { PLAYGROUND_PAGE, sitePathOf } from '../../learn/playground/site-paths.ts';
 import { FailureWithAdvice } from '../../shell/runtime/failure.ts';
 import { buildSitePlayground, bundleScript, bundleStyleSheet } from './assets.ts';
@@ -24,7 +26,7 @@ export interface BuildOptions {
 /** Returns the site's files by their paths. Throws a `Failure` that lists the book's problems. */
 export async function buildSite(
   root: string,
-  { previewImageUrl: picture, onProgress }: BuildOptions,
+  { previewImageUrl, onProgress }: BuildOptions,
 ): Promise<Map<string, string | Buffer>> {
   const files = new ProjectFiles(root);
   const site = new Site(files, null);
@@ -60,7 +62,7 @@ export async function buildSite(
   }
 
   onProgress('building the playground');
-  output.set(PLAYGROUND_PAGE, await buildSitePlayground(root, picture));
+  output.set(PLAYGROUND_PAGE, await buildSitePlayground(root, previewImageUrl));
   return output;
 }
 
@@ -74,6 +76,6 @@ function failOn(problems: readonly string[]): void {
   const count = problems.length === 1 ? 'a problem' : `${problems.length} problems`;
   throw new FailureWithAdvice(`the book has ${count}, so nothing was written`, [
     ...problems,
-    'Correct the pages, or undo a "Break it" edit with git checkout.',
+    'Correct the pages, or undo your edit from a "Break it" exercise with git checkout.',
   ]);
 }

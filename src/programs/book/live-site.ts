@@ -26,7 +26,7 @@ export class LiveSite {
   readonly #cache = new Map<string, Promise<Content>>();
   /** The version in which each file last changed. */
   readonly #changedIn = new Map<string, number>();
-  /** Versions are timestamps, so that a page that outlives the server can poll the next one. */
+  /** Versions are timestamps, so that an open page can keep polling after the server restarts. */
   #version = Date.now();
   #site: Site;
 
@@ -74,8 +74,9 @@ export class LiveSite {
     if (sitePath === STYLE_SHEET) return bundleStyleSheet;
     if (sitePath === PLAYGROUND_PAGE) return () => buildSitePlayground(files.root);
     if (sitePath === SOURCE_PAGE) return () => this.#site.sourcePageHtml();
-    if (sitePath === SEARCH_SCRIPT)
+    if (sitePath === SEARCH_SCRIPT) {
       return async () => wrapAsDataScript(await this.#site.searchIndex());
+    }
     for (const path of files.paths) {
       if (isPage(path) && sitePath === sitePathOf(path)) return () => this.#renderPage(path);
       if (isImage(path) && sitePath === sitePathOf(path)) return async () => files.readBytes(path);

@@ -1,4 +1,7 @@
-/** Prepares what the code pane shows: highlighted sources and story runs, compared with before. */
+/**
+ * Prepares what the documentation site's code pane shows: highlighted sources and runs of stories
+ * (scripted simulations), each compared with its unedited version.
+ */
 import { posix } from 'node:path';
 import { diffLines } from './line-diff.ts';
 import type { ProjectFiles } from './project-files.ts';

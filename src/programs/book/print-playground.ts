@@ -1,6 +1,7 @@
 /**
- * Prints the playground's HTML for the site. This runs in a child process, because the build loads
- * the protocol, which the reader may have broken. The optional argument is a preview image's URL.
+ * Prints the playground's HTML for the documentation site. This runs in a child process, because
+ * the build loads the Paxos sources, which the user may have edited so that they no longer compile.
+ * The optional argument is a preview image's URL.
  */
 import { SAME_DIRECTORY_BOOK_URL } from '../../learn/playground/site-paths.ts';
 import { describeError } from '../../shell/runtime/failure.ts';

@@ -22,7 +22,7 @@ export class ProjectFiles {
   readonly root: string;
   #paths: ReadonlySet<string>;
   /** The modification time and size of each file, when `detectChanges` last looked. */
-  #stamps = new Map<string, string>();
+  #fingerprints = new Map<string, string>();
   /** The TypeScript files when `startTracking` was called. */
   readonly #initialTexts = new Map<string, string>();
 
@@ -39,7 +39,7 @@ export class ProjectFiles {
     return this.#paths.has(path);
   }
 
-  /** Whether the code pane can show this file. */
+  /** Whether this file can be shown as source code beside the text. */
   isSource(path: string): boolean {
     return this.has(path) && !isPage(path) && !isImage(path);
   }
@@ -70,15 +70,17 @@ export class ProjectFiles {
   }
 
   /**
-   * Returns the files that were added, changed or removed since the last call. Comparing stamps
-   * takes milliseconds, and unlike `fs.watch` it works with every editor and in a mounted folder.
+   * Returns the files that were added, changed or removed since the last call. Polling takes
+   * milliseconds, and unlike `fs.watch` it works with every editor and in a mounted folder.
    */
   detectChanges(): string[] {
-    const previous = this.#stamps;
+    const previous = this.#fingerprints;
     this.#paths = new Set(listFiles(this.root));
-    this.#stamps = new Map(this.paths.map((path) => [path, stampOf(join(this.root, path))]));
+    this.#fingerprints = new Map(
+      this.paths.map((path) => [path, fingerprintOf(join(this.root, path))]),
+    );
     const paths = new Set([...previous.keys(), ...this.#paths]);
-    return [...paths].filter((path) => previous.get(path) !== this.#stamps.get(path));
+    return [...paths].filter((path) => previous.get(path) !== this.#fingerprints.get(path));
   }
 
   /**
@@ -102,7 +104,7 @@ function splitLines(text: string): string[] {
   return text.replace(/\r?\n$/, '').split(/\r?\n/);
 }
 
-function stampOf(file: string): string {
+function fingerprintOf(file: string): string {
   const stats = statSync(file, { throwIfNoEntry: false });
   return `${stats?.ctimeMs} ${stats?.mtimeMs} ${stats?.size}`;
 }

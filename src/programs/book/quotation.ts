@@ -1,6 +1,9 @@
-/** Finds the lines that a listing refers to in a file. The browser imports this file too. */
+/**
+ * Finds the lines of a file that a page of the documentation quotes. The browser imports this file
+ * too.
+ */
 
-/** A line with only this character marks lines that a listing leaves out. */
+/** A line with only this character marks lines that a quotation leaves out. */
 const ELISION = /^ *…$/;
 /** Captures the name that a line declares, after any keywords such as `export function`. */
 const DECLARED_NAME = /^ *(?:[a-z]+ )*(#?\w+)(?=[(<:]| [={]| extends)/;
@@ -38,8 +41,8 @@ function splitAtElisions(quotation: readonly string[]): { offset: number; part: 
 }
 
 /**
- * Returns the index of the line that a "Break it" exercise changes: the line with `text` that most
- * closely follows a declaration of `name`. Without a name, it is the first line with `text`.
+ * Returns the index of the line that an exercise asks the reader to edit: the line with `text` that
+ * most closely follows a declaration of `name`. Without a name, it is the first line with `text`.
  * Returns null if there is no such line.
  */
 export function locateChange(text: string, name: string, lines: readonly string[]): number | null {

@@ -1,4 +1,4 @@
-/** The HTTP server of the book. */
+/** The HTTP server of the documentation site (`npm run book`). */
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { posix } from 'node:path';
 import { unescape as unescapeUrl } from 'node:querystring';
@@ -29,7 +29,7 @@ interface Reply {
   readonly type?: string | undefined;
 }
 
-/** Creates the server, which is not listening yet. `onProblem` gets the problems of each page. */
+/** Creates the server, which is not listening yet. `onProblem` gets each page's build errors. */
 export function createBookServer(
   root: string,
   listenOptions: ListenOptions,

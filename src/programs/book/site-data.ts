@@ -8,7 +8,7 @@
 import type { StoryLine } from './stories/results.ts';
 
 export const DATA_CALLBACK = 'receiveBookData';
-/** The page that lists the source files. The fragment `#src/chain.ts` opens one in the pane. */
+/** The page that lists the source files. The fragment `#src/chain.ts` opens one of them. */
 export const SOURCE_PAGE = 'source.html';
 export const SEARCH_SCRIPT = 'data/search.js';
 export const SOURCE_SCRIPTS = 'data/source/';
@@ -36,6 +36,7 @@ export type StoryData =
   | { readonly error: string }
   | {
       readonly lines: readonly ComparedStoryLine[];
+      /** The failure message, or null if the run is correct. */
       readonly verdict: string | null;
       readonly matchesFile: boolean;
     };

@@ -1,4 +1,7 @@
-/** The content of the site, rendered on demand. The server and the static build share it. */
+/**
+ * The content of the documentation site, rendered on demand. The server and the static build share
+ * it.
+ */
 import { isPage, isStory, type ProjectFiles } from './project-files.ts';
 import { textOf } from './render/html.ts';
 import { type LayoutOptions, renderLayout } from './render/layout.ts';
@@ -8,7 +11,10 @@ import { indexPage, indexSource } from './render/search-index.ts';
 import { renderSourceList, SOURCE_PAGE_TITLE } from './render/source-page.ts';
 import { DATA_CALLBACK, type SearchEntry, SOURCE_PAGE } from './site-data.ts';
 
-/** The sources that the site has even if no page mentions them: all but tests and old names. */
+/**
+ * The sources that the site has even if no page mentions them: all TypeScript files except the
+ * tests and the compatibility exports.
+ */
 const ALWAYS_LISTED = /^(?!test\/|src\/exports\/).*\.ts$/;
 
 /** Returns the script that delivers a piece of data to a page. */
@@ -45,13 +51,13 @@ export class Site {
     const sections = document.getSections().map((section) => {
       return { id: section.id, title: textOf(section.title ?? '') };
     });
-    return this.#frame({ path, title, html, sections, hasCode: context.hasCode });
+    return this.#withLayout({ path, title, html, sections, hasCode: context.hasCode });
   }
 
   async sourcePageHtml(): Promise<string> {
     const html = renderSourceList(this.#files, await this.listSources());
     const title = SOURCE_PAGE_TITLE;
-    return this.#frame({ path: SOURCE_PAGE, title, html, sections: [], hasCode: false });
+    return this.#withLayout({ path: SOURCE_PAGE, title, html, sections: [], hasCode: false });
   }
 
   async listSources(): Promise<string[]> {
@@ -62,7 +68,7 @@ export class Site {
 
   /**
    * Whether a served page may show this file: code, a story, or a file that a page mentions. Other
-   * files may be the reader's keys or state files.
+   * files may be secret keys or state files.
    */
   async hasSource(path: string): Promise<boolean> {
     return path.endsWith('.ts') || isStory(path) || (await this.listSources()).includes(path);
@@ -75,7 +81,7 @@ export class Site {
     return [...entries, ...sources.map((path) => indexSource(this.#files, path))];
   }
 
-  /** Returns the dead links, stale quotations and markup errors of all pages. */
+  /** Returns the dead links, outdated code excerpts and markup errors of all pages. */
   async findProblems(): Promise<string[]> {
     const problems = [];
     for (const { context } of await this.allPages()) {
@@ -90,7 +96,9 @@ export class Site {
     return problems;
   }
 
-  async #frame(page: Omit<LayoutOptions, 'bookTitle' | 'navigation' | 'version'>): Promise<string> {
+  async #withLayout(
+    page: Omit<LayoutOptions, 'bookTitle' | 'navigation' | 'version'>,
+  ): Promise<string> {
     const readme = await this.page(README);
     const navigation = readNavigation(readme, this.#files);
     return renderLayout({ ...page, bookTitle: readme.title, navigation, version: this.#version });

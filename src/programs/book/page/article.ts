@@ -42,8 +42,8 @@ export function linkFileNames(): void {
 
 /** Scrolls each diagram that is wider than the window to its middle, where the servers are. */
 export function centreDiagrams(): void {
-  for (const frame of selectAll('.diagram > .scrolls')) {
-    frame.scrollLeft = (frame.scrollWidth - frame.clientWidth) / 2;
+  for (const container of selectAll('.diagram > .scrolls')) {
+    container.scrollLeft = (container.scrollWidth - container.clientWidth) / 2;
   }
 }
 

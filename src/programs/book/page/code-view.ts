@@ -1,5 +1,8 @@
 /// <reference lib="dom" />
-/** The upper part of the code pane: one source file, with the lines under discussion marked. */
+/**
+ * The upper part of the documentation site's code pane: one source file, with the lines under
+ * discussion marked.
+ */
 import { locateChange, locateQuotation } from '../quotation.ts';
 import type { SourceData } from '../site-data.ts';
 import { indentWrappedLines } from './article.ts';
@@ -22,19 +25,20 @@ export class CodeView {
   #source: SourceData | null = null;
   #rows: HTMLElement[] = [];
   /** Counts requests, so that a slow file cannot replace one that was asked for later. */
-  #requests = 0;
+  #latestRequestId = 0;
 
   get path(): string | null {
     return this.#shown?.path ?? null;
   }
 
   async show(path: string, focus: Focus): Promise<void> {
-    const request = ++this.#requests;
+    const requestId = ++this.#latestRequestId;
     const isSameFile = path === this.path;
     this.#shown = { path, focus };
     const source = await loadSource(path);
-    if (request !== this.#requests) return;
+    if (requestId !== this.#latestRequestId) return;
     const isRendered = source !== null && source === this.#source;
+    // This class turns on smooth scrolling, which only makes sense within one file.
     this.#container.classList.toggle('glides', isRendered);
     if (!isRendered) this.#render(path, source);
     const marked = this.#findRows(focus);
@@ -50,7 +54,7 @@ export class CodeView {
   }
 
   unmark(): void {
-    this.#requests += 1;
+    this.#latestRequestId += 1;
     this.#mark([]);
   }
 

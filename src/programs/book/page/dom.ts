@@ -1,6 +1,6 @@
 /// <reference lib="dom" />
 /// <reference lib="dom.iterable" />
-/** DOM helpers of the book's pages. */
+/** DOM helpers of the documentation site. `h('tag.class', …)` creates an element. */
 
 export { elementById, h } from '../../../learn/playground/page/dom.ts';
 
@@ -21,7 +21,7 @@ export function closestTo({ target }: Event, selector: string): HTMLElement | nu
   return target instanceof Element ? target.closest<HTMLElement>(selector) : null;
 }
 
-/** Whether the reader holds a key that gives a click or a key press a meaning in the browser. */
+/** Whether Ctrl, Meta or Alt is held, so that the browser should handle the event. */
 export function hasModifier(event: MouseEvent | KeyboardEvent): boolean {
   return event.ctrlKey || event.metaKey || event.altKey;
 }

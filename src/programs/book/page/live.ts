@@ -19,7 +19,9 @@ export async function watchForEdits(version: number, pane: Pane): Promise<void> 
   setTimeout(() => void watchForEdits(changes?.version ?? version, pane), delay);
 }
 
-/** Resolves to null if the server does not answer. The reader may start it again. */
+/**
+ * Resolves to null if the server does not answer. It may be restarted later, so polling continues.
+ */
 async function fetchChanges(version: number): Promise<Changes | null> {
   try {
     const response = await fetch(siteUrl(`${CHANGES_ROUTE}?since=${version}`));

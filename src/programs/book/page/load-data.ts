@@ -14,7 +14,10 @@ import { siteUrl } from './dom.ts';
 
 const cache = new Map<string, Promise<unknown>>();
 const received = new WeakMap<Element, unknown>();
-/** Is part of each URL, because a browser may reuse a script that the page has loaded before. */
+/**
+ * A cache-busting counter that is appended to each URL: a browser may reuse a script that the page
+ * has loaded before.
+ */
 let generation = 0;
 
 Reflect.set(globalThis, DATA_CALLBACK, (value: unknown) => {

@@ -1,5 +1,8 @@
 /// <reference lib="dom" />
-/** The entry point of the script of every page. It runs in the head, before the first paint. */
+/**
+ * The entry point of the script on every page of the documentation site. It runs in the head,
+ * before the first paint.
+ */
 import { PLAYGROUND_PAGE } from '../../../learn/playground/site-paths.ts';
 import { SOURCE_PAGE } from '../site-data.ts';
 import { addCopyButtons, centreDiagrams, indentWrappedLines, linkFileNames } from './article.ts';
@@ -10,7 +13,10 @@ import { Pane } from './pane.ts';
 import { setUpSearch } from './search-dialog.ts';
 import { applyTheme, setUpThemeButton } from './theme.ts';
 
-/** A fragment of the playground: `name=value`, where a chat may have encoded `=`, or a keyword. */
+/**
+ * Matches a URL fragment that is meant for the playground: one of its keywords, or `name=value`.
+ * Chat programs may percent-encode the `=` once (%3D) or repeatedly (%253D).
+ */
 const PLAYGROUND_FRAGMENT = /=|%(?:25)*3D|^(?:free|play|lessons|invent)$/i;
 
 const { classList, dataset } = document.documentElement;
@@ -28,6 +34,7 @@ document.addEventListener('DOMContentLoaded', () => {
   const pane = new Pane();
   openFragment(pane);
   addEventListener('hashchange', () => openFragment(pane));
+  // Only a served page has a version. A static one does not watch for edits.
   if (dataset['version'] !== undefined) void watchForEdits(Number(dataset['version']), pane);
 });
 
@@ -37,6 +44,8 @@ function openFragment(pane: Pane): void {
   if (dataset['page'] === 'README.adoc' && PLAYGROUND_FRAGMENT.test(fragment)) {
     return location.replace(siteUrl(PLAYGROUND_PAGE) + location.hash);
   }
+  // On the list of source files, the fragment is `PATH` or `PATH:LINE`, and each file is a `<dt>`
+  // whose id is its path.
   const [id = ''] = fragment.split(':');
   const element = document.getElementById(id);
   if (dataset['page'] === SOURCE_PAGE && element?.localName === 'dt') {

@@ -28,6 +28,7 @@ export function setUpNavigation(): void {
 }
 
 function markSectionWhileScrolling(links: readonly HTMLElement[]): void {
+  // A section is current once its heading is in the top third of the window.
   const isReached = (link: HTMLElement) => {
     const heading = document.getElementById(link.getAttribute('href')?.slice(1) ?? '');
     return heading !== null && heading.getBoundingClientRect().top < innerHeight / 3;

@@ -13,13 +13,13 @@ const TARGETS = 'article [data-file], article [data-story]';
 /** The pane shows the last target above this fraction of the window's height. */
 const READING_LINE = 0.55;
 /** After the reader has selected something, the pane keeps it until the page scrolls this far. */
-const HOLD_DISTANCE_PX = 200;
+const PIN_DISTANCE_PX = 200;
 /** What the pane shows on a page that quotes no source file. */
 const DEFAULT_FILE = 'server.ts';
-const EXERCISE_HINT =
-  document.documentElement.dataset['version'] === undefined
-    ? 'In a checkout, “npm run book” reruns this story whenever you edit the source.'
-    : 'Make the change in your editor and save the file. The story then runs again here.';
+const IS_STATIC_BUILD = document.documentElement.dataset['version'] === undefined;
+const EXERCISE_HINT = IS_STATIC_BUILD
+  ? 'In a checkout, “npm run book” reruns this story whenever you edit the source.'
+  : 'Make the change in your editor and save the file. The story then runs again here.';
 
 export class Pane {
   readonly #code = new CodeView();
@@ -28,7 +28,7 @@ export class Pane {
   readonly #toggle = elementById('book-toggle-pane');
   /** The target at the reading line when the pane last followed, or was last given a selection. */
   #followed: HTMLElement | null = null;
-  #heldAtY: number | null = null;
+  #pinnedAtY: number | null = null;
 
   constructor() {
     this.#toggle.ariaExpanded = String(this.#isOpen);
@@ -40,7 +40,7 @@ export class Pane {
       this.#setOpen(false);
       this.#toggle.focus();
     });
-    elementById('book-pane').addEventListener('click', () => this.#hold());
+    elementById('book-pane').addEventListener('click', () => this.#pinSelection());
     document.addEventListener('click', (event) => this.#onClick(event));
     addEventListener('scroll', () => this.#follow(), { passive: true });
     if (this.#isOpen) this.#showNearest();
@@ -89,12 +89,12 @@ export class Pane {
 
   #openForReader(target: HTMLElement | null): void {
     this.#setOpen(true);
-    this.#hold();
+    this.#pinSelection();
     this.#markActive(target);
   }
 
-  #hold(): void {
-    this.#heldAtY = scrollY;
+  #pinSelection(): void {
+    this.#pinnedAtY = scrollY;
     this.#followed = this.#targetAtReadingLine();
   }
 
@@ -116,8 +116,8 @@ export class Pane {
 
   #follow(): void {
     if (!this.#isOpen || !WIDE_WINDOW.matches) return;
-    if (this.#heldAtY !== null && Math.abs(scrollY - this.#heldAtY) < HOLD_DISTANCE_PX) return;
-    this.#heldAtY = null;
+    if (this.#pinnedAtY !== null && Math.abs(scrollY - this.#pinnedAtY) < PIN_DISTANCE_PX) return;
+    this.#pinnedAtY = null;
     if (this.#targetAtReadingLine() !== this.#followed) this.#showNearest();
   }
 
@@ -131,7 +131,7 @@ export class Pane {
     void this.#code.show(first?.dataset['file'] ?? DEFAULT_FILE, { kind: 'top' });
   }
 
-  /** Leaves out the targets in collapsed answers. */
+  /** Leaves out the targets in the collapsed answers to exercises. */
   #visibleTargets(): HTMLElement[] {
     return this.#targets.filter((target) => target.closest('details:not([open])') === null);
   }
@@ -157,6 +157,7 @@ export class Pane {
       const lines = (selectedLine === undefined ? quoted : [selectedLine]).map(Number);
       void (lines.length > 0 ? this.#story.showLines(story, lines) : this.#story.show(story));
     } else if (file !== undefined) {
+      // Each row ends with a newline, which is dropped.
       const lines = selectAll('.line', target).map((row) => (row.textContent ?? '').slice(0, -1));
       this.#story.hide();
       void this.#code.show(file, lines.length > 0 ? { kind: 'quotation', lines } : { kind: 'top' });

@@ -1,5 +1,8 @@
 /// <reference lib="dom" />
-/** The search dialog. `/` or Ctrl-K opens it, the arrow keys select a result, Enter opens it. */
+/**
+ * The search dialog. `/` or Ctrl-K opens the dialog, the arrow keys select a result, and Enter
+ * opens the result.
+ */
 import { closestTo, elementById, h, hasModifier, selectAll, siteUrl } from './dom.ts';
 import { loadSearchIndex } from './load-data.ts';
 import { type SearchResult, search, splitAtMatches } from './search.ts';
@@ -29,10 +32,10 @@ export function setUpSearch(): void {
     if (isBackdrop || closestTo(event, 'a') !== null) dialog.close();
   });
   dialog.addEventListener('keydown', (event) => {
-    const stops = [input, ...selectAll('a', dialog)];
+    const focusTargets = [input, ...selectAll('a', dialog)];
     const direction = { ArrowUp: -1, ArrowDown: 1 }[event.key];
     if (direction !== undefined)
-      stops[stops.indexOf(event.target as HTMLElement) + direction]?.focus();
+      focusTargets[focusTargets.indexOf(event.target as HTMLElement) + direction]?.focus();
     else if (event.key === 'Enter' && event.target === input) void openFirstResult(input);
     // In a search field, the first Escape would only clear the text.
     else if (event.key === 'Escape') dialog.close();

@@ -1,8 +1,8 @@
-/** Finds and ranks search results. */
+/** Finds and ranks the results of a search in the documentation site. */
 import type { SearchEntry } from '../site-data.ts';
 
-const SNIPPET_LEAD = 50;
-const SNIPPET_LENGTH = 190;
+const CHARS_BEFORE_MATCH = 50;
+const SNIPPET_CHARS = 190;
 const TITLE_SCORE = 20;
 const PHRASE_SCORE = 10;
 /** Further occurrences of a word do not raise an entry's rank, so long sections do not win. */
@@ -56,12 +56,14 @@ function scoreOf(entry: SearchEntry, patterns: readonly RegExp[], phrase: RegExp
   });
   if (scores.includes(0)) return 0;
   const phraseScore = text.search(phrase) === -1 ? 0 : PHRASE_SCORE;
-  return scores.reduce((sum, n) => sum + n, phraseScore) * (page === null ? SOURCE_WEIGHT : 1);
+  const isSourceFile = page === null;
+  return scores.reduce((sum, n) => sum + n, phraseScore) * (isSourceFile ? SOURCE_WEIGHT : 1);
 }
 
 function snippetAt(text: string, position: number): string {
-  const start = position <= SNIPPET_LEAD ? 0 : text.lastIndexOf(' ', position - SNIPPET_LEAD) + 1;
-  const end = text.indexOf(' ', start + SNIPPET_LENGTH);
+  const start =
+    position <= CHARS_BEFORE_MATCH ? 0 : text.lastIndexOf(' ', position - CHARS_BEFORE_MATCH) + 1;
+  const end = text.indexOf(' ', start + SNIPPET_CHARS);
   const snippet = end === -1 ? text.slice(start) : `${text.slice(start, end)} …`;
   return start === 0 ? snippet : `… ${snippet}`;
 }

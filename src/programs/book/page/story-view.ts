@@ -1,7 +1,8 @@
 /// <reference lib="dom" />
 /**
- * The lower part of the code pane: a run of a story and its verdict. Selecting a line of output
- * shows the line of code that decided it, and the layers that the call passed through.
+ * The lower part of the documentation site's code pane. It shows a run of a *story* (a scripted
+ * simulation), and whether the output still matches the output recorded in the story's file.
+ * Selecting a line of output shows the source line that caused it, and its call stack.
  */
 import type { ComparedStoryLine, StoryData } from '../site-data.ts';
 import type { CodeLocation } from '../stories/results.ts';
@@ -12,17 +13,20 @@ import { loadStory } from './load-data.ts';
 export class StoryView {
   readonly #panel = elementById('book-story');
   readonly #list = elementById('book-story-lines');
-  readonly #frames = elementById('book-frames');
+  readonly #callStack = elementById('book-frames');
   readonly #verdict = elementById('book-verdict');
   readonly #code: CodeView;
   #path: string | null = null;
   #story: StoryData | null = null;
   #lines: readonly ComparedStoryLine[] = [];
   #rows: HTMLElement[] = [];
-  /** The index of the selected line. With no selection, it lies between two lines. */
+  /**
+   * The index of the selected line. With no selection it is -1, or a fraction such as 2.5 that lies
+   * between two lines.
+   */
   #cursor = -1;
   /** Counts requests, so that a slow run cannot replace one that was asked for later. */
-  #requests = 0;
+  #latestRequestId = 0;
 
   constructor(code: CodeView) {
     this.#code = code;
@@ -46,20 +50,20 @@ export class StoryView {
   }
 
   hide(): void {
-    this.#requests += 1;
+    this.#latestRequestId += 1;
     this.#path = null;
     this.#panel.hidden = true;
     this.#moveCursor(-1);
   }
 
   /**
-   * Shows a story with no line selected, at its first violation or difference if it has one. `hint`
-   * is shown above a correct run.
+   * Shows a story with no line selected. Scrolls to its first violated invariant, or else to its
+   * first line that differs from the recorded output. `hint` is shown above a correct run.
    */
   async show(path: string, hint = ''): Promise<void> {
     if (!(await this.#load(path))) return;
     if (hint !== '' && this.#verdict.dataset['state'] === 'passed') {
-      this.#frames.replaceChildren(h('p', hint));
+      this.#callStack.replaceChildren(h('p', hint));
     }
     const row =
       this.#rows.find((candidate) => candidate.classList.contains('violation')) ??
@@ -75,31 +79,34 @@ export class StoryView {
    */
   async showLines(path: string, numbers: readonly number[]): Promise<void> {
     if (!(await this.#load(path))) return;
+    // `recordedLine` is a line's number in the story's file, and `frames` is its call stack.
     const candidates = this.#lines.filter((line) => numbers.includes(line.recordedLine ?? 0));
     const line = candidates.find(({ frames }) => frames.length > 0) ?? candidates[0];
     if (line !== undefined) return this.#select(this.#lines.indexOf(line));
-    const [recordedLine = 0] = numbers;
+    const [lineNumber = 0] = numbers;
     this.#code.unmark();
     if (this.#lines.length === 0) return;
-    this.#frames.replaceChildren(h('p', 'After your edit, the story no longer prints this line.'));
+    this.#callStack.replaceChildren(
+      h('p', 'After your edit, the story no longer prints this line.'),
+    );
     const before = this.#rows.findLast((_, n) => {
-      return (this.#lines[n]?.recordedLine ?? recordedLine) < recordedLine;
+      return (this.#lines[n]?.recordedLine ?? lineNumber) < lineNumber;
     });
     if (before !== undefined) centreRows(this.#list, before);
   }
 
   /** Loads and renders a story. Returns false if another request has superseded this one. */
   async #load(path: string): Promise<boolean> {
-    const request = ++this.#requests;
+    const requestId = ++this.#latestRequestId;
     if (path !== this.#path) this.#render(null);
     this.#path = path;
     this.#panel.hidden = false;
     this.#moveCursor(-1);
-    this.#frames.replaceChildren();
+    this.#callStack.replaceChildren();
     elementById('book-story-name').textContent = path;
     this.#showVerdict('running', 'Running the story…');
     const story = await loadStory(path);
-    if (request !== this.#requests) return false;
+    if (requestId !== this.#latestRequestId) return false;
     if (story !== this.#story) this.#render(story);
     this.#showVerdict(...describeVerdict(story));
     return true;
@@ -124,7 +131,10 @@ export class StoryView {
     this.#verdict.textContent = text;
   }
 
-  /** Returns the index of the next event in a direction, or -1. An indented line continues one. */
+  /**
+   * Returns the index of the next event in a direction, or -1. An indented line belongs to the
+   * event above it.
+   */
   #findEvent(direction: number): number {
     const isCandidate = ({ kind, text }: ComparedStoryLine, index: number) =>
       kind === 'output' && /^\S/.test(text) && Math.sign(index - this.#cursor) === direction;
@@ -140,7 +150,7 @@ export class StoryView {
 
   #select(index: number): void {
     this.#moveCursor(index);
-    this.#showFrames(this.#lines[index]?.frames ?? []);
+    this.#showCallStack(this.#lines[index]?.frames ?? []);
     const row = this.#rows[index];
     if (row !== undefined) centreRows(this.#list, row);
   }
@@ -158,7 +168,7 @@ export class StoryView {
     elementById('book-step').ariaDisabled = String(index !== -1 && this.#findEvent(1) === -1);
   }
 
-  #showFrames(frames: readonly CodeLocation[]): void {
+  #showCallStack(frames: readonly CodeLocation[]): void {
     const buttons = frames.map(({ file, line, name }) => {
       const button = h('button', { type: 'button', title: `${file}:${line}` }, name);
       button.addEventListener('click', () => {
@@ -167,20 +177,21 @@ export class StoryView {
       });
       return button;
     });
-    const [deciding, ...callers] = buttons;
-    if (deciding === undefined) {
+    const [cause, ...callers] = buttons;
+    if (cause === undefined) {
       this.#code.unmark();
-      this.#frames.replaceChildren(h('p', 'No line of code is known for this event.'));
+      this.#callStack.replaceChildren(h('p', 'No line of code is known for this event.'));
       return;
     }
     const through = callers.length === 0 ? [] : [h('span', 'called through'), ...callers];
-    this.#frames.replaceChildren(h('span', 'Decided in'), deciding, ...through);
-    deciding.click();
+    this.#callStack.replaceChildren(h('span', 'Decided in'), cause, ...through);
+    cause.click();
   }
 }
 
 function describeVerdict(story: StoryData): [state: 'passed' | 'failed', text: string] {
   if ('error' in story) return ['failed', `✗ The story cannot run. ${story.error}`];
-  if (story.verdict !== null) return ['failed', story.verdict];
+  const { verdict: failureMessage } = story;
+  if (failureMessage !== null) return ['failed', failureMessage];
   return ['passed', '✓ No invariant is violated, and the output is as recorded.'];
 }

@@ -1,4 +1,4 @@
-/** Helpers for writing HTML. */
+/** Escapes text and attributes for HTML, extracts text from HTML, and builds relative URLs. */
 
 export function escapeHtml(text: string): string {
   return text

@@ -3,6 +3,10 @@ import type { Block } from '@asciidoctor/core';
 import { attributes, textOf } from './html.ts';
 import type { PageContext } from './page-context.ts';
 
+/** The offsets of the image's size in a PNG file, within its IHDR chunk. */
+const PNG_WIDTH_OFFSET = 16;
+const PNG_HEIGHT_OFFSET = 20;
+
 export function renderImage(block: Block, context: PageContext): string {
   const target: string = block.getAttribute('target');
   const alt = textOf(block.getAlt());
@@ -27,7 +31,10 @@ export function renderImage(block: Block, context: PageContext): string {
 function readSize(path: string, { files }: PageContext) {
   const bytes = files.readBytes(path);
   if (path.endsWith('.png')) {
-    return { width: bytes.readUInt32BE(16), height: bytes.readUInt32BE(20) };
+    return {
+      width: bytes.readUInt32BE(PNG_WIDTH_OFFSET),
+      height: bytes.readUInt32BE(PNG_HEIGHT_OFFSET),
+    };
   }
   const [, width, height] = /<svg[^>]* width="(\d+)[^>]* height="(\d+)/.exec(String(bytes)) ?? [];
   return { width, height };

@@ -16,13 +16,13 @@ export interface LayoutOptions {
   readonly html: string;
   readonly sections: readonly { readonly id: string; readonly title: string }[];
   readonly navigation: readonly ChapterGroup[];
-  /** Whether a wide window opens the code pane at once. */
+  /** Whether the code pane starts open in wide windows. */
   readonly hasCode: boolean;
   /** The version of the project files in a served page, or null in a static one. */
   readonly version: number | null;
 }
 
-/** The ids of the frame begin with `book-`, so that they cannot collide with a page's anchors. */
+/** The ids of the layout begin with `book-`, so that they cannot collide with a page's anchors. */
 export function renderLayout(options: LayoutOptions): string {
   const { path, title, bookTitle, html, hasCode, version } = options;
   const root = rootUrlOf(sitePathOf(path));

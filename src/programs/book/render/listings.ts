@@ -1,7 +1,9 @@
 /**
- * Renders listing blocks. A listing's title decides its kind: the path of a story, the path of
- * another file, or "Break it: …". The `data-` attributes tell the page's script what to show in the
- * code pane.
+ * Renders the listing blocks of the documentation. A listing's title decides its kind: the path of
+ * a story (a scripted simulation), the path of another file, or "Break it: …". A "Break it" listing
+ * asks the reader to edit a file, run a story, and undo the edit.
+ *
+ * The `data-` attributes tell the page's script what to show in the code pane beside the text.
  */
 import { posix } from 'node:path';
 import type { Block } from '@asciidoctor/core';
@@ -10,6 +12,16 @@ import { locateQuotation } from '../quotation.ts';
 import { highlight } from './highlight.ts';
 import { attributes, escapeHtml, textOf } from './html.ts';
 import type { PageContext } from './page-context.ts';
+
+/** Matches a title that looks like the path of a file in the project. */
+const PROJECT_PATH = /^(?:src|test)\/\S+\.\w+$/;
+/** Matches the lines that begin and end a command's output in a story: `----`, or an empty line. */
+const OUTPUT_BOUNDARY = /^(?:----)?$/;
+/** Captures a shell command: a line after `$ `, with its backslash continuations. */
+const SHELL_COMMAND = /^\$ ((?:.*\\\n)*.*)\n/m;
+const CODE_SPAN = /<code[^>]*>(.*?)<\/code>/g;
+const FLAG = /(?<= )--?[\w-]+/g;
+const TIMESTAMP = /^\d\d:\d\d\.\d{3}/;
 
 interface Figure {
   readonly kind: 'quotation' | 'story' | 'break-it' | 'plain';
@@ -20,7 +32,7 @@ interface Figure {
 
 export async function renderListing(block: Block, context: PageContext): Promise<string> {
   const { kind, caption, body, data } = await describeListing(block, context);
-  if (kind !== 'plain') context.hasCode = true;
+  if (kind !== 'plain') context.hasCode = true; // the page needs the code pane
   const figure = attributes({ id: block.id, class: `listing ${kind}`, ...data });
   return `<figure${figure}>${caption && `<figcaption>${caption}</figcaption>`}${body}</figure>`;
 }
@@ -35,7 +47,7 @@ async function describeListing(block: Block, context: PageContext): Promise<Figu
       ? describeStory(title, lines, context)
       : describeQuotation(title, lines, context);
   }
-  if (/^(?:src|test)\/\S+\.\w+$/.test(title) && !context.files.has(title)) {
+  if (PROJECT_PATH.test(title) && !context.files.has(title)) {
     context.problems.add(`a listing quotes ${title}, which does not exist`);
   }
   if (title.startsWith('Break it:')) return describeBreakIt(caption, lines, context);
@@ -106,11 +118,15 @@ function describeStory(path: string, lines: readonly string[], context: PageCont
 
 /** Whether a line of a story is output, which runs from a `----` to the next blank line. */
 function isOutputLine(story: readonly string[], index: number): boolean {
-  const boundary = story.slice(0, index + 1).findLastIndex((line) => /^(?:----)?$/.test(line));
+  const boundary = story.slice(0, index + 1).findLastIndex((line) => OUTPUT_BOUNDARY.test(line));
   return boundary < index && story[boundary] === '----';
 }
 
-/** The commands name the story to run and the file to restore; the title names the change. */
+/**
+ * Describes a "Break it" listing. Its commands name the story to run, and the file that Git
+ * restores afterwards. Its caption names the edit, as in "Break it: in `FUNCTION`, change `CODE` to
+ * …". The function is optional.
+ */
 function describeBreakIt(caption: string, lines: readonly string[], context: PageContext): Figure {
   const commands = lines.filter((line) => line.startsWith('$ '));
   const paths = commands.flatMap((line) => line.split(' '));
@@ -122,21 +138,28 @@ function describeBreakIt(caption: string, lines: readonly string[], context: Pag
     return { kind: 'plain', caption, body };
   }
   context.stories.add(story);
-  const spans = [...caption.matchAll(/<code[^>]*>(.*?)<\/code>/g)].map(([span]) => textOf(span));
-  const [name, text] = caption.startsWith('Break it: in <code') ? spans : ['', ...spans];
+  const spans = [...caption.matchAll(CODE_SPAN)].map(([span]) => textOf(span));
+  const [functionName, codeToChange] = caption.startsWith('Break it: in <code')
+    ? spans
+    : ['', ...spans];
   const link = `<a href="${context.sourceUrlOf(file)}" data-show>${escapeHtml(file)}</a>`;
   const task = caption.replace('Break it:', '<strong>Break it:</strong>');
   return {
     kind: 'break-it',
     caption: `<span>${task}</span>${link}`,
     body,
-    data: { 'data-file': file, 'data-story': story, 'data-name': name, 'data-text': text },
+    data: {
+      'data-file': file,
+      'data-story': story,
+      'data-name': functionName,
+      'data-text': codeToChange,
+    },
   };
 }
 
 /** Renders a terminal session. Each command is a block of its own, so that it can be copied. */
 function renderConsole(lines: readonly string[]): string {
-  const parts = `${lines.join('\n')}\n`.split(/^\$ ((?:.*\\\n)*.*)\n/m);
+  const parts = `${lines.join('\n')}\n`.split(SHELL_COMMAND);
   const blocks = parts.map((part, index) => {
     const isCommand = index % 2 === 1;
     if (isCommand) return renderCommand(part);
@@ -149,7 +172,7 @@ function renderConsole(lines: readonly string[]): string {
 
 /** A long command wraps, but not after the dashes of a flag. */
 function renderCommand(command: string): string {
-  const html = escapeHtml(command).replaceAll(/(?<= )--?[\w-]+/g, '<span class="flag">$&</span>');
+  const html = escapeHtml(command).replaceAll(FLAG, '<span class="flag">$&</span>');
   return `<pre class="prompt" data-copy><code>${html}</code></pre>`;
 }
 
@@ -157,6 +180,6 @@ function renderCommand(command: string): string {
 function renderOutputLine(line: string): string {
   if (line.startsWith('✗')) return `<span class="violation">${escapeHtml(line)}</span>`;
   return escapeHtml(line)
-    .replace(/^\d\d:\d\d\.\d{3}/, '<span class="time">$&</span>')
+    .replace(TIMESTAMP, '<span class="time">$&</span>')
     .replace(/★.*/, '<span class="chosen">$&</span>');
 }

@@ -6,6 +6,10 @@ import type { RenderedPage } from './render-page.ts';
 
 export const README = 'README.adoc';
 
+const DOCUMENT_TITLE = /^= (.+)/m;
+/** Captures the file that an AsciiDoc link points to. */
+const LINK_TARGET = /\b(?:link|xref):([^[#]+)/;
+
 export interface Chapter {
   readonly path: string;
   readonly title: string;
@@ -36,7 +40,8 @@ export function bodyRowsOf(table: AbstractBlock): readonly (readonly TableCell[]
 export function readNavigation(readme: RenderedPage, files: ProjectFiles): ChapterGroup[] {
   const unlisted = new Set(files.paths.filter(isPage));
   const readRow = ([cell]: readonly TableCell[]): Chapter[] => {
-    const [, target] = /\b(?:link|xref):([^[#]+)/.exec(cell?.source() ?? '') ?? [];
+    const [, target] = LINK_TARGET.exec(cell?.source() ?? '') ?? [];
+    // A link of the form `<<id>>` has no target file: it points into the README itself.
     const path = target === undefined ? README : readme.context.resolve(target);
     const isLink = target !== undefined || cell?.source().startsWith('<<');
     return isLink && unlisted.delete(path) ? [{ path, title: textOf(cell?.text ?? path) }] : [];
@@ -47,7 +52,7 @@ export function readNavigation(readme: RenderedPage, files: ProjectFiles): Chapt
   });
   const start = unlisted.delete(README) ? [{ path: README, title: 'Introduction' }] : [];
   const rest = [...unlisted].map((path) => {
-    return { path, title: /^= (.+)/m.exec(files.readText(path))?.[1] ?? path };
+    return { path, title: DOCUMENT_TITLE.exec(files.readText(path))?.[1] ?? path };
   });
   const all = [{ title: '', chapters: start }, ...groups, { title: 'More pages', chapters: rest }];
   return all.filter(({ chapters }) => chapters.length > 0);

@@ -5,6 +5,9 @@ import { isImage, isPage, type ProjectFiles } from '../project-files.ts';
 import { SOURCE_PAGE } from '../site-data.ts';
 import { relativeUrl } from './html.ts';
 
+const ABSOLUTE_URL = /^(?:[a-z]+:|\/\/)/i;
+const FILE_NAME = /^[\w./-]+\.\w+$/;
+
 export class PageContext {
   readonly files: ProjectFiles;
   /** The page's path in the project. */
@@ -16,7 +19,7 @@ export class PageContext {
   readonly images = new Set<string>();
   /** Dead links, stale quotations and markup errors. */
   readonly problems = new Set<string>();
-  /** Whether the page has a listing for the code pane to follow. */
+  /** Whether the page has a listing whose source file the pane beside the text shows. */
   hasCode = false;
 
   constructor(files: ProjectFiles, path: string) {
@@ -31,7 +34,7 @@ export class PageContext {
 
   /** Returns the site URL for the target of a link. Records a problem if the link is dead. */
   urlOf(target: string): string {
-    if (/^(?:[a-z]+:|\/\/)/i.test(target)) return target;
+    if (ABSOLUTE_URL.test(target)) return target;
     const [file = '', id = ''] = target.split('#');
     const path = file === '' ? this.path : this.resolve(file);
     if (this.files.isSource(path)) return this.sourceUrlOf(path, /^L(\d+)/.exec(id)?.[1]);
@@ -63,7 +66,7 @@ export class PageContext {
 
   /** Returns the source file that a name refers to, from the page's folder or the root, or null. */
   findSource(name: string): string | null {
-    if (!/^[\w./-]+\.\w+$/.test(name)) return null;
+    if (!FILE_NAME.test(name)) return null;
     const path = [this.resolve(name), name].find((candidate) => this.files.isSource(candidate));
     if (path !== undefined) this.sources.add(path);
     return path ?? null;

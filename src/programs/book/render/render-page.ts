@@ -1,4 +1,4 @@
-/** Renders one AsciiDoc page of the book, without the site's frame around it. */
+/** Renders one AsciiDoc page of the book, without the site's layout (header, navigation). */
 import { type Document, load, MemoryLogger } from '@asciidoctor/core';
 import type { ProjectFiles } from '../project-files.ts';
 import { SiteConverter } from './converter.ts';

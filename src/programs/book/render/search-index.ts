@@ -1,4 +1,7 @@
-/** Builds the search index: one entry per section of a page, and one per source file's header. */
+/**
+ * Builds the documentation site's search index: one entry per section of a page, and one per source
+ * file's header.
+ */
 import { type AbstractBlock, Block, ListItem } from '@asciidoctor/core';
 import { sitePathOf } from '../../../learn/playground/site-paths.ts';
 import type { ProjectFiles } from '../project-files.ts';
@@ -6,6 +9,16 @@ import { type SearchEntry, SOURCE_PAGE } from '../site-data.ts';
 import { textOf } from './html.ts';
 import { bodyRowsOf } from './navigation.ts';
 import type { RenderedPage } from './render-page.ts';
+
+/** Captures the first doc comment of a file, if only a shebang and line comments precede it. */
+const LEADING_DOC_COMMENT = /^(?:(?:#!|\/\/).*\n)*\/\*\*([\s\S]*?)\*\//;
+/** Captures a first line that is a `#` comment, such as the title of a story. */
+const LEADING_HASH_COMMENT = /^#+ (.*)/;
+/** Matches the asterisk that starts a comment's line, and the marks for bold text and for code. */
+const COMMENT_MARKUP = /^ *\*|\*\*|`/gm;
+/** Captures words between single asterisks. */
+const EMPHASIS = /(?<= )\*(\w[\w ]*)\*/g;
+const SENTENCE_BOUNDARY = /(?<=[.?]) (?=[A-Z])/;
 
 export async function indexPage({ document, context, title }: RenderedPage) {
   const url = sitePathOf(context.path);
@@ -36,15 +49,15 @@ export function readSummary(files: ProjectFiles, path: string): string {
   const [paragraph = ''] = readHeaderLines(files, path)
     .trim()
     .split(/\n *\n/);
-  const [sentence = ''] = collapseSpaces(paragraph).split(/(?<=[.?]) (?=[A-Z])/);
+  const [sentence = ''] = collapseSpaces(paragraph).split(SENTENCE_BOUNDARY);
   return sentence.replace(/:$/, '.');
 }
 
 function readHeaderLines(files: ProjectFiles, path: string): string {
   const text = files.readText(path);
-  const comment = /^(?:(?:#!|\/\/).*\n)*\/\*\*([\s\S]*?)\*\//.exec(text) ?? /^#+ (.*)/.exec(text);
-  const withoutMarkup = (comment?.[1] ?? '').replaceAll(/^ *\*|\*\*|`/gm, '');
-  return withoutMarkup.replaceAll(/(?<= )\*(\w[\w ]*)\*/g, '$1');
+  const comment = LEADING_DOC_COMMENT.exec(text) ?? LEADING_HASH_COMMENT.exec(text);
+  const withoutMarkup = (comment?.[1] ?? '').replaceAll(COMMENT_MARKUP, '');
+  return withoutMarkup.replaceAll(EMPHASIS, '$1');
 }
 
 /** Returns the text of a section without its subsections. */

@@ -1,9 +1,10 @@
 /**
- * Compiles the sources into the scripts that run the stories, and instruments the protocol in them.
- * Nothing is written to disk.
+ * Compiles the sources into the scripts that run the documentation's stories (scripted
+ * simulations), and instruments the protocol's code in them. Nothing is written to disk.
  *
- * The roles, and methods such as `whyNot`, have returned by the time a server traces their
- * decision, so they are not on that call stack. In the bundle, `return value` therefore becomes
+ * To link each line of output to the code that caused it, `recorder.ts` captures the call stack at
+ * each trace event. But the methods that made the decision, such as those of the proposer, acceptor
+ * and learner, have already returned by then. In the bundle, `return value` therefore becomes
  * `return storyProbe.result = value`. That returns the same value, and calls a setter in
  * `recorder.ts` on the way. No line moves, so the source map's line numbers stay valid.
  */
@@ -13,8 +14,10 @@ import { fileOfEachLine, withoutStrings } from './outline.ts';
 import { isProtocolFile, ROLES_FILE, RUNNER_DIRECTORY } from './source-files.ts';
 
 const MAX_ERRORS_SHOWN = 3;
+/** Matches a line up to and including `return`, also if that follows `if (…)` or `else`. */
+const UP_TO_RETURN = /^\s*(?:.*(?:\)|else) )?return(?=[ ;])/;
 
-/** Builds both scripts from the sources below `root`. Throws an error for the reader on failure. */
+/** Builds both scripts from the sources below `root`. Throws a user-facing error on failure. */
 export async function buildScripts(
   root: string,
 ): Promise<{ readonly supervisor: string; readonly bundle: WorkerBundle }> {
@@ -36,7 +39,7 @@ async function compile(root: string, entryPoint: string): Promise<WorkerBundle> 
       platform: 'node',
       format: 'cjs',
       banner: { js: "'use strict'; const storyProbe = {};" },
-      keepNames: true, // layers are identified by their class names
+      keepNames: true, // the simulator finds a server's mixins by their class names
       supported: { 'template-literal': false }, // so that no string spans several lines
       tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
       sourcemap: 'external',
@@ -66,7 +69,7 @@ function instrument(code: string): string {
 
 function instrumentLine(line: string, file: string): string {
   if (!line.includes('return') || !isProtocolFile(file)) return line;
-  const prefix = /^\s*(?:.*(?:\)|else) )?return(?=[ ;])/.exec(withoutStrings(line))?.[0];
+  const prefix = UP_TO_RETURN.exec(withoutStrings(line))?.[0];
   if (prefix === undefined) return line;
   const rest = line.slice(prefix.length);
   const setter = file === ROLES_FILE ? 'roleResult' : 'result';

@@ -1,17 +1,21 @@
 /**
- * Selects the line of code that decided a line of a story's output.
+ * For an event that a story (a scripted simulation) prints, finds the source line that caused it,
+ * usually an `if`, so that the documentation site can show that line.
  *
  * The innermost frame of an event's stack only *reports* a decision. The decision itself is found
  * in one of three places, in this order:
  *
- *   1. In a role that has already returned, such as the guard in `Acceptor.receiveAccept`.
- *   2. In the method that returned the event's reason, such as `MasterLeases.whyNot`.
+ *   1. In a role (proposer, acceptor or learner) that has already returned.
+ *   2. In the method that returned the event's reason, such as `MasterLeases.reasonToRefuse`.
  *   3. On the stack, in the first method that is not a reporting helper.
  *
- * Within that method it is the `if` around the statement, or else the guard that let it run.
+ * Within that method, the cause is the `if` around the statement, or else the guard above it.
  *
- * `cause-rules.ts` names the methods. The rules are written for part I. In parts II and III only
- * the `if` that ignores a message or gives a reason is certain, and other decisions get no line.
+ * The code under inspection is a bundle that records its returns: `bundle.ts` has rewritten each
+ * `return x` as `return storyProbe.result = x`.
+ *
+ * `cause-rules.ts` names the methods. The rules are written for the core Multi-Paxos files. In the
+ * key-value store and in EPaxos, only an `if` that ignores a message or gives a reason is found.
  */
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
 import {
@@ -27,20 +31,29 @@ import { originOf, type RecordedReturn, type Stack } from './recorder.ts';
 import type { CodeLocation } from './results.ts';
 import { isCoreFile } from './source-files.ts';
 
-/** Matches a `return` that gives no reason to refuse, or leaves that to the layer below. */
+/** Matches a `return` that gives no reason to refuse, or leaves that to the superclass. */
 const NO_REASON = /return storyProbe\.result = (?:null;|super\.)/;
 
-/** Each method returns the deciding line and then its callers, or nothing if it is unknown. */
+/** Captures the name of a variable that is returned. */
+const RETURNED_VARIABLE = /return storyProbe\.\w+ = (\w+);$/;
+const LOCAL_FUNCTION = /^\s*const \w+ = .*=>/;
+const REFUSING_CALL = /\bthis\.(?:ignore|dropAll|refuseClient)\(/;
+
+/**
+ * Each public method returns the causing line and then its callers, or an empty list if the cause
+ * is unknown.
+ */
 export class CauseFinder {
+  /** Tells which file, method and `if` each line of the bundle belongs to. */
   readonly #outline: BundleOutline;
 
   constructor(outline: BundleOutline) {
     this.#outline = outline;
   }
 
-  /** Finds the line that decided an event. */
+  /** Finds the line that caused an event. */
   findForEvent(event: TraceEvent): CodeLocation[] {
-    return this.#locate(this.#decidingStack(event));
+    return this.#locate(this.#causeStack(event));
   }
 
   /** Finds the line at which a server's own acceptor gave the answer that `event` reports. */
@@ -54,8 +67,12 @@ export class CauseFinder {
     return this.#locate(this.#handlerStack(originOf(effect)?.stack() ?? []));
   }
 
-  /** Finds the last known line of the handler of a client's message, which has traced nothing. */
+  /**
+   * Finds the line at which the handler of a client's message returned, for a handler that has
+   * traced no event.
+   */
   findHandlerWithoutEvents(arrival: TraceEvent): CodeLocation[] {
+    // A turn is one run of a server's event handler.
     const returns = originOf(arrival)?.returnsOfTurn ?? [];
     const stacks = returns
       .filter(({ kind }) => kind === 'void')
@@ -63,7 +80,10 @@ export class CauseFinder {
     return this.#locate(stacks.findLast((stack) => stack.length > 0) ?? []);
   }
 
-  /** Cuts a stack at the method that the dispatchers called. Empty unless that is in part I. */
+  /**
+   * Cuts a stack at the handler that `receive` called. Returns an empty stack unless that handler
+   * is in a core file.
+   */
   #handlerStack(stack: Stack): Stack {
     const outline = this.#outline;
     const index = stack.findLastIndex((line) => !isDispatcher(outline.methodAt(line)));
@@ -72,7 +92,7 @@ export class CauseFinder {
     return isDispatched && isCoreFile(outline.fileAt(handler)) ? stack.slice(index) : [];
   }
 
-  #decidingStack(event: TraceEvent): Stack {
+  #causeStack(event: TraceEvent): Stack {
     const outline = this.#outline;
     const origin = originOf(event);
     if (origin === null) return [];
@@ -82,20 +102,23 @@ export class CauseFinder {
     const [reporter, ...callers] = stack.slice(helperCount);
     if (reporter === undefined) return this.#reasonStack(event, origin.returns) ?? [];
 
-    const isInPartOne = (line: BundleLine) => isCoreFile(outline.fileAt(line));
-    const rule = isInPartOne(reporter) ? roleRuleFor(event, outline.methodAt(reporter)) : undefined;
+    const isInCore = (line: BundleLine) => isCoreFile(outline.fileAt(line));
+    const rule = isInCore(reporter) ? roleRuleFor(event, outline.methodAt(reporter)) : undefined;
     const returned =
       this.#roleStack(rule, origin.returns) ?? this.#reasonStack(event, origin.returns);
     if (returned !== null) return returned;
-    // A layer of part II that overrides a helper may have changed what the helper reports.
-    if (stack.slice(0, helperCount + 1).every(isInPartOne)) {
-      return [this.#keyLineOrCause(linePatternFor(event), reporter), ...callers];
+    // A mixin outside the core that overrides a helper may have changed what the helper reports.
+    if (stack.slice(0, helperCount + 1).every(isInCore)) {
+      return [this.#matchingLineOrCause(linePatternFor(event), reporter), ...callers];
     }
     const condition = event.event === 'ignore' ? outline.conditionOf(reporter) : null;
     return condition === null ? [] : [condition, ...callers];
   }
 
-  /** A `throw` has a cause. An error such as a `TypeError` stays at the line where it occurred. */
+  /**
+   * For an explicit `throw`, selects the condition that guards it. For any other error, such as a
+   * `TypeError`, selects the line where it occurred.
+   */
   #failureStack([line, ...callers]: Stack): Stack {
     if (line === undefined) return [];
     const isThrow = /\bthrow /.test(this.#outline.codeAt(line));
@@ -107,11 +130,10 @@ export class CauseFinder {
     const outline = this.#outline;
     return stack.findIndex((line, index) => {
       const code = outline.codeAt(line);
-      const isLocalFunction = /^\s*const \w+ = .*=>/.test(code);
+      const isLocalFunction = LOCAL_FUNCTION.test(code);
       const isHelper = isLocalFunction || isReportingHelper(outline.methodAt(line));
       // A helper that refuses under a condition of its own has made a decision.
-      const isRefusing =
-        /\bthis\.(?:ignore|giveUp|refuseClient)\(/.test(code) && outline.conditionOf(line) !== null;
+      const isRefusing = REFUSING_CALL.test(code) && outline.conditionOf(line) !== null;
       return !isHelper || isRefusing || index === stack.length - 1;
     });
   }
@@ -124,41 +146,45 @@ export class CauseFinder {
     });
     const [returnLine, ...callers] = decision?.stack() ?? [];
     if (returnLine === undefined) return null;
-    return [this.#keyLineOrCause(rule.linePattern, returnLine), ...callers];
+    return [this.#matchingLineOrCause(rule.linePattern, returnLine), ...callers];
   }
 
   /** Returns the stack that produced the event's reason, or null if no method returned it. */
   #reasonStack(event: TraceEvent, returns: readonly RecordedReturn[]): Stack | null {
     const source = event.event === 'reply' ? event.message : event;
     if (!('why' in source)) return null;
-    // Each layer returns the reason again. The first to return it has produced it.
+    // Each overriding method returns the reason again. The first to return it has produced it.
     const first = returns.find(({ reason }) => reason === source.why);
     const [returnLine, ...callers] = first?.stack() ?? [];
     return returnLine === undefined ? null : [this.#causeOf(returnLine, NO_REASON), ...callers];
   }
 
-  #keyLineOrCause(keyLine: RegExp | undefined, line: BundleLine): BundleLine {
-    const found = keyLine === undefined ? null : this.#outline.findAbove(line, keyLine);
+  #matchingLineOrCause(linePattern: RegExp | undefined, line: BundleLine): BundleLine {
+    const found = linePattern === undefined ? null : this.#outline.findAbove(line, linePattern);
     return found ?? this.#causeOf(line);
   }
 
   /**
    * Returns the line whose condition led to a statement, or that computed the value it returns.
-   * With `exit`, a guard above the statement counts only if it leaves by a matching statement.
+   * With `exitPattern`, a guard above the statement counts only if it leaves by a matching
+   * statement.
    */
-  #causeOf(line: BundleLine, exit?: RegExp): BundleLine {
+  #causeOf(line: BundleLine, exitPattern?: RegExp): BundleLine {
     const outline = this.#outline;
     const code = outline.codeAt(line);
-    // A `?` is a decision of its own, and a callback runs long after the conditions around it.
+    // A line with a conditional expression is itself the cause. So is a line with a callback, which
+    // runs long after the conditions around it.
     if (code.includes(' ? ') || code.includes('=>')) return line;
-    const variable = /return storyProbe\.\w+ = (\w+);$/.exec(code)?.[1];
+    const variable = RETURNED_VARIABLE.exec(code)?.[1];
     const definition =
       variable === undefined ? null : outline.findAbove(line, new RegExp(`const ${variable} =`));
-    return outline.conditionOf(line) ?? definition ?? outline.guardAbove(line, exit) ?? line;
+    return outline.conditionOf(line) ?? definition ?? outline.guardAbove(line, exitPattern) ?? line;
   }
 
   /** Maps a stack to the sources. A callback and the call that passes it count as one frame. */
   #locate(stack: Stack): CodeLocation[] {
+    // A line that passes a callback appears twice, with the function that calls the callback in
+    // between.
     const isCallback = (line: BundleLine, index: number) => index > 0 && stack[index + 2] === line;
     return stack
       .filter((line, index) => !isCallback(line, index))

@@ -1,10 +1,15 @@
 /**
- * What `cause-finder.ts` needs to know about the code of part I. Methods are recognised by their
- * names and lines by a part of their code, never by position, so the rules survive edits. After a
- * renaming, `test/book/decisions.long.ts` shows which rule needs the new name.
+ * The rules with which `cause-finder.ts` maps a trace event to the source line that caused it,
+ * which the documentation site highlights. An event is caused either by a *role* (`Proposer`,
+ * `Acceptor` or `Learner`), or by one of the mixin layers of the server around the roles.
+ *
+ * Methods are recognised by their names, and lines by a part of their code, never by position, so
+ * the rules survive edits. After a renaming, `test/book/decisions.long.ts` shows which rule needs
+ * the new name.
  */
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
 
+/** The names of the server's methods that are skipped on a call stack, grouped by topic. */
 const REPORTING_HELPERS: ReadonlySet<string> = new Set(
   Object.values({
     tracing: ['ignore', '#trace', '#traceTimer', 'turnAway'],
@@ -32,7 +37,10 @@ export function isDispatcher(method: string): boolean {
 export interface RoleRule {
   /** The methods that decide. The latest call of any of them counts. */
   readonly methods: readonly string[];
-  /** Matches the line to show, at or above the executed `return`. The default is its guard. */
+  /**
+   * Matches the line to show, at or above the executed `return`. By default, the `if` that guards
+   * that `return` is shown.
+   */
   readonly linePattern?: RegExp;
 }
 
@@ -45,12 +53,12 @@ const ACCEPTED = 'Learner.receiveAccepted';
 const ROLE_OF_EVENT: Readonly<Record<string, RoleRule>> = {
   promise: { methods: [PREPARE] },
   accept: { methods: [ACCEPT] },
-  refuse: { methods: [PREPARE, ACCEPT] },
-  refused: { methods: ['Proposer.receiveNack'] },
-  count: { methods: [PROMISE, ACCEPTED] },
-  lead: { methods: [PROMISE] },
+  refuse: { methods: [PREPARE, ACCEPT] }, // a nack is sent
+  refused: { methods: ['Proposer.receiveNack'] }, // a nack is received
+  count: { methods: [PROMISE, ACCEPTED] }, // a promise or a vote is counted
+  lead: { methods: [PROMISE] }, // a quorum has promised
   chosen: { methods: [ACCEPTED] },
-  rest: { methods: ['Proposer.accept'] },
+  rest: { methods: ['Proposer.accept'] }, // there is nothing to propose
 };
 
 /** The role that decides the contents of each message. */
@@ -65,23 +73,26 @@ export const ROLE_OF_MESSAGE: Readonly<Record<string, RoleRule>> = {
 /** Returns which role decides an event that `method` reports; undefined if a layer decides it. */
 export function roleRuleFor(event: TraceEvent, method: string): RoleRule | undefined {
   if (event.event === 'send') return ROLE_OF_MESSAGE[event.message.type];
-  if (event.event === 'lead' && event.count === 0) return undefined; // a master asks nobody
+  // A master skips phase 1, so it leads without having counted any promises.
+  if (event.event === 'lead' && event.count === 0) return undefined;
   const isIgnoredByProposer = event.event === 'ignore' && /^receive(?:Promise|Nack)$/.test(method);
   return isIgnoredByProposer ? { methods: [`Proposer.${method}`] } : ROLE_OF_EVENT[event.event];
 }
 
-/** The events of layers that are decided by another line than the nearest condition. */
-const KEY_LINES: Readonly<Record<string, RegExp>> = {
+/**
+ * Patterns for the events of layers whose cause is not the nearest `if`. The keys are event names.
+ */
+const LINE_PATTERNS: Readonly<Record<string, RegExp>> = {
   start: /storage\.load\(/,
   backoff: /const delayMs =/,
-  differs: /=== this\.digest\b/,
+  differs: /=== this\.digest\b/, // a peer's digest does not match ours
   'update queued': /\.enqueue\(/,
   'update chosen': /\.countDone\(/,
-  'lease ours': /this\.#ownLease = /,
+  'lease ours': /this\.#ownLease = /, // this server has acquired the lease
   'rejoin waiting': /\.safeInstance\(/,
 };
 
-/** Returns a pattern for the deciding line, at or above the call that reports an event. */
+/** Returns a pattern for the causing line, at or above the call that reports an event. */
 export function linePatternFor(event: TraceEvent): RegExp | undefined {
-  return KEY_LINES['what' in event ? `${event.event} ${event.what}` : event.event];
+  return LINE_PATTERNS['what' in event ? `${event.event} ${event.what}` : event.event];
 }

@@ -1,8 +1,10 @@
 /**
- * The structure of the worker's bundle: which file, method and `if` a line belongs to.
+ * The structure of the JavaScript bundle that runs the documentation's simulations: which file,
+ * method and `if` a line belongs to.
  *
  * esbuild prints one statement per line, indented by its depth and without comments, however the
- * source is formatted. So indentation is enough to find that structure, also after a reader's edit.
+ * source is formatted. So indentation is enough to find that structure, even after the user has
+ * edited the sources.
  */
 import { SourceMap } from 'node:module';
 import type { WorkerBundle } from './job.ts';
@@ -13,7 +15,17 @@ export type BundleLine = number;
 
 const CLASS_HEADER = /\bclass\b.*\{$/;
 const IF_HEADER = /^\s*(?:\} )?(?:else )?if \(/;
+/** Matches `return` or `throw`, at the start of a line or after `if (…)`. */
 const EXIT = /(?:^\s*|\) )(?:return|throw)\b/;
+
+/** Captures the name that a header declares: the identifier before `(`, ` =` or `;`. */
+const DECLARED_NAME = /(#?[\w$]+)(?:\(| =|;)/;
+/** Matches the indentation, and any `}` or `else` before a line's statement. */
+const BEFORE_STATEMENT = /^[\s}]*(?:else )?/;
+/** Captures the original name of a class from the call with which esbuild restores it. */
+const RESTORED_CLASS_NAME = /__name\(this, "([\w$]+)"\)/;
+/** That call is within these lines: the class's header, `static {`, and the call itself. */
+const CLASS_NAME_LINES = 3;
 
 /** Returns the source file of each line. esbuild puts a comment with the path above each file. */
 export function fileOfEachLine(lines: readonly string[]): string[] {
@@ -55,8 +67,8 @@ export class BundleOutline {
   locate(line: BundleLine): CodeLocation {
     let location = this.#locations.get(line);
     if (location === undefined) {
-      // The source map has no entry for an `else`, but for the statement after it.
-      const column = /^[\s}]*(?:else )?/.exec(this.codeAt(line))?.[0].length ?? 0;
+      // The source map has no entry for an `else`, only for the statement after it.
+      const column = BEFORE_STATEMENT.exec(this.codeAt(line))?.[0].length ?? 0;
       const entry = this.#sourceMap.findEntry(line, column);
       const sourceLine = 'originalLine' in entry ? entry.originalLine + 1 : 1;
       location = { file: this.fileAt(line), line: sourceLine, name: this.#nameAt(line) };
@@ -79,12 +91,12 @@ export class BundleOutline {
 
   /**
    * Returns the nearest `if` above a line, in the same block, that leaves by a statement that
-   * matches `exit`; null if there is none.
+   * matches `exitPattern`; null if there is none.
    */
-  guardAbove(line: BundleLine, exit: RegExp = EXIT): BundleLine | null {
+  guardAbove(line: BundleLine, exitPattern: RegExp = EXIT): BundleLine | null {
     const depth = this.#depthAt(line);
     for (let above = line - 1; this.#depthAt(above) >= depth && above >= 0; above -= 1) {
-      if (!exit.test(this.codeAt(above))) continue;
+      if (!exitPattern.test(this.codeAt(above))) continue;
       const condition = this.conditionOf(above);
       if (condition !== null && this.#depthAt(condition) === depth) return condition;
     }
@@ -128,12 +140,12 @@ export class BundleOutline {
   #nameAt(line: BundleLine): string {
     const headers = this.#headersOf(line);
     const header = this.codeAt(headers.method ?? line);
-    const method = /(#?[\w$]+)(?:\(| =|;)/.exec(header)?.[1] ?? '';
+    const method = DECLARED_NAME.exec(header)?.[1] ?? '';
     // esbuild appends a number to a top-level name that occurs in several files.
     if (headers.class === undefined) return method.replace(/\d+$/, '');
     // It also renames classes, and restores the name in the class's first statement.
-    const firstLines = this.#lines.slice(headers.class, headers.class + 3).join('');
-    const className = /__name\(this, "([\w$]+)"\)/.exec(firstLines)?.[1];
+    const firstLines = this.#lines.slice(headers.class, headers.class + CLASS_NAME_LINES).join('');
+    const className = RESTORED_CLASS_NAME.exec(firstLines)?.[1];
     return className === undefined ? method : `${className}.${method}`;
   }
 }

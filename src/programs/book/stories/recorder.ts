@@ -1,7 +1,10 @@
 /**
- * Records how each trace event came about: the call stack that traced it, and what the protocol's
- * methods had returned earlier in the same turn. It patches the simulator and `Error`, so it must
- * only be loaded in the worker's private bundle.
+ * Records how each trace event of a simulated server came about: the call stack that traced it, and
+ * what the protocol's methods had returned earlier in the same *turn*. A turn is one run of a
+ * server's event handler.
+ *
+ * This file patches `Machine`, the class of simulated servers, and `Error`. So it must only be
+ * loaded in the instrumented bundle that `bundle.ts` builds, which runs in a thread of its own.
  */
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
 import { Machine } from '../../../learn/simulation/machine.ts';
@@ -18,7 +21,11 @@ export type Stack = readonly BundleLine[];
 export interface RecordedReturn {
   /** Returns the stack, whose first line is the statement. */
   readonly stack: () => Stack;
-  /** `void` is recorded only while a client's message is handled, since that may trace nothing. */
+  /**
+   * `role`: a result of a proposer, acceptor or learner. `reason`: a reason for a refusal. `void`:
+   * no value. That is recorded only for a client's message, which a server may ignore without a
+   * trace event.
+   */
   readonly kind: 'role' | 'reason' | 'void';
   /** The reason for a refusal, if the returned value is one or has one. */
   readonly reason: string | null;
@@ -40,18 +47,25 @@ const EVENTS_WITHOUT_CALLER = new Set(['receive', 'reject', 'save', 'lost', 'cra
 const MAX_STACK_DEPTH = 100;
 /** Only the latest returns of a turn are kept, so that an endless loop does not fill the memory. */
 const MAX_RETURNS = 1_000;
-/** An error's stack appears in the verdict, where only the innermost frames help. */
+/**
+ * An error's stack appears in the story's failure message, where only the innermost frames help.
+ */
 const MAX_ERROR_FRAMES = 3;
+/** Two lower-case letters and a space. That tells a sentence from an id or a name. */
+const LOOKS_LIKE_PROSE = /[a-z]{2} /;
 
 /** The lines of the bundle on the stack of each error, once its `stack` has been read. */
 const capturedLines = new WeakMap<object, readonly BundleLine[]>();
 
-/** Returns how an event came about, or null if no machine traced it. */
+/** Returns how an event came about, or null if no simulated server traced it. */
 export function originOf(event: TraceEvent): Origin | null {
   return (event as { [ORIGIN]?: Origin })[ORIGIN] ?? null;
 }
 
-/** Starts to record. Call it once, before the first story runs. */
+/**
+ * Starts to record. Call it once, before the first simulation. `outline` maps the bundle's lines to
+ * the sources.
+ */
 export function startRecording(outline: BundleOutline): void {
   mapErrorStacks(outline);
   const protocolLines = (lines: readonly BundleLine[]) =>
@@ -135,8 +149,10 @@ function mapErrorStacks(outline: BundleOutline): void {
   };
 }
 
-/** Returns the reason that a value is or contains. Unlike an id or a name, it has words. */
+/**
+ * Returns the reason for a refusal if the value is one, or has one in its field `why`; else null.
+ */
 function reasonIn(value: unknown): string | null {
   const reason = typeof value === 'object' && value !== null && 'why' in value ? value.why : value;
-  return typeof reason === 'string' && /[a-z]{2} /.test(reason) ? reason : null;
+  return typeof reason === 'string' && LOOKS_LIKE_PROSE.test(reason) ? reason : null;
 }

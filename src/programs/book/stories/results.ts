@@ -1,4 +1,7 @@
-/** The results of running stories for the book. They are plain data, and can be sent as JSON. */
+/**
+ * The results of running stories (scripted simulations) for the documentation site. They are plain
+ * data, and can be sent as JSON.
+ */
 
 /** A line of source code. */
 export interface CodeLocation {
@@ -15,7 +18,7 @@ export interface StoryLine {
   readonly text: string;
   /** A separator is the `----` below a command, or an empty line. */
   readonly kind: 'comment' | 'command' | 'separator' | 'output';
-  /** The line that decided this output, then its callers. Empty if that line is unknown. */
+  /** The source line that caused this output, then its callers. Empty if that line is unknown. */
   readonly frames: CodeLocation[];
 }
 

@@ -1,8 +1,8 @@
 /**
- * Runs stories against the sources as they are on disk now, and finds the line of code that decided
- * each line of their output.
+ * Runs stories (scripted simulations) against the sources as they are on disk now, and finds the
+ * source line that caused each line of their output.
  *
- * The reader may be in the middle of an edit, so the sources never run in this process:
+ * The user may be in the middle of an edit, so the sources never run in this process:
  *
  *   1. `bundle.ts` compiles them into a private, instrumented bundle, in memory.
  *   2. `supervisor.ts` is a child process that runs the bundle and stops an endless loop.
@@ -24,7 +24,7 @@ const MAX_COMMAND_MS = 3_000;
 
 /**
  * Runs the stories at `paths`, which are relative to `root`, with the sources below `root`. Never
- * rejects: a missing file, a syntax error or an endless loop gives an `error` for the reader. A
+ * rejects: a missing file, a syntax error or an endless loop gives a user-facing `error`. A
  * command that takes `maxCommandMs` of CPU time counts as an endless loop.
  */
 export async function runStories(

@@ -47,7 +47,7 @@ function report(results: StoryResults): void {
   process.send?.(results);
 }
 
-/** Returns the CPU time used so far. A clock would also count waiting on a busy machine. */
+/** Returns the CPU time used so far. Wall-clock time would also count waiting on a busy machine. */
 function cpuTimeMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1_000;

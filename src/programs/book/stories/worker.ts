@@ -1,4 +1,8 @@
-/** The entry point of the private bundle: runs the stories of a job, in a worker thread. */
+/**
+ * Runs the stories (scripted simulations) of a job in a worker thread, and links each line of their
+ * output to the source lines that caused it. This is the entry point of the instrumented bundle
+ * that `bundle.ts` builds for the documentation site.
+ */
 import '../../../exports/hook-aliases.ts';
 import { parentPort, workerData } from 'node:worker_threads';
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
@@ -19,8 +23,8 @@ import type { StoryLine, StoryRun } from './results.ts';
 
 const { stories, bundle } = workerData as StoryJob;
 const outline = new BundleOutline(bundle);
-const decidingLines = new CauseFinder(outline);
-const { execute: obey } = StoryInterpreter.prototype;
+const causeFinder = new CauseFinder(outline);
+const { execute } = StoryInterpreter.prototype;
 
 startRecording(outline);
 post({ kind: 'done', results: { runs: stories.map(runStory) } });
@@ -37,22 +41,22 @@ function runStory({ path, text }: StoryFile): StoryRun {
   StoryInterpreter.prototype.execute = function (command) {
     post({ kind: 'progress', path, command });
     events = this.events;
-    const output = obey.call(this, command);
+    const output = execute.call(this, command);
     outputs.push(output);
     return output;
   };
-  const outcome = judge(story);
-  const outputFrames = new OutputStacks(events, decidingLines);
+  const outcome = runAndCheck(story);
+  const outputStacks = new OutputStacks(events, causeFinder);
   const toStoryLines = (line: Line): StoryLine[] => {
-    const frames = outputFrames.stackOf(line);
-    return line.text.split('\n').map((text) => ({ text, kind: 'output', frames }));
+    const callStack = outputStacks.stackOf(line);
+    return line.text.split('\n').map((text) => ({ text, kind: 'output', frames: callStack }));
   };
-  const framedOutputs = outputs.map((output) => output.flatMap(toStoryLines));
-  return { path, lines: mergeOutputs(story, framedOutputs), ...outcome };
+  const outputsWithStacks = outputs.map((output) => output.flatMap(toStoryLines));
+  return { path, lines: mergeOutputs(story, outputsWithStacks), ...outcome };
 }
 
-/** Runs a story as `npm run story` does. */
-function judge(story: string): Pick<StoryRun, 'verdict' | 'matchesFile'> {
+/** Runs a story as `npm run story` does. The `verdict` is its failure message, or null. */
+function runAndCheck(story: string): Pick<StoryRun, 'verdict' | 'matchesFile'> {
   try {
     parseScript(story); // throws a clear error if the text is not a story
     const result = executeStory(story);
