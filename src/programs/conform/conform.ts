@@ -1,4 +1,7 @@
-/** `npm run conform`: tests a server in any language against the wire protocol, stage by stage. */
+/**
+ * `npm run conform`: tests a Paxos server in any language against the wire protocol. The test cases
+ * are called *stages*, and run in order until the server fails one.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -45,13 +48,13 @@ async function testServer(options: TestOptions): Promise<boolean> {
   return hasPassed;
 }
 
-function stageOptionsFor({ serverArgv: words, timeoutMs, isVerbose }: TestOptions): StageOptions {
+function stageOptionsFor({ serverArgv, timeoutMs, isVerbose }: TestOptions): StageOptions {
   const printOutput = (text: string) => {
     for (const line of text.trimEnd().split(/\r?\n/)) console.error(`    | ${printable(line)}`);
   };
   return {
     command: {
-      argv: words,
+      argv: serverArgv,
       directory: USER_DIRECTORY,
       onOutput: isVerbose ? printOutput : undefined,
     },
@@ -69,7 +72,9 @@ function listStages(): void {
   for (const stage of STAGES) console.log(`${stage.topic.padEnd(11)}${formatStage(stage)}`);
 }
 
-/** Copies the starter to a new file. Throws a `Failure` if the file exists. */
+/**
+ * Copies the server template, `starter.ts`, to a new file. Throws a `Failure` if the file exists.
+ */
 function writeStarter(file: string): void {
   const name = JSON.stringify(file);
   if (!/\.m?ts$/.test(file)) {
@@ -87,7 +92,8 @@ function writeStarter(file: string): void {
     }
     throw new Failure(`${name} already exists and was left unchanged; give --init another name`);
   }
-  const test = `${rewriteCommandsForNpx('npm run conform --')} node --import tsx ${shellQuote(file)}`;
-  console.log(printable(`Wrote ${file}. Fill in its function receive, and test it with:`));
+  const conformCommand = rewriteCommandsForNpx('npm run conform --');
+  const test = `${conformCommand} node --import tsx ${shellQuote(file)}`;
+  console.log(printable(`Wrote ${file}. Implement its receive() function, and test it with:`));
   console.log(printable(`  ${test}`));
 }

@@ -1,6 +1,7 @@
 /**
- * Multi-Paxos in one file: the model solution of "Build it". It votes beside `server.ts`, and
- * speaks the protocol of src/docs/wire-protocol.adoc. It trusts its peers to send valid messages.
+ * Multi-Paxos in one file: the model solution of the exercise "Build it". It speaks the protocol of
+ * src/docs/wire-protocol.adoc, so it can run in one cluster with `server.ts`. It trusts its peers
+ * to send valid messages.
  *
  * Arguments: NAME --cluster FILE --state-dir DIR
  */
@@ -25,11 +26,24 @@ type Message = Body & { instanceNumber: number };
 const RETRY_MS = 200;
 const MAX_RETRY_MS = 2_000;
 const POLL_MS = 10_000;
+const MAX_REMEMBERED_CLIENTS = 100;
+const MAX_VALUE_BYTES = 32_768;
+/** Only a master may use this proposal number, so our rounds start above it. */
+const RESERVED_NUMBER = 1;
+/**
+ * With this single byte, a server with an empty disk asks whether we know it from an earlier run.
+ */
+const STORAGE_QUERY = 4;
+/** The reply "no". Without a reply, that server waits half a second before it starts. */
+const STORAGE_REPLY_NO = Uint8Array.of(5, 0);
+const EMPTY_CHAIN_DIGEST = '5645545f';
 const EMPTY_CHAIN = {
   currentValue: null as string | null,
   lease: null,
   latestUpdateIds: {} as Record<string, string>,
+  /** The latest request of each recent client, oldest first. */
   requests: [] as { client: string; number: number; instanceNumber: number }[],
+  /** The instance of the last request that was evicted from `requests`. */
   forgottenUpTo: 0,
 };
 const NO_VOTE: Vote = { lastAcceptedId: null, lastAcceptedValue: null };
@@ -110,7 +124,10 @@ let highestRefusal = 0;
 let retryMs = RETRY_MS;
 let retryTimer: NodeJS.Timeout | undefined;
 
-/** Starts a round if a value waits, and another one after a random time, which ends duels. */
+/**
+ * Starts a round if a value waits. Retries after a random time, so that rivals do not keep
+ * colliding.
+ */
 function startRound(): void {
   clearTimeout(retryTimer);
   const [ownLink] = queue;
@@ -118,7 +135,7 @@ function startRound(): void {
   retryTimer = setTimeout(startRound, retryMs * (1 + Math.random()));
   retryMs = Math.min(2 * retryMs, MAX_RETRY_MS); // on a slow network, promises need more time
   // Our own promise is saved before the prepare leaves, so no id is used again after a crash.
-  const number = Math.max(highestRefusal, state.promisedId?.number ?? 1) + 1;
+  const number = Math.max(highestRefusal, state.promisedId?.number ?? RESERVED_NUMBER) + 1;
   round = { id: { number, uid: me }, ownLink, promises: new Map() };
   send([me, ...peers], { type: 'prepare', proposalId: round.id });
 }
@@ -142,13 +159,17 @@ function apply({ id, update, request }: Link): Chain {
   const chain = structuredClone(state.chain);
   chain.latestUpdateIds[id.slice(0, id.indexOf('-'))] = id;
   if (request !== undefined) {
+    // A request id is CLIENT-SINCE-COUNTER. The request was not chosen before the instance SINCE.
     const [client = '', since, counter] = request.split('-');
     const number = Number(counter);
     const latest = chain.requests.find((entry) => entry.client === client);
+    // Skip a duplicate. An unknown client's request may be one if it is older than the last
+    // eviction.
     if (latest ? number <= latest.number : Number(since) <= chain.forgottenUpTo) return chain;
     chain.requests = chain.requests.filter((entry) => entry !== latest);
     chain.requests.push({ client, number, instanceNumber: state.instanceNumber });
-    const evicted = chain.requests.length > 100 ? chain.requests.shift() : undefined;
+    const evicted =
+      chain.requests.length > MAX_REMEMBERED_CLIENTS ? chain.requests.shift() : undefined;
     chain.forgottenUpTo = evicted?.instanceNumber ?? chain.forgottenUpTo;
   }
   return { ...chain, currentValue: update ?? chain.currentValue };
@@ -170,9 +191,9 @@ function openInstance(instanceNumber: number, chain: Chain): void {
 
 // Catching up, and the network.
 
-/** Asks for the chain. It asks as a new server would, so that it need not compute a digest. */
+/** Asks for the chain as if we were still at instance 1, so that we need not compute a digest. */
 function requestChain(recipients: string[]): void {
-  send(recipients, { type: 'sync_request', digest: '5645545f' }, 1);
+  send(recipients, { type: 'sync_request', digest: EMPTY_CHAIN_DIGEST }, 1);
 }
 
 function receive(from: string, message: Message): void {
@@ -217,10 +238,11 @@ function parse(datagram: Buffer) {
 /** Whether the other servers would take this value. They reject a longer or broken string. */
 function isValidValue(value: unknown): boolean {
   const isText = typeof value === 'string' && !/\p{Surrogate}/u.test(value);
-  return isText && Buffer.byteLength(JSON.stringify(value)) <= 32_768;
+  return isText && Buffer.byteLength(JSON.stringify(value)) <= MAX_VALUE_BYTES;
 }
 
-const socket = createSocket({ type: 'udp4', sendBufferSize: 65_536 }); // macOS needs the buffer
+// macOS limits a datagram to the size of the send buffer.
+const socket = createSocket({ type: 'udp4', sendBufferSize: 65_536 });
 socket.on('message', (datagram, { address, port }) => {
   const from = peers.find((uid) => addresses[uid] === `${address}:${port}`);
   const message = parse(datagram);
@@ -229,8 +251,7 @@ socket.on('message', (datagram, { address, port }) => {
     if (queue.length === 1) startRound();
   } else if (from !== undefined) {
     if (message?.cluster === servers.join(' ')) receive(from, message);
-    // A new server asks with the byte 4 whether we know it. "No" saves it half a second.
-    else if (datagram[0] === 4) socket.send(Uint8Array.of(5, 0), port, address);
+    else if (datagram[0] === STORAGE_QUERY) socket.send(STORAGE_REPLY_NO, port, address);
   }
 });
 socket.bind(...endpointOf(me), () => {

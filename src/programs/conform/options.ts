@@ -11,11 +11,12 @@ const DEFAULT_TIMEOUT_SECONDS = 15;
 const MAX_TIMEOUT_SECONDS = 3_600;
 
 const HELP = `
-For each stage, your command is started with the additional arguments
+For each stage (test case), your command is started with the extra arguments
   C --cluster FILE --state-dir DIR
-and this program plays the other servers over UDP on 127.0.0.1. It stops at the
-first mistake. The exit code is 0 if all stages pass, 1 after a mistake, and 2
-if the command line is wrong or your command cannot be started.
+where C is your server's name. This program simulates the other servers over UDP
+on 127.0.0.1, and stops at the first failed check. The exit code is 0 if all
+stages pass, 1 after a failed check, and 2 if the command line is wrong or your
+command cannot be started.
 The tutorial is src/learn/conformance/README.adoc.
 
 Examples:
@@ -50,31 +51,31 @@ export function readOptions(args: readonly string[]): Options {
     .option('--verbose', "print every message, and your server's output, on stderr")
     .option(
       '--timeout <SECONDS>',
-      `how long to wait for a message; a start may take ${START_TIMEOUT_FACTOR} times as long`,
+      `how long to wait for a message; start-up may take ${START_TIMEOUT_FACTOR} times as long`,
       String(DEFAULT_TIMEOUT_SECONDS),
     )
     .option('--list', 'list the stages')
     .option('--init [FILE]', `write a TypeScript starter (default: ${DEFAULT_STARTER_FILE})`)
     .addHelpText('after', HELP);
-  const { ownArgs, serverArgv: words } = splitArguments(command, args);
-  parseArguments(command, ownArgs, { rest: words });
+  const { ownArgs, serverArgv } = splitArguments(command, args);
+  parseArguments(command, ownArgs, { rest: serverArgv });
   const { init, list, stage, timeout, json = false, verbose = false } = command.opts();
 
   if (init !== undefined || list !== undefined) {
     const flag = init === undefined ? '--list' : '--init';
-    if (words.length > 0 || ownArgs.filter((arg) => arg.startsWith('--')).length > 1) {
+    if (serverArgv.length > 0 || ownArgs.filter((arg) => arg.startsWith('--')).length > 1) {
       throw new UsageError(`${flag} takes no command and no other option`);
     }
     if (init === undefined) return { action: 'list' };
     return { action: 'init', file: init === true ? DEFAULT_STARTER_FILE : init };
   }
-  if (words.length === 0 || words[0] === '') {
+  if (serverArgv.length === 0 || serverArgv[0] === '') {
     const example = commandLine('conform', ['--stage', '1', 'python3', 'my_server.py']);
     throw new UsageError(`missing the command that starts your server, as in: ${example}`);
   }
   return {
     action: 'test',
-    serverArgv: words,
+    serverArgv,
     stages: stage === undefined ? REQUIRED_STAGES : selectStages(stage),
     timeoutMs: 1_000 * parseWholeNumber('--timeout', timeout, 1, MAX_TIMEOUT_SECONDS),
     isJson: json,
@@ -82,7 +83,7 @@ export function readOptions(args: readonly string[]): Options {
   };
 }
 
-/** Splits the arguments at `--`, or before the first one that is no option or option value. */
+/** Splits the arguments at `--`, or before the first one that is not an option or its value. */
 function splitArguments(
   command: Command,
   allArgs: readonly string[],
@@ -99,9 +100,9 @@ function splitArguments(
   const ownArgs = args.slice(0, end);
   if (args[end] === '--') return { ownArgs, serverArgv: args.slice(end + 1) };
 
-  const words = args.slice(end);
-  const misplaced = words.find((word) => findOption(word) !== undefined);
-  if (misplaced === undefined) return { ownArgs, serverArgv: words };
+  const serverArgv = args.slice(end);
+  const misplaced = serverArgv.find((word) => findOption(word) !== undefined);
+  if (misplaced === undefined) return { ownArgs, serverArgv };
   throw new UsageError(
     `${misplaced} comes after your command: put it first, ` +
       'or put another -- before the command if the option is meant for your server',

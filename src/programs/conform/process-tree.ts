@@ -6,7 +6,8 @@ import { spawnSync } from 'node:child_process';
  * such as `timeout` moves into a group of its own. Without `ps`, it kills only the first group.
  */
 export function killProcessTree(leader: number): void {
-  // Stopped processes keep their children, and cannot finish a save while `ps` runs.
+  // Suspend the group first. Killing it would reparent its children before `ps` has listed them,
+  // and letting it run would allow a server to finish a disk write.
   if (!signalGroup(leader, 'SIGSTOP')) return;
   for (const group of groupsOfTree(leader)) signalGroup(group, 'SIGKILL');
 }

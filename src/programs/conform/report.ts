@@ -1,4 +1,7 @@
-/** The results of `npm run conform`, as text for people and as JSON for graders. */
+/**
+ * The results of `npm run conform`, as text for people and as JSON for graders. A *stage* is one
+ * test case.
+ */
 import { join, relative } from 'node:path';
 import { RULE_DOC_PATHS, type Rule } from '../../learn/conformance/mistake.ts';
 import {
@@ -22,21 +25,21 @@ export function formatStage({ number, title }: Stage): string {
   return `${String(number).padStart(2)}. ${title}`;
 }
 
-/** Formats the result of a stage. Links to the book are relative to `directory`. */
+/** Formats the result of a stage. Paths of the documentation are relative to `directory`. */
 export function formatResult(
   result: StageResult,
-  paint: ColourScheme,
+  colours: ColourScheme,
   directory: string,
 ): string[] {
   const { stage, mistake, excerpt, stderr } = result;
   if (mistake === null) return [`✓ ${formatStage(stage)}`];
   const stderrLines = lastLines(stderr).map((line) => `    | ${printable(line)}`);
   return [
-    paint.trouble(`✗ ${formatStage(stage)}`),
-    ...excerpt.map((entry) => `    ${formatEntry(entry, paint)}`),
+    colours.trouble(`✗ ${formatStage(stage)}`),
+    ...excerpt.map((entry) => `    ${formatEntry(entry, colours)}`),
     ...mistake.message.split('\n').map((line) => `  ${printable(line)}`),
     ...(stderrLines.length === 0 ? [] : ['  The end of its stderr:', ...stderrLines]),
-    `  See ${linkTo(mistake.rule, directory)}`,
+    `  See ${docPathOf(mistake.rule, directory)}`,
   ];
 }
 
@@ -77,7 +80,7 @@ export function toJson(selected: readonly Stage[], results: readonly StageResult
   };
 }
 
-function linkTo(rule: Rule, directory: string): string {
+function docPathOf(rule: Rule, directory: string): string {
   return relative(directory, join(PACKAGE, RULE_DOC_PATHS[rule]));
 }
 

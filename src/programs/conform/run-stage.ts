@@ -1,4 +1,4 @@
-/** Runs one stage against a real process. */
+/** Runs one *stage*, a test case of the conformance test, against a real process. */
 import { Mistake } from '../../learn/conformance/mistake.ts';
 import { Peers } from '../../learn/conformance/peers.ts';
 import { Session } from '../../learn/conformance/session.ts';
@@ -27,8 +27,8 @@ export interface StageResult {
 }
 
 const WRONG_PORT =
-  `${TESTED_UID} has sent a datagram from another port than its own. Servers recognise each other ` +
-  'by address and port: send from the socket on which you listen.';
+  `${TESTED_UID} has sent a datagram from another port than its own. Servers recognise ` +
+  'each other by address and port: send from the socket on which you listen.';
 
 /** Runs a stage, and leaves no process or file behind. Throws if the command cannot be started. */
 export async function runStage(stage: Stage, options: StageOptions): Promise<StageResult> {
@@ -46,7 +46,8 @@ export async function runStage(stage: Stage, options: StageOptions): Promise<Sta
     if (!(error instanceof Mistake)) throw error;
     session.fail(error);
   } finally {
-    await testbed.kill(); // the judge also sees the messages that were still in flight
+    // Kill before closing the sockets, so that the session also checks the datagrams in flight.
+    await testbed.kill();
     testbed.close();
   }
   const { mistake, transcript } = session;

@@ -1,4 +1,4 @@
-/** The process of the server under test, including all processes that it starts. */
+/** The process of the server in the conformance test, including all processes that it starts. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -29,8 +29,8 @@ export class ServerUnderTest {
 
   /** Spawns the command with additional arguments. Calls `onExit` when the process has ended. */
   constructor(command: ServerCommand, args: readonly string[], onExit: () => void) {
-    const { argv: words, directory, onOutput } = command;
-    const [program = '', ...ownArgs] = words;
+    const { argv: serverArgv, directory, onOutput } = command;
+    const [program = '', ...ownArgs] = serverArgv;
     this.#child = spawn(program, [...ownArgs, ...args], {
       cwd: directory,
       stdio: ['ignore', onOutput === undefined ? 'ignore' : 'pipe', 'pipe'],

@@ -2,7 +2,8 @@
  * A Paxos server of your own. The arguments and the socket are done: start with `receive`.
  *
  * Arguments: NAME --cluster FILE --state-dir DIR
- * The stages are in src/learn/conformance/README.adoc, the messages in src/docs/wire-protocol.adoc.
+ * The test cases (stages) that it must pass are in src/learn/conformance/README.adoc.
+ * The messages are in src/docs/wire-protocol.adoc.
  */
 import { createSocket } from 'node:dgram';
 import { mkdirSync, readFileSync } from 'node:fs';
@@ -11,6 +12,15 @@ import { parseArgs } from 'node:util';
 /** A message as it arrives. Its `type` says which other fields it has. */
 // biome-ignore lint/suspicious/noExplicitAny: replace this with precise types as your server grows
 type Message = { type: string; [field: string]: any };
+
+/**
+ * With this single byte, a server with an empty disk asks whether we know it from an earlier run.
+ */
+const STORAGE_QUERY = 4;
+/** The reply "no". Without a reply, that server waits half a second before it starts. */
+const STORAGE_REPLY_NO = Uint8Array.of(5, 0);
+/** The checksum of the chain before instance 1. */
+const EMPTY_CHAIN_DIGEST = '5645545f';
 
 const { positionals, values } = parseArgs({
   allowPositionals: true,
@@ -57,8 +67,7 @@ function endpointOf(uid: string): [port: number, host: string] {
 // macOS needs the larger buffer to send long values.
 const socket = createSocket({ type: 'udp4', sendBufferSize: 65_536 });
 socket.on('message', (datagram, { address, port }) => {
-  // A new server asks with the byte 4 whether we know it. "No" saves it half a second of waiting.
-  if (datagram[0] === 4) socket.send(Uint8Array.of(5, 0), port, address);
+  if (datagram[0] === STORAGE_QUERY) socket.send(STORAGE_REPLY_NO, port, address);
   let message: Message | null;
   try {
     message = JSON.parse(datagram.toString());
@@ -71,6 +80,6 @@ socket.on('message', (datagram, { address, port }) => {
 });
 socket.bind(...endpointOf(me), () => {
   console.log(`server ${me} listens on ${addresses[me]}`);
-  // "Have I missed anything?" The digest is that of the empty chain, before instance 1.
-  send(peers, { type: 'sync_request', instanceNumber: 1, digest: '5645545f' });
+  // Ask the peers whether this server has missed anything.
+  send(peers, { type: 'sync_request', instanceNumber: 1, digest: EMPTY_CHAIN_DIGEST });
 });

@@ -1,9 +1,12 @@
-/** The real surroundings of one stage: loopback sockets, a temporary directory and a process. */
+/**
+ * The environment for one test case of the conformance test: loopback sockets, a temporary
+ * directory and the server's process.
+ */
 import type { Socket } from 'node:dgram';
 import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextImmediate } from 'node:timers/promises';
 import type { Uid } from '../../composable-paxos.ts';
 import { MAX_DATAGRAMS, type Testbed, type Wait } from '../../learn/conformance/session.ts';
 import { CLIENT, TESTED_UID } from '../../learn/conformance/transcript.ts';
@@ -11,14 +14,16 @@ import { openSocket } from '../../shell/net/udp-socket.ts';
 import { freePort, LOOPBACK } from '../common/free-port.ts';
 import { type ServerCommand, ServerUnderTest } from './server-under-test.ts';
 
-/** A server gets this many timeouts for its first datagram: it may have to compile first. */
+/**
+ * The timeout is multiplied by this for a server's first datagram: it may have to compile first.
+ */
 export const START_TIMEOUT_FACTOR = 4;
-/** How long to wait for an answer that a correct server does not send. */
+/** How long to wait before concluding that the server sends no reply, where silence is correct. */
 const OPTIONAL_WAIT_MS = 1_000;
 /** The first intervals between attempts, before and after the server's first datagram. */
 const STARTING_RETRY_MS = 30;
 const RUNNING_RETRY_MS = 400;
-const NOTICE_AFTER_MS = 5_000;
+const SLOW_WAIT_MS = 5_000;
 
 export interface TestbedOptions {
   readonly command: ServerCommand;
@@ -97,7 +102,10 @@ export class UdpTestbed implements Testbed {
     await this.#readPendingDatagrams();
   }
 
-  /** Puts a file in the place of the directory. That stops root too, which ignores permissions. */
+  /**
+   * Replaces the state directory with a file. Unlike a change of permissions, that makes writes
+   * fail even for the root user.
+   */
   breakDisk(): void {
     try {
       renameSync(this.#stateDirectory, this.#movedStateDirectory);
@@ -112,19 +120,21 @@ export class UdpTestbed implements Testbed {
 
   async wait({
     description,
-    isSatisfied: isOver,
-    sendRequest: ask,
+    isSatisfied,
+    sendRequest,
     isOptional,
   }: Wait): ReturnType<Testbed['wait']> {
     let startMs = performance.now();
     let isStarting = this.#arrivals === 0;
-    let nextAskMs = 0;
+    let nextResendAtMs = 0;
     let hasNotified = false;
-    while (!isOver()) {
-      const ending = this.#server?.exitDescription ?? null;
-      if (ending !== null) {
+    while (!isSatisfied()) {
+      const exitDescription = this.#server?.exitDescription ?? null;
+      if (exitDescription !== null) {
         await this.kill();
-        return isOver() ? null : { why: `${TESTED_UID} ${ending}.`, isRunning: false };
+        return isSatisfied()
+          ? null
+          : { why: `${TESTED_UID} ${exitDescription}.`, isRunning: false };
       }
       if (isStarting && this.#arrivals > 0) {
         isStarting = false;
@@ -135,18 +145,21 @@ export class UdpTestbed implements Testbed {
       if (waitedMs >= limitMs) {
         // This process may have been paused while the answer arrived.
         await this.#readPendingDatagrams();
-        return isOver() ? null : { why: describeTimeout(limitMs, isStarting), isRunning: true };
+        return isSatisfied()
+          ? null
+          : { why: describeTimeout(limitMs, isStarting), isRunning: true };
       }
-      if (waitedMs >= NOTICE_AFTER_MS && !hasNotified) {
+      if (waitedMs >= SLOW_WAIT_MS && !hasNotified) {
         hasNotified = true;
         this.#options.onSlowWait(description, limitMs);
       }
-      if (performance.now() >= nextAskMs) {
-        ask();
+      if (performance.now() >= nextResendAtMs) {
+        sendRequest();
+        // The pauses grow with the time waited, more slowly while the server is starting.
         const pauseMs = isStarting ? STARTING_RETRY_MS + waitedMs / 4 : RUNNING_RETRY_MS + waitedMs;
-        nextAskMs = performance.now() + pauseMs;
+        nextResendAtMs = performance.now() + pauseMs;
       }
-      await this.#pause(Math.min(nextAskMs, startMs + limitMs) - performance.now());
+      await this.#pause(Math.min(nextResendAtMs, startMs + limitMs) - performance.now());
     }
     return null;
   }
@@ -183,8 +196,9 @@ export class UdpTestbed implements Testbed {
     let before: number;
     do {
       before = this.#arrivals;
-      await nextTurn();
-      await nextTurn();
+      // The event loop polls the sockets at least once between two immediates.
+      await nextImmediate();
+      await nextImmediate();
     } while (this.#arrivals > before && this.#arrivals <= MAX_DATAGRAMS);
   }
 }
