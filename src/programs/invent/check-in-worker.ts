@@ -3,7 +3,16 @@ import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { PROTOCOL_FUNCTIONS } from '../../learn/invent/own-protocol.ts';
 import { scriptPath } from '../common/node-arguments.ts';
-import { findDefinitionLine, PROGRESS, type ProtocolCheckResult } from './results.ts';
+import {
+  ACTIVITY_SLOT,
+  CALL_COUNT_SLOT,
+  findDefinitionLine,
+  IDLE,
+  LOADING,
+  type ProtocolCheckResult,
+  SLOT_COUNT,
+  violationOf,
+} from './results.ts';
 
 const POLL_INTERVAL_MS = 100;
 /** These limits are in CPU time, so that a busy machine does not cause a false timeout. */
@@ -17,8 +26,8 @@ const MICROSECONDS_IN_MS = 1_000;
  * project may be treated as CommonJS.
  */
 const BOOTSTRAP_SCRIPT = `const { workerData } = require('node:worker_threads');
-Promise.all(workerData.tsx.map((half) => import(half))).then((halves) => {
-  for (const { register } of halves) register();
+Promise.all(workerData.tsxHookUrls.map((url) => import(url))).then((hookModules) => {
+  for (const { register } of hookModules) register();
   return import(workerData.program);
 });`;
 
@@ -32,14 +41,17 @@ export async function checkProtocolInWorker(
   signal: AbortSignal,
   maxCallMs = MAX_CALL_MS,
 ): Promise<void> {
-  const memory = new SharedArrayBuffer(PROGRESS.length * Int32Array.BYTES_PER_ELEMENT);
+  // The worker records in this memory which of the user's functions it is running.
+  const memory = new SharedArrayBuffer(SLOT_COUNT * Int32Array.BYTES_PER_ELEMENT);
   const worker = new Worker(BOOTSTRAP_SCRIPT, {
     eval: true,
     execArgv: ['--enable-source-maps'],
     workerData: {
       path,
       memory,
-      tsx: ['tsx/cjs/api', 'tsx/esm/api'].map((specifier) => import.meta.resolve(specifier)),
+      tsxHookUrls: ['tsx/cjs/api', 'tsx/esm/api'].map((specifier) =>
+        import.meta.resolve(specifier),
+      ),
       program: pathToFileURL(scriptPath('src/programs/invent/worker.ts')).href,
     },
   });
@@ -52,7 +64,8 @@ export async function checkProtocolInWorker(
     terminate();
   });
   worker.on('message', (result: ProtocolCheckResult) => {
-    isFinished = result.kind !== 'tried' || result.wrong !== null;
+    const areMoreChecksPlanned = result.kind === 'tried';
+    isFinished = !areMoreChecksPlanned || violationOf(result) !== null;
     onResult(result);
     if (isFinished) terminate(); // a timer in the user's file would keep the thread alive
   });
@@ -64,7 +77,7 @@ export async function checkProtocolInWorker(
     worker.on('error', ({ message }) => fail(`the file cannot be checked: ${message}`));
     worker.once('exit', () => resolve());
   });
-  fail('it ends the program that checks it');
+  fail('your file exited the process before the check finished');
   stopWatchdog();
   signal.removeEventListener('abort', terminate);
 }
@@ -80,19 +93,19 @@ function startWatchdog(
   let previousCalls = -1;
   let sinceMs = cpuMs();
   const timer = setInterval(() => {
-    const activity = progress[PROGRESS.doing] ?? PROGRESS.nothing;
-    const currentCalls = progress[PROGRESS.calls] ?? 0;
-    if (currentCalls !== previousCalls || activity === PROGRESS.nothing) {
+    const activity = progress[ACTIVITY_SLOT] ?? IDLE;
+    const currentCalls = progress[CALL_COUNT_SLOT] ?? 0;
+    if (currentCalls !== previousCalls || activity === IDLE) {
       previousCalls = currentCalls;
       sinceMs = cpuMs();
       return;
     }
-    const isLoading = activity === PROGRESS.loading;
+    const isLoading = activity === LOADING;
     if (cpuMs() - sinceMs < (isLoading ? MAX_LOAD_MS : maxCallMs)) return;
     clearInterval(timer);
-    const decision = PROTOCOL_FUNCTIONS[activity];
-    const line = decision === undefined ? null : findDefinitionLine(decision, path);
-    onResult({ kind: 'error', line, why: `${decision ?? 'the file'} does not terminate` });
+    const functionName = PROTOCOL_FUNCTIONS[activity];
+    const line = functionName === undefined ? null : findDefinitionLine(functionName, path);
+    onResult({ kind: 'error', line, why: `${functionName ?? 'the file'} does not terminate` });
   }, POLL_INTERVAL_MS);
   return () => clearInterval(timer);
 }

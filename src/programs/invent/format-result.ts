@@ -1,6 +1,6 @@
 /** Formats the results of `npm run invent` for the terminal. */
 import { formatSchedule } from '../../learn/invent/transcript.ts';
-import type { ProtocolCheckResult } from './results.ts';
+import { type ProtocolCheckResult, violationOf } from './results.ts';
 
 /** Returns the lines to print: the user's console output, and then the result. */
 export function formatResult(result: ProtocolCheckResult, file: string): string[] {
@@ -11,9 +11,11 @@ function describeResult(result: ProtocolCheckResult, file: string): string[] {
   if (result.kind === 'error') {
     return `${file}${result.line === null ? '' : `:${result.line}`}: ${result.why}`.split('\n');
   }
-  const { name, summary, wrong: violation, schedule, notes } = result;
+  const { name, summary, schedule, notes } = result;
+  const violation = violationOf(result);
   if (violation === null) {
-    const verdict = result.kind === 'explored' ? ['', ...result.verdict] : [];
+    const isLastCheck = result.kind === 'explored';
+    const verdict = isLastCheck ? ['', ...result.verdict] : [];
     return [`✓ ${name}: ${summary}`, ...verdict];
   }
   const advice = notes.length > 0 ? notes : ['Which of your four functions let it happen?'];

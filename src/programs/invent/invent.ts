@@ -7,6 +7,7 @@ import { describeError, errorCodeOf, Failure } from '../../shell/runtime/failure
 import { printable } from '../../trace/printable.ts';
 import { checkProtocolInWorker } from './check-in-worker.ts';
 import { formatResult } from './format-result.ts';
+import { violationOf } from './results.ts';
 import { SourceWatcher } from './source-watcher.ts';
 import { TEMPLATE } from './template.ts';
 
@@ -14,8 +15,8 @@ const DEFAULT_FILE = 'my-paxos.ts';
 const SEPARATOR_COLUMNS = 80;
 
 const HELP = `
-Writes four short functions into ${DEFAULT_FILE}, unless that file exists. At first they are a
-plain vote. Whenever you save the file, or a file that it imports, a model checker searches for
+Writes four short functions into ${DEFAULT_FILE}, unless that file exists. At first they say yes to
+everything. Whenever you save the file, or a file that it imports, a model checker searches for
 a schedule in which two values are chosen, or in which one crash blocks the other servers.
 The verdicts and their bounds are described in src/learn/invent/README.adoc.
 
@@ -32,14 +33,14 @@ await runProgram(async (args) => {
     .addHelpText('after', HELP);
   const [file = DEFAULT_FILE] = parseArguments(command, args);
   const isNew = writeTemplate(file);
-  print(isNew ? `${file} is written: open it in your editor` : `${file} is there already`);
+  print(isNew ? `created ${file}: open it in your editor` : `${file} already exists`);
   const path = resolve(file);
   if (command.opts()['once'] === true) {
     print('');
     process.exitCode = (await check(path, new AbortController().signal)) ? 0 : 1;
     return;
   }
-  print('I check it whenever you save it (Ctrl-C ends this).');
+  print('Checking it on every save (Ctrl-C to quit).');
   await checkAtEverySave(path);
 });
 
@@ -61,7 +62,7 @@ async function checkAtEverySave(path: string): Promise<void> {
     controller.abort();
     controller = new AbortController();
     print('');
-    if (!existsSync(path)) return print(`${basename(path)} is gone: I wait until it is back`);
+    if (!existsSync(path)) return print(`${basename(path)} was deleted: waiting for it`);
     checks += 1;
     const cause = checks === 1 ? basename(path) : `${basename(changedPath)} has changed`;
     print(`── check ${checks}: ${cause} `.padEnd(SEPARATOR_COLUMNS, '─'));
@@ -88,7 +89,8 @@ async function check(path: string, signal: AbortSignal): Promise<boolean> {
     path,
     (result) => {
       if (signal.aborted) return;
-      hasPassed = result.kind === 'explored' && result.wrong === null;
+      const isLastCheck = result.kind === 'explored';
+      hasPassed = isLastCheck && violationOf(result) === null;
       for (const line of formatResult(result, basename(path))) print(line);
     },
     signal,

@@ -1,4 +1,7 @@
-/** The messages and shared memory through which the checking worker reports to the main thread. */
+/**
+ * The messages and shared memory through which the worker thread that checks a user's protocol
+ * reports to the main thread.
+ */
 import { existsSync, readFileSync } from 'node:fs';
 import type { ProtocolFunctionName } from '../../learn/invent/own-protocol.ts';
 
@@ -17,34 +20,66 @@ export interface CheckResult {
   readonly notes: readonly string[];
 }
 
-export type ProtocolCheckResult = (
-  | ({ readonly kind: 'tried' } & CheckResult)
-  | ({
-      /** The last check, which explores single messages, has finished. */
-      readonly kind: 'explored';
-      /** The lines of the final verdict. Empty if this check has failed. */
-      readonly verdict: readonly string[];
-    } & CheckResult)
-  | {
-      /** The user's code cannot be checked. `line` is null if the location is unknown. */
-      readonly kind: 'error';
-      readonly line: number | null;
-      readonly why: string;
-    }
-) & {
+/** The result of any check but the last. If it has found no violation, more checks follow. */
+interface IntermediateResult extends CheckResult {
+  readonly kind: 'tried';
+}
+
+/** The result of the last check, which tries every order of message delivery. */
+interface FinalResult extends CheckResult {
+  readonly kind: 'explored';
+  /** The lines of the final verdict. Empty if this check has failed. */
+  readonly verdict: readonly string[];
+}
+
+/** The reason why the user's code cannot be checked. */
+interface ErrorResult {
+  readonly kind: 'error';
+  /** The line in the user's file, or null if it is unknown. */
+  readonly line: number | null;
+  readonly why: string;
+}
+
+export type ProtocolCheckResult = (IntermediateResult | FinalResult | ErrorResult) & {
   /** The user's console output that belongs to this result, if there is any. */
   readonly output?: readonly string[];
 };
 
+/** Returns the description of the violation that a check has found, or null if it has passed. */
+export function violationOf({ wrong: violation }: CheckResult): string | null {
+  return violation;
+}
+
+// The slots of the shared `Int32Array` in which the worker shows the watchdog what it is doing.
+
+/** Holds the index in `PROTOCOL_FUNCTIONS` of the running function, or `IDLE` or `LOADING`. */
+export const ACTIVITY_SLOT = 0;
 /**
- * The layout of the shared `Int32Array`. `doing` and `calls` are indexes. The `doing` slot holds
- * the running function's index in `DECISIONS`, or `nothing` or `loading`.
+ * Counts the calls of the user's functions, so that one long call differs from many short ones.
  */
-export const PROGRESS = { doing: 0, calls: 1, length: 2, nothing: -1, loading: -2 } as const;
+export const CALL_COUNT_SLOT = 1;
+export const SLOT_COUNT = 2;
+
+/** The activity while none of the user's code is running. */
+export const IDLE = -1;
+/** The activity while the user's file is being imported. */
+export const LOADING = -2;
+
+/** The constants above, under the names that version 1.2 exported. */
+export const PROGRESS = {
+  doing: ACTIVITY_SLOT,
+  calls: CALL_COUNT_SLOT,
+  length: SLOT_COUNT,
+  nothing: IDLE,
+  loading: LOADING,
+} as const;
 
 /** Returns the line where the user's file defines this function, or null if it is not found. */
-export function findDefinitionLine(decision: ProtocolFunctionName, path: string): number | null {
-  const definition = new RegExp(`\\b(?:function|const|let|var)\\s+${decision}\\b`);
+export function findDefinitionLine(
+  functionName: ProtocolFunctionName,
+  path: string,
+): number | null {
+  const definition = new RegExp(`\\b(?:function|const|let|var)\\s+${functionName}\\b`);
   const text = existsSync(path) ? readFileSync(path, 'utf8') : '';
   const index = text.split('\n').findIndex((sourceLine) => definition.test(sourceLine));
   return index < 0 ? null : index + 1;

@@ -1,7 +1,7 @@
 /** Runs all checks of a user's protocol, from the smallest to the largest, until one fails. */
 import {
+  type AcceptorMemory,
   ClusterModel,
-  type Memory,
   type Protocol,
   SERVERS,
   VALUE_BY_PROPOSER,
@@ -23,9 +23,13 @@ import {
 } from '../../learn/invent/transcript.ts';
 import { type Counterexample, TRIALS } from '../../learn/invent/trials.ts';
 import { formatVerdict } from '../../learn/invent/verdict.ts';
-import type { ProtocolCheckResult } from './results.ts';
+import { type ProtocolCheckResult, violationOf } from './results.ts';
 import type { UserFile } from './user-file.ts';
 
+/**
+ * The result of a check. Its `kind` is `explored` for the last check, and `tried` for all others.
+ * Its field `wrong` describes the violation, or is null.
+ */
 type Result = Exclude<ProtocolCheckResult, { kind: 'error' }>;
 
 /** Yields the result of each check. Throws if a function fails, or turns out not to be pure. */
@@ -33,12 +37,16 @@ export function* runChecks(file: UserFile): Generator<Result> {
   for (const result of listResults(file)) {
     file.assertPure();
     yield result;
-    if (result.wrong !== null) return;
+    if (violationOf(result) !== null) return;
   }
 }
 
+/**
+ * Runs the small models first, then checks the quorum sizes, then runs larger models if the
+ * protocol differs from Paxos, and finally tries every order of messages.
+ */
 function* listResults(file: UserFile): Generator<Result> {
-  for (const trial of TRIALS) yield checkScenario(file, trial);
+  for (const smallScenario of TRIALS) yield checkScenario(file, smallScenario);
   yield checkQuorums(file);
   yield checkScenario(file, TWO_DIGIT_IDS);
   const comparison = compareWithPaxos(file.protocol);
@@ -49,19 +57,17 @@ function* listResults(file: UserFile): Generator<Result> {
 }
 
 function checkScenario(file: UserFile, scenario: Scenario): Result {
-  const {
-    stateCount: states,
-    isComplete,
-    counterexample: fault,
-  } = runScenario(file.protocol, scenario);
+  const { stateCount: states, isComplete, counterexample } = runScenario(file.protocol, scenario);
+  const { down: crashedServer = null } = counterexample ?? {};
+  const isLivenessFailure = crashedServer !== null;
   return {
     kind: 'tried',
     name: scenario.name,
     states,
     summary: summarizeSearch(states, isComplete),
-    wrong: fault === null ? null : describeCounterexample(fault),
-    notes: fault === null || fault.down === null ? [] : explainUnreachableQuorum(file.protocol),
-    ...showFault(file, fault),
+    wrong: counterexample === null ? null : describeCounterexample(counterexample),
+    notes: isLivenessFailure ? explainUnreachableQuorum(file.protocol) : [],
+    ...showCounterexample(file, counterexample),
   };
 }
 
@@ -86,7 +92,7 @@ function checkQuorums(file: UserFile): Result {
     summary: 'they intersect for 1 to 9 servers, and tolerate a crash from 3 servers on',
     wrong: problem?.description ?? null,
     notes: problem?.explanation ?? [],
-    ...showFault(file, problem?.counterexample ?? null),
+    ...showCounterexample(file, problem?.counterexample ?? null),
   };
 }
 
@@ -95,7 +101,7 @@ function checkMessages(file: UserFile, verdict: readonly string[]): Result {
   const schedule = violation?.schedule ?? [];
   return {
     kind: 'explored',
-    name: `two rounds with every message${hasCrashes ? ', loss and crash' : ' and loss'}`,
+    name: `two rounds with every message order${hasCrashes ? ', loss and crash' : ' and loss'}`,
     states,
     summary: summarizeSearch(states, isComplete),
     wrong: violation?.why ?? null,
@@ -113,42 +119,61 @@ function summarizeSearch(states: number, isComplete: boolean): string {
 }
 
 /** Returns a counterexample's schedule as text, and what the user's functions print in it. */
-function showFault(
+function showCounterexample(
   file: UserFile,
-  fault: Counterexample | null,
+  counterexample: Counterexample | null,
 ): Pick<Result, 'schedule' | 'output'> {
-  if (fault === null) return { schedule: [] };
-  const steps = counterexampleTranscript(fault);
+  if (counterexample === null) return { schedule: [] };
+  const steps = counterexampleTranscript(counterexample);
   // More servers and longer ids need wider columns than the default ones.
   const idWidth = Math.max(...steps.flat().map(({ id }) => id.length)) + 1;
-  const directionWidth = fault.world.servers.length + 1;
+  const { world: model } = counterexample;
+  const directionWidth = model.servers.length + 1;
   const schedule = steps.map((lines) =>
     lines.map((line) => {
       const direction = line.direction.padEnd(directionWidth);
       return formatTranscriptLine({ ...line, direction, id: line.id.padEnd(idWidth) });
     }),
   );
-  return { schedule, output: withHeading(file.outputOf((own) => replayFault(own, fault))) };
+  return {
+    schedule,
+    output: withHeading(
+      file.outputOf((protocol) => replayCounterexample(protocol, counterexample)),
+    ),
+  };
 }
 
-/** Calls the protocol as the counterexample does. Yields after each step. */
-function* replayFault(protocol: Protocol, fault: Counterexample): Generator<void> {
-  const { proposers, servers, firstId } = fault.world;
-  const world = new ClusterModel(protocol, proposers, { servers, firstId });
-  let before = world.initialState;
-  for (const { step, state } of fault.schedule) {
-    world.applyStep(before, step);
+/**
+ * Repeats the calls that the counterexample made, and yields after each step. The results are
+ * discarded: the calls are made only so that the user's functions print their output.
+ */
+function* replayCounterexample(
+  protocol: Protocol,
+  counterexample: Counterexample,
+): Generator<void> {
+  const { world: originalModel, down: crashedServer } = counterexample;
+  const { proposers, servers, firstId } = originalModel;
+  const model = new ClusterModel(protocol, proposers, { servers, firstId });
+  let before = model.initialState;
+  for (const { step, state } of counterexample.schedule) {
+    model.applyStep(before, step);
     before = state;
     yield;
   }
-  if (fault.down === null) return;
+  if (crashedServer === null) return;
 
-  const { up, id, promisedBy, value } = simulateFinalAttempt(fault, fault.down);
-  const memories = up.map((uid) => before.memories[uid] as Memory);
+  // Repeat the calls of the extra round in which the surviving servers fail to choose a value.
+  const {
+    up: survivors,
+    id,
+    promisedBy,
+    value,
+  } = simulateFinalAttempt(counterexample, crashedServer);
+  const memories = survivors.map((uid) => before.memories[uid] as AcceptorMemory);
   const promises = memories.map((memory) => protocol.prepare(memory, id.number));
   if (value === null) return;
-  const asked = promisedBy.slice(0, world.prepareQuorum);
-  const reported = asked.flatMap((uid) => before.memories[uid]?.accepted ?? []);
+  const promisers = promisedBy.slice(0, model.prepareQuorum);
+  const reported = promisers.flatMap((uid) => before.memories[uid]?.accepted ?? []);
   protocol.propose(VALUE_BY_PROPOSER[id.uid] as string, reported);
   for (const [index, memory] of memories.entries()) {
     protocol.accept(promises[index] ?? memory, id.number, value);

@@ -1,4 +1,4 @@
-/** Watches the user's file, and the files that it imports directly or indirectly. */
+/** Watches an entry file, and the files that it imports directly or indirectly. */
 import { realpathSync, unwatchFile, watchFile } from 'node:fs';
 import { resolve } from 'node:path';
 import { build, type Plugin } from 'esbuild';
@@ -89,7 +89,7 @@ async function listSources(entry: string): Promise<{ paths: Set<string>; isCompl
     });
     return { paths, isComplete: true };
   } catch {
-    // The check reports the error when it loads the file.
+    // The caller reports the error when it loads the file.
     return { paths, isComplete: false };
   }
 }

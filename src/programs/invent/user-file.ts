@@ -1,22 +1,27 @@
-/** Loads the user's protocol, checks its purity, and collects its console output. */
+/**
+ * Loads the file with the user's protocol, checks that its four functions are pure, and collects
+ * their console output.
+ */
 import nodeModule from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { tsImport } from 'tsx/esm/api';
 import type { Protocol } from '../../learn/invent/checker.ts';
 import {
-  ownProtocol,
   PROTOCOL_FUNCTIONS,
   type ProtocolFunctionName,
+  ownProtocol as protocolFromModule,
 } from '../../learn/invent/own-protocol.ts';
 import {
   type Inconsistency,
   RecordedProtocol,
   repeatCall,
 } from '../../learn/invent/recorded-protocol.ts';
-import { PROGRESS } from './results.ts';
+import { ACTIVITY_SLOT, CALL_COUNT_SLOT, IDLE } from './results.ts';
 import type { Capture, FakeInputs, UserGlobals } from './user-globals.ts';
 
-/** An offset of about 400 days that changes every field of a date, and the parity of the time. */
+/**
+ * An offset of about 400 days. It changes every field of a date, and whether the timestamp is odd.
+ */
 const CLOCK_OFFSET_MS = 34_567_891_235;
 const LOW_INPUTS: FakeInputs = { random: 0, clockOffsetMs: -CLOCK_OFFSET_MS };
 const HIGH_INPUTS: FakeInputs = { random: 1 - Number.EPSILON, clockOffsetMs: CLOCK_OFFSET_MS };
@@ -26,13 +31,13 @@ export class ImpureFunctionError extends Error {
   readonly functionName: ProtocolFunctionName;
 
   constructor(
-    { functionName: decision, call, first, second }: Inconsistency,
-    input: Capture['nondeterministicSource'],
+    { functionName, call, first, second }: Inconsistency,
+    source: Capture['nondeterministicSource'],
   ) {
     const cause =
-      input === null
-        ? `${decision} keeps hidden state, or is not deterministic`
-        : `${decision} is not deterministic: it reads ${input}`;
+      source === null
+        ? `${functionName} keeps hidden state, or is not deterministic`
+        : `${functionName} is not deterministic: it reads ${source}`;
     const lines = [
       cause,
       `  The call       ${call}`,
@@ -42,7 +47,7 @@ export class ImpureFunctionError extends Error {
       'all schedules share the variables of your file. Keep state in the argument `memory`.',
     ];
     super(lines.join('\n'));
-    this.functionName = decision;
+    this.functionName = functionName;
   }
 }
 
@@ -54,22 +59,26 @@ export class UserFile {
   /** A second instance of the module, whose variables have not seen the checker's calls. */
   readonly #copy: Protocol;
   /** Receives the console output of each call while a schedule is replayed. */
-  #onOutput: ((decision: ProtocolFunctionName, lines: readonly string[]) => void) | null = null;
+  #onOutput: ((functionName: ProtocolFunctionName, lines: readonly string[]) => void) | null = null;
 
-  /** `modules` are two instances of the user's file. Throws if a function is missing. */
+  /**
+   * `modules` are two instances of the user's file. `progress` is shared memory in which each call
+   * is recorded, so that a watchdog thread can detect an endless loop. Throws if a function is
+   * missing.
+   */
   constructor(modules: Modules, globals: UserGlobals, progress: Int32Array) {
-    const wrapCall = <T>(decision: ProtocolFunctionName, decide: () => T): T => {
-      progress[PROGRESS.doing] = PROTOCOL_FUNCTIONS.indexOf(decision);
-      progress[PROGRESS.calls] = (progress[PROGRESS.calls] ?? 0) + 1;
+    const wrapCall = <T>(functionName: ProtocolFunctionName, call: () => T): T => {
+      progress[ACTIVITY_SLOT] = PROTOCOL_FUNCTIONS.indexOf(functionName);
+      progress[CALL_COUNT_SLOT] = (progress[CALL_COUNT_SLOT] ?? 0) + 1;
       const { lines } = globals.startCapture();
-      const answer = decide();
-      progress[PROGRESS.doing] = PROGRESS.nothing;
-      this.#onOutput?.(decision, lines);
+      const answer = call();
+      progress[ACTIVITY_SLOT] = IDLE;
+      this.#onOutput?.(functionName, lines);
       return answer;
     };
     this.#globals = globals;
-    this.#original = ownProtocol(modules.first, wrapCall);
-    this.#copy = ownProtocol(modules.second, wrapCall);
+    this.#original = protocolFromModule(modules.first, wrapCall);
+    this.#copy = protocolFromModule(modules.second, wrapCall);
     this.protocol = new RecordedProtocol(this.#original);
   }
 
@@ -108,11 +117,12 @@ export class UserFile {
   outputOf(replay: (protocol: Protocol) => Iterable<void>): string[] {
     const output: string[] = [];
     let step = 1;
-    this.#onOutput = (decision, lines) => {
-      const label = decision === 'quorum' ? decision : `step ${step}, ${decision}`;
+    this.#onOutput = (functionName, lines) => {
+      const label = functionName === 'quorum' ? functionName : `step ${step}, ${functionName}`;
       output.push(...lines.map((line) => `  ${label}: ${line}`));
     };
-    // Quorum sizes belong to no step. Recording them shows their output only once.
+    // `quorum` is not called by a particular step. Memoise it, so that its console output appears
+    // once.
     const recorded = new RecordedProtocol(this.#original);
     const quorum: Protocol['quorum'] = (...args) => recorded.quorum(...args);
     for (const _ of replay({ ...this.#original, quorum })) step += 1;
@@ -128,7 +138,10 @@ export interface Modules {
   readonly second: Module;
 }
 
-/** Evaluates the file twice, along with the files that it imports. Calls back in between. */
+/**
+ * Evaluates the file twice, along with the files that it imports. Calls `onFirstLoaded` between the
+ * two evaluations.
+ */
 export async function importTwice(path: string, onFirstLoaded: () => void): Promise<Modules> {
   const url = pathToFileURL(path).href;
   const { cache } = nodeModule.createRequire(url);

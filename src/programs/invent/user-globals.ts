@@ -1,8 +1,11 @@
-/** Replaces the globals through which the user's code prints, reads the clock or draws numbers. */
+/**
+ * Replaces the globals through which the user's code prints, reads the clock or generates random
+ * numbers.
+ */
 import { Console } from 'node:console';
 import { Writable } from 'node:stream';
 
-/** Fake inputs, which show whether an answer depends on the real ones. */
+/** Fake inputs, which reveal whether a result of the user's code depends on randomness or time. */
 export interface FakeInputs {
   readonly random: number;
   readonly clockOffsetMs: number;
@@ -19,12 +22,11 @@ export interface Capture {
 const MAX_LINES_PER_CALL = 20;
 
 export class UserGlobals {
-  /** The current observation. */
   currentCapture: Capture = { lines: [], nondeterministicSource: null };
   /** Null while the user's code gets real random numbers and the real time. */
   fakeInputs: FakeInputs | null = null;
 
-  /** Begins a new observation, and returns it. */
+  /** Begins a new capture, and returns it. */
   startCapture(): Capture {
     this.currentCapture = { lines: [], nondeterministicSource: null };
     return this.currentCapture;

@@ -1,37 +1,52 @@
 /**
  * The worker thread that checks the user's protocol for `check-in-worker.ts`. It is a separate
  * thread because the user's code may never return. It posts its results as messages, and records
- * what it is running in shared memory (see `PROGRESS`).
+ * what it is running in shared memory (see `results.ts`).
  */
 import { basename } from 'node:path';
 import { parentPort, workerData } from 'node:worker_threads';
 import { InvalidFunctionError, PROTOCOL_FUNCTIONS } from '../../learn/invent/own-protocol.ts';
 import { describeError } from '../../shell/runtime/failure.ts';
-import { findDefinitionLine, PROGRESS, type ProtocolCheckResult } from './results.ts';
+import {
+  ACTIVITY_SLOT,
+  findDefinitionLine,
+  IDLE,
+  LOADING,
+  type ProtocolCheckResult,
+} from './results.ts';
 import { runChecks } from './run-checks.ts';
 import { ImpureFunctionError, importTwice, UserFile } from './user-file.ts';
 import { UserGlobals } from './user-globals.ts';
 
-/** Returns an error's line in the user's file, or else the line of the function that failed. */
+/** Matches tsx's compile errors, which have the form `FILE:LINE:COLUMN: ERROR: REASON`. */
+const COMPILE_ERROR = /^(.*):([0-9]+):[0-9]+: ERROR: (.*)/m;
+
+/**
+ * Returns an error's line in the user's file, or else the line of the function that failed.
+ * `activity` is the running function's index in `PROTOCOL_FUNCTIONS`.
+ */
 function findErrorLine(error: unknown, path: string, activity: number): number | null {
   const { message = '', stack = '' } = error instanceof Error ? error : {};
   const afterPath = `${message}\n${stack}`.split(path)[1] ?? '';
   const [, line] = /^:([0-9]+)/.exec(afterPath) ?? [];
   if (line !== undefined) return Number(line);
   const running = PROTOCOL_FUNCTIONS[activity];
-  const decision = error instanceof InvalidFunctionError ? error.functionName : running;
-  return decision === undefined ? null : findDefinitionLine(decision, path);
+  const functionName = error instanceof InvalidFunctionError ? error.functionName : running;
+  return functionName === undefined ? null : findDefinitionLine(functionName, path);
 }
 
-/** Returns an error's message as one line. A tsx compile error has its reason after `ERROR:`. */
+/** Returns an error's message as one line. */
 function summarizeError(error: unknown, path: string): string {
   const message = describeError(error);
-  const [, file = '', line, reason] = /^(.*):([0-9]+):[0-9]+: ERROR: (.*)/m.exec(message) ?? [];
+  const [, file = '', line, reason] = COMPILE_ERROR.exec(message) ?? [];
   if (reason === undefined) return message.split('\n')[0] ?? message;
   return basename(file) === basename(path) ? reason : `${basename(file)}:${line}: ${reason}`;
 }
 
-/** Turns an error into a result. Hidden state takes precedence, since it may be the cause. */
+/**
+ * Turns an error into a result. If the user's functions keep state between calls, reports that
+ * instead, since it may have caused the error.
+ */
 function reportError(
   error: unknown,
   path: string,
@@ -71,15 +86,17 @@ export async function checkFile(
   };
   let file: UserFile | null = null;
   try {
-    progress[PROGRESS.doing] = PROGRESS.loading;
+    progress[ACTIVITY_SLOT] = LOADING;
+    // A second instance of the module reveals state that is kept between calls. What it prints on
+    // loading goes into a new capture, so that it is not shown twice.
     const modules = await importTwice(path, () => globals.startCapture());
     file = new UserFile(modules, globals, progress);
-    progress[PROGRESS.doing] = PROGRESS.nothing;
+    progress[ACTIVITY_SLOT] = IDLE;
     for (const result of runChecks(file)) report(result);
   } catch (error) {
-    // The last call is the one that failed.
+    // Show the console output of the last call into the user's code, which is the call that failed.
     const output = file === null ? [] : globals.currentCapture.lines;
-    const activity = progress[PROGRESS.doing] ?? PROGRESS.nothing;
+    const activity = progress[ACTIVITY_SLOT] ?? IDLE;
     report({ ...reportError(error, path, activity, file), output });
   } finally {
     restoreGlobals();
