@@ -14,15 +14,24 @@ const LESSONS = join(STORIES, 'lessons');
 /** The oldest supported browsers. */
 const TARGETS = ['chrome120', 'firefox121', 'safari17'];
 
-/** Returns the page's HTML. For `picture` and `book`, see `renderPlaygroundHtml`. */
+/**
+ * Returns the page's HTML. `previewImageUrl` is the image that chat programs show for a link to the
+ * page. `bookUrl` is the base URL for links to the documentation.
+ */
 export async function buildPlayground(
-  picture: string | null = null,
-  book: string | null = null,
+  previewImageUrl: string | null = null,
+  bookUrl: string | null = null,
 ): Promise<string> {
   const program = await compressText(await bundle('app/main.ts'));
+  // The page contains a small boot script, which decompresses and starts the program.
   const boot = await bundle('playground/page/boot.ts', { PACKED_PROGRAM: JSON.stringify(program) });
   const stories = { lessons: readLessons(), stories: readStories(STORIES) };
-  return renderPlaygroundHtml(boot, await compressText(JSON.stringify(stories)), picture, book);
+  return renderPlaygroundHtml(
+    boot,
+    await compressText(JSON.stringify(stories)),
+    previewImageUrl,
+    bookUrl,
+  );
 }
 
 async function bundle(file: string, define: Record<string, string> = {}): Promise<string> {
@@ -32,7 +41,7 @@ async function bundle(file: string, define: Record<string, string> = {}): Promis
     write: false,
     minify: true,
     charset: 'utf8',
-    keepNames: true, // layers are identified by their class names
+    keepNames: true, // the simulator finds a server's mixins by their class names
     format: 'iife',
     target: TARGETS,
     legalComments: 'none',
@@ -54,7 +63,10 @@ function readLessons() {
   return lessons;
 }
 
-/** Reads the stories in a directory, without their recorded output: the page recomputes it. */
+/**
+ * Reads the stories (scripted runs) in a directory, without their recorded output: the page
+ * recomputes it.
+ */
 function readStories(directory: string) {
   const files = readdirSync(directory).filter((name) => name.endsWith('.txt'));
   return files.map((file) => {

@@ -16,9 +16,14 @@ import { buildPlayground } from './build.ts';
 
 const PLAYGROUND: OutputKind = {
   name: 'the playground',
+  // A file that contains this text is an earlier output, and may be overwritten.
   sign: '<title>Paxos playground</title>',
 };
 
+/** A path that starts with a `#` that was percent-encoded once (%23) or repeatedly (%2523). */
+const ENCODED_FRAGMENT = /^\/%(?:25)*23(.*)$/;
+/** The root path, with or without a query. */
+const PAGE_PATH = /^\/(?:\?.*)?$/;
 const DEFAULT_PORT = 7_270;
 
 const HELP = `
@@ -36,7 +41,7 @@ await runProgram(async (args) => {
     .description('Plays Paxos in the browser, a step at a time, forwards and backwards.')
     .option('-o, --output <FILE>', 'writes the page to a file instead of serving it')
     .option('--picture <URL>', 'the preview image that chat programs show for the URL of the page')
-    .option('--book <URL>', 'where the files of the project are, for links to the book')
+    .option('--book <URL>', 'the base URL of the repository, for links to the documentation')
     .addHelpText('after', HELP);
   parseArguments(command, args);
   const { output, picture, book } = command.opts<Partial<Record<string, string>>>();
@@ -63,11 +68,11 @@ async function serveUntilInterrupted(page: string, listenOptions: ListenOptions)
   const server = createServer((request, response) => {
     const { url = '' } = request;
     // Chat apps and mail filters may encode a URL's # as %23. Redirect to the real fragment.
-    const [, fragment] = /^\/%(?:25)*23(.*)$/.exec(url) ?? [];
+    const [, fragment] = ENCODED_FRAGMENT.exec(url) ?? [];
     if (fragment !== undefined) {
       return response.writeHead(302, { location: `/#${fragment}` }).end();
     }
-    const isPage = /^\/(?:\?.*)?$/.test(url);
+    const isPage = PAGE_PATH.test(url);
     const isRead = request.method === 'GET' || request.method === 'HEAD';
     const headers = { 'content-type': 'text/html; charset=utf-8', 'cache-control': 'no-store' };
     if (!isPage) return response.writeHead(404, headers).end('there is nothing here');
