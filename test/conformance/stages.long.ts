@@ -82,7 +82,12 @@ const BUGS: readonly (readonly [string, number, Rule, Edit])[] = [
       "if (instanceNumber + Number(type === 'catchup') > state.instanceNumber)",
     ],
   ],
-  ['no client is evicted', 18, 'datagrams', ['length > 100', 'length > 200']],
+  [
+    'no client is evicted',
+    18,
+    'datagrams',
+    ['REMEMBERED_CLIENTS = 100', 'REMEMBERED_CLIENTS = 200'],
+  ],
   ['a new server is told that it has voted', 19, 'binary', ['of(5, 0)', 'of(5, 1)']],
   ['any value is queued', 20, 'datagrams', [' && isValidValue(message.value)', '']],
   ['any port may speak for A', 19, 'quorum', [/(?<=const from = peers.find.*);/, " ?? 'A';"]],

@@ -26,7 +26,7 @@ const readHash = (page: Page) => page.evaluate<string>('location.hash');
 async function goTo(page: Page, address: string): Promise<void> {
   await page.evaluate(`new Promise((resolve) => {
     const observer = new MutationObserver(() => {
-      if (document.querySelector('.trying') !== null) return;
+      if (document.querySelector('.checker-progress') !== null) return;
       observer.disconnect();
       resolve();
     });
@@ -50,23 +50,23 @@ suite('Invent it in a browser', { skip }, () => {
   test('leads a new reader from the problem to Paxos, the book and the lessons', async (t) => {
     const { page } = await openPlayground(t, { ...REDUCED_MOTION, hash: '' });
     assert.equal(await readTitle(page), 'Two customers, one seat');
-    assert.equal(await count(page, '#invent .bad, .ask, .options'), 0);
+    assert.equal(await count(page, '#invent .bad, .design-question, .options'), 0);
     await page.click(key('invent-press'));
     for (const [index, { question, solution }] of CHAPTERS.entries()) {
       await playUntil(page, '.collision');
       await playUntil(page, '.options');
       assert.equal(await readTitle(page), question);
-      assert.equal(await count(page, '.fixes .done'), index);
+      assert.equal(await count(page, '.tour-progress .done'), index);
       await page.click(key(`answer ${solution}`));
-      await playUntil(page, '.server.turning');
+      await playUntil(page, '.server.diverging');
       await playUntil(page, '[data-ending=agreed]');
     }
-    await playUntil(page, '.rematches');
-    assert.equal(await count(page, '.rematches .before .bad'), 8);
-    assert.equal(await count(page, '.rematches .now .good'), 8);
-    await page.click(key('rematch 4'));
+    await playUntil(page, '.comparisons');
+    assert.equal(await count(page, '.comparisons .before .bad'), 8);
+    assert.equal(await count(page, '.comparisons .now .good'), 8);
+    await page.click(key('comparison 4'));
     await playUntil(page, '[data-ending=agreed]');
-    await playUntil(page, '.rematches');
+    await playUntil(page, '.comparisons');
 
     await page.evaluate('document.body.dataset.book = "book"');
     await page.click(key('invent-press'));
@@ -77,8 +77,8 @@ suite('Invent it in a browser', { skip }, () => {
       ),
     );
     await page.click(key('open-panel'));
-    await page.waitForSelector('[data-view=panel] .rematches');
-    assert.equal(await count(page, '.ask'), 4);
+    await page.waitForSelector('[data-view=panel] .comparisons');
+    assert.equal(await count(page, '.design-question'), 4);
     await playUntil(page, '.paxos');
     await page.click(key('invent-press'));
     await page.waitForSelector('#lesson-text h2');
@@ -108,11 +108,11 @@ suite('Invent it in a browser', { skip }, () => {
     await page.goBack();
     await page.waitForSelector('.options');
     await page.goForward();
-    await page.waitForSelector('.server.turning');
+    await page.waitForSelector('.server.diverging');
 
     await goTo(page, 'yes,first,all,own');
     await page.goto(page.url().split('#')[0] as string);
-    await page.waitForSelector('.server.turning');
+    await page.waitForSelector('.server.diverging');
     assert.equal(await readHash(page), '#invent=tour/ask/keep:1');
     await page.click(key('invent-tour'));
     assert.equal(await readTitle(page), 'Two customers, one seat');
@@ -135,9 +135,9 @@ suite('Invent it in a browser', { skip }, () => {
     const { page } = await openPlayground(t, { ...PHONE, ...REDUCED_MOTION, hash });
     await page.waitForSelector('#invent-stage .server');
     assert.equal(await readHash(page), hash);
-    assert.equal(await count(page, '.ask.blamed'), 0);
+    assert.equal(await count(page, '.design-question.at-fault'), 0);
     await playUntil(page, '.collision');
-    assert.equal(await page.getAttribute('.ask.blamed', 'data-decision'), 'accept');
+    assert.equal(await page.getAttribute('.design-question.at-fault', 'data-decision'), 'accept');
     assert.equal(await page.innerText(key('invent-press')), 'Change an answer');
     await page.tap(key('invent-press'));
     const answer = await page.locator(key('answer promise')).boundingBox();
@@ -240,7 +240,7 @@ suite('Invent it in a browser', { skip }, () => {
   test('explains an invalid URL fragment, and falls back to the plain vote', async (t) => {
     const { page } = await openPlayground(t, { ...REDUCED_MOTION, hash: '#invent=yes,<b>' });
     assert.match(
-      await page.innerText('#invent-verdict .said'),
+      await page.innerText('#invent-verdict .invent-notice'),
       /^This URL does not name a protocol/,
     );
     assert.equal(await readHash(page), '#invent=yes,always,one,own');

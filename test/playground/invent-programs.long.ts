@@ -26,7 +26,7 @@ test('npm run invent creates its file once, and checks it on every save', async 
   writeFileSync(file, editedTemplate({ 'return own;': 'for (;;);' }));
   await waitForOutput(program, 'propose does not terminate');
   rmSync(file);
-  await waitForOutput(program, '\nmy-paxos.ts is gone: I wait until it is back\n');
+  await waitForOutput(program, '\nmy-paxos.ts was deleted: waiting for it\n');
   writeFileSync(file, PAXOS);
   await waitForOutput(program, 'This is Paxos');
   program.signal('SIGINT');
@@ -34,10 +34,10 @@ test('npm run invent creates its file once, and checks it on every save', async 
   assert.deepEqual([code, stderr], [0, '']);
   assert.match(stdout, /✗ two rounds: "plum" is chosen, and then "pear"\n\n 1\. A · {3}prepare/);
   assert.match(stdout, /✓ four rounds: 31,400 states, and nothing goes wrong/);
-  assert.match(stdout, /✓ two rounds with every message, loss and crash: 59,572 states/);
+  assert.match(stdout, /✓ two rounds with every message order, loss and crash: 59,572 states/);
 
   const secondRun = await run(INVENT, '--once', file);
-  assert.match(secondRun.stdout, /my-paxos\.ts is there already/);
+  assert.match(secondRun.stdout, /my-paxos\.ts already exists/);
   assert.equal(secondRun.code, 0);
   assert.equal(readFileSync(file, 'utf8'), PAXOS);
 });

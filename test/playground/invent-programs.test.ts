@@ -51,12 +51,22 @@ const MISTAKES: readonly (readonly [string, string, number | null, RegExp])[] = 
   ['return memory;', 'return memory..x;', 22, /^Expected identifier/],
   ['return memory;', 'return true as never;', 21, /^prepare returns true, neither null nor /],
   ['return memory;', 'for (;;);', 21, /^prepare does not terminate$/],
-  ['return memory;', 'process.exit(3);', null, /^it ends the program that checks it$/],
+  [
+    'return memory;',
+    'process.exit(3);',
+    null,
+    /^your file exited the process before the check finished$/,
+  ],
   ['return 1;', 'return 0;', 31, /^quorum returns 0, not a number from 1 to 3$/],
   ['return own;', 'throw "no idea";', 36, /^no idea$/],
   ['return own;', 'return "x";', 36, /^propose returns "x", neither its own value nor one /],
   ['export function quorum', 'function quorum', 31, /^quorum is missing: /],
-  ['export function quorum', 'export async function quorum', 31, /^quorum returns a promise, /],
+  [
+    'export function quorum',
+    'export async function quorum',
+    31,
+    /^quorum returns a Promise object \(the function must not be async\), /,
+  ],
 ];
 
 suite('npm run invent reports the mistake in', () => {

@@ -17,7 +17,7 @@ const CASES: readonly VerdictCase[] = [
     },
     /^This is Paxos/m,
     /✓ four rounds: 31,400 states/,
-    /✓ two rounds with every message and loss/,
+    /✓ two rounds with every message order and loss/,
   ],
   [
     'finds that the most frequent value is unsafe with five servers',
