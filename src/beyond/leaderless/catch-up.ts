@@ -1,15 +1,13 @@
 /**
- * `Laggards`: catch-up by snapshot transfer, for an EPaxos server that was away for a long time.
+ * `Laggards`: a mixin layer with which a lagging EPaxos server catches up by snapshot transfer.
  *
- * Such a server, a *laggard*, first asks for the instances that it lacks. If a peer has compacted
- * them, it answers with the first chunk of its snapshot, and the laggard requests the rest. Under
- * load, new snapshots would replace the one in transfer, and the laggard would never finish. So its
- * peers postpone compaction while it fetches a snapshot or the instances after it.
+ * A server that was away for a long time first asks for the instances that it lacks. A peer that
+ * has compacted them answers with the first chunk of its snapshot, and the lagging server requests
+ * the rest. Under load, new snapshots would replace the one in transfer, and the transfer would
+ * never finish. So peers postpone compaction while a server fetches a snapshot or later instances.
  *
- * Snapshots are taken at a *barrier*, a command that is ordered against all others (see
- * `compaction.ts`). Each instance has an *owner*, the server that proposes in it. From the layers
- * below, `executedInstances` is the set of executed instances, `uncommittedInstances` lists the uncommitted ones, and
- * `latest` has each owner's highest known instance.
+ * Every snapshot is taken at a *barrier*, a command that is ordered against all others (see
+ * `compaction.ts`), and is identified by that barrier's instance number.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
@@ -29,22 +27,25 @@ const MAX_CHUNKS_IN_FLIGHT = 16;
 const RETRY_AFTER_MS = 300;
 /** The transfer is abandoned after this many retries in a row without an answer. */
 const MAX_RETRIES = 10;
-/** After this time without a request, other servers no longer wait for a laggard. */
-const WAIT_FOR_LAGGARD_MS = 5_000;
+/** After this time without a request, a server stops postponing compaction for a peer. */
+const WAIT_FOR_LAGGING_PEER_MS = 5_000;
 /** After lagging behind a peer's snapshot for this long, a server starts recovery at once. */
 const MAX_LAG_MS = 1_000;
-/** Maximum number of instances, oldest first, that it then tries to recover. */
+/** Maximum number of instances, oldest first, that such an early recovery covers. */
 const MAX_EARLY_RECOVERIES = 100;
 /**
- * How many missing instances per owner a laggard tracks at a time. Peers may have compacted them.
+ * How many missing instances a lagging server tracks at a time for each owner (the server that
+ * proposes in them). Tracking more would be wasted, since peers may have compacted them.
  */
 const MAX_TRACKED_PER_OWNER = 1_000;
 
-/** What a server knows of another one that may be behind. */
+/** What this server knows about a peer that may be behind. */
 interface PeerState {
-  /** The instance number of its snapshot's barrier, or 0 if it is not known to have one. */
-  snapshot: number;
-  /** When it last requested a snapshot chunk, or an instance that this server has executed. */
+  /** The instance number of the peer's snapshot, or 0 if the peer is not known to have one. */
+  snapshotInstance: number;
+  /**
+   * When the peer last requested a snapshot chunk, or an instance that this server has executed.
+   */
   lastRequestAtMs: number;
 }
 
@@ -56,7 +57,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
     #retries = 0;
     #retryTimer: Timer | null = null;
     /** Since when this server has lagged behind a peer's snapshot, and its last barrier then. */
-    #lag = { sinceMs: 0, barrier: -1 };
+    #lag = { sinceMs: 0, barrierInstance: -1 };
     /** The last peer snapshot that made this server start recovery early. */
     #earlyRecoverySnapshot = 0;
 
@@ -65,16 +66,15 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
       super.stop();
     }
 
-    /** Adds the partly received snapshot to the saved state. */
+    /** The state to save to disk. Adds a partly received snapshot, in the field `next`. */
     protected override get kept(): SavedInstances {
-      // `next` is the saved state's field for an incomplete snapshot.
-      const { prefixToSave: next } = this.#download;
-      return next === null ? super.kept : { ...super.kept, next };
+      const { prefixToSave } = this.#download;
+      return prefixToSave === null ? super.kept : { ...super.kept, next: prefixToSave };
     }
 
     override receive(from: Uid, message: PeerMessage): void {
       if (message.type === 'progress') return this.#receiveProgress(from, message);
-      if (message.type === 'snapshot_request') return this.#receiveRequest(from, message);
+      if (message.type === 'snapshot_request') return this.#receiveSnapshotRequest(from, message);
       if (message.type === 'snapshot_chunk') return this.#receiveChunk(from, message);
       const { type, instanceNumber } = message;
       if (type === 'prepare' && this.executedInstances.has(instanceNumber))
@@ -84,35 +84,46 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
 
     // Detecting servers that are behind.
 
-    /** Called periodically: announces the latest known instances and this server's snapshot. */
+    /**
+     * Announces each owner's highest known instance, and the instance of this server's snapshot.
+     */
     protected override onHeartbeatTimer(): void {
-      const { highestInstances: latest, snapshotInstance: snapshot } = this;
-      const instanceNumber = Math.max(1, ...latest);
-      this.sendToPeers({ type: 'progress', instanceNumber, latest, snapshot });
+      const { highestInstances, snapshotInstance } = this;
+      this.sendToPeers({
+        type: 'progress',
+        instanceNumber: Math.max(1, ...highestInstances),
+        latest: highestInstances,
+        snapshot: snapshotInstance,
+      });
     }
 
-    #receiveProgress(from: Uid, { instanceNumber, latest, snapshot }: Progress): void {
-      // `traceIgnored` only traces that the message causes no Paxos step, with a reason.
+    #receiveProgress(from: Uid, message: Progress): void {
+      const { instanceNumber, latest: highestInstances, snapshot: snapshotInstance } = message;
+      // The trace shows a message as ignored if it causes no Paxos step.
       this.traceIgnored(instanceNumber, 'I know how far it is');
-      this.#peerState(from).snapshot = snapshot;
+      this.#peerState(from).snapshotInstance = snapshotInstance;
       if (this.isReceivingSnapshot) return;
       const maxAhead = MAX_TRACKED_PER_OWNER * this.uids.length;
       // Start tracking the peer's instances, so that this server learns their outcomes.
       this.trackInstancesUpTo(
-        latest.map((number) =>
+        highestInstances.map((number) =>
           Math.min(number, this.executedInstances.contiguousPrefixEnd(number) + maxAhead),
         ),
       );
-      if (snapshot !== 0 && !this.executedInstances.has(snapshot)) this.#recoverEarly(snapshot);
+      const isBehind = snapshotInstance !== 0 && !this.executedInstances.has(snapshotInstance);
+      if (isBehind) this.#recoverEarly(snapshotInstance);
     }
 
-    /** Asks for the oldest instances that this server lacks, once for each snapshot. */
-    #recoverEarly(snapshot: number): void {
+    /** Asks for the oldest instances that this server lacks, once for each peer snapshot. */
+    #recoverEarly(snapshotInstance: number): void {
       const now = this.environment.clock.now();
-      const barrier = this.conflictIndex.lastBarrier.number; // the last executed barrier
-      if (this.#lag.barrier !== barrier) this.#lag = { sinceMs: now, barrier };
-      if (now - this.#lag.sinceMs < MAX_LAG_MS || this.#earlyRecoverySnapshot === snapshot) return;
-      this.#earlyRecoverySnapshot = snapshot;
+      const barrierInstance = this.conflictIndex.lastBarrier.number;
+      if (this.#lag.barrierInstance !== barrierInstance) {
+        this.#lag = { sinceMs: now, barrierInstance };
+      }
+      if (now - this.#lag.sinceMs < MAX_LAG_MS) return;
+      if (this.#earlyRecoverySnapshot === snapshotInstance) return;
+      this.#earlyRecoverySnapshot = snapshotInstance;
       const ownedByPeers = this.uncommittedInstances.filter(
         (number) => this.ownerOf(number) !== this.uid,
       );
@@ -122,7 +133,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
     #peerState(uid: Uid): PeerState {
       const existing = this.#peers.get(uid);
       if (existing !== undefined) return existing;
-      const peer = { snapshot: 0, lastRequestAtMs: Number.NEGATIVE_INFINITY };
+      const peer = { snapshotInstance: 0, lastRequestAtMs: Number.NEGATIVE_INFINITY };
       this.#peers.set(uid, peer);
       return peer;
     }
@@ -133,11 +144,12 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
 
     /** Whether a lagging peer has recently asked for data that compaction would discard. */
     protected override get isSnapshotBeingDownloaded(): boolean {
-      const cutoffMs = this.environment.clock.now() - WAIT_FOR_LAGGARD_MS;
-      return [...this.#peers.values()].some(({ snapshot, lastRequestAtMs }) => {
+      const cutoffMs = this.environment.clock.now() - WAIT_FOR_LAGGING_PEER_MS;
+      return [...this.#peers.values()].some(({ snapshotInstance, lastRequestAtMs }) => {
         // The peer is behind if it has no snapshot, or one that our snapshot already includes.
         const isBehind =
-          snapshot !== this.snapshotInstance && (snapshot === 0 || this.isInSnapshot(snapshot));
+          snapshotInstance !== this.snapshotInstance &&
+          (snapshotInstance === 0 || this.isInSnapshot(snapshotInstance));
         return isBehind && lastRequestAtMs > cutoffMs;
       });
     }
@@ -149,13 +161,13 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
       this.#sendChunk(from, 0);
     }
 
-    #receiveRequest(
+    #receiveSnapshotRequest(
       from: Uid,
-      { instanceNumber, of: snapshotNumber, offset }: SnapshotRequest,
+      { instanceNumber, of: snapshotInstance, offset }: SnapshotRequest,
     ): void {
-      this.traceIgnored(instanceNumber, 'it reads a snapshot');
+      this.traceIgnored(instanceNumber, 'the peer is downloading a snapshot');
       this.#recordRequest(from);
-      if (snapshotNumber === this.snapshotInstance || offset === 0) this.#sendChunk(from, offset);
+      if (snapshotInstance === this.snapshotInstance || offset === 0) this.#sendChunk(from, offset);
     }
 
     #sendChunk(to: Uid, offset: number): void {
@@ -165,14 +177,12 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
 
     // Receiving a snapshot.
 
-    /** Whether this server is downloading a snapshot. */
     protected override get isReceivingSnapshot(): boolean {
       return this.#download.incoming !== null;
     }
 
-    /** While this server reads a snapshot, it leaves unfinished instances to the others. */
+    /** During a download, leaves recovery to the peers, and only restarts the recovery timeout. */
     protected override recover(instanceNumber: number): void {
-      // `onInstanceActivity` restarts the recovery timeout.
       if (this.isReceivingSnapshot) this.onInstanceActivity(instanceNumber);
       else super.recover(instanceNumber);
     }
@@ -188,15 +198,15 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
         return this.traceIgnored(instanceNumber, 'I am not waiting for this part');
       }
       this.#retries = 0;
-      // `wrong` is the error message for an invalid snapshot. `head` is set once it is complete.
-      if (result.wrong !== undefined) {
-        return this.traceIgnored(instanceNumber, `${IMPLAUSIBLE_PREFIX}: ${result.wrong}`);
+      const { wrong: validationError, head: headerIfComplete } = result;
+      if (validationError !== undefined) {
+        return this.traceIgnored(instanceNumber, `${IMPLAUSIBLE_PREFIX}: ${validationError}`);
       }
       this.traceIgnored(
         instanceNumber,
         `I have ${incoming.parsedLength} of ${incoming.total} characters`,
       );
-      if (result.head !== undefined) return this.#install(incoming);
+      if (headerIfComplete !== undefined) return this.#install(incoming);
       // Save the download once per window of chunks.
       if (this.#download.markForSaveIfDue(MAX_CHUNKS_IN_FLIGHT * text.length)) this.save();
       for (const nextOffset of incoming.takeOffsetsToRequest(MAX_CHUNKS_IN_FLIGHT)) {
@@ -204,7 +214,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
       }
     }
 
-    /** After each executed component: cancels the download if it is no longer needed. */
+    /** After a group of commands has been executed, cancels a download that became obsolete. */
     protected override onComponentExecuted(): void {
       const { incoming } = this.#download;
       const isObsolete = incoming !== null && this.executedInstances.has(incoming.instanceNumber);
@@ -214,18 +224,13 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
 
     #startDownload(from: Uid, chunk: SnapshotChunk): void {
       const { instanceNumber } = chunk;
-      // `createSnapshotBuilder` returns an empty builder for the snapshot's state.
-      const incoming = this.#download.begin(
-        from,
-        chunk,
-        this.createSnapshotBuilder(),
-        this.knownServers,
-      );
+      const builder = this.createSnapshotBuilder();
+      const incoming = this.#download.begin(from, chunk, builder, this.knownServers);
       this.#retries = 0;
-      this.abandonOwnSnapshot(); // abandons this server's own, older snapshot
+      this.abandonOwnSnapshot();
       this.environment.trace({
         event: 'snapshot',
-        what: 'reading',
+        what: 'reading', // the download has started
         instanceNumber,
         from,
         digest: null,
@@ -233,12 +238,12 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
       this.#scheduleRetry(incoming);
     }
 
-    #requestChunk(sources: readonly Uid[], snapshotNumber: number, offset: number): void {
+    #requestChunk(sources: readonly Uid[], snapshotInstance: number, offset: number): void {
       const instanceNumber = Math.max(1, ...this.highestInstances);
       const request = {
         type: 'snapshot_request',
         instanceNumber,
-        of: snapshotNumber,
+        of: snapshotInstance,
         offset,
       } as const;
       this.environment.messenger.send(sources, request);
@@ -250,25 +255,21 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
         this.#retries += 1;
         // Give up. The next progress message from any peer restarts the catch-up.
         if (this.#retries > MAX_RETRIES) return this.#download.discard();
-        const { from, instanceNumber, total, missingOffsets: missing } = incoming;
-        for (const offset of missing) this.#requestChunk([from], instanceNumber, offset);
+        const { from, instanceNumber, total: totalLength, missingOffsets } = incoming;
+        for (const offset of missingOffsets) this.#requestChunk([from], instanceNumber, offset);
         // A request past the end gets no chunk, but makes the other peers postpone compaction.
         const others = this.peers.filter((uid) => uid !== from);
-        if (others.length > 0) this.#requestChunk(others, instanceNumber, total);
+        if (others.length > 0) this.#requestChunk(others, instanceNumber, totalLength);
         this.#scheduleRetry(incoming);
       });
     }
 
-    /** Replaces the state with the downloaded one. `parsedPrefix` is now the whole snapshot. */
-    #install({
-      from,
-      instanceNumber,
-      parsedPrefix: soFar,
-      state,
-    }: IncomingSnapshot<LeaderlessStateBuilder>): void {
+    /** Replaces this server's state with a completely downloaded snapshot. */
+    #install(incoming: IncomingSnapshot<LeaderlessStateBuilder>): void {
+      const { from, instanceNumber, parsedPrefix: snapshot, state: builder } = incoming;
       this.#download.discard();
-      this.installSnapshot(state, soFar);
-      const { digest } = state;
+      this.installSnapshot(builder, snapshot);
+      const { digest } = builder;
       this.environment.trace({
         event: 'snapshot',
         what: 'installed',

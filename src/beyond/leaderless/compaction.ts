@@ -1,23 +1,18 @@
 /**
- * `Compaction`: compaction for EPaxos. Snapshots replace old instances.
+ * `Compaction`: a mixin layer for EPaxos that replaces old instances with snapshots.
  *
  * Instances cannot be kept until every server has executed them, because a server may never come
- * back. So from time to time a server proposes a *barrier*, a command that depends
- * on all instances known so far. All servers execute exactly the same commands before a barrier, so
- * they have the same state there. A snapshot of this state replaces all earlier instances, at any
- * server.
+ * back. So from time to time a server proposes a *barrier*, a command that depends on all instances
+ * known so far. All servers execute exactly the same commands before a barrier, so they have the
+ * same state there. A snapshot of this state replaces all earlier instances, at any server.
  *
  * A server that lacks these instances fetches the snapshot from a peer: see `catch-up.ts`. It loses
  * nothing: it has not executed the barrier yet, so everything that it did execute comes before the
  * barrier, and is in the snapshot.
  *
- * A snapshot is written incrementally, as in part II, and in the same format. The instances between
- * the last two snapshots are kept for servers that are only a little behind.
- *
- * A snapshot is a sequence of *pieces*, each one line of JSON, and an `ExecutedSet` serializes as
- * its `piece`. From the layers below, `executedInstances` is the set of executed instances, and
- * `conflictIndex.floor` is the last executed barrier. A *component* is a group of commands that depend on
- * each other and are executed together.
+ * A snapshot is written incrementally, in the format of `store/snapshot.ts`: a sequence of JSON
+ * values (*pieces*), one per line. The instances between the last two snapshots are kept for
+ * servers that are only a little behind.
  */
 
 import { EMPTY_CHAIN } from '../../chain.ts';
@@ -26,7 +21,7 @@ import type { Constructor } from '../../replicated-value.ts';
 import { FatalStateError } from '../../trouble/cluster-check.ts';
 import { isCount, MAX_NUMBER } from '../../wire/fields.ts';
 import { isIntegerBetween, isListOf, isObjectOf, isRecord } from '../../wire/shapes.ts';
-import type {} from '../store/events.ts'; // declares the events that it traces
+import type {} from '../store/events.ts'; // declares the event types that this file traces
 import { digestOf } from '../store/links.ts';
 import { budgetBytes, linkBytes, MEMORY_BUDGETS } from '../store/memory.ts';
 import { MAX_PART_BYTES, MAX_VOTERS } from '../store/messages.ts';
@@ -40,10 +35,10 @@ import {
   snapshotTextLength,
 } from '../store/snapshot.ts';
 import { type InstancePages, isInstancePages } from './instance.ts';
-import { isBarrier, type LastBarrier } from './interference.ts';
+import { createBarrier, isBarrier, type LastBarrier } from './interference.ts';
 import type { Leaderless } from './leaderless.ts';
 import type { Command } from './links.ts';
-import { ExecutedSet } from './order.ts';
+import { ExecutedSet, type SerializedExecutedSet } from './order.ts';
 
 /** The number of executed instances between two barriers, unless the byte limit comes first. */
 const INSTANCES_PER_BARRIER = 2_000;
@@ -53,12 +48,25 @@ const MIN_STEP_CHARACTERS = 64_000;
 const STEP_PAUSE_MS = 1;
 /** Compaction stops waiting for a lagging server at this many instances: it may never catch up. */
 const MAX_RETAINED_INSTANCES = 100_000;
-/** It also stops waiting when commands use this many times the byte limit between barriers. */
+/**
+ * Compaction also stops waiting when commands use this many times the byte limit between barriers.
+ */
 const MAX_BYTES_FACTOR = 4;
-/** An instance holds its command up to three times: as seen, as accepted and as chosen. */
+/** An instance holds its command up to three times: as pre-accepted, accepted and committed. */
 const COPIES_PER_COMMAND = 3;
 
-/** The saved state, apart from the chain, which stays empty. */
+/**
+ * The progress (see `#barrierProgress`) below which a barrier starts no snapshot. A query that
+ * scans all keys also proposes a barrier, which can come long before a snapshot is due.
+ */
+const MIN_PROGRESS_FOR_SNAPSHOT = 1 / 2;
+/** Each server in the rotation proposes a barrier at this much more progress than the previous. */
+const PROGRESS_PER_RANK = 1 / 2;
+/** The tags of a snapshot's first two pieces: the executed instances, and the barrier. */
+const EXECUTED_TAG = 'done';
+const BARRIER_TAG = 'floor';
+
+/** The state that an EPaxos server saves to disk. */
 export interface SavedInstances {
   readonly snapshot: Snapshot | null;
   /** The incomplete snapshot that is being written or received. */
@@ -66,10 +74,10 @@ export interface SavedInstances {
   readonly instances: InstancePages;
 }
 
-/** A state that is being built, and the instances that it includes. */
+/** A builder that restores the state from a snapshot. Its fields are named like their tags. */
 export interface LeaderlessStateBuilder extends StateBuilder {
-  /** The executed instances. */
-  done: ExecutedSet['serialized'];
+  /** The executed instances that the snapshot covers. */
+  done: SerializedExecutedSet;
   /** The barrier at which the snapshot was taken. */
   floor: LastBarrier;
 }
@@ -81,17 +89,20 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
     #partialSnapshot: Snapshot | null = null;
     /**
      * The instances that every server has executed once it has passed this server's last barrier.
-     * This can be fewer than `executedInstances`: a no-op is not ordered, so peers may not know of it unless
-     * the barrier depends on it.
+     * This can be fewer than `executedInstances`: a no-op is not ordered, so peers may not know of
+     * it unless the barrier depends on it.
      */
-    readonly #shared = new ExecutedSet(this.uids.length);
-    /** The instances that the current snapshot replaces: `#shared` at the time of its barrier. */
-    readonly #replaced = new ExecutedSet(this.uids.length);
+    readonly #executedUpToBarrier = new ExecutedSet(this.uids.length);
+    /** The value that `#executedUpToBarrier` had when the current snapshot was taken. */
+    readonly #instancesInSnapshot = new ExecutedSet(this.uids.length);
     #instancesSinceBarrier = 0;
     #bytesSinceBarrier = 0;
     /** The memory used by the commands executed since the snapshot, in bytes. */
     #bytesSinceSnapshot = 0;
-    /** The barrier just executed, until the rest of its strongly connected component is done. */
+    /**
+     * The barrier that was just executed. Its snapshot waits for the rest of its strongly connected
+     * component: the commands that form a dependency cycle with it.
+     */
     #executedBarrier: number | null = null;
     #hasProposedBarrier = false;
     #writeTimer: Timer | null = null;
@@ -110,10 +121,10 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
       return Math.max(budgetBytes(MEMORY_BUDGETS.links, this.environment), snapshotLength / 2);
     }
 
-    /** The progress towards the next barrier, which is due at 1. */
+    /** The progress towards the next barrier: 0 just after the last one, and 1 when one is due. */
     get #barrierProgress(): number {
-      const bytes = this.#bytesSinceBarrier / this.#maxBytesPerBarrier;
-      return Math.max(this.#instancesSinceBarrier / this.instancesPerBarrier, bytes);
+      const byteProgress = this.#bytesSinceBarrier / this.#maxBytesPerBarrier;
+      return Math.max(this.#instancesSinceBarrier / this.instancesPerBarrier, byteProgress);
     }
 
     /** Maximum number of instances that are kept for a lagging server. */
@@ -121,7 +132,9 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
       return MAX_RETAINED_INSTANCES;
     }
 
-    /** The length of the parts of a snapshot, in characters. */
+    /**
+     * The length, in characters, of the parts into which a snapshot's text is split for sending.
+     */
     protected get partLength(): number {
       return MAX_PART_BYTES;
     }
@@ -136,19 +149,18 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
       return this.#snapshot?.instanceNumber ?? 0;
     }
 
-    /** The instances that a snapshot taken now would replace: see `#shared`. */
-    protected get executedUpToBarrier(): ExecutedSet['serialized'] {
-      return this.#shared.serialized;
+    /** The instances that a snapshot taken now would replace. */
+    protected get executedUpToBarrier(): SerializedExecutedSet {
+      return this.#executedUpToBarrier.serialized;
     }
 
     /** The instances that the current snapshot replaces. */
-    protected get instancesInSnapshot(): ExecutedSet['serialized'] {
-      return this.#replaced.serialized;
+    protected get instancesInSnapshot(): SerializedExecutedSet {
+      return this.#instancesInSnapshot.serialized;
     }
 
-    /** Whether the present snapshot includes this instance. */
     protected isInSnapshot(number: number): boolean {
-      return this.#replaced.has(number);
+      return this.#instancesInSnapshot.has(number);
     }
 
     /** Captures the current state as snapshot pieces. Later commands must not change them. */
@@ -172,12 +184,12 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
 
     /** Proposes a barrier. Returns false if it would have too many dependencies. */
     protected proposeBarrier(): boolean {
-      return this.proposeCommand({ read: null, id: this.newLinkId() }) !== null;
+      return this.proposeCommand(createBarrier(this.newLinkId())) !== null;
     }
 
     // Persistence.
 
-    /** The state that this layer saves to disk. */
+    /** The state that this layer saves to disk, and gets back in `restore`. */
     protected override get kept(): SavedInstances {
       return {
         snapshot: this.#snapshot,
@@ -191,7 +203,7 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
       if (!isSavedInstances(saved)) throw new FatalStateError(NOT_LEADERLESS_MESSAGE);
       const { snapshot, instances } = saved;
       if (!isInstancePages(instances, this.knownServers)) {
-        throw new Error('its stored instances are invalid');
+        throw new Error('the EPaxos instances in the saved state are invalid');
       }
       if (snapshot !== null) {
         const builder = this.createSnapshotBuilder();
@@ -205,9 +217,9 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
 
     override start(): void {
       super.start();
-      // A leaderless server never uses the chain of part I, so this state is from another mode.
-      const hasChain = this.instanceNumber > 1 || this.acceptorState.promisedId !== null;
-      if (hasChain || !this.canVote) throw new FatalStateError(NOT_LEADERLESS_MESSAGE);
+      // An EPaxos server never uses the Multi-Paxos log, so a state with one is from another mode.
+      const hasMultiPaxosLog = this.instanceNumber > 1 || this.acceptorState.promisedId !== null;
+      if (hasMultiPaxosLog || !this.canVote) throw new FatalStateError(NOT_LEADERLESS_MESSAGE);
     }
 
     override stop(): void {
@@ -224,14 +236,15 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
       this.#instancesSinceBarrier += 1;
       this.#bytesSinceBarrier += bytes;
       this.#bytesSinceSnapshot += bytes;
-      this.#shared.add(number);
+      this.#executedUpToBarrier.add(number);
       if (!isBarrier(command)) return;
-      // A barrier's dependencies (`after`) stand for all instances of each owner up to that one.
-      for (const last of this.findInstance(number)?.chosen?.after ?? []) this.#shared.addUpTo(last);
+      // Each dependency of a barrier stands for that instance and all earlier ones of its owner.
+      const dependencies = this.findInstance(number)?.chosen?.after ?? [];
+      for (const dependency of dependencies) this.#executedUpToBarrier.addUpTo(dependency);
       this.#executedBarrier = number;
     }
 
-    /** After each executed component: takes a snapshot or proposes a barrier, if one is due. */
+    /** Takes a snapshot or proposes a barrier, if one is due. */
     protected override onComponentExecuted(): void {
       super.onComponentExecuted();
       if (this.#executedBarrier !== null) this.#startSnapshotAt(this.#executedBarrier);
@@ -248,11 +261,11 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
       // This server's position in a rotation that depends on the last barrier.
       const rank =
         (this.ownIndex - (this.conflictIndex.lastBarrier.number % servers) + servers) % servers;
-      return this.#barrierProgress >= 1 + rank / 2 && !this.#hasProposedBarrier;
+      return this.#barrierProgress >= 1 + rank * PROGRESS_PER_RANK && !this.#hasProposedBarrier;
     }
 
     #startSnapshotAt(instanceNumber: number): void {
-      const isEarly = this.#barrierProgress < 1 / 2; // the barrier is for a query of all keys
+      const isEarly = this.#barrierProgress < MIN_PROGRESS_FOR_SNAPSHOT;
       if (!isEarly) {
         this.#instancesSinceBarrier = 0;
         this.#bytesSinceBarrier = 0;
@@ -261,7 +274,7 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
       // Only one snapshot is written or received at a time. A later barrier will take the next.
       if (isEarly || this.#partialSnapshot !== null || this.isReceivingSnapshot) return;
       const { digest } = this;
-      const head = {
+      const header = {
         instanceNumber,
         chain: EMPTY_CHAIN,
         digest: combineDigests(digestOf(EMPTY_CHAIN), digest),
@@ -272,16 +285,16 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
         this.conflictIndex.lastBarrier,
         this.captureStatePieces(),
       );
-      const writer = new SnapshotWriter({ head, pieces }, this.partLength);
-      this.#partialSnapshot = writer.writtenPrefix; // the text written so far
+      const writer = new SnapshotWriter({ head: header, pieces }, this.partLength);
+      this.#partialSnapshot = writer.writtenPrefix;
       this.#writeSnapshot(writer, executed, this.#bytesSinceSnapshot);
     }
 
-    /** Writes the snapshot in steps. `bytes` is the memory of the commands that it replaces. */
+    /** Writes the snapshot in steps. `replacedBytes` is the memory of the commands it replaces. */
     #writeSnapshot(
       writer: SnapshotWriter,
-      executed: ExecutedSet['serialized'],
-      bytes: number,
+      executed: SerializedExecutedSet,
+      replacedBytes: number,
     ): void {
       const bytesBefore = this.#bytesSinceSnapshot;
       this.#writeTimer = this.environment.clock.after(STEP_PAUSE_MS, () => {
@@ -289,23 +302,23 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
           this.#partialSnapshot = null; // try again at a later barrier
           return;
         }
-        // The step grows with the load. Otherwise large values could outpace it and fill the
-        // memory.
-        const snapshot = writer.write(
-          Math.max(MIN_STEP_CHARACTERS, 2 * (this.#bytesSinceSnapshot - bytesBefore)),
-        );
+        // Write twice as much as has arrived since the last step. Otherwise large values could
+        // outpace the writer and fill the memory.
+        const arrivedBytes = this.#bytesSinceSnapshot - bytesBefore;
+        const snapshot = writer.write(Math.max(MIN_STEP_CHARACTERS, 2 * arrivedBytes));
         this.#partialSnapshot = snapshot ?? writer.writtenPrefix;
         this.save();
-        if (snapshot === null) return this.#writeSnapshot(writer, executed, bytes);
-        this.#bytesSinceSnapshot -= bytes;
+        if (snapshot === null) return this.#writeSnapshot(writer, executed, replacedBytes);
+        this.#bytesSinceSnapshot -= replacedBytes;
         this.#adoptSnapshot(snapshot, executed);
         this.save();
       });
     }
 
     /**
-     * Abandons the snapshot being written, because a newer one is arriving. If the older one
-     * replaced it, this server would lose track of executed instances and could vote in them again.
+     * Abandons the snapshot being written, because a newer one is arriving. If the older snapshot
+     * were adopted after the newer one, this server would lose track of executed instances and
+     * could vote in them again.
      */
     protected abandonOwnSnapshot(): void {
       this.#writeTimer?.cancel();
@@ -324,17 +337,17 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
       return false;
     }
 
-    /** Whether this server is receiving a snapshot from a peer. */
+    /** Whether this server is downloading a peer's snapshot. `catch-up.ts` overrides it. */
     protected get isReceivingSnapshot(): boolean {
       return false;
     }
 
     /** Makes this the current snapshot, and discards the instances that the previous one covers. */
-    #adoptSnapshot(snapshot: Snapshot, executed: ExecutedSet['serialized']): void {
+    #adoptSnapshot(snapshot: Snapshot, executed: SerializedExecutedSet): void {
       this.#snapshot = snapshot;
       this.#partialSnapshot = null;
       this.discardExecutedInstances((number) => this.isInSnapshot(number));
-      this.#replaced.merge(executed);
+      this.#instancesInSnapshot.merge(executed);
       const { instanceNumber } = snapshot;
       const { digest } = this;
       this.environment.trace({
@@ -348,16 +361,17 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
 
     /** Installs a snapshot: replaces the state, and marks the instances it covers as executed. */
     protected installSnapshot(builder: LeaderlessStateBuilder, snapshot: Snapshot): void {
-      this.markExecuted(builder.done);
-      this.conflictIndex.resetToBarrier(builder.floor);
+      const { done: executed, floor: barrier } = builder;
+      this.markExecuted(executed);
+      this.conflictIndex.resetToBarrier(barrier);
       this.#snapshot = snapshot;
-      this.#shared.merge(builder.done);
-      this.#replaced.merge(builder.done);
+      this.#executedUpToBarrier.merge(executed);
+      this.#instancesInSnapshot.merge(executed);
       this.#instancesSinceBarrier = 0;
       this.#bytesSinceBarrier = 0;
       this.#bytesSinceSnapshot = 0;
       this.#hasProposedBarrier = false;
-      builder.use();
+      builder.use(); // makes the built state the current one
     }
 
     /** Returns a builder for a snapshot's state. The first two pieces describe the barrier. */
@@ -371,8 +385,8 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
         },
         add(piece) {
           const [tag, data] = Array.isArray(piece) ? piece : [];
-          if (tag === 'done' && isExecutedSetData(data)) this.done = data;
-          else if (tag === 'floor' && isLastBarrier(data)) this.floor = data;
+          if (tag === EXECUTED_TAG && isSerializedExecutedSet(data)) this.done = data;
+          else if (tag === BARRIER_TAG && isLastBarrier(data)) this.floor = data;
           else state.add(piece); // rejects unknown pieces
         },
         use: () => state.use(),
@@ -384,7 +398,7 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
 export type Compaction = InstanceType<ReturnType<typeof Compaction<Constructor<Leaderless>>>>;
 
 const NOT_LEADERLESS_MESSAGE =
-  'it was written without --leaderless: omit that flag, or choose another --state-dir';
+  'the saved state was written without --leaderless: omit that flag, or choose another --state-dir';
 
 function isSavedInstances(saved: unknown): saved is SavedInstances {
   if (!isRecord(saved)) return false;
@@ -392,9 +406,10 @@ function isSavedInstances(saved: unknown): saved is SavedInstances {
   return (snapshot === null || isSnapshot(snapshot)) && isRecord(instances);
 }
 
+/** An `ExecutedSet` holds a negative number or 0 for a server with no executed instance. */
 const isNumberList = isListOf(isIntegerBetween(-MAX_VOTERS, MAX_NUMBER));
 
-function isExecutedSetData(value: unknown): value is ExecutedSet['serialized'] {
+function isSerializedExecutedSet(value: unknown): value is SerializedExecutedSet {
   return (
     Array.isArray(value) && value.length === 2 && value.every((list) => isNumberList(list, []))
   );
@@ -405,11 +420,11 @@ function isLastBarrier(value: unknown): value is LastBarrier {
 }
 
 function* snapshotPieces(
-  executed: ExecutedSet['serialized'],
+  executed: SerializedExecutedSet,
   barrier: LastBarrier,
   state: Iterable<unknown>,
 ): Generator<unknown> {
-  yield ['done', executed];
-  yield ['floor', barrier];
+  yield [EXECUTED_TAG, executed];
+  yield [BARRIER_TAG, barrier];
   yield* state;
 }

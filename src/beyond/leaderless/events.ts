@@ -1,9 +1,4 @@
-/**
- * The trace events of EPaxos, in the table format of `wire/replica-events.ts`.
- *
- * The *owner* of an instance proposes its command in a pre-accept, and a *barrier* is a command
- * that is ordered against all others.
- */
+/** The trace events of EPaxos, as a table of field validators (see `wire/replica-events.ts`). */
 
 import { isCount, isLargePositiveInteger, isLink, isRequestId } from '../../wire/fields.ts';
 import { type EventsOf, isText } from '../../wire/replica-events.ts';
@@ -11,31 +6,41 @@ import { isListOf, isUid, orNull, type Shape } from '../../wire/shapes.ts';
 import type { Command, EpaxosLink } from './links.ts';
 import './messages.ts';
 
+/** The name that each event has in trace files. */
+export const EPAXOS_EVENT = {
+  preAcceptAnswered: 'seen',
+  preAcceptCounted: 'heard',
+  commitReceived: 'told',
+  executed: 'done',
+} as const;
+
 const instanceFields = { instanceNumber: isLargePositiveInteger };
+// `isLink` accepts a log entry of any kind. The casts narrow only the static type.
 const isEpaxosLinkField = isLink as Shape<never> as Shape<EpaxosLink>;
 const isCommand = isLink as Shape<never> as Shape<Command>;
 
 export const LEADERLESS_EVENT_SCHEMAS = {
-  /** The server has answered a pre-accept with the dependencies `after`. */
-  seen: {
+  /** The server has answered a pre-accept, the first message about a proposed command. */
+  [EPAXOS_EVENT.preAcceptAnswered]: {
     ...instanceFields,
     from: isUid,
     value: isEpaxosLinkField,
+    /** The dependencies that it reported: the instances that the command comes after. */
     after: isListOf(isLargePositiveInteger),
   },
-  /** `count` of the `servers` servers have answered the owner's pre-accept. */
-  heard: { ...instanceFields, count: isCount, servers: isCount },
+  /** `count` of the `servers` servers have answered this server's pre-accept. */
+  [EPAXOS_EVENT.preAcceptCounted]: { ...instanceFields, count: isCount, servers: isCount },
   /** The server has received a commit message. */
-  told: { ...instanceFields, from: isUid, value: isEpaxosLinkField },
-  /**
-   * The server has executed a command. The answer to a barrier is the digest of the state.
-   * `version` is explained in `interference.ts`, and `requests` are those of the event `apply`.
-   */
-  done: {
+  [EPAXOS_EVENT.commitReceived]: { ...instanceFields, from: isUid, value: isEpaxosLinkField },
+  /** The server has executed a command, or a batch of commands. */
+  [EPAXOS_EVENT.executed]: {
     ...instanceFields,
+    /** A number that all servers agree on, and that grows with each change of a key. */
     version: isCount,
     value: isCommand,
+    /** The ids of the client requests that took effect; null where no client waits. */
     requests: isListOf(orNull(isRequestId)),
+    /** Their results. For a barrier (see `interference.ts`), the digest of the state. */
     answers: isListOf<string>(isText),
   },
 };

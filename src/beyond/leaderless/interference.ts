@@ -1,54 +1,60 @@
 /**
  * Interference in EPaxos: the pairs of commands that every server must execute in the same order.
  *
- * Two commands interfere if they touch the same *place*. A place is a key of the store or a lock,
- * as the command's syntax shows (see `store/commands.ts`). A client is a place, too: its latest
- * request and the answer are part of the state (see `store/client-table.ts`). So two copies of one
- * request interfere, and only the first has an effect.
+ * Two commands interfere if they share a *conflict key*. Each key of the store and each lock that a
+ * command names is a conflict key (see `store/commands.ts`). So is the client that sent it, because
+ * a client's latest request and its answer are part of the state (see `store/client-table.ts`). So
+ * two copies of one request interfere, and only the first has an effect.
  *
- * All locks share one more place, because their number is limited (see `store/locks.ts`). Commands
- * that acquire or release a lock change that number. If they had no common order, each server could
- * give the last free lock to a different client.
+ * All locks share one more conflict key, because their number is limited (see `store/locks.ts`).
+ * Commands that acquire or release a lock change that number. If they had no common order, each
+ * server could give the last free lock to a different client.
  *
- * A *barrier* touches all places. It changes nothing, but every command
+ * A *barrier* is a command that interferes with all others. It changes nothing, but every command
  * known so far comes before it, and every new one comes after it. So all servers have the same
  * state there. That is why snapshots and reads of all keys happen at barriers.
  *
- * For each place, `ConflictIndex` tracks the dependencies of the next command there. Of the
- * executed instances, the last one is enough: it comes after all earlier ones.
+ * For each conflict key, `ConflictIndex` tracks the instances that the next command must depend on.
+ * Of the executed instances, the last one is enough: it comes after all earlier ones.
  */
 
-import { parseRequestId } from '../../chain.ts';
-import { commandConflictKeys as placesOfLine } from '../store/commands.ts';
+import { type Link, type LinkId, parseRequestId } from '../../chain.ts';
+import { commandConflictKeys } from '../store/commands.ts';
 import { unbatchLink } from '../store/links.ts';
-import { queryConflictKey as placeOfQuery } from '../store/queries.ts';
+import { queryConflictKey } from '../store/queries.ts';
 import type { Command } from './links.ts';
 
-/** Whether a command is a barrier, which is encoded as a link that only reads. */
-export function isBarrier(command: Command | null): boolean {
+/** Creates a barrier. It is encoded as a read of nothing. */
+export function createBarrier(id: LinkId): Command {
+  return { read: null, id };
+}
+
+/** Whether a command is a barrier. EPaxos proposes no other reads. */
+export function isBarrier(command: Link | null): boolean {
   return command !== null && 'read' in command;
 }
 
-/** Returns the first place that a command or query touches. Kept for users of version 1.1. */
-export function firstConflictKeyOf(line: string): string {
-  return placeOfQuery(line) ?? placesOfLine(line)[0] ?? '';
+/** Returns the first conflict key of a command or query. Kept for users of version 1.1. */
+export function firstConflictKeyOf(text: string): string {
+  return queryConflictKey(text) ?? commandConflictKeys(text)[0] ?? '';
 }
 
-/** Returns all places that a command touches. Not for barriers, which have no list of places. */
+/** Returns the conflict keys of a command or a batch. Not for barriers, which conflict with all. */
 export function conflictKeysOf(command: Command): ReadonlySet<string> {
-  const places = new Set<string>();
+  const keys = new Set<string>();
   for (const link of unbatchLink(command)) {
     if (!('update' in link)) continue;
-    for (const place of placesOfLine(link.update)) places.add(place);
-    if ('request' in link) places.add(`client ${parseRequestId(link.request).client}`);
+    for (const key of commandConflictKeys(link.update)) keys.add(key);
+    if ('request' in link) keys.add(`client ${parseRequestId(link.request).client}`);
   }
-  return places;
+  return keys;
 }
 
-/** The last instance that was executed at a place. */
+/** The last executed instance with a given conflict key. */
 interface LastExecuted {
+  /** The instance number. */
   readonly number: number;
-  /** One more than the highest earlier version at the command's places; equal on all servers. */
+  /** One more than the highest earlier version of its conflict keys; equal on all servers. */
   readonly version: number;
 }
 
@@ -58,15 +64,15 @@ export type LastBarrier = LastExecuted;
 export class ConflictIndex {
   #lastBarrier: LastBarrier = { number: 0, version: 0 };
   #highestVersion = 0;
-  /** The last executed instance at each place that was touched since the last barrier. */
+  /** The last executed instance for each conflict key that was used since the last barrier. */
   readonly #lastExecuted = new Map<string, LastExecuted>();
-  /** The unexecuted instances at each place. */
-  readonly #openByPlace = new Map<string, Set<number>>();
-  readonly #openBarriers = new Set<number>();
-  /** The places that each unexecuted instance touches. */
-  readonly #placesByInstance = new Map<number, readonly string[]>();
+  /** The unexecuted instances for each conflict key. */
+  readonly #unexecutedByKey = new Map<string, Set<number>>();
+  readonly #unexecutedBarriers = new Set<number>();
+  /** The conflict keys of each unexecuted instance. */
+  readonly #keysByInstance = new Map<number, readonly string[]>();
 
-  /** The last executed barrier. It is the dependency at places not touched since. */
+  /** The last executed barrier. It is the dependency for all conflict keys not used since. */
   get lastBarrier(): LastBarrier {
     return this.#lastBarrier;
   }
@@ -81,61 +87,61 @@ export class ConflictIndex {
   /** Registers a command that may commit in this instance, so that new commands depend on it. */
   addUnexecuted(number: number, command: Command): void {
     if (isBarrier(command)) {
-      this.#openBarriers.add(number);
+      this.#unexecutedBarriers.add(number);
       return;
     }
-    if (this.#placesByInstance.has(number)) return;
-    const places = [...conflictKeysOf(command)];
-    this.#placesByInstance.set(number, places);
-    for (const place of places) {
-      const instances = this.#openByPlace.get(place) ?? new Set();
-      this.#openByPlace.set(place, instances.add(number));
+    if (this.#keysByInstance.has(number)) return;
+    const keys = [...conflictKeysOf(command)];
+    this.#keysByInstance.set(number, keys);
+    for (const key of keys) {
+      const instances = this.#unexecutedByKey.get(key) ?? new Set();
+      this.#unexecutedByKey.set(key, instances.add(number));
     }
   }
 
   /** Unregisters an instance that has been executed, possibly as a no-op. */
   removeUnexecuted(number: number): void {
-    this.#openBarriers.delete(number);
-    for (const place of this.#placesByInstance.get(number) ?? []) {
-      const instances = this.#openByPlace.get(place);
+    this.#unexecutedBarriers.delete(number);
+    for (const key of this.#keysByInstance.get(number) ?? []) {
+      const instances = this.#unexecutedByKey.get(key);
       instances?.delete(number);
-      if (instances?.size === 0) this.#openByPlace.delete(place);
+      if (instances?.size === 0) this.#unexecutedByKey.delete(key);
     }
-    this.#placesByInstance.delete(number);
+    this.#keysByInstance.delete(number);
   }
 
   /**
    * Records that a command is executed. Returns its *version*, which is the same at every server
-   * and higher than those of all earlier commands at its places. Instance numbers cannot serve as
-   * versions, because a later command may have a lower one.
+   * and higher than those of all earlier commands that interfere with it. Instance numbers cannot
+   * serve as versions, because a later command may have a lower one.
    */
   recordExecution(number: number, command: Command): number {
     if (isBarrier(command)) {
       this.resetToBarrier({ number, version: this.#highestVersion });
       return this.#highestVersion + 1;
     }
-    const places = [...conflictKeysOf(command)];
-    const version = 1 + Math.max(...places.map((place) => this.#lastExecutedAt(place).version));
-    for (const place of places) this.#lastExecuted.set(place, { number, version });
+    const keys = [...conflictKeysOf(command)];
+    const version = 1 + Math.max(...keys.map((key) => this.#lastExecutedFor(key).version));
+    for (const key of keys) this.#lastExecuted.set(key, { number, version });
     this.#highestVersion = Math.max(this.#highestVersion, version);
     return version;
   }
 
   /**
-   * Returns the dependencies of a new command that touches these places. May contain duplicates.
+   * Returns the dependencies of a new command with these conflict keys. May contain duplicates.
    */
-  dependenciesFor(places: Iterable<string>): readonly number[] {
-    const dependencies = [...this.#openBarriers];
-    for (const place of places) {
+  dependenciesFor(keys: Iterable<string>): readonly number[] {
+    const dependencies = [...this.#unexecutedBarriers];
+    for (const key of keys) {
       dependencies.push(
-        this.#lastExecutedAt(place).number,
-        ...(this.#openByPlace.get(place) ?? []),
+        this.#lastExecutedFor(key).number,
+        ...(this.#unexecutedByKey.get(key) ?? []),
       );
     }
     return dependencies.filter((number) => number > 0);
   }
 
-  #lastExecutedAt(place: string): LastExecuted {
-    return this.#lastExecuted.get(place) ?? this.#lastBarrier;
+  #lastExecutedFor(key: string): LastExecuted {
+    return this.#lastExecuted.get(key) ?? this.#lastBarrier;
   }
 }

@@ -1,27 +1,24 @@
 /**
  * `Leaderless`: the safety core of a variant of EPaxos (Egalitarian Paxos), in which many instances
- * are open at a time. `instance.ts` describes the protocol. An instance's *owner* is the paper's
- * command leader, and *chosen* means committed. An instance's value is a *link*, in which `placed`
- * is the command (null for a no-op) and `after` lists its dependencies.
+ * are undecided at a time. `instance.ts` describes the protocol. Each instance has an *owner* (the
+ * paper's command leader). Its value, an `EpaxosLink`, is a command together with its dependencies:
+ * the instances that it comes `after`. A value that is chosen is also called committed.
  *
- * This class is a `ReplicatedValue` whose chain stays empty. The base class handles one open
+ * This class is a `ReplicatedValue` whose log stays empty. The base class handles one undecided
  * instance; this class does the same for each of many: it answers messages, counts votes and saves
- * its state before it sends. Timeouts and retries are left to `Recovery`. A committed command is
- * executed as soon as all its direct and indirect dependencies are committed.
+ * its state before it sends. Timeouts and retries are left to the mixin layer `Recovery`. A
+ * committed command is executed as soon as all its direct and indirect dependencies are committed.
  *
  * Four rules are added to those of `replicated-value.ts`:
  *
- *   1. *An owner saves its command before it asks.* After a crash it must still report the command
- *      as a dependency to other owners whose commands interfere with it.
+ *   1. *An owner saves its command before it sends pre-accept.* After a crash it must still report
+ *      the command as a dependency to other owners whose commands interfere with it.
  *   2. *An owner saves what a fast quorum has chosen before it tells anyone.* Only the owner knows
  *      that it is chosen; the others only know that it may be.
- *   3. *A server that knows what is chosen says so*, whatever the question about that instance is.
- *   4. *An owner counts answers only until it restarts.* After a crash it does not know what it has
- *      asked under the reserved number, so it asks for promises, as every other server does.
- *
- * From `Instances`, `executedInstances` is the set of executed instances, `findInstance` looks up an instance, and
- * *forgotten* means compacted. An instance's `seen` is this server's answer to pre-accept. A
- * *barrier* is a command that is ordered against all others (see `interference.ts`).
+ *   3. *A server that knows the chosen value answers every request in that instance with it.*
+ *   4. *An owner counts answers only until it restarts.* On the slow path it sends accept under a
+ *      reserved proposal number, without a prepare. After a crash it does not know which value it
+ *      sent under that number, so it asks for promises, as every other server does.
  */
 
 import { type ProposalId, RESERVED_NUMBER, type Uid } from '../../composable-paxos.ts';
@@ -36,13 +33,28 @@ import type {
 } from '../../messages.ts';
 import { IMPLAUSIBLE_PREFIX } from '../../trouble/plausibility.ts';
 import type { ReplicaEvent } from '../../wire/replica-events.ts';
-import type {} from './events.ts'; // declares the events that it traces
-import type { LeaderlessInstance, PreAcceptVerdict } from './instance.ts';
+import { EPAXOS_EVENT } from './events.ts';
+import { type LeaderlessInstance, NEXT_STEP, type PreAcceptVerdict } from './instance.ts';
 import { Instances } from './instances.ts';
 import { ConflictIndex, conflictKeysOf, isBarrier } from './interference.ts';
-import { type Command, type EpaxosLink, sortedUnique } from './links.ts';
+import {
+  type Command,
+  commandOf,
+  createEpaxosLink,
+  createNoOp,
+  type EpaxosLink,
+  sortedUnique,
+} from './links.ts';
 import { MAX_DEPENDENCIES, type PreAccept, type PreAccepted } from './messages.ts';
-import { ExecutionOrder, type GraphComponent } from './order.ts';
+import { ExecutionOrder, type GraphComponent, graphNode } from './order.ts';
+
+/** The most dependencies that an owner proposes. The other half is room for its peers to add to. */
+const MAX_INITIAL_DEPENDENCIES = MAX_DEPENDENCIES / 2;
+
+const COMPACTED_REASON = 'this instance was compacted long ago';
+
+/** The trace event of a commit: this server has counted a quorum, or received a commit message. */
+type CommitEvent = ReplicaEvent & { event: 'chosen' | typeof EPAXOS_EVENT.commitReceived };
 
 export class Leaderless extends Instances {
   /** The instances that this server knows of and has not executed. */
@@ -50,7 +62,7 @@ export class Leaderless extends Instances {
   /** Tracks which instances touch each key or lock, to find a command's dependencies. */
   protected readonly conflictIndex = new ConflictIndex();
   #order = new ExecutionOrder((number) => this.#isScheduled(number));
-  /** The strongly connected components that are ready to execute, in execution order. */
+  /** The strongly connected components of the dependency graph that are ready, in order. */
   #readyComponents: GraphComponent[] = [];
   #isExecuting = false;
 
@@ -76,11 +88,11 @@ export class Leaderless extends Instances {
       const isExecuted = this.executedInstances.has(number);
       if (!isExecuted && chosen !== null) this.#executeWhenReady(number, chosen);
       if (!isExecuted) continue;
-      this.#markNotOpen(number);
-      // It is in the snapshot, so its outcome is no longer needed.
+      this.#removeFromUnexecuted(number);
+      // The snapshot covers this instance, so its outcome is no longer needed.
       if (chosen === null) this.discardInstance(number);
     }
-    this.pursue();
+    this.pursue(); // lets the layers propose commands and answer reads that were waiting
   }
 
   /** Discards the executed instances for which `isOld` is true. A snapshot must cover them. */
@@ -99,14 +111,13 @@ export class Leaderless extends Instances {
     const isRequest = type === 'pre_accept' || type === 'prepare' || type === 'accept';
     if (this.isCompacted(instanceNumber)) {
       if (isRequest) return this.onCompactedInstanceRequested(from, instanceNumber);
-      return this.traceIgnored(instanceNumber, 'this was long ago');
+      return this.traceIgnored(instanceNumber, COMPACTED_REASON);
     }
     const chosen = this.findInstance(instanceNumber)?.chosen ?? null;
     if (chosen !== null) {
       if (isRequest) return this.#sendCommit([from], instanceNumber, chosen);
       return this.traceIgnored(instanceNumber, 'this instance is closed');
     }
-    // `whyImplausible` returns why no correct server could have sent this message, or null.
     const implausibility = this.getOrCreateInstance(instanceNumber).whyImplausible(message);
     if (implausibility !== null) return this.traceIgnored(instanceNumber, implausibility);
     switch (type) {
@@ -126,7 +137,8 @@ export class Leaderless extends Instances {
         return this.receiveAccepted(from, message);
       case 'commit': {
         const { link } = message;
-        return this.#commit(link, { event: 'told', from, instanceNumber, value: link });
+        const event = EPAXOS_EVENT.commitReceived;
+        return this.#commit(link, { event, from, instanceNumber, value: link });
       }
       default:
         return this.traceIgnored(instanceNumber, `no layer here knows ${type}`);
@@ -135,36 +147,41 @@ export class Leaderless extends Instances {
 
   #receivePreAccept(from: Uid, message: PreAccept): void {
     const { instanceNumber, link } = message;
-    const command = link.placed;
+    const command = commandOf(link);
     const instance = this.getOrCreateInstance(instanceNumber);
-    if (instance.hasPromised)
+    // A promise means that another server is recovering this instance.
+    if (instance.hasPromised) {
       return this.traceIgnored(instanceNumber, 'another server finishes it');
+    }
     if (command === null || from !== instance.owner) {
-      return this.traceIgnored(instanceNumber, `${IMPLAUSIBLE_PREFIX}: only its owner asks so`);
+      const reason = 'a pre-accept must come from the owner and carry a command';
+      return this.traceIgnored(instanceNumber, `${IMPLAUSIBLE_PREFIX}: ${reason}`);
     }
     const knownDependencies =
       instance.preAcceptRecord === null ? this.computeDependencies(instanceNumber, command) : [];
     if (sortedUnique([...link.after, ...knownDependencies]).length > MAX_DEPENDENCIES) {
-      return this.traceIgnored(instanceNumber, 'it comes after too many that are open');
+      return this.traceIgnored(instanceNumber, 'the command has too many dependencies');
     }
-    // `receivePreAccept` records this server's answer, with the merged dependencies.
-    const { after } = this.#durably(instanceNumber, () =>
+    const { after: dependencies } = this.#updateAndSave(instanceNumber, () =>
       instance.receivePreAccept(link, knownDependencies),
     );
     this.conflictIndex.addUnexecuted(instanceNumber, command);
-    this.environment.trace({ event: 'seen', from, instanceNumber, value: link, after });
-    this.respond(from, { type: 'pre_accepted', instanceNumber, after });
+    const event = EPAXOS_EVENT.preAcceptAnswered;
+    this.environment.trace({ event, from, instanceNumber, value: link, after: dependencies });
+    this.respond(from, { type: 'pre_accepted', instanceNumber, after: dependencies });
   }
 
-  #receivePreAccepted(from: Uid, { instanceNumber, after }: PreAccepted): void {
+  #receivePreAccepted(from: Uid, { instanceNumber, after: dependencies }: PreAccepted): void {
     const instance = this.getOrCreateInstance(instanceNumber);
-    instance.receivePreAccepted(from, after);
-    this.#decide(instanceNumber, instance.decideNextStep(false));
+    instance.receivePreAccepted(from, dependencies);
+    this.#takeNextStep(instanceNumber, instance.decideNextStep(/* hasTimedOut */ false));
   }
 
   protected override receivePrepare(from: Uid, message: Prepare): void {
     const { instanceNumber, proposalId } = message;
-    const answer = this.#durably(instanceNumber, (instance) => instance.receivePrepare(message));
+    const answer = this.#updateAndSave(instanceNumber, (instance) =>
+      instance.receivePrepare(message),
+    );
     if (answer.type === 'nack') return this.#sendNack(from, { ...answer, instanceNumber });
     this.environment.trace({ event: 'promise', to: from, instanceNumber, proposalId });
     this.respond(from, { ...answer, instanceNumber });
@@ -174,13 +191,14 @@ export class Leaderless extends Instances {
     const { instanceNumber, proposalId } = message;
     const instance = this.getOrCreateInstance(instanceNumber);
     const isQuorum = instance.receivePromise(from, message);
-    const { promisesFrom, highestAcceptedValue: bound } = instance.proposer.state;
+    const { promisesFrom, highestAcceptedValue } = instance.proposer.state;
     const count = promisesFrom.length;
     const tally = { instanceNumber, proposalId, count, servers: this.uids.length };
     if (!isQuorum) return this.environment.trace({ event: 'count', of: 'promise', ...tally });
-    this.environment.trace({ event: 'lead', ...tally, bound });
-    // `recoverValue` returns the owner's command if the fast path may have committed it.
-    this.#propose(instanceNumber, instance.recoverValue(this.#newNoOp()));
+    this.environment.trace({ event: 'lead', ...tally, bound: highestAcceptedValue });
+    // The proposer is bound to an accepted value, if there is one. Otherwise it proposes the
+    // owner's command if the fast path may have committed it, or else a no-op.
+    this.#sendAccept(instanceNumber, instance.recoverValue(createNoOp(this.newLinkId())));
   }
 
   protected override receiveNack(from: Uid, message: Nack): void {
@@ -194,7 +212,9 @@ export class Leaderless extends Instances {
 
   protected override receiveAccept(from: Uid, message: Accept): void {
     const { instanceNumber, proposalId, proposalValue: value } = message;
-    const answer = this.#durably(instanceNumber, (instance) => instance.receiveAccept(message));
+    const answer = this.#updateAndSave(instanceNumber, (instance) =>
+      instance.receiveAccept(message),
+    );
     if (answer.type === 'nack') return this.#sendNack(from, { ...answer, instanceNumber });
     this.environment.trace({ event: 'accept', from, instanceNumber, proposalId, value });
     const accepted: Accepted = { ...answer, instanceNumber };
@@ -212,7 +232,7 @@ export class Leaderless extends Instances {
     this.#commit(value as EpaxosLink, { event: 'chosen', ...tally, value });
   }
 
-  // Operations and hooks for the layers above.
+  // Methods that the mixin layers call or override.
 
   /**
    * Proposes a command in this server's next instance. Returns the instance number, or null if the
@@ -220,9 +240,9 @@ export class Leaderless extends Instances {
    */
   protected proposeCommand(command: Command): number | null {
     const instanceNumber = this.highestOwnInstance + this.uids.length;
-    const after = this.computeDependencies(instanceNumber, command);
-    if (after.length > MAX_DEPENDENCIES / 2) return null;
-    const link = { placed: command, after, id: command.id };
+    const dependencies = this.computeDependencies(instanceNumber, command);
+    if (dependencies.length > MAX_INITIAL_DEPENDENCIES) return null;
+    const link = createEpaxosLink(command, dependencies);
     this.getOrCreateInstance(instanceNumber).startPreAccept();
     this.ask({ type: 'pre_accept', instanceNumber, link });
     return instanceNumber;
@@ -234,7 +254,8 @@ export class Leaderless extends Instances {
    */
   protected fallBackToSlowPath(instanceNumber: number): void {
     const instance = this.findInstance(instanceNumber);
-    if (instance?.chosen === null) this.#decide(instanceNumber, instance.decideNextStep(true));
+    if (instance?.chosen === null)
+      this.#takeNextStep(instanceNumber, instance.decideNextStep(/* hasTimedOut */ true));
   }
 
   /** Starts recovery of an instance whose owner is silent, by sending prepare. */
@@ -243,7 +264,7 @@ export class Leaderless extends Instances {
     if (instance.chosen === null) this.ask({ ...instance.prepare(), instanceNumber });
   }
 
-  /** Rule 1: the server's own answer comes first, and is on disk before others are asked. */
+  /** Sends a request to all servers. Rule 1: this server answers, and saves, before it sends. */
   protected override ask(request: PrepareOrAccept | PreAccept): void {
     if (request.type !== 'pre_accept') return super.ask(request);
     this.receive(this.uid, request);
@@ -254,16 +275,17 @@ export class Leaderless extends Instances {
   protected computeDependencies(instanceNumber: number, command: Command): readonly number[] {
     if (!isBarrier(command))
       return sortedUnique(this.conflictIndex.dependenciesFor(conflictKeysOf(command)));
-    // Each owner's latest instance implies all its earlier ones: see `#dependenciesOf`.
-    const latest = this.highestInstances.map((number) =>
+    // A barrier is ordered against all commands, so it depends on every known instance but itself.
+    // Each owner's highest instance implies all its earlier ones: see `#dependenciesOf`.
+    const highest = this.highestInstances.map((number) =>
       number === instanceNumber ? number - this.uids.length : number,
     );
-    return sortedUnique(latest.filter((number) => number > 0));
+    return sortedUnique(highest.filter((number) => number > 0));
   }
 
-  /** Returns the instances that a read of this place (a key or a lock) must wait for. */
-  protected instancesWriting(place: string): readonly number[] {
-    return sortedUnique(this.conflictIndex.dependenciesFor([place]));
+  /** Returns the instances that a read of this key or lock must wait for. */
+  protected instancesWriting(conflictKey: string): readonly number[] {
+    return sortedUnique(this.conflictIndex.dependenciesFor([conflictKey]));
   }
 
   /** Called periodically, to tell the peers the latest instances that this server knows. */
@@ -271,7 +293,7 @@ export class Leaderless extends Instances {
 
   /** Called when a peer asks about an instance that this server has compacted. */
   protected onCompactedInstanceRequested(_from: Uid, instanceNumber: number): void {
-    this.traceIgnored(instanceNumber, 'this was long ago');
+    this.traceIgnored(instanceNumber, COMPACTED_REASON);
   }
 
   /** Called when a pre-accept, prepare or accept has changed this instance's saved state. */
@@ -302,36 +324,33 @@ export class Leaderless extends Instances {
     return { number: RESERVED_NUMBER, uid: this.uid };
   }
 
-  /** Takes the owner's next step: wait, commit on the fast path (`choose`), or the slow path. */
-  #decide(instanceNumber: number, verdict: PreAcceptVerdict): void {
+  /** Takes the owner's next step: waits, commits on the fast path, or starts the slow path. */
+  #takeNextStep(instanceNumber: number, nextStep: PreAcceptVerdict): void {
     const instance = this.getOrCreateInstance(instanceNumber);
-    // `count` servers have answered, and `same` of them added no dependency.
-    const { count, same } = instance.tally;
+    const { count, same: unchangedCount } = instance.tally;
     const servers = this.uids.length;
     const round = { instanceNumber, proposalId: this.#reservedProposalId, servers };
-    if (verdict === 'wait') {
-      return this.environment.trace({ event: 'heard', instanceNumber, count, servers });
+    if (nextStep === NEXT_STEP.wait) {
+      const event = EPAXOS_EVENT.preAcceptCounted;
+      return this.environment.trace({ event, instanceNumber, count, servers });
     }
-    if (verdict === 'choose' && instance.preAcceptRecord !== null) {
+    if (nextStep === NEXT_STEP.fastPath && instance.preAcceptRecord !== null) {
       const { link } = instance.preAcceptRecord;
-      this.#commit(link, { event: 'chosen', ...round, count: same, value: link });
+      this.#commit(link, { event: 'chosen', ...round, count: unchangedCount, value: link });
       return this.#sendCommit(this.peers, instanceNumber, link);
     }
     this.environment.trace({ event: 'lead', ...round, count, bound: null });
     instance.proposer.assumeLeadership();
     const proposal = instance.slowPathProposal();
-    if (proposal.after.length <= MAX_DEPENDENCIES) return this.#propose(instanceNumber, proposal);
+    if (proposal.after.length <= MAX_DEPENDENCIES)
+      return this.#sendAccept(instanceNumber, proposal);
     // Peers reject such a long dependency list. Only this server could have committed the command,
     // and it has not, so it may propose a no-op instead.
     this.onTooManyDependencies(); // proposes a barrier, which shortens later dependency lists
-    this.#propose(instanceNumber, this.#newNoOp());
+    this.#sendAccept(instanceNumber, createNoOp(this.newLinkId()));
   }
 
-  #newNoOp(): EpaxosLink {
-    return { placed: null, after: [], id: this.newLinkId() };
-  }
-
-  #propose(instanceNumber: number, proposal: EpaxosLink): void {
+  #sendAccept(instanceNumber: number, proposal: EpaxosLink): void {
     const accept = this.getOrCreateInstance(instanceNumber).proposer.accept(proposal);
     if (accept !== null) this.ask({ ...accept, instanceNumber });
   }
@@ -340,26 +359,29 @@ export class Leaderless extends Instances {
    * Records that an instance is committed, and executes the commands that are now ready. Rule 2: a
    * fast-path commit is saved at once. Any other commit is already durable and is saved later.
    */
-  #commit(link: EpaxosLink, decision: ReplicaEvent & { event: 'chosen' | 'told' }): void {
-    const { instanceNumber: number } = decision;
+  #commit(link: EpaxosLink, commitEvent: CommitEvent): void {
+    const { instanceNumber: number } = commitEvent;
     const instance = this.getOrCreateInstance(number);
     instance.chosen = link;
     this.markInstanceChanged(number);
-    const isFastPathCommit = decision.event === 'chosen' && instance.learner.state.chosen === null;
+    const isFastPathCommit =
+      commitEvent.event === 'chosen' && instance.learner.state.chosen === null;
     if (isFastPathCommit) this.save();
     else this.saveSoon();
-    this.environment.trace(decision);
-    if (link.placed !== null) this.conflictIndex.addUnexecuted(number, link.placed);
+    this.environment.trace(commitEvent);
+    const command = commandOf(link);
+    if (command !== null) this.conflictIndex.addUnexecuted(number, command);
     this.onCommitted(number, link);
     this.#executeWhenReady(number, link);
   }
 
   #executeWhenReady(instanceNumber: number, link: EpaxosLink): void {
-    const after = [...this.#dependenciesOf(instanceNumber, link)];
-    for (const number of after)
+    const dependencies = [...this.#dependenciesOf(instanceNumber, link)];
+    // Track unknown dependencies, so that this server learns their outcomes.
+    for (const number of dependencies) {
       if (!this.executedInstances.has(number)) this.getOrCreateInstance(number);
-    // `isMoment` marks a barrier, which is executed last in its component.
-    const node = { after, isMoment: isBarrier(link.placed) };
+    }
+    const node = graphNode(dependencies, isBarrier(commandOf(link)));
     this.#readyComponents.push(...this.#order.add(instanceNumber, node));
     if (this.#isExecuting) return; // re-entered from a layer: the running loop executes it
     this.#isExecuting = true;
@@ -373,34 +395,31 @@ export class Leaderless extends Instances {
       this.onComponentExecuted();
     }
     this.#isExecuting = false;
-    this.pursue();
+    this.pursue(); // lets the layers propose commands and answer reads that were waiting
   }
 
   /**
    * Yields an instance's dependencies. For a barrier, each listed instance stands for all instances
    * of its owner up to that number.
    */
-  *#dependenciesOf(number: number, { placed: command, after }: EpaxosLink): Generator<number> {
-    if (!isBarrier(command)) return yield* after;
-    for (const last of after) {
+  *#dependenciesOf(number: number, link: EpaxosLink): Generator<number> {
+    if (!isBarrier(commandOf(link))) return yield* link.after;
+    for (const last of link.after) {
       const step = this.uids.length;
-      for (
-        let next = this.executedInstances.contiguousPrefixEnd(last) + step;
-        next <= last;
-        next += step
-      ) {
+      const firstUnexecuted = this.executedInstances.contiguousPrefixEnd(last) + step;
+      for (let next = firstUnexecuted; next <= last; next += step) {
         if (next !== number) yield next;
       }
     }
   }
 
   #execute(number: number): void {
-    const command = this.findInstance(number)?.chosen?.placed ?? null;
+    const command = commandOf(this.findInstance(number)?.chosen);
     this.executedInstances.add(number);
-    this.#markNotOpen(number);
-    // The conflict index records the execution, and returns the command's version.
-    if (command !== null)
-      this.executeCommand(number, command, this.conflictIndex.recordExecution(number, command));
+    this.#removeFromUnexecuted(number);
+    if (command === null) return; // a no-op
+    const version = this.conflictIndex.recordExecution(number, command);
+    this.executeCommand(number, command, version);
   }
 
   #isScheduled(number: number): boolean {
@@ -414,11 +433,12 @@ export class Leaderless extends Instances {
   protected override onInstanceAdded(number: number, { state }: LeaderlessInstance): void {
     if (this.executedInstances.has(number)) return;
     this.#unexecuted.add(number);
-    const command = (state.chosen ?? state.seen?.link)?.placed ?? null;
+    const { chosen, seen: preAcceptRecord } = state;
+    const command = commandOf(chosen ?? preAcceptRecord?.link);
     if (command !== null) this.conflictIndex.addUnexecuted(number, command);
   }
 
-  #markNotOpen(number: number): void {
+  #removeFromUnexecuted(number: number): void {
     this.#unexecuted.delete(number);
     this.conflictIndex.removeUnexecuted(number);
   }
@@ -440,8 +460,8 @@ export class Leaderless extends Instances {
     this.environment.messenger.send([to], message);
   }
 
-  /** When this returns, the changes that `update` makes to the instance are on disk. */
-  #durably<Answer>(
+  /** Runs `update` on the instance, and saves any change to disk before it returns. */
+  #updateAndSave<Answer>(
     instanceNumber: number,
     update: (instance: LeaderlessInstance) => Answer,
   ): Answer {

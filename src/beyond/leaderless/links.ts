@@ -1,4 +1,7 @@
-/** The value of an EPaxos instance: a command and its dependencies. */
+/**
+ * The value of an EPaxos instance: a command and its dependencies. It is registered as a kind of
+ * `Link`, the type of all values that Paxos chooses in this project.
+ */
 
 import { type ClientLink, LINK_KINDS, type Link, type LinkId, unbatchLink } from '../../chain.ts';
 import type { BatchLink } from '../store/links.ts';
@@ -6,9 +9,11 @@ import type { BatchLink } from '../store/links.ts';
 /** A client's command, a batch of them, or a barrier (see `interference.ts`). */
 export type Command = ClientLink | BatchLink;
 
-/** A command (`placed`, or null for a no-op) and its dependencies (`after`). */
+/** A command and its dependencies. The field names are part of the wire and disk formats. */
 export type EpaxosLink = {
+  /** The command that is placed in this instance; null for a no-op. */
   readonly placed: Command | null;
+  /** The dependencies: the numbers of the instances that the command comes after. */
   readonly after: readonly number[];
   readonly id: LinkId;
 };
@@ -19,11 +24,30 @@ declare module '../../chain.ts' {
   }
 }
 
-// Registers this kind of link. `carried` lists the client commands inside it.
+// Each kind of link is registered under the name of the field that identifies it.
 LINK_KINDS.placed = {
-  apply: (chain) => chain, // there is no chain: see `leaderless.ts`
-  carried: ({ placed }) => (placed === null ? [] : unbatchLink(placed)),
+  // EPaxos servers keep no log (chain), so applying the link leaves the chain unchanged.
+  apply: (chain) => chain,
+  // Lists the client commands that the link carries.
+  carried: ({ placed: command }) => (command === null ? [] : unbatchLink(command)),
 };
+
+export function createEpaxosLink(command: Command, dependencies: readonly number[]): EpaxosLink {
+  return { placed: command, after: dependencies, id: command.id };
+}
+
+export function createNoOp(id: LinkId): EpaxosLink {
+  return { placed: null, after: [], id };
+}
+
+/** Returns the link's command; null for a no-op, or if there is no link. */
+export function commandOf(link: EpaxosLink | null | undefined): Command | null {
+  return link?.placed ?? null;
+}
+
+export function isNoOp(link: EpaxosLink): boolean {
+  return link.placed === null;
+}
 
 export function isEpaxosLink(link: Link): link is EpaxosLink {
   return 'placed' in link;

@@ -2,86 +2,107 @@
  * `ExecutionOrder`: the execution algorithm of EPaxos. It orders commands by their dependency
  * graph.
  *
- * Each committed command lists its dependencies (`after`), and all servers see the same lists. A
- * command waits until its dependencies are committed, and their dependencies, and so on.
+ * Each committed command lists its dependencies, and all servers see the same lists. A command
+ * waits until its dependencies are committed, and their dependencies, and so on.
  *
  * Commands that were proposed concurrently may depend on each other in a cycle. They then belong to
- * one *strongly connected component* of the graph. Any order within a
- * component would do, but all servers must use the same one: by instance number, with barriers
- * last.
+ * one *strongly connected component* of the graph. Any order within a component would do, but all
+ * servers must use the same one: by instance number. Only a *barrier*, a command that depends on
+ * all earlier ones, always comes last.
  *
- * Components are found by Tarjan's algorithm (1972): search depth-first along `after`, and number
- * the instances as they are visited. If an instance reaches none that was visited earlier and is
- * still on the stack, it completes a component, usually of one instance. A component is returned
- * after all those that it depends on.
- *
- * A *barrier* is a command that depends on all earlier ones. Of n servers, each *owns* every n-th
- * instance.
+ * Components are found by Tarjan's algorithm (1972): search depth-first along the dependencies, and
+ * number the instances as they are visited. If an instance reaches none that was visited earlier
+ * and is still on the stack, it completes a component, usually of one instance. A component is
+ * returned after all those that it depends on.
  */
 
 /** A strongly connected component, in execution order. Usually a single instance. */
 export type GraphComponent = readonly number[];
 
-/** A set of executed instances: for each owner, all up to some number, plus some above it. */
+/** An `ExecutedSet` as JSON data, for a snapshot. */
+export type SerializedExecutedSet = readonly [
+  prefixEnds: readonly number[],
+  beyondPrefix: readonly number[],
+];
+
+/**
+ * A set of executed instances. With n servers, each server owns every n-th instance. For each
+ * owner, the set holds a contiguous prefix of its instances, and single ones beyond that prefix.
+ */
 export class ExecutedSet {
   /** For each owner, the number up to which all its instances are executed. */
-  #upTo: number[];
-  #beyond = new Set<number>();
+  #prefixEnds: number[];
+  #beyondPrefix = new Set<number>();
 
   constructor(servers: number) {
-    this.#upTo = Array.from({ length: servers }, (_, index) => index + 1 - servers);
+    // An empty prefix ends one step before the owner's first instance: -2, -1, 0 for three servers.
+    this.#prefixEnds = Array.from({ length: servers }, (_, index) => index + 1 - servers);
   }
 
   has(number: number): boolean {
-    return number <= this.contiguousPrefixEnd(number) || this.#beyond.has(number);
+    return number <= this.contiguousPrefixEnd(number) || this.#beyondPrefix.has(number);
   }
 
   /** Returns the number up to which all instances of this instance's owner are executed. */
   contiguousPrefixEnd(number: number): number {
-    return this.#upTo[(number - 1) % this.#upTo.length] ?? 0;
+    return this.#prefixEnds[(number - 1) % this.#prefixEnds.length] ?? 0;
   }
 
   add(number: number): void {
-    this.#beyond.add(number);
-    this.#advance();
+    this.#beyondPrefix.add(number);
+    this.#extendPrefixes();
   }
 
   /** Adds this instance, and all earlier ones of its owner. */
   addUpTo(number: number): void {
-    const owner = (number - 1) % this.#upTo.length;
-    this.merge([this.#upTo.map((limit, index) => (index === owner ? number : limit)), []]);
+    const ownerIndex = (number - 1) % this.#prefixEnds.length;
+    this.merge([
+      this.#prefixEnds.map((prefixEnd, index) => (index === ownerIndex ? number : prefixEnd)),
+      [],
+    ]);
   }
 
-  /** The set as JSON data, for a snapshot. */
-  get serialized(): readonly [upTo: readonly number[], beyond: readonly number[]] {
-    return [[...this.#upTo], [...this.#beyond]];
+  get serialized(): SerializedExecutedSet {
+    return [[...this.#prefixEnds], [...this.#beyondPrefix]];
   }
 
-  /** Adds all instances of another set, given as its `serialized`. */
-  merge([upTo, beyond]: ExecutedSet['serialized']): void {
-    this.#upTo = this.#upTo.map((limit, index) => Math.max(limit, upTo[index] ?? limit));
-    const merged = [...this.#beyond, ...beyond];
-    this.#beyond = new Set(merged.filter((number) => number > this.contiguousPrefixEnd(number)));
-    this.#advance();
+  /** Adds all instances of another set. */
+  merge([prefixEnds, beyondPrefix]: SerializedExecutedSet): void {
+    this.#prefixEnds = this.#prefixEnds.map((prefixEnd, index) =>
+      Math.max(prefixEnd, prefixEnds[index] ?? prefixEnd),
+    );
+    const merged = [...this.#beyondPrefix, ...beyondPrefix];
+    this.#beyondPrefix = new Set(
+      merged.filter((number) => number > this.contiguousPrefixEnd(number)),
+    );
+    this.#extendPrefixes();
   }
 
-  /** Moves the limits up over instances that follow without a gap. */
-  #advance(): void {
-    const step = this.#upTo.length;
-    for (const [index, limit] of this.#upTo.entries()) {
-      let next = limit + step;
-      while (this.#beyond.delete(next)) next += step;
-      this.#upTo[index] = next - step;
+  /** Extends each prefix over the instances that follow without a gap. */
+  #extendPrefixes(): void {
+    const step = this.#prefixEnds.length;
+    for (const [index, prefixEnd] of this.#prefixEnds.entries()) {
+      let next = prefixEnd + step;
+      while (this.#beyondPrefix.delete(next)) next += step;
+      this.#prefixEnds[index] = next - step;
     }
   }
 }
 
-/** A committed instance in the graph: its dependencies, and whether it is a barrier. */
+/** A committed instance in the graph. Programs written for version 1.2 use these field names. */
 interface GraphNode {
+  /** The dependencies: the instances that the command comes after. */
   readonly after: readonly number[];
   /** Whether the command is a barrier. */
   readonly isMoment: boolean;
 }
+
+export function graphNode(dependencies: readonly number[], isBarrier: boolean): GraphNode {
+  return { after: dependencies, isMoment: isBarrier };
+}
+
+const dependenciesOf = (node: GraphNode | undefined) => node?.after ?? [];
+const isBarrierNode = (node: GraphNode | undefined) => node?.isMoment === true;
 
 /** The state of the depth-first search at one instance. */
 interface Frame {
@@ -99,11 +120,11 @@ export class ExecutionOrder {
   readonly #blockedBy = new Map<number, number>();
   /** The reverse index: the blocked instances for each uncommitted one. */
   readonly #waiters = new Map<number, number[]>();
-  readonly #isTaken: (number: number) => boolean;
+  readonly #isScheduled: (number: number) => boolean;
 
-  /** `isTaken` tells whether `add` has returned an instance, now or before a restart. */
-  constructor(isTaken: (number: number) => boolean) {
-    this.#isTaken = isTaken;
+  /** `isScheduled` tells whether `add` has returned an instance, now or before a restart. */
+  constructor(isScheduled: (number: number) => boolean) {
+    this.#isScheduled = isScheduled;
   }
 
   /** Adds a committed instance. Returns the components that can now be executed, in order. */
@@ -129,7 +150,7 @@ export class ExecutionOrder {
     const path: Frame[] = [];
     const stack: number[] = [];
     const visit = (number: number) => {
-      const remainingDependencies = (this.#pending.get(number)?.after ?? [])[Symbol.iterator]();
+      const remainingDependencies = dependenciesOf(this.#pending.get(number))[Symbol.iterator]();
       const visitIndex = visited.size;
       const frame = { number, visitIndex, lowlink: visitIndex, remainingDependencies };
       visited.set(number, frame);
@@ -140,10 +161,10 @@ export class ExecutionOrder {
     for (let current = path.at(-1); current !== undefined; current = path.at(-1)) {
       const { value: next, done: isExhausted } = current.remainingDependencies.next();
       if (!isExhausted) {
-        const seenFrame = visited.get(next);
-        if (collected.has(next) || this.#isTaken(next)) continue;
-        if (seenFrame !== undefined) {
-          current.lowlink = Math.min(current.lowlink, seenFrame.visitIndex);
+        const visitedFrame = visited.get(next);
+        if (collected.has(next) || this.#isScheduled(next)) continue;
+        if (visitedFrame !== undefined) {
+          current.lowlink = Math.min(current.lowlink, visitedFrame.visitIndex);
         } else if (this.#pending.has(next) && !this.#blockedBy.has(next)) {
           visit(next);
         } else {
@@ -156,7 +177,7 @@ export class ExecutionOrder {
       if (parent !== undefined) parent.lowlink = Math.min(parent.lowlink, current.lowlink);
       if (current.lowlink < current.visitIndex) continue;
       const component = stack.splice(stack.indexOf(current.number));
-      const barrierRank = (number: number) => Number(this.#pending.get(number)?.isMoment === true);
+      const barrierRank = (number: number) => Number(isBarrierNode(this.#pending.get(number)));
       components.push(component.sort((a, b) => barrierRank(a) - barrierRank(b) || a - b));
       for (const number of component) collected.add(number);
       for (const number of component) this.#pending.delete(number);

@@ -1,6 +1,7 @@
 /**
- * `Recovery`: timeouts, retransmission and recovery for EPaxos. It makes every instance commit,
- * even if messages are lost or the instance's owner (its command leader) crashes.
+ * `Recovery`: a mixin layer with the timeouts, retransmissions and recovery of EPaxos. It makes
+ * every instance commit, even if messages are lost or the instance's owner (the server that
+ * proposed in it) crashes.
  *
  * The owner retransmits until enough servers have answered. Another server that knows of the
  * instance but hears nothing more about it starts recovery after a timeout. So commands that depend
@@ -9,8 +10,6 @@
  *
  * An owner waits a few measured round-trip times for a fast quorum before it takes the slow path.
  * So the timeout is milliseconds on a local network, and longer between continents.
- *
- * `PrepareOrAccept` is the type of a prepare or accept message.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
@@ -21,18 +20,18 @@ import type { EpaxosLink } from './links.ts';
 import type { PreAccept } from './messages.ts';
 import { RecoveryWindow } from './recovery-window.ts';
 
-/** How often a server checks the instances that are open. */
+/** How often a server checks the timeouts of its uncommitted instances. */
 const CHECK_INTERVAL_MS = 10;
 /** The fast-path timeout, in round trips. It is clamped to the two limits below. */
-const TIMEOUT_ROUND_TRIPS = 3;
-const MIN_TIMEOUT_MS = 20;
-const MAX_TIMEOUT_MS = 500;
+const FAST_PATH_TIMEOUT_ROUND_TRIPS = 3;
+const MIN_FAST_PATH_TIMEOUT_MS = 20;
+const MAX_FAST_PATH_TIMEOUT_MS = 500;
 /** An unanswered pre-accept, prepare or accept is retransmitted after this time. */
 const RETRANSMIT_MS = 1_000;
 /** Recovery starts after an instance has been silent for a random 1 to 2 times this long. */
 const RECOVERY_TIMEOUT_MS = 1_000;
 /** How often a server announces its latest instances, for peers that have missed them. */
-const PROGRESS_INTERVAL_MS = 2_000;
+const HEARTBEAT_INTERVAL_MS = 2_000;
 /** Maximum number of uncommitted instances that one check examines. */
 const MAX_INSTANCES_PER_CHECK = 1_000;
 /** The weight of a new sample in the moving average of round-trip times. */
@@ -47,15 +46,15 @@ interface Timeout {
 export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
   return class Recovery extends Base {
     readonly #timeouts = new Map<number, Timeout>();
-    readonly #window = new RecoveryWindow();
+    readonly #recoveryWindow = new RecoveryWindow();
     /** The prepare messages that `#recoverAll` is collecting; null at any other time. */
     #batchedPrepares: Prepare[] | null = null;
     /** When this server first sent pre-accept in each of its uncommitted instances. */
     readonly #preAcceptSentAtMs = new Map<number, number>();
-    /** How long a round trip to each server takes, with its save. */
+    /** How long a round trip to each server takes, including that server's disk write. */
     protected readonly roundTripMs = new Map<Uid, number>();
-    #timer: Timer | null = null;
-    #progressSentAtMs = Number.NEGATIVE_INFINITY;
+    #checkTimer: Timer | null = null;
+    #lastHeartbeatAtMs = Number.NEGATIVE_INFINITY;
 
     override start(): void {
       super.start();
@@ -63,7 +62,7 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     override stop(): void {
-      this.#timer?.cancel();
+      this.#checkTimer?.cancel();
       super.stop();
     }
 
@@ -81,7 +80,7 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
       const { type, instanceNumber } = request;
       const now = this.environment.clock.now();
       if (type === 'pre_accept') this.#preAcceptSentAtMs.set(instanceNumber, now);
-      this.#startTimer(instanceNumber, this.retransmitTimeoutMsFor(request), request);
+      this.#setDeadline(instanceNumber, this.retransmitTimeoutMsFor(request), request);
       super.ask(request);
     }
 
@@ -92,19 +91,19 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
       if (!hasOwnRound) this.#setRecoveryTimeout(instanceNumber);
     }
 
-    /** Starts recovery, or postpones it until the window of recoveries has room. */
+    /** Starts recovery, or postpones it while the limit on concurrent recoveries is reached. */
     protected override recover(instanceNumber: number): void {
       const isChosen = this.getOrCreateInstance(instanceNumber).chosen !== null;
-      if (isChosen || this.#window.has(instanceNumber)) return;
-      if (this.#window.freeSlots === 0) return this.#startTimer(instanceNumber, 0);
-      this.#window.onRoundStarted(instanceNumber);
+      if (isChosen || this.#recoveryWindow.has(instanceNumber)) return;
+      if (this.#recoveryWindow.freeSlots === 0) return this.#setDeadline(instanceNumber, 0);
+      this.#recoveryWindow.onRoundStarted(instanceNumber);
       super.recover(instanceNumber);
     }
 
     /** Backs off after a nack has ended this server's round. */
     protected override onInstancePreempted(instanceNumber: number): void {
       super.onInstancePreempted(instanceNumber);
-      this.#window.onPreempted(instanceNumber);
+      this.#recoveryWindow.onPreempted(instanceNumber);
       this.#setRecoveryTimeout(instanceNumber);
     }
 
@@ -123,7 +122,7 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
     #stopTracking(instanceNumber: number): void {
       this.#timeouts.delete(instanceNumber);
       this.#preAcceptSentAtMs.delete(instanceNumber);
-      this.#window.onInstanceClosed(instanceNumber);
+      this.#recoveryWindow.onInstanceClosed(instanceNumber);
     }
 
     /** A randomized timeout after which this server recovers a silent instance. */
@@ -139,8 +138,9 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
     /** The fast-path timeout: long enough for the slowest peer that has answered so far. */
     protected get fastPathTimeoutMs(): number {
       const slowestMs = Math.max(0, ...this.roundTripMs.values());
-      const timeoutMs = slowestMs === 0 ? MAX_TIMEOUT_MS : TIMEOUT_ROUND_TRIPS * slowestMs;
-      return Math.min(MAX_TIMEOUT_MS, Math.max(MIN_TIMEOUT_MS, timeoutMs));
+      const timeoutMs =
+        slowestMs === 0 ? MAX_FAST_PATH_TIMEOUT_MS : FAST_PATH_TIMEOUT_ROUND_TRIPS * slowestMs;
+      return Math.min(MAX_FAST_PATH_TIMEOUT_MS, Math.max(MIN_FAST_PATH_TIMEOUT_MS, timeoutMs));
     }
 
     /** Updates the round-trip time to a server that has answered pre-accept. */
@@ -152,7 +152,7 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
       this.roundTripMs.set(from, averageMs + RTT_SAMPLE_WEIGHT * (sampleMs - averageMs));
     }
 
-    #startTimer(
+    #setDeadline(
       instanceNumber: number,
       delayMs: number,
       request: PrepareOrAccept | PreAccept | null = null,
@@ -162,35 +162,34 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     #setRecoveryTimeout(instanceNumber: number): void {
-      this.#startTimer(
+      this.#setDeadline(
         instanceNumber,
-        this.recoveryTimeoutMs * this.#window.backoffOf(instanceNumber),
+        this.recoveryTimeoutMs * this.#recoveryWindow.backoffOf(instanceNumber),
       );
     }
 
     #scheduleCheck(): void {
-      this.#timer = this.environment.clock.after(CHECK_INTERVAL_MS, () => {
+      this.#checkTimer = this.environment.clock.after(CHECK_INTERVAL_MS, () => {
         this.#scheduleCheck();
         this.#checkTimeouts(this.environment.clock.now());
       });
     }
 
     #checkTimeouts(now: number): void {
-      if (now - this.#progressSentAtMs >= PROGRESS_INTERVAL_MS) {
-        this.#progressSentAtMs = now;
-        this.onHeartbeatTimer(); // announces this server's latest instances
+      if (now - this.#lastHeartbeatAtMs >= HEARTBEAT_INTERVAL_MS) {
+        this.#lastHeartbeatAtMs = now;
+        this.onHeartbeatTimer();
       }
-      const silent: number[] = [];
-      // `uncommittedInstances` lists the uncommitted instances.
+      const stalled: number[] = [];
       for (const number of this.uncommittedInstances.slice(0, MAX_INSTANCES_PER_CHECK)) {
         const timeout = this.#timeouts.get(number);
         if (timeout === undefined) this.#setRecoveryTimeout(number);
         else if (timeout.deadlineMs > now) continue;
-        else if (timeout.request === null) silent.push(number);
+        else if (timeout.request === null) stalled.push(number);
         else this.#retransmit(number, timeout.request);
       }
-      if (silent.length === 0) this.#window.resetIfIdle(); // resets an unused window
-      this.#recoverAll(silent.slice(0, this.#window.freeSlots));
+      if (stalled.length === 0) this.#recoveryWindow.resetIfIdle();
+      this.#recoverAll(stalled.slice(0, this.#recoveryWindow.freeSlots));
     }
 
     /**
@@ -215,9 +214,9 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
       const isPreempted =
         request.type === 'pre_accept' && this.getOrCreateInstance(number).hasPromised;
       if (isPreempted) return this.#setRecoveryTimeout(number);
-      this.#window.onRetransmitted(number); // halves the window
-      this.#startTimer(number, RETRANSMIT_MS, request);
-      if (request.type === 'pre_accept') this.fallBackToSlowPath(number); // gives up the fast path
+      this.#recoveryWindow.onRetransmitted(number);
+      this.#setDeadline(number, RETRANSMIT_MS, request);
+      if (request.type === 'pre_accept') this.fallBackToSlowPath(number);
       if (this.#timeouts.get(number)?.request === request) this.sendToPeers(request);
     }
   };

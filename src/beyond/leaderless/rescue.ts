@@ -1,30 +1,32 @@
 /**
  * Disaster recovery for an EPaxos cluster: extracts its keys from the saved states that survive.
  *
- * There is no chain that new servers could continue, so the keys are exported as commands for a new
+ * There is no log that new servers could continue, so the keys are exported as commands for a new
  * store. We load the server that has executed the most instances. It learns what the other disks
  * record as committed, and executes that, too.
  *
  * An instance may be committed although no surviving disk says so: the commit message was lost, and
- * so was the owner's disk. Later commands depend on such instances. So each of them is finished as
- * in recovery (`instance.ts`), with the disks in place of promises. The disks of a quorum are
- * enough to keep every committed command. With fewer disks the result is a guess, and a command is
- * kept when in doubt.
- *
- * In a saved instance, `seen` is the server's answer to pre-accept and `chosen` the committed
- * value. In such a value, `placed` is the command (null for a no-op) and `after` lists its
- * dependencies.
+ * so was the disk of the server that proposed it. Later commands depend on such instances. So we
+ * run EPaxos recovery (see `instance.ts`) for each of them, and treat each surviving disk as that
+ * server's promise. The disks of a quorum are enough to keep every committed command. With fewer
+ * disks the result is a guess, and a command is kept when in doubt.
  */
 
-import { compareProposalIds, quorumOf, type Uid, UNTOUCHED } from '../../composable-paxos.ts';
+import {
+  compareProposalIds,
+  UNTOUCHED as EMPTY_ACCEPTOR_STATE,
+  quorumOf,
+  type Uid,
+} from '../../composable-paxos.ts';
 import { isRecord } from '../../wire/shapes.ts';
 import { offlineEnvironment, toSetCommands } from '../store/rescue.ts';
 import { type InstancePages, type InstanceState, LeaderlessInstance } from './instance.ts';
-import type { EpaxosLink } from './links.ts';
+import { createNoOp, type EpaxosLink } from './links.ts';
 import type { PreAcceptRecord } from './messages.ts';
 import { LeaderlessReplica } from './replicas.ts';
 
-const INITIAL_STATE: InstanceState = { ...UNTOUCHED, seen: null, chosen: null };
+/** A new instance: it has seen no pre-accept, and no value is chosen. */
+const INITIAL_STATE: InstanceState = { ...EMPTY_ACCEPTOR_STATE, seen: null, chosen: null };
 const NOT_ACCEPTED = { lastAcceptedId: null, lastAcceptedValue: null };
 const NOTHING_MISSING_MESSAGE =
   'nothing is missing: these are the states of a quorum, unless one of them is an old copy';
@@ -50,12 +52,17 @@ class RescuedServer extends LeaderlessReplica {
 
   /** A measure of how many instances this server has executed, for comparing servers. */
   get progress(): number {
-    // The executed instances: all up to a number for each owner, and single ones beyond that.
-    const [upTo, beyond] = this.executedInstances.serialized;
-    return upTo.reduce((sum, number) => sum + number, beyond.length * this.uids.length);
+    // The set holds a prefix of each server's instances, and single instances beyond the prefixes.
+    const [prefixEnds, beyondPrefix] = this.executedInstances.serialized;
+    // With n servers, each one's instance numbers are n apart, so one instance adds n to the sum.
+    const beyondWeight = beyondPrefix.length * this.uids.length;
+    return prefixEnds.reduce((sum, number) => sum + number, beyondWeight);
   }
 
-  /** Proposes no barrier (the command that triggers a snapshot): no server would answer. */
+  /**
+   * Proposes no barrier (the command that triggers a snapshot), since no server would answer.
+   * Reports success, so that the caller does not try again.
+   */
   protected override proposeBarrier(): boolean {
     return true;
   }
@@ -65,12 +72,12 @@ class RescuedServer extends LeaderlessReplica {
     for (const { savedInstances, uid } of disks) {
       for (const [instanceNumber, { chosen: link }] of savedInstances) {
         if (link !== null) this.receive(uid, { type: 'commit', instanceNumber, link });
-        else if (!this.executedInstances.has(instanceNumber))
-          this.getOrCreateInstance(instanceNumber);
+        else if (!this.executedInstances.has(instanceNumber)) {
+          this.getOrCreateInstance(instanceNumber); // tracks it as uncommitted
+        }
       }
     }
     const decided = new Set<number>();
-    // `uncommittedInstances` lists the uncommitted instances.
     const undecided = () => this.uncommittedInstances.filter((number) => !decided.has(number));
     // Deciding an instance may reveal further dependencies that are still undecided.
     for (let batch = undecided(); batch.length > 0; batch = undecided()) {
@@ -87,8 +94,9 @@ class RescuedServer extends LeaderlessReplica {
     const states = disks.flatMap(({ savedInstances }) => savedInstances.get(instanceNumber) ?? []);
     const [highest] = states.sort((a, b) => compareProposalIds(b.acceptedId, a.acceptedId));
     if (highest?.acceptedValue) return highest.acceptedValue as EpaxosLink;
+    // A saved instance's `seen` is the pre-accept that its server saw, with that server's answer.
     const preAccept = states.find((state) => state.seen !== null)?.seen;
-    const noOp = { placed: null, after: [], id: this.newLinkId() };
+    const noOp = createNoOp(this.newLinkId());
     if (!preAccept) return noOp;
     const serverCount = this.uids.length;
     const recovery = new LeaderlessInstance(
@@ -106,26 +114,29 @@ class RescuedServer extends LeaderlessReplica {
       recovery.receivePromise(uid, { ...promise, ...NOT_ACCEPTED, seen: answer });
     }
     const isQuorum = answers.size >= quorumOf(serverCount);
-    // `recoverValue` returns the command if the fast path may have committed it, or else its argument.
-    return recovery.recoverValue(isQuorum ? noOp : { ...preAccept.link, after: preAccept.after });
+    // The fallback applies if these disks do not show a possible fast-path commit. Only a quorum
+    // can rule such a commit out, so with fewer disks the command is kept.
+    const { link, after: dependencies } = preAccept;
+    const fallback = isQuorum ? noOp : { ...link, after: dependencies };
+    return recovery.recoverValue(fallback);
   }
 }
 
-/**
- * Returns commands that recreate the keys, the uid of the most advanced server, and a warning
- * (`doubt`) about what may be missing. Throws if `states` is empty.
- */
+/** Extracts the keys from saved server states. Throws if `states` is empty. */
 export function rescueLeaderlessKeys(states: readonly unknown[]) {
   const disks = states.map(loadServer).sort((a, b) => b.progress - a.progress);
   const [newest] = disks;
-  if (newest === undefined) throw new Error('there is no state');
+  if (newest === undefined) throw new Error('cannot rescue the keys: no saved state was given');
   newest.learnFrom(disks);
   const { uid, uids, commands } = newest;
   const lostUids = uids.filter((member) => !disks.some((server) => server.uid === member)).sort();
   const isQuorum = uids.length - lostUids.length >= quorumOf(uids.length);
   return {
+    /** The server that had executed the most instances. */
     newest: uid,
+    /** A note for the operator about what may be missing. */
     doubt: isQuorum ? NOTHING_MISSING_MESSAGE : formatLossWarning(lostUids),
+    /** The `set` commands that recreate the keys. */
     commands,
   };
 }

@@ -1,9 +1,8 @@
 /**
- * `Status`: adapts the client interface to EPaxos, which has no single log. It reports versions
- * instead of log positions, and refuses requests that need a leader or a chain.
- *
- * A command's *version* is a number that all servers agree on, and that grows with each change of a
- * key.
+ * `Status`: a mixin layer that adapts the replies and status reports for clients to EPaxos, which
+ * has no single log. It refuses requests that need a leader or a log, and reports versions instead
+ * of log positions. A command's *version* is a number that all servers agree on, and that grows
+ * with each change of a key.
  */
 
 import type { RequestId, UpdateLink } from '../../chain.ts';
@@ -24,21 +23,29 @@ const REFUSAL_MESSAGES: { readonly [Type in ClientMessage['type']]?: string } = 
   change: FIXED_MEMBERS_MESSAGE,
 };
 
+/** What a request did. */
+export interface Effect {
+  /** The FNV-1a hash of the request's command. */
+  readonly command: number;
+  /** Whether the command created a key. */
+  readonly isNew: boolean;
+}
+
 export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
   return class Status extends Base {
-    /** A digest of each of the latest requests, and whether it created a key. */
-    readonly #effects = new Map<RequestId, { readonly command: number; readonly isNew: boolean }>();
+    /** The effects of the latest requests, oldest first. */
+    readonly #effects = new Map<RequestId, Effect>();
 
     override get cluster(): string {
-      return `${clusterName(this.configuredServers, false)} with no leader`;
+      return `${clusterName(this.configuredServers, /* hasLeases */ false)} with no leader`;
     }
 
-    /** Commands have no common order, so there is no log, and nothing to watch. */
+    /** Commands have no total order, so there is no log, and nothing to watch. */
     override get hasOneOrder(): boolean {
       return false;
     }
 
-    // The HTTP server expects these members of a log and a change feed. Here they are empty.
+    // The HTTP server expects a log and a change feed. Both are empty here.
     readonly watchableFrom = 1;
 
     override linksFrom(): null {
@@ -53,9 +60,12 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
       return () => {};
     }
 
-    /** The first version at which a request that is made now can take effect. */
+    /**
+     * The version that this server has reached: the first one at which a new request can take
+     * effect. It stands in for the log position in replies and request ids.
+     */
     get reached(): number {
-      // `conflictIndex.floor` is the last executed barrier, which all later commands are ordered after.
+      // Every new command is ordered after the last executed barrier (see `interference.ts`).
       return this.conflictIndex.lastBarrier.version + 1;
     }
 
@@ -70,6 +80,7 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
     /** Replaces the log position in a reply by a version, or by the latest instance. */
     protected override reply(client: ClientAddress, message: Reply): void {
       switch (message.type) {
+        // The replies to a ping, to a read and to a query.
         case 'reached':
         case 'value':
         case 'found':
@@ -88,15 +99,15 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
     protected override onCommandApplied(changes: readonly Change[], link: UpdateLink): void {
       super.onCommandApplied(changes, link);
       if (!('request' in link)) return;
-      const isNew = changes.some((change) => change.isNew === true);
-      const command = mixText(FNV_OFFSET, link.update);
-      this.#effects.set(link.request as RequestId, { command, isNew });
+      const createdKey = changes.some((change) => change.isNew === true);
+      const commandHash = mixText(FNV_OFFSET, link.update);
+      this.#effects.set(link.request as RequestId, { command: commandHash, isNew: createdKey });
       const [oldest] = this.#effects.keys();
       if (this.#effects.size > MAX_CLIENT_TABLE_SIZE && oldest) this.#effects.delete(oldest);
     }
 
-    /** Returns a digest of a request's command and whether it created a key, if still known. */
-    effectOf(requestId: RequestId) {
+    /** Returns what a request did; undefined if the request is too old or unknown. */
+    effectOf(requestId: RequestId): Effect | undefined {
       return this.#effects.get(requestId);
     }
   };

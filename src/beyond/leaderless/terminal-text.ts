@@ -1,34 +1,42 @@
 /**
- * The terminal texts for the messages and events of EPaxos. A text is `before`, then the formatted
- * `value`, then `after`. Servers speak in the first person, and call a barrier "a moment".
+ * The lines that an EPaxos server prints about its messages and trace events. Servers speak in the
+ * first person and in everyday words, and the comments give the technical term.
  *
- * A barrier is a command that is ordered against all others. In messages and events, `after` lists
- * dependencies, and `placed` is a command, or null for a no-op.
+ * A `LineText` is printed as its text `before`, then its formatted `value`, then its text `after`.
  */
 import type { Link } from '../../chain.ts';
 import type { Message } from '../../messages.ts';
 import { type LineText, TEXT_PROVIDERS } from '../../wire/text-providers.ts';
-import { LEADERLESS_EVENT_SCHEMAS, type LeaderlessEvent } from './events.ts';
+import { EPAXOS_EVENT, LEADERLESS_EVENT_SCHEMAS, type LeaderlessEvent } from './events.ts';
+import { isBarrier } from './interference.ts';
 import { type EpaxosLink, isEpaxosLink } from './links.ts';
+
+/** The printed word for a barrier: a command that is ordered against all others. */
+const BARRIER_TEXT = 'a moment';
+/** The printed result of a duplicate request, which is not executed again. */
+const DUPLICATE_TEXT = 'as before';
+const NO_OP_TEXT = 'nothing';
 
 /** The display names of messages, where they differ from the message type. */
 export const LEADERLESS_MESSAGE_NAMES: Partial<Record<Message['type'], string>> = {
   pre_accept: 'pre-accept',
-  pre_accepted: 'after',
+  pre_accepted: 'after', // this answer lists the instances that a command comes after
   writers_request: 'writers?',
 };
 
 /** Returns the text for an EPaxos message, or null for any other message. */
 export function describeLeaderlessMessage(message: Message): LineText | null {
   switch (message.type) {
-    case 'pre_accept':
+    case 'pre_accept': // asks for further dependencies of a command
       return { before: 'do you know of more before this: ', value: message.link };
     case 'pre_accepted':
       return { before: formatDependencies(message.after) };
     case 'commit':
       return { value: message.link, after: ' is chosen' };
-    case 'writers_request':
-      return { before: `which instances change ${message.place}?` };
+    case 'writers_request': {
+      const { place: keyOrLock } = message;
+      return { before: `which instances change ${keyOrLock}?` };
+    }
     case 'writers':
       return { before: formatDependencies(message.after, 'these do: ', 'none') };
     case 'progress':
@@ -45,16 +53,17 @@ export function isLeaderlessEvent(event: { readonly event: string }): event is L
 /** Returns the text for a trace event of EPaxos: see `events.ts`. */
 export function describeLeaderlessEvent(event: LeaderlessEvent): LineText {
   switch (event.event) {
-    case 'seen': // this server has answered a pre-accept
+    case EPAXOS_EVENT.preAcceptAnswered:
       return { before: formatDependencies(event.after) };
-    case 'heard': // an answer to its own pre-accept has arrived
+    case EPAXOS_EVENT.preAcceptCounted:
       return { before: `${event.count} of ${event.servers} have answered` };
-    case 'told': // a commit message has arrived
+    case EPAXOS_EVENT.commitReceived:
       return { value: event.value, after: ' is chosen' };
-    case 'done': {
-      // A command was executed. It has no answer if it was a duplicate.
-      const answers = event.answers.length === 0 ? 'as before' : event.answers.join(', ');
-      if ('read' in event.value) return { before: `a moment: here the state is ${answers}` };
+    case EPAXOS_EVENT.executed: {
+      const answers = event.answers.length === 0 ? DUPLICATE_TEXT : event.answers.join(', ');
+      // The answer to a barrier is the digest of the state.
+      if (isBarrier(event.value))
+        return { before: `${BARRIER_TEXT}: here the state is ${answers}` };
       return { before: 'I carry out ', value: event.value, after: `: ${answers}` };
     }
   }
@@ -62,14 +71,14 @@ export function describeLeaderlessEvent(event: LeaderlessEvent): LineText {
 
 /** Formats an instance's value: its command and its dependencies. */
 export function formatEpaxosLink(
-  { placed, after }: EpaxosLink,
+  { placed: command, after: dependencies }: EpaxosLink,
   format: (link: Link) => string,
 ): string {
-  let command = 'nothing';
-  if (placed !== null) command = 'read' in placed ? 'a moment' : format(placed);
-  return after.length === 0 || command === ''
-    ? command
-    : `${command} ${formatDependencies(after, 'after ')}`;
+  let commandText = NO_OP_TEXT;
+  if (command !== null) commandText = isBarrier(command) ? BARRIER_TEXT : format(command);
+  return dependencies.length === 0 || commandText === ''
+    ? commandText
+    : `${commandText} ${formatDependencies(dependencies, 'after ')}`;
 }
 
 /** Formats a list of dependencies, like `it comes after #1 #5`. */
@@ -88,9 +97,9 @@ TEXT_PROVIDERS.push({
   polls: ['progress'],
   // The events that share a line with the received message that caused them.
   consequences: {
-    pre_accept: ['seen'],
-    pre_accepted: ['heard', 'lead', 'chosen'],
-    commit: ['told'],
+    pre_accept: [EPAXOS_EVENT.preAcceptAnswered],
+    pre_accepted: [EPAXOS_EVENT.preAcceptCounted, 'lead', 'chosen'],
+    commit: [EPAXOS_EVENT.commitReceived],
   },
   // The texts for a restart, a sent message, an event and a link.
   ofStart: (layers) =>

@@ -1,6 +1,6 @@
 /**
- * `Thrifty`: the thrifty optimization of EPaxos. An instance's owner (its command leader) sends to
- * only as many servers as it needs.
+ * `Thrifty`: a mixin layer with the thrifty optimization of EPaxos. An instance's owner (the server
+ * that proposes in it) sends to only as many servers as it needs.
  *
  * Pre-accept goes to the nearest servers that form a fast quorum with the owner, and accept to the
  * nearest that form a quorum. The others still learn the result. If a server does not answer in
@@ -24,12 +24,12 @@ const AVOIDED_FOR_MS = 10_000;
 interface SentRequest {
   readonly message: PeerMessage;
   /** The servers that were asked and have not answered. */
-  readonly missing: Set<Uid>;
+  readonly unanswered: Set<Uid>;
 }
 
 export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: TBase) {
   return class Thrifty extends Base {
-    /** This server's latest pre-accept or accept in each open instance. */
+    /** This server's latest pre-accept or accept in each uncommitted instance. */
     readonly #sentRequests = new Map<number, SentRequest>();
     /** The servers that did not answer in time, and when this one noticed. */
     readonly #silentSinceMs = new Map<Uid, number>();
@@ -40,11 +40,12 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
       super.receive(from, message);
       const silentSinceMs = this.#silentSinceMs.get(from) ?? Number.POSITIVE_INFINITY;
       if (this.#nowMs - silentSinceMs >= AVOIDED_FOR_MS) this.#silentSinceMs.delete(from);
-      request?.missing.delete(from);
-      const isOpen = request !== undefined && this.#sentRequests.get(instanceNumber) === request;
+      request?.unanswered.delete(from);
+      const isStillPending =
+        request !== undefined && this.#sentRequests.get(instanceNumber) === request;
       // No other answer will come, so waiting longer cannot complete a fast quorum.
-      if (isOpen && type === 'pre_accepted' && request.missing.size === 0) {
-        this.fallBackToSlowPath(instanceNumber); // takes the slow path
+      if (isStillPending && type === 'pre_accepted' && request.unanswered.size === 0) {
+        this.fallBackToSlowPath(instanceNumber);
       }
     }
 
@@ -57,13 +58,13 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
         this.#markSilent(instanceNumber);
         return super.sendToPeers(message);
       }
-      const recipients = this.#nearest(needed);
-      this.#sentRequests.set(instanceNumber, { message, missing: new Set(recipients) });
+      const recipients = this.#nearestPeers(needed);
+      this.#sentRequests.set(instanceNumber, { message, unanswered: new Set(recipients) });
       this.environment.messenger.send(recipients, message);
     }
 
     /** Returns `count` peers: responsive ones by round-trip time, then those that timed out. */
-    #nearest(count: number): readonly Uid[] {
+    #nearestPeers(count: number): readonly Uid[] {
       const distance = (uid: Uid) => this.roundTripMs.get(uid) ?? 0;
       const responsive = this.peers.filter((uid) => !this.#silentSinceMs.has(uid));
       const silent = this.peers.filter((uid) => this.#silentSinceMs.has(uid));
@@ -72,8 +73,8 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
     }
 
     #markSilent(instanceNumber: number): void {
-      const missing = this.#sentRequests.get(instanceNumber)?.missing ?? [];
-      for (const uid of missing) this.#silentSinceMs.set(uid, this.#nowMs);
+      const unanswered = this.#sentRequests.get(instanceNumber)?.unanswered ?? [];
+      for (const uid of unanswered) this.#silentSinceMs.set(uid, this.#nowMs);
     }
 
     get #nowMs(): number {
@@ -88,7 +89,6 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
 
     /** Uses the short timeout for accept, too: one silent server is enough to stall the round. */
     protected override retransmitTimeoutMsFor(request: PrepareOrAccept | PreAccept): number {
-      // `fastPathTimeoutMs` is the fast-path timeout, a few round trips.
       return request.type === 'accept'
         ? this.fastPathTimeoutMs
         : super.retransmitTimeoutMsFor(request);
@@ -97,17 +97,17 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
     /** Skips servers that got only a retransmission, whose round-trip time would look too long. */
     protected override updateRoundTripTime(from: Uid, instanceNumber: number): void {
       const request = this.#sentRequests.get(instanceNumber);
-      if (request === undefined || request.missing.has(from))
+      if (request === undefined || request.unanswered.has(from))
         super.updateRoundTripTime(from, instanceNumber);
     }
 
-    /** Forgets the request of an instance that has been committed. */
+    /** Discards the request of an instance that has been committed. */
     protected override onCommitted(instanceNumber: number, link: EpaxosLink): void {
       super.onCommitted(instanceNumber, link);
       this.#sentRequests.delete(instanceNumber);
     }
 
-    /** Forgets the request of an instance that a snapshot has replaced. */
+    /** Discards the request of an instance that a snapshot has replaced. */
     protected override discardInstance(instanceNumber: number): void {
       super.discardInstance(instanceNumber);
       this.#sentRequests.delete(instanceNumber);
@@ -117,7 +117,8 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
 
 /** Returns how many servers besides the owner this message must reach. */
 function countPeersNeeded({ type }: PeerMessage, servers: number): number {
-  if (type === 'pre_accept') return servers - fastQuorumSlack(servers) - 1;
+  const fastQuorumSize = servers - fastQuorumSlack(servers);
+  if (type === 'pre_accept') return fastQuorumSize - 1;
   if (type === 'accept') return quorumOf(servers) - 1;
   return servers - 1;
 }
