@@ -2,9 +2,6 @@
  * A pool of client sessions inside the server. Each HTTP request is executed by a session that acts
  * like `client.ts`, with the same request ids and the same redirection to the master. Messages to
  * the local replica bypass the network.
- *
- * A session reports a failure with a reason, `lastWord`. The outcome `not asked` means that the
- * request was never submitted, and `unknown` that it may have taken effect.
  */
 import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
@@ -13,12 +10,35 @@ import { ClientSession, type Outcome, type SessionRequest } from '../../client/s
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { ClientMessage, Reply } from '../../messages.ts';
 import { Alarm } from '../../shell/runtime/alarm.ts';
-import { MAX_CLIENT_TABLE_SIZE } from '../store/client-table.ts';
+import { MAX_CLIENT_TABLE_SIZE as DEDUPLICATION_TABLE_SIZE } from '../store/client-table.ts';
 
 /** The outcome of a read or write, with its request id if it was a write. */
 export type PoolResult = Outcome & { readonly requestId: RequestId | null };
 
+/** The wire names of a ping and of its reply. */
+const PING = 'reach';
+const PONG = 'reached';
+
 type ReplyHandler = (from: Uid, reply: Reply) => boolean;
+
+/** Returns a random client id: 16 hexadecimal digits. */
+function newClientId(): string {
+  return randomBytes(8).toString('hex');
+}
+
+/** Whether a request is a write, as opposed to a query or a status request. */
+function isWrite(request: SessionRequest): request is Extract<SessionRequest, { type: 'request' }> {
+  return request.type === 'request';
+}
+
+/** Creates the result of a write that the pool did not submit. `lastWord` is the reason. */
+function notSubmitted(
+  outcome: 'refused' | 'not asked',
+  reason: string,
+  requestId: RequestId | null,
+): PoolResult {
+  return { outcome, lastWord: reason, requestId };
+}
 
 interface PooledSession {
   readonly session: ClientSession;
@@ -31,10 +51,13 @@ interface PooledSession {
 
 export class ClientPool {
   readonly #getVoters: () => readonly Uid[];
-  readonly #pickServer: (mayMove: boolean) => Uid;
-  readonly #getOpenInstance: () => number | null;
+  readonly #pickServer: (mayFailOver: boolean) => Uid;
+  readonly #getCurrentInstance: () => number | null;
   readonly #send: (to: Uid, message: ClientMessage) => void;
-  /** Idle sessions, reused last in, first out, so that few of them fill the client table. */
+  /**
+   * Idle sessions. The most recent one is reused first, because each session that writes takes an
+   * entry in the store's deduplication table, which holds every client's latest request.
+   */
   readonly #idleSessions: PooledSession[] = [];
   readonly #sessions = new Set<PooledSession>();
   readonly #replyHandlers = new Map<RequestId, ReplyHandler>();
@@ -45,23 +68,24 @@ export class ClientPool {
    * Creates an empty pool.
    *
    * - `getVoters` returns the current voters, as the same array until they change.
-   * - `pickServer` returns the server to ask first: this one, or the master if `mayMove` is true.
-   * - `getOpenInstance` returns the instance to put into new request ids, or null if unknown.
+   * - `pickServer` returns the server to ask first: this one, or the master if `mayFailOver` is
+   *   true.
+   * - `getCurrentInstance` returns an instance that the log has reached, or null if unknown. It
+   *   goes into new request ids, and saves the session a round trip.
    * - `send` sends a message to this server or another one.
    */
   constructor(
     getVoters: () => readonly Uid[],
-    pickServer: (mayMove: boolean) => Uid,
-    getOpenInstance: () => number | null,
+    pickServer: (mayFailOver: boolean) => Uid,
+    getCurrentInstance: () => number | null,
     send: (to: Uid, message: ClientMessage) => void,
   ) {
     this.#getVoters = getVoters;
     this.#pickServer = pickServer;
-    this.#getOpenInstance = getOpenInstance;
+    this.#getCurrentInstance = getCurrentInstance;
     this.#send = send;
   }
 
-  /** The number of requests in flight. */
   get requestsInFlight(): number {
     return this.#sessions.size - this.#idleSessions.length;
   }
@@ -71,40 +95,32 @@ export class ClientPool {
     return this.#replyHandlers.get(reply.requestId)?.(from, reply) ?? false;
   }
 
-  /**
-   * Sends a request and retries until the timeout. Tries other servers only if `mayMove`. If the
-   * request fails, `lastWord` of the outcome gives the reason.
-   */
+  /** Sends a request and retries until the timeout. Tries other servers only if `mayFailOver`. */
   async sendRequest(
     request: SessionRequest,
     timeoutMs: number,
-    mayMove = true,
+    mayFailOver = true,
   ): Promise<PoolResult> {
-    if (request.type !== 'request') return this.#run(request, timeoutMs, mayMove);
+    if (!isWrite(request)) return this.#sendWithSession(request, timeoutMs, mayFailOver);
     const { requestId = null } = request;
     if (requestId !== null && this.#replyHandlers.has(requestId)) {
-      return {
-        outcome: 'refused',
-        lastWord: 'this server is already processing this request',
-        requestId,
-      };
+      return notSubmitted('refused', 'this server is already processing this request', requestId);
     }
     const deadlineMs = performance.now() + timeoutMs;
     await this.#acquireWriteSlot();
     const remainingMs = deadlineMs - performance.now();
     try {
-      if (remainingMs > 0) return await this.#run(request, remainingMs, mayMove);
-      const lastWord = 'too many writes are pending on this server';
-      return { outcome: 'not asked', lastWord, requestId };
+      if (remainingMs > 0) return await this.#sendWithSession(request, remainingMs, mayFailOver);
+      return notSubmitted('not asked', 'too many writes are pending on this server', requestId);
     } finally {
       this.#activeWrites -= 1;
       this.#queuedWrites.shift()?.();
     }
   }
 
-  /** Probes the voters. Resolves with those that answered, at a quorum or at the timeout. */
+  /** Pings the voters. Resolves with those that answered, at a quorum or at the timeout. */
   pingQuorum(timeoutMs: number): Promise<ReadonlySet<Uid>> {
-    const requestId = `${randomBytes(8).toString('hex')}-1-1`;
+    const requestId = `${newClientId()}-1-1`; // CLIENT-INSTANCE-COUNTER
     const responders = new Set<Uid>();
     const uids = this.#getVoters();
     return new Promise((resolve) => {
@@ -115,12 +131,12 @@ export class ClientPool {
       };
       const timeout = setTimeout(finish, timeoutMs);
       this.#replyHandlers.set(requestId, (from, { type }) => {
-        if (type !== 'reached' || !uids.includes(from)) return false;
+        if (type !== PONG || !uids.includes(from)) return false;
         responders.add(from);
         if (responders.size === quorumOf(uids.length)) finish();
         return true;
       });
-      for (const uid of uids) this.#send(uid, { type: 'reach', requestId });
+      for (const uid of uids) this.#send(uid, { type: PING, requestId });
     });
   }
 
@@ -130,14 +146,14 @@ export class ClientPool {
   }
 
   /**
-   * Limits concurrent writes. The client table is bounded, and could evict a client whose request
-   * is queued behind many others. With this limit it can hold all sessions, even if every server
-   * runs the maximum.
+   * Limits concurrent writes. The deduplication table is bounded, and could evict a client whose
+   * request is queued behind many others. So each voter gets an equal share of the table, and one
+   * more share is left for all other clients.
    */
   async #acquireWriteSlot(): Promise<void> {
     const maxWrites = Math.max(
       1,
-      Math.floor(MAX_CLIENT_TABLE_SIZE / (this.#getVoters().length + 1)),
+      Math.floor(DEDUPLICATION_TABLE_SIZE / (this.#getVoters().length + 1)),
     );
     if (this.#activeWrites >= maxWrites) {
       await new Promise<void>((resolve) => this.#queuedWrites.push(resolve));
@@ -145,20 +161,24 @@ export class ClientPool {
     this.#activeWrites += 1;
   }
 
-  #run(request: SessionRequest, timeoutMs: number, mayMove: boolean): Promise<PoolResult> {
+  #sendWithSession(
+    request: SessionRequest,
+    timeoutMs: number,
+    mayFailOver: boolean,
+  ): Promise<PoolResult> {
     const pooled = this.#takeSession(this.#getVoters());
     pooled.requestId = null;
     return new Promise((resolve) => {
-      const server = this.#pickServer(mayMove);
-      // `mayMove` allows retries at other servers. `reached` is the open instance, if known.
-      const options = { server, timeoutMs, mayMove, reached: this.#getOpenInstance() };
-      // `inquire` sends the request, and retries until it has an outcome.
+      const server = this.#pickServer(mayFailOver);
+      const currentInstance = this.#getCurrentInstance();
+      const options = { server, timeoutMs, mayMove: mayFailOver, reached: currentInstance };
+      // Sends the request, and retries until it has an outcome.
       pooled.session.inquire(request, options, (outcome) => {
         for (const id of pooled.pendingIds) this.#replyHandlers.delete(id);
         pooled.pendingIds.clear();
         // Do not reuse a session whose write has an unknown outcome: its next request would replace
-        // this one in the client table, and the HTTP client may still retry by its id.
-        const isReusable = outcome.outcome !== 'unknown' || request.type !== 'request';
+        // this one in the deduplication table, and the HTTP client may still retry by its id.
+        const isReusable = outcome.outcome !== 'unknown' || !isWrite(request);
         if (isReusable) this.#idleSessions.push(pooled);
         else this.#sessions.delete(pooled);
         resolve({ ...outcome, requestId: pooled.requestId });
@@ -180,7 +200,7 @@ export class ClientPool {
   }
 
   #createSession(uids: readonly Uid[]): PooledSession {
-    const session = new ClientSession(randomBytes(8).toString('hex'), uids, {
+    const session = new ClientSession(newClientId(), uids, {
       after: (delayMs, callback) => new Alarm(delayMs, callback),
       send: (to, message) => {
         if (message.type === 'propose') return; // has no request id; sessions never send it

@@ -2,7 +2,7 @@
  * Limits the connections of an HTTP server, so that clients cannot use up the file descriptors of
  * the process. A server that cannot open its journal has to stop.
  *
- * Node's own `maxConnections` closes an excess connection without an answer. This answers 503.
+ * Node's own `maxConnections` closes an excess connection without an answer. This class sends 503.
  */
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
@@ -74,8 +74,7 @@ export class ConnectionLimit {
       clearTimeout(timeout);
       this.#lingering.delete(socket);
     });
-    // `more` adds fields to the JSON body.
-    const errorOptions = { headers: { 'retry-after': '1' }, more: { outcome: 'no effect' } };
+    const errorOptions = { headers: { 'retry-after': '1' }, extraFields: { outcome: 'no effect' } };
     socket.end(new HttpError(503, reason, errorOptions).rawResponse);
     socket.resume(); // discards the request
 

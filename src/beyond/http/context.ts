@@ -1,7 +1,7 @@
 /** The request context and the response type of HTTP routes. */
 import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
 import type { RequestId } from '../../chain.ts';
-import type { Watch } from '../store/watch.ts';
+import type { Watch as WatchableReplica } from '../store/watch.ts';
 import type { ClientPool } from './client-pool.ts';
 
 /** The HTTP server's counters, for `/metrics`. */
@@ -9,42 +9,43 @@ export interface HttpCounters {
   /** The number of responses, keyed by their Prometheus labels: method, route and status. */
   readonly answered: ReadonlyMap<string, number>;
   readonly connections: number;
+  /** The number of open `/watch` streams. */
   readonly watchers: number;
   /** The number of malformed, unauthorized or failed requests, and of refused connections. */
   readonly rejected: number;
 }
 
-/**
- * The members of a replica that the routes use. `firstKept` is the oldest instance in its log, and
- * `watchableFrom` the oldest whose changes can be watched.
- */
+/** The properties and methods of a replica that the routes use. */
 export type ServedReplica = Pick<
-  Watch,
+  WatchableReplica,
   | 'uid'
   | 'uids'
   | 'cluster'
   | 'hasLeases'
   | 'master'
   | 'instanceNumber'
-  | 'firstKept'
+  | 'firstKept' // the oldest instance that is kept in the log
   | 'linksFrom'
-  | 'watchableFrom'
+  | 'watchableFrom' // the oldest instance whose changes can be watched
   | 'changesFrom'
   | 'linkIdAt'
   | 'watch'
   | 'receiveFromClient'
 > & {
-  /** False in leaderless mode, where commands that do not conflict are not ordered. */
+  /** Whether all commands have one total order. False in leaderless mode (EPaxos). */
   readonly hasOneOrder?: boolean;
-  /** Returns what a request did, in leaderless mode (no log); undefined if no longer known. */
+  /** Only in leaderless mode, which has no log: returns what a request did, if still known. */
   effectOf?(requestId: RequestId): RequestEffect | undefined;
-  /** In leaderless mode, the first version at which a new request can take effect. */
+  /**
+   * Only in leaderless mode: the version that the store has reached. A version is a counter that
+   * all servers agree on, and takes the place of a log position.
+   */
   readonly reached?: number;
 };
 
 /** What a request did, as recorded in leaderless mode. */
 export interface RequestEffect {
-  /** The hash of the command, computed with `mixText`. */
+  /** The FNV-1a hash of the command's text. */
   readonly command: number;
   /** Whether the command created a key. */
   readonly isNew: boolean;
@@ -56,7 +57,7 @@ export interface RequestContext {
   readonly clients: ClientPool;
   /** The counters for `/metrics`. */
   readonly counts: HttpCounters;
-  /** How long to wait for the cluster before responding with 503. */
+  /** The request timeout: how long to wait for the cluster before responding with 503. */
   readonly patienceMs: number;
   /** The interval between heartbeats on a watch stream. */
   readonly heartbeatMs: number;

@@ -3,7 +3,7 @@
  *
  * A browser lets a page read a response only if the response names the page's origin. Before all
  * but the simplest requests, it sends an OPTIONS request to ask for permission (a "preflight", in
- * the Fetch standard). A preflight never carries a token.
+ * the Fetch standard). A preflight never carries the bearer token.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 

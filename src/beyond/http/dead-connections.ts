@@ -1,5 +1,6 @@
 /**
- * Detects dead (half-open) TCP connections of watchers, such as a phone that has left its Wi-Fi.
+ * Detects dead (half-open) TCP connections of *watchers*, the clients with an open `/watch` stream.
+ * A connection dies like this when, for example, a phone leaves its Wi-Fi.
  *
  * The server only writes to a watcher, and writes to a dead connection appear to succeed. The
  * kernel retransmits them for up to half an hour before it reports an error. On Linux,
@@ -27,11 +28,22 @@ function readOrEmpty(file: string): string {
 }
 
 /**
- * A row of the table. Captures the local port, the remote address and port, the number of
- * retransmissions, and the number of unanswered window probes.
+ * A row of the table. Its columns are the index, the local and the remote address, the state, the
+ * queue sizes, the timer, the retransmissions, the user id, and the unanswered window probes:
+ *
+ *     0: 0100007F:1F41 0100007F:D2A4 01 00000000:00000000 00:00000000 00000003  1000  0 …
  */
-const ROW_PATTERN =
-  /^ *\d+: [0-9A-F]+:([0-9A-F]{4}) ([0-9A-F]+):([0-9A-F]{4}) .. \S+ \S+ ([0-9A-F]+) +\d+ +(\d+) /gm;
+const ROW_PATTERN = new RegExp(
+  String.raw`^ *\d+: [0-9A-F]+:(?<localPort>[0-9A-F]{4}) ` +
+    String.raw`(?<remoteHost>[0-9A-F]+):(?<remotePort>[0-9A-F]{4}) .. \S+ \S+ ` +
+    String.raw`(?<retransmissions>[0-9A-F]+) +\d+ +(?<probes>\d+) `,
+  'gm',
+);
+
+/** The named groups of `ROW_PATTERN`. All but `probes` are hexadecimal. */
+type Row = Readonly<
+  Record<'localPort' | 'remoteHost' | 'remotePort' | 'retransmissions' | 'probes', string>
+>;
 
 export class DeadConnectionDetector {
   readonly #readTable: TcpTableReader;
@@ -44,8 +56,9 @@ export class DeadConnectionDetector {
 
   /** Returns the sockets whose peer was unresponsive at every call for at least `timeoutMs`. */
   findDead(sockets: readonly Socket[], nowMs: number, timeoutMs: number): readonly Socket[] {
-    const rows = sockets.length === 0 ? [] : [...this.#readTable().matchAll(ROW_PATTERN)];
-    const isSilent = ([, , , , retransmissions, probes]: RegExpExecArray) =>
+    const matches = sockets.length === 0 ? [] : [...this.#readTable().matchAll(ROW_PATTERN)];
+    const rows = matches.map(({ groups }) => groups as Row);
+    const isSilent = ({ retransmissions, probes }: Row) =>
       Number(`0x${retransmissions}`) > 0 || Number(probes) > 0;
     const silentIds = rows.filter(isSilent).map(connectionIdOfRow);
     const entries = silentIds.map((id) => [id, this.#silentSinceMs.get(id) ?? nowMs] as const);
@@ -62,14 +75,9 @@ function connectionIdOfSocket({ localPort, remoteAddress = '', remotePort }: Soc
   return `${localPort} ${remoteAddress.replace(/%.*/, '')} ${remotePort}`;
 }
 
-function connectionIdOfRow([
-  ,
-  localPort = '',
-  address = '',
-  remotePort = '',
-]: RegExpExecArray): string {
+function connectionIdOfRow({ localPort, remoteHost, remotePort }: Row): string {
   const parsePort = (digits: string) => Number.parseInt(digits, 16);
-  return `${parsePort(localPort)} ${parseHost(address)} ${parsePort(remotePort)}`;
+  return `${parsePort(localPort)} ${parseHost(remoteHost)} ${parsePort(remotePort)}`;
 }
 
 /** Decodes an address from the table: hexadecimal 32-bit words in host byte order. */

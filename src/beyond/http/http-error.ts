@@ -1,12 +1,16 @@
 /** HTTP error responses, as `application/problem+json` (RFC 9457). */
 import { STATUS_CODES } from 'node:http';
-import { printable } from '../../trace/printable.ts';
+import { printable as escapeControlCharacters } from '../../trace/printable.ts';
 
 export interface HttpErrorOptions {
   readonly headers?: Readonly<Record<string, string>>;
   /** Extra fields of the JSON body, for programs. */
-  readonly more?: Readonly<Record<string, unknown>>;
+  readonly extraFields?: Readonly<Record<string, unknown>>;
   /** Whether to close the connection, because the data that follows is unwanted or unreliable. */
+  readonly closesConnection?: boolean;
+  /** @deprecated Use `extraFields`. */
+  readonly more?: Readonly<Record<string, unknown>>;
+  /** @deprecated Use `closesConnection`. */
   readonly closes?: boolean;
 }
 
@@ -28,15 +32,15 @@ export class HttpError extends Error {
 
   constructor(status: number, detail: string, options: HttpErrorOptions = {}) {
     super(detail);
-    const { headers = {}, more = {}, closes = false } = options;
+    const { headers = {}, extraFields = options.more ?? {} } = options;
     this.status = status;
     this.headers = {
       'content-type': 'application/problem+json',
-      ...requestIdHeader(more),
+      ...requestIdHeader(extraFields),
       ...headers,
     };
-    this.closesConnection = closes;
-    this.#extraFields = more;
+    this.closesConnection = options.closesConnection ?? options.closes ?? false;
+    this.#extraFields = extraFields;
   }
 
   get title(): string {
@@ -56,10 +60,15 @@ export class HttpError extends Error {
     return `HTTP/1.1 ${status} ${title}\r\n${lines.join('')}\r\n${body}`;
   }
 
-  /** The JSON body. Terminal control characters in the message are escaped. */
+  /** The JSON body of the response. */
   get body(): string {
     const { title, status, message } = this;
-    const fields = { title, status, detail: printable(message), ...this.#extraFields };
+    const fields = {
+      title,
+      status,
+      detail: escapeControlCharacters(message),
+      ...this.#extraFields,
+    };
     return `${JSON.stringify(fields)}\n`;
   }
 }

@@ -10,42 +10,42 @@ const REJECTED_HELP =
   'Malformed requests, responses with status 401, 403, 421 or 500, connections refused at the ' +
   'limit, and listener errors.';
 
-/** Returns the body of `/metrics`. The help text in `gauges` explains each input field. */
+/** Returns the body of `/metrics`. The metric names are stable, because dashboards use them. */
 export function formatMetrics(
   { firstKept, watchableFrom }: ServedReplica,
-  {
-    instanceNumber,
-    master,
-    leaseLeftMs,
-    reign: masterTerm,
-    waiting,
-    uptimeMs,
-    hasLeases,
-    log,
-  }: StatusReply,
+  status: StatusReply,
   { answered: responseCounts, connections, watchers, rejected }: HttpCounters,
   requestsInFlight: number,
 ): string {
+  const { instanceNumber, master, leaseLeftMs, uptimeMs, hasLeases } = status;
+  const { reign: masterTerm, waiting: queuedRequests, log: storeStatus } = status;
+  const termDurationMs = masterTerm?.forMs ?? 0;
+  const termStartInstance = masterTerm?.since ?? 0;
+  const { usedBytes = 0, allowedBytes = 0 } = storeStatus ?? {};
   const isMaster = hasLeases && leaseLeftMs > 0 ? 1 : 0;
   const gauges: readonly (readonly [name: string, help: string, value: number])[] = [
-    ['paxos_open_instance', 'The open instance; all before it are chosen.', instanceNumber],
-    ['paxos_first_kept_link', 'The instance of the oldest link that is kept.', firstKept],
+    [
+      'paxos_open_instance',
+      'The first undecided instance; all before it are chosen.',
+      instanceNumber,
+    ],
+    ['paxos_first_kept_link', 'The oldest instance that is kept in the log.', firstKept],
     ['paxos_watchable_from', 'The first instance whose changes can be watched.', watchableFrom],
     ['paxos_is_master', '1 if this server is master.', isMaster],
     ['paxos_knows_master', '1 if this server knows of a master.', master === null ? 0 : 1],
     [
       'paxos_master_seconds',
       'Seconds for which this server has known the same master.',
-      (masterTerm?.forMs ?? 0) / 1_000,
+      termDurationMs / 1_000,
     ],
     [
       'paxos_master_since_instance',
       'The instance in which the current master took over, or 0 if unknown.',
-      masterTerm?.since ?? 0,
+      termStartInstance,
     ],
-    ['paxos_waiting', 'Values and reads that wait for an instance.', waiting],
-    ['paxos_store_used_bytes', 'Estimated memory of the keys and values.', log?.usedBytes ?? 0],
-    ['paxos_store_allowed_bytes', 'The usage at which the store is full.', log?.allowedBytes ?? 0],
+    ['paxos_waiting', 'Values and reads that wait for an instance.', queuedRequests],
+    ['paxos_store_used_bytes', 'Estimated memory of the keys and values.', usedBytes],
+    ['paxos_store_allowed_bytes', 'The usage at which the store is full.', allowedBytes],
     ['paxos_uptime_seconds', 'Seconds since this server started.', uptimeMs / 1_000],
     ['paxos_http_connections', 'Open connections.', connections],
     ['paxos_http_watchers', 'Open watch streams.', watchers],

@@ -6,8 +6,7 @@
  * Requests must take effect in order, so those of one connection are handled one at a time. If a
  * response closes the connection, the requests queued behind it are dropped.
  *
- * A *watcher* is a client with an open `/watch` stream. A *turn* is one run of an event handler of
- * the replica: see `shell/runtime/turns.ts`.
+ * A *watcher* is a client with an open `/watch` stream.
  */
 import { once } from 'node:events';
 import {
@@ -53,6 +52,7 @@ export interface HttpOptions {
   readonly origins?: readonly string[];
 }
 
+/** The size limits and timeouts. Programs written for version 1.2 pass these field names. */
 export interface HttpLimits {
   readonly bodyBytes: number;
   /** The size limit for the headers, including the request line. */
@@ -66,12 +66,12 @@ export interface HttpLimits {
   readonly headersMs: number;
   /** The timeout for receiving the whole request. */
   readonly requestMs: number;
-  /** How often those two timeouts are checked. */
+  /** The interval at which those two timeouts are checked. */
   readonly lookEveryMs: number;
   /** The time after which a connection without traffic is closed. */
   readonly idleMs: number;
   readonly keepAliveMs: number;
-  /** How long to wait for the cluster before responding with 503. */
+  /** The cluster timeout: how long to wait for the cluster before responding with 503. */
   readonly patienceMs: number;
   /** The interval between heartbeats on a watch stream. */
   readonly heartbeatMs: number;
@@ -147,7 +147,7 @@ interface Connection {
 export class HttpServer {
   readonly #options: HttpOptions;
   readonly #limits: HttpLimits;
-  readonly #turns: Turns;
+  readonly #eventRunner: Turns;
   readonly #network: ClientNetwork;
   readonly #clients: ClientPool;
   readonly #http: NodeServer;
@@ -160,29 +160,30 @@ export class HttpServer {
   #rejectedCount = 0;
   #ignoredRequests = 0;
   #replica: ServedReplica | null = null;
-  #seq = 0;
+  #messageCount = 0;
 
   private constructor(
     options: HttpOptions,
-    { uid, cluster, turns }: HttpHost,
+    { uid, cluster, turns: eventRunner }: HttpHost,
     network: ClientNetwork,
     limits: HttpLimits,
     tcpTable: TcpTableReader | undefined,
   ) {
     this.#options = options;
     this.#limits = limits;
-    this.#turns = turns;
+    this.#eventRunner = eventRunner;
     this.#network = network;
-    // `mayMove` says that the request may go to another server, such as the master.
-    const pickServer = (mayMove: boolean) => (mayMove ? (this.#replica?.master ?? uid) : uid);
+    const pickServer = (mayFailOver: boolean) =>
+      mayFailOver ? (this.#replica?.master ?? uid) : uid;
     const configuredUids = [...cluster.keys()];
     const getVoters = () => this.#replica?.uids ?? configuredUids;
-    const getOpenInstance = () => {
+    // Returns the position for new request ids: the version that a leaderless replica has reached,
+    // or the master's current instance. Any other server may lag behind, so it returns null.
+    const getCurrentInstance = () => {
       const replica = this.#replica;
-      // Only a leaderless replica has `reached`, its equivalent of the open instance.
       return replica?.reached ?? (replica?.master === uid ? replica.instanceNumber : null);
     };
-    this.#clients = new ClientPool(getVoters, pickServer, getOpenInstance, (to, message) => {
+    this.#clients = new ClientPool(getVoters, pickServer, getCurrentInstance, (to, message) => {
       if (to === uid) this.#sendToReplica(message);
       else network.send(to, message);
     });
@@ -226,10 +227,11 @@ export class HttpServer {
   wrapMessenger(messenger: Messenger): Messenger {
     return {
       send: (to, message) => messenger.send(to, message),
-      // Forward the optional queries: whether a link fits into a datagram, which peers run an older
-      // release, and which peers have not been heard from.
+      // Whether a log entry fits into a datagram.
       canCarry: (link) => messenger.canCarry?.(link) ?? true,
+      // The peers that run an older release.
       olderThan: (release) => messenger.olderThan?.(release) ?? [],
+      // The peers that have not been heard from.
       unheard: () => messenger.unheard?.() ?? [],
       reply: (to, message) => {
         if (to === HTTP_CLIENT) this.#deliverReply(message);
@@ -265,21 +267,28 @@ export class HttpServer {
   }
 
   #createServer(): NodeServer {
-    const { headerBytes, headersMs, requestMs, keepAliveMs, lookEveryMs } = this.#limits;
+    const { headerBytes, headersMs, requestMs, keepAliveMs } = this.#limits;
+    const { lookEveryMs: timeoutCheckIntervalMs } = this.#limits;
     const server = createServer({
       maxHeaderSize: headerBytes,
       headersTimeout: headersMs,
       requestTimeout: requestMs,
       keepAliveTimeout: keepAliveMs,
-      connectionsCheckingInterval: lookEveryMs,
-      requireHostHeader: false, // `checkHost` gives a better error message
+      connectionsCheckingInterval: timeoutCheckIntervalMs,
+      requireHostHeader: false, // `authenticateRequest` gives a better error message
       insecureHTTPParser: false,
     });
     server.maxHeadersCount = 0; // no limit: Node would silently drop extra headers
     server.timeout = this.#limits.idleMs;
-    server.on('request', (request, response) => this.#enqueue(request, response, false));
-    server.on('checkExpectation', (request, response) => this.#enqueue(request, response, false));
-    server.on('checkContinue', (request, response) => this.#enqueue(request, response, true));
+    server.on('request', (request, response) =>
+      this.#enqueue(request, response, /* wantsContinue */ false),
+    );
+    server.on('checkExpectation', (request, response) =>
+      this.#enqueue(request, response, /* wantsContinue */ false),
+    );
+    server.on('checkContinue', (request, response) =>
+      this.#enqueue(request, response, /* wantsContinue */ true),
+    );
     server.on('clientError', (error, socket) => this.#handleParseError(error, socket as Socket));
     server.on('connect', (_request, socket) => this.#refuseTunnel(socket as Socket));
     return server;
@@ -299,17 +308,27 @@ export class HttpServer {
   // In-process messages between the client sessions and the replica.
 
   #sendToReplica(message: ClientMessage): void {
-    this.#seq += 1;
-    this.#turns.run(() => {
-      this.#turns.trace({ event: 'receive', from: null, seq: this.#seq, message });
+    this.#messageCount += 1;
+    this.#eventRunner.run(() => {
+      this.#eventRunner.trace({
+        event: 'receive',
+        from: null,
+        seq: this.#messageCount,
+        message,
+      });
       this.#replica?.receiveFromClient(HTTP_CLIENT, message);
     });
   }
 
-  /** Delivers a reply to its session, after the replica's current turn has ended. */
+  /** Delivers a reply to its session, after the replica's current event handler has returned. */
   #deliverReply(message: Reply): void {
-    this.#seq += 1;
-    this.#turns.trace({ event: 'reply', to: HTTP_CLIENT, seq: this.#seq, message });
+    this.#messageCount += 1;
+    this.#eventRunner.trace({
+      event: 'reply',
+      to: HTTP_CLIENT,
+      seq: this.#messageCount,
+      message,
+    });
     const { uid } = this.#replica as ServedReplica;
     queueMicrotask(() => this.#clients.receive(uid, message));
   }
@@ -367,13 +386,15 @@ export class HttpServer {
     body: RequestBody,
     isQueueFull: boolean,
   ): Promise<void> {
-    const label = { route: 'none' };
+    const metricLabels = { route: 'none' };
     let result: HttpResponse | HttpError;
     try {
       if (isQueueFull) {
-        throw new HttpError(503, 'too many pending requests on this connection', { closes: true });
+        throw new HttpError(503, 'too many pending requests on this connection', {
+          closesConnection: true,
+        });
       }
-      result = await this.#dispatch(request, body, label);
+      result = await this.#dispatch(request, body, metricLabels);
     } catch (error) {
       const httpError =
         error instanceof HttpError
@@ -385,21 +406,22 @@ export class HttpServer {
       }
     }
     // Node discards the data that it has read after a request with `Upgrade`.
-    const isLast = body.isUnread || request.headers.upgrade !== undefined;
-    const closes = isLast || (result instanceof HttpError && result.closesConnection);
-    if (closes) {
+    const isLastRequest = body.isUnread || request.headers.upgrade !== undefined;
+    const closesConnection =
+      isLastRequest || (result instanceof HttpError && result.closesConnection);
+    if (closesConnection) {
       connection.isClosing = true;
       connection.isClosed = true;
     }
-    this.#countResponse(request.method ?? '', label.route, result.status);
-    await this.#send(response, result, closes);
+    this.#countResponse(request.method ?? '', metricLabels.route, result.status);
+    await this.#send(response, result, closesConnection);
   }
 
-  /** Checks a request and runs its route. Sets `label.route`, for the metrics. */
+  /** Checks a request and runs its route. Sets `metricLabels.route`, for the metrics. */
   async #dispatch(
     request: IncomingMessage,
     body: RequestBody,
-    label: { route: string },
+    metricLabels: { route: string },
   ): Promise<HttpResponse> {
     const { method = '', headers } = request;
     const { token, origins = [] } = this.#options;
@@ -410,7 +432,7 @@ export class HttpServer {
       return { status: 204, headers: { allow: formatAllowHeader(target) }, body: '' };
     }
     const route = findRoute(method, target);
-    label.route = route.path;
+    metricLabels.route = route.path;
     checkRequest(request, target, route);
     return route.handler(this.#createContext(request, target, body));
   }
@@ -422,7 +444,7 @@ export class HttpServer {
   ): RequestContext {
     const replica = this.#replica;
     if (replica === null) throw unavailableError('this server has not started yet');
-    const { patienceMs, heartbeatMs } = this.#limits;
+    const { patienceMs: clusterTimeoutMs, heartbeatMs } = this.#limits;
     const counts = {
       answered: this.#responseCounts,
       connections: this.#connections.count,
@@ -433,9 +455,9 @@ export class HttpServer {
       replica,
       clients: this.#clients,
       counts,
-      patienceMs,
+      patienceMs: clusterTimeoutMs,
       heartbeatMs,
-      key: path[1] ?? '',
+      key: path[1] ?? '', // from `/kv/{key}` or `/locks/{name}`
       query,
       headers,
       body: () => body.read(),
@@ -446,7 +468,7 @@ export class HttpServer {
   async #send(
     response: ServerResponse,
     result: HttpResponse | HttpError,
-    closes: boolean,
+    closesConnection: boolean,
   ): Promise<void> {
     const { status, headers, body } = result;
     const stream = result instanceof HttpError ? undefined : result.stream;
@@ -456,7 +478,7 @@ export class HttpServer {
       return this.#send(
         response,
         unavailableError(`too many watchers: ${this.#watchers.size} are already connected`),
-        closes,
+        closesConnection,
       );
     }
     if (response.destroyed) return; // the client has disconnected
@@ -470,7 +492,7 @@ export class HttpServer {
       ...corsHeaders(request.headers, this.#options.origins ?? [], headers['allow']),
     };
     if (hasLength) allHeaders['content-length'] = `${Buffer.byteLength(body)}`;
-    if (closes) allHeaders['connection'] = 'close';
+    if (closesConnection) allHeaders['connection'] = 'close';
     response.writeHead(status, allHeaders);
     if (stream === undefined || request.method === 'HEAD') {
       response.end(body);
@@ -496,7 +518,7 @@ export class HttpServer {
   #handleParseError(error: Error, socket: Socket): void {
     if (errorCodeOf(error) === 'ECONNRESET' || !socket.writable) return void socket.destroy();
     const [status, why] = describeParseError(error);
-    const httpError = new HttpError(status, why, { closes: true });
+    const httpError = new HttpError(status, why, { closesConnection: true });
     this.#reportRejection(
       formatPeerAddress(socket),
       `${why} (${errorCodeOf(error) ?? describeError(error)})`,
@@ -514,7 +536,7 @@ export class HttpServer {
     socket.setTimeout(this.#limits.idleMs, () => socket.destroy());
     const connection = this.#connectionOf(socket);
     connection.isClosing = true;
-    const errorOptions = { closes: true, headers: { allow: METHODS.join(', ') } };
+    const errorOptions = { closesConnection: true, headers: { allow: METHODS.join(', ') } };
     this.#closeWithError(
       new HttpError(405, 'CONNECT is not supported', errorOptions),
       socket,
@@ -532,8 +554,8 @@ export class HttpServer {
 
   #reportRejection(from: string, why: string): void {
     this.#rejectedCount += 1;
-    this.#turns.run(() =>
-      this.#turns.traceThrottled({ event: 'reject', from, why: `HTTP: ${why}` }),
+    this.#eventRunner.run(() =>
+      this.#eventRunner.traceThrottled({ event: 'reject', from, why: `HTTP: ${why}` }),
     );
   }
 
@@ -543,6 +565,7 @@ export class HttpServer {
   }
 }
 
+/** Only a store whose changes can be watched has `changesFrom`, and it has all other members. */
 function isServable(replica: ReplicatedValue): replica is ReplicatedValue & ServedReplica {
   return 'changesFrom' in replica;
 }

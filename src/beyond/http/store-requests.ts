@@ -1,13 +1,10 @@
-/**
- * Helpers with which routes read and write the store, and turn failures into HTTP errors. The
- * `more` option of an error adds fields to its JSON body.
- */
+/** Helpers with which routes read and write the store, and turn failures into HTTP errors. */
 
 import type { SessionRequest } from '../../client/session.ts';
 import { FNV_OFFSET, mixText } from '../../wire/digest.ts';
 import { encodedBytes, MAX_VALUE_BYTES } from '../../wire/fields.ts';
 import { unbatchLink } from '../store/links.ts';
-import type { FoundReply } from '../store/messages.ts';
+import type { FoundReply as QueryReply } from '../store/messages.ts';
 import type { PoolResult } from './client-pool.ts';
 import type { HttpResponse, RequestContext, ServedReplica } from './context.ts';
 import { HttpError, requestIdHeader } from './http-error.ts';
@@ -16,12 +13,17 @@ import { HttpError, requestIdHeader } from './http-error.ts';
 const APPLY_TIMEOUT_MS = 1_000;
 /** A request id: the client's name in hexadecimal, an instance number and a counter. */
 const REQUEST_ID_PATTERN = /^[0-9a-f]{16}-[1-9][0-9]{0,13}-[1-9][0-9]{0,13}$/;
+/** The outcome of a request that was never sent to a server. */
+const NOT_SUBMITTED = 'not asked';
 
 /** A command that was chosen and applied, with its answer. */
 export interface AppliedCommand {
-  /** The instance that chose the command; in leaderless mode, its version. */
+  /**
+   * The command's log position. Leaderless mode has no log, so there this is the version that the
+   * command gave to its keys.
+   */
   readonly instanceNumber: number;
-  /** The instance number to report to clients; null in leaderless mode. */
+  /** The `instance` field of the HTTP response: `instanceNumber`, or null in leaderless mode. */
   readonly instance: number | null;
   readonly answer: string;
   readonly requestId: string;
@@ -32,7 +34,7 @@ export interface AppliedCommand {
  */
 export async function submitCommand(
   context: RequestContext,
-  value: string,
+  command: string,
 ): Promise<AppliedCommand> {
   const { clients, patienceMs: timeoutMs, headers } = context;
   const { 'request-id': id } = headers;
@@ -40,19 +42,21 @@ export async function submitCommand(
     const example = '9f86d081884c7d65-40-7 (16 hexadecimal digits, an instance, a counter)';
     throw new HttpError(400, `Request-Id must be like ${example}`);
   }
-  const bytes = encodedBytes(value);
+  const bytes = encodedBytes(command);
   if (bytes > MAX_VALUE_BYTES) {
     const message = `the encoded command has ${bytes} bytes, and the limit is ${MAX_VALUE_BYTES}`;
     throw new HttpError(413, message);
   }
   const request: SessionRequest =
-    id === undefined ? { type: 'request', value } : { type: 'request', value, requestId: `${id}` };
+    id === undefined
+      ? { type: 'request', value: command }
+      : { type: 'request', value: command, requestId: `${id}` };
   const result = await clients.sendRequest(request, timeoutMs);
   if (result.outcome === 'answered' && result.reply.type === 'answered') {
     const { instanceNumber, answer, requestId, isVersion = false } = result.reply;
     const instance = isVersion ? null : instanceNumber;
     const applied = { instanceNumber, instance, answer, requestId };
-    if (id !== undefined) await checkSameCommand(context.replica, applied, value);
+    if (id !== undefined) await checkSameCommand(context.replica, applied, command);
     return applied;
   }
   throw toHttpError(result, timeoutMs);
@@ -65,13 +69,27 @@ export async function submitCommand(
 async function checkSameCommand(
   replica: ServedReplica,
   applied: AppliedCommand,
-  value: string,
+  command: string,
 ): Promise<void> {
   const { requestId } = applied;
-  const command = await findCommandHash(replica, applied);
-  if (command === undefined || command === mixText(FNV_OFFSET, value)) return;
+  const executedHash = await findCommandHash(replica, applied);
+  if (executedHash === undefined || executedHash === hashCommand(command)) return;
   const message = `Request-Id ${requestId} was used for a different request: use a new one`;
-  throw new HttpError(409, message, { more: { requestId } });
+  throw new HttpError(409, message, { extraFields: { requestId } });
+}
+
+/** Returns the FNV-1a hash of a command's text. */
+function hashCommand(command: string): number {
+  return mixText(FNV_OFFSET, command);
+}
+
+/** Returns whether this server knows that the request was executed in this instance. */
+export async function wasExecutedIn(
+  replica: ServedReplica,
+  requestId: string,
+  instanceNumber: number,
+): Promise<boolean> {
+  return (await findCommandHash(replica, { instanceNumber, requestId })) !== undefined;
 }
 
 /** Returns the hash of the command that a request executed; undefined if it is not known here. */
@@ -81,12 +99,15 @@ export async function findCommandHash(
 ): Promise<number | undefined> {
   const { instanceNumber, requestId } = applied;
   // A leaderless replica has no log. It records the effect of each recent request instead.
-  if (replica.effectOf !== undefined) return replica.effectOf(requestId)?.command;
+  if (replica.effectOf !== undefined) {
+    const { command: commandHash } = replica.effectOf(requestId) ?? {};
+    return commandHash;
+  }
   await waitUntilApplied(replica, instanceNumber);
-  const [link] = replica.linksFrom(instanceNumber, 1) ?? [];
-  const commands = link === undefined ? [] : unbatchLink(link);
-  const match = commands.find((command) => 'request' in command && command.request === requestId);
-  return match !== undefined && 'update' in match ? mixText(FNV_OFFSET, match.update) : undefined;
+  const [logEntry] = replica.linksFrom(instanceNumber, 1) ?? [];
+  const batch = logEntry === undefined ? [] : unbatchLink(logEntry);
+  const link = batch.find((entry) => 'request' in entry && entry.request === requestId);
+  return link !== undefined && 'update' in link ? hashCommand(link.update) : undefined;
 }
 
 /** Returns whether a command created the key; false if this server no longer knows. */
@@ -124,9 +145,11 @@ function toHttpError(result: PoolResult, timeoutMs: number): HttpError {
   const { requestId } = result;
   const reason = failureReasonOf(result);
   if (result.outcome === 'refused') {
-    return new HttpError(result.isFull === true ? 507 : 409, reason, { more: { requestId } });
+    return new HttpError(result.isFull === true ? 507 : 409, reason, {
+      extraFields: { requestId },
+    });
   }
-  if (result.outcome === 'not asked') {
+  if (result.outcome === NOT_SUBMITTED) {
     return unavailableError(`${reason}: the request was not submitted`, { outcome: 'no effect' });
   }
   const advice = 'retry with the same Request-Id to find out';
@@ -134,16 +157,18 @@ function toHttpError(result: PoolResult, timeoutMs: number): HttpError {
   return unavailableError(message, { outcome: 'unknown', requestId });
 }
 
-/** Returns why a request failed. A session reports that in `lastWord`. */
+/** Returns why a request failed. */
 function failureReasonOf(result: PoolResult): string {
-  return 'lastWord' in result ? result.lastWord : 'a server sent an unexpected type of reply';
+  if (result.outcome === 'answered') return 'a server sent an unexpected type of reply';
+  const { lastWord: reason } = result;
+  return reason;
 }
 
 /**
  * Runs a query, which is linearizable unless the request has `?local`. It uses the master's lease
- * or a quorum read, so it adds no link to the chain. Throws a `HttpError` if it gets no answer.
+ * or a quorum read, so it adds no entry to the log. Throws a `HttpError` if it gets no answer.
  */
-export async function runQuery(context: RequestContext, queryText: string): Promise<FoundReply> {
+export async function runQuery(context: RequestContext, queryText: string): Promise<QueryReply> {
   const { clients, patienceMs: timeoutMs, query, replica } = context;
   const local = query.get('local') ?? 'false';
   if (!['', 'true', 'false'].includes(local))
@@ -153,16 +178,30 @@ export async function runQuery(context: RequestContext, queryText: string): Prom
     isLocal || replica.hasLeases
       ? { type: 'query', query: queryText, isLocal }
       : { type: 'quorum_query', query: queryText };
-  const result = await clients.sendRequest(request, timeoutMs, !isLocal);
+  const mayFailOver = !isLocal;
+  const result = await clients.sendRequest(request, timeoutMs, mayFailOver);
   if (result.outcome === 'answered' && result.reply.type === 'found') return result.reply;
   throw unavailableError(
     `no server could answer the read within ${timeoutMs} ms (${failureReasonOf(result)})`,
   );
 }
 
-/** Reads the cluster's open instance from an up-to-date server; null if none answers. */
+/**
+ * Runs a query like `runQuery`. Returns its result, which is null if the key or lock does not
+ * exist, and the last instance that the answering server had applied.
+ */
+export async function queryStore(
+  context: RequestContext,
+  queryText: string,
+): Promise<{ readonly result: string | null; readonly lastAppliedInstance: number }> {
+  const { found: result, instanceNumber: firstUndecided } = await runQuery(context, queryText);
+  return { result, lastAppliedInstance: firstUndecided - 1 };
+}
+
+/** Reads the first undecided ("open") instance from an up-to-date server; null if none answers. */
 export async function queryOpenInstance(context: RequestContext): Promise<number | null> {
   try {
+    // Every reply names that instance, so the cheapest query will do.
     return (await runQuery(context, 'size')).instanceNumber;
   } catch (error) {
     if (error instanceof HttpError) return null;
@@ -173,9 +212,9 @@ export async function queryOpenInstance(context: RequestContext): Promise<number
 /** Creates a 503 error, which tells the client to retry. */
 export function unavailableError(
   message: string,
-  more: Readonly<Record<string, unknown>> = {},
+  extraFields: Readonly<Record<string, unknown>> = {},
 ): HttpError {
-  return new HttpError(503, message, { more, headers: { 'retry-after': '1' } });
+  return new HttpError(503, message, { extraFields, headers: { 'retry-after': '1' } });
 }
 
 export function jsonResponse(

@@ -6,7 +6,7 @@ import { quoteWord } from '../store/state-machine.ts';
 import { parsePartFailure } from '../store/transactions.ts';
 import type { HttpResponse, RequestContext } from './context.ts';
 import { HttpError } from './http-error.ts';
-import { parseFence } from './lock-routes.ts';
+import { parseFenceParameters } from './lock-routes.ts';
 import { jsonResponse, submitCommand } from './store-requests.ts';
 
 const EXAMPLE_BODY = '[{"key": "a", "value": "1", "if": "17"}, {"key": "b", "value": null}]';
@@ -19,19 +19,20 @@ export async function postTransaction(context: RequestContext): Promise<HttpResp
     );
   }
   // The optional fencing condition: a lock that must be held with a given token.
-  const fence = parseFence(context.query);
+  const fence = parseFenceParameters(context.query);
   const parts = parseChanges(await context.body());
-  // Inside a transaction, that condition is a part of its own: `held NAME TOKEN`.
-  if (fence !== null) parts.push(fence.replace(' if-token', 'held'));
+  // Inside a transaction, that condition is a part of its own.
+  if (fence !== null) parts.push(`held ${fence.lock} ${fence.token}`);
+  // The store's transaction command is `all "PART" "PART" …`.
   const command = ['all', ...parts.map((part) => JSON.stringify(part))].join(' ');
   const { instance, answer, requestId } = await submitCommand(context, command);
   if (answer === DONE) return jsonResponse({ instance, requestId });
-  // `failed.part` is the number of the failed change, counted from 1.
-  const failed = parsePartFailure(answer);
-  if (failed === null) throw new HttpError(409, answer, { more: { requestId } });
-  const isFenceFailure = fence !== null && failed.part === parts.length;
-  const details = isFenceFailure ? { requestId } : { requestId, change: failed.part };
-  throw new HttpError(412, failed.why, { more: details });
+  // `failure.part` is the number of the failed change, counted from 1.
+  const failure = parsePartFailure(answer);
+  if (failure === null) throw new HttpError(409, answer, { extraFields: { requestId } });
+  const isFenceFailure = fence !== null && failure.part === parts.length;
+  const extraFields = isFenceFailure ? { requestId } : { requestId, change: failure.part };
+  throw new HttpError(412, failure.why, { extraFields });
 }
 
 /** Parses the JSON body into the parts of a transaction. Throws a `HttpError` if it is invalid. */
