@@ -1,4 +1,4 @@
-/** Re-exports the datagram codec, with the message types of all parts registered. */
+/** Re-exports the datagram codec, with all message types registered. */
 import './register-all.ts';
 
 export { MESSAGE_SCHEMAS } from '../messages.ts';

@@ -13,11 +13,11 @@ interface Trait {
   readonly flag: string;
   /** The trait's property in the server options. */
   readonly option: string;
-  /** The text for `--help`. Missing if part I defines the flag. */
+  /** The text for `--help`. Missing if the basic server already defines the flag. */
   readonly help?: string;
   /** The phrase that follows `servers` or `stores` in `describeKind`. */
   readonly phrase?: string;
-  /** The name of the layer that the trait requires. Missing if every replica supports it. */
+  /** The replica's mixin layer that the trait requires. Missing if every replica supports it. */
   readonly layer?: string;
   /** Another trait that this one requires. */
   readonly needs?: string;
@@ -26,7 +26,7 @@ interface Trait {
 }
 
 /** The table of traits. */
-const ROWS = [
+const TRAIT_ROWS = [
   { name: 'leases', flag: 'master', option: 'isMaster', phrase: 'with leases' },
   {
     name: 'store',
@@ -74,20 +74,20 @@ const ROWS = [
   },
 ] as const satisfies readonly Trait[];
 
-type Name = (typeof ROWS)[number]['name'];
-type Option = (typeof ROWS)[number]['option'];
+type TraitName = (typeof TRAIT_ROWS)[number]['name'];
+type TraitOption = (typeof TRAIT_ROWS)[number]['option'];
 
-type Row = Trait & { readonly name: Name; readonly option: Option };
+type TraitRow = Trait & { readonly name: TraitName; readonly option: TraitOption };
 
-export const TRAITS: readonly Row[] = ROWS;
+export const TRAITS: readonly TraitRow[] = TRAIT_ROWS;
 
 /** The traits that a cluster has. */
-export type Kind = { readonly [name in Name]?: boolean };
+export type Kind = { readonly [name in TraitName]?: boolean };
 /** A kind as it appears in the server options. */
-export type KindOptions = { readonly [option in Option]: boolean };
+export type KindOptions = { readonly [option in TraitOption]: boolean };
 
 /** Builds the kind with the traits for which `has` returns true. */
-export function kindWith(has: (trait: Row) => boolean): Kind {
+export function kindWith(has: (trait: TraitRow) => boolean): Kind {
   return Object.fromEntries(TRAITS.filter(has).map(({ name }) => [name, true]));
 }
 

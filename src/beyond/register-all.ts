@@ -1,5 +1,6 @@
 /**
- * Imported for its side effects: registers the messages, events and terminal texts of all parts.
+ * Imported for its side effects: registers the messages, trace events and terminal texts of all
+ * optional features (clients, EPaxos, the key-value store and rejoining).
  */
 import '../client/messages.ts';
 import './leaderless/terminal-text.ts';

@@ -1,8 +1,6 @@
 /**
- * A server that supports the flags of all parts, by overriding the steps of `PlainServer`.
- *
- * A *sink* consumes trace events, and `Turns` runs the server's event handlers one at a time. The
- * *founders* are a cluster's initial voters.
+ * `FullServer` extends the basic `PlainServer` with the optional features: the key-value store, the
+ * journal, membership changes, HTTP and leaderless mode.
  */
 
 import type { ClientAnswers } from '../../client/answers.ts';
@@ -33,9 +31,9 @@ export class FullServer extends PlainServer<ServerOptions> {
 
   /** This server's address: from the cluster file, or else from the members in its saved state. */
   protected override get ownAddress(): Address {
-    const { uid, cluster, hasMembers, stateDirectory } = this.options;
+    const { uid, cluster, hasMembers: hasDynamicMembership, stateDirectory } = this.options;
     const configured = cluster.get(uid);
-    if (configured !== undefined || !hasMembers) return addressOf(cluster, uid);
+    if (configured !== undefined || !hasDynamicMembership) return addressOf(cluster, uid);
     let state: ServerState | null;
     try {
       state = readStateOnDisk(stateDirectory, uid);
@@ -47,27 +45,31 @@ export class FullServer extends PlainServer<ServerOptions> {
     return parseAddress(`the address of ${uid} on its disk`, address);
   }
 
-  /** Adds a sink that shuts a removed server down as soon as no other server needs it. */
+  /**
+   * Adds a consumer of trace events that shuts a removed server down as soon as no other server
+   * needs it.
+   */
   protected override async createSinks(): Promise<Sink[]> {
     const sinks = await super.createSinks();
-    if (!this.options.hasMembers) return sinks;
-    const show: Sink['show'] = (event) => {
+    const { hasMembers: hasDynamicMembership } = this.options;
+    if (!hasDynamicMembership) return sinks;
+    const onEvent: Sink['show'] = (event) => {
       if (event.event === 'members' && event.what === 'left') setImmediate(() => this.leave());
     };
-    return [...sinks, { show, endTurn: () => {} }];
+    return [...sinks, { show: onEvent, endTurn: () => {} }];
   }
 
-  protected override async openMessenger(turns: Turns): Promise<UdpMessenger> {
+  protected override async openMessenger(eventRunner: Turns): Promise<UdpMessenger> {
     const { uid, cluster } = this.options;
-    this.#messenger = await UdpMessenger.open(uid, cluster, turns, this.options);
+    this.#messenger = await UdpMessenger.open(uid, cluster, eventRunner, this.options);
     return this.#messenger;
   }
 
-  /** Binds the HTTP port, once the UDP port is bound. */
-  protected override async onPortBound(turns: Turns): Promise<void> {
+  /** Binds the HTTP port, after the UDP port. */
+  protected override async onPortBound(eventRunner: Turns): Promise<void> {
     const { http } = this.options;
     if (http === null) return;
-    this.#httpServer = await HttpServer.open(http, { ...this.options, turns });
+    this.#httpServer = await HttpServer.open(http, { ...this.options, turns: eventRunner });
   }
 
   protected override get stateFile(): StateFile {
@@ -80,22 +82,22 @@ export class FullServer extends PlainServer<ServerOptions> {
     file: StateFile,
     listenAddress: Address,
   ): Promise<ClusterMembers> {
-    const joined = await this.#findMembers(file, listenAddress);
-    this.#messenger?.setAddresses(joined.cluster); // registers the members' addresses
-    return joined;
+    const members = await this.#findMembers(file, listenAddress);
+    this.#messenger?.setAddresses(members.cluster);
+    return members;
   }
 
   async #findMembers(file: StateFile, listenAddress: Address): Promise<ClusterMembers> {
-    const { cluster, join: joinThrough, hasMembers } = this.options;
-    const stored = hasMembers ? this.#loadState(file) : null;
+    const { cluster, join: joinThrough, hasMembers: hasDynamicMembership } = this.options;
+    const stored = hasDynamicMembership ? this.#loadState(file) : null;
     if (stored === null && joinThrough !== null) {
       return join(this.options, listenAddress);
     }
     const hasSavedMembers =
       stored !== null && (joinThrough !== null || isRecord(stored['membership']));
     if (!hasSavedMembers) return super.findMembers(file, listenAddress);
-    const { members } = stored;
-    return { founders: Array.isArray(members) ? members : [], cluster };
+    const { members: initialVoters } = stored;
+    return { founders: Array.isArray(initialVoters) ? initialVoters : [], cluster };
   }
 
   #loadState(file: StateFile): Record<string, unknown> | null {
@@ -107,10 +109,10 @@ export class FullServer extends PlainServer<ServerOptions> {
     }
   }
 
-  /** Adds the layers for `--prefer` and for watching keys over HTTP. */
-  protected override async wrapReplica(Given: ReplicaClass): Promise<ReplicaClass> {
+  /** Adds the mixin layers for `--prefer` and for watching keys over HTTP. */
+  protected override async wrapReplica(BaseReplica: ReplicaClass): Promise<ReplicaClass> {
     const { preferred, isLeaderless } = this.options;
-    let Replica = await super.wrapReplica(Given);
+    let Replica = await super.wrapReplica(BaseReplica);
     if (preferred !== null) {
       Replica = withPreferredMaster(
         Replica as Constructor<MasterLeases & ClientAnswers>,
@@ -138,7 +140,7 @@ export class FullServer extends PlainServer<ServerOptions> {
   }
 
   protected override beforeShutdown(): void {
-    this.#httpServer?.beginShutdown(); // stops listening, and lets open requests finish
+    this.#httpServer?.beginShutdown();
   }
 
   protected override beforeExit(): void {

@@ -1,16 +1,15 @@
 /**
- * The flags that select a cluster's kind, shared by all programs that run servers.
- *
- * A *kind* is a cluster's mode: a set of *traits*, such as leases or a journal (see `kinds.ts`).
+ * The flags that select the kind of cluster, such as `--store` or `--leaderless`. All programs that
+ * run servers share them. Each flag turns on one trait of the table in `kinds.ts`.
  */
 
 import { type Flag, MASTER_FLAG } from '../../shell/plain-options.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
 import { findTraitConflict, type Kind, TRAITS } from '../kinds.ts';
 
-/** One flag per trait. `--master` is defined by part I. */
-export const KIND_FLAGS: readonly Flag[] = TRAITS.map(({ flag, help }) => {
-  return help === undefined ? MASTER_FLAG : [`--${flag}`, help];
+/** One flag per trait. Only `--master` has no help text here: `plain-options.ts` defines it. */
+export const KIND_FLAGS: readonly Flag[] = TRAITS.map(({ flag, help = '' }) => {
+  return flag === 'master' ? MASTER_FLAG : [`--${flag}`, help];
 });
 
 /** Returns `kind` unchanged. Throws a `UsageError` if its traits are incompatible. */

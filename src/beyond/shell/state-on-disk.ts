@@ -26,13 +26,15 @@ export function readStateOnDisk(directory: string, uid: Uid): ServerState | null
 
 /**
  * Reads a state like `readStateOnDisk`, but accepts a journal with a gap, as in a copy that was
- * made while the server wrote. The state is then that before the gap, which the caller must report.
+ * made while the server wrote. It then returns the state before the gap. The caller must report
+ * the gap.
  */
 export function readStateInBackup(
   directory: string,
   uid: Uid,
 ): { state: ServerState | null; gap: JournalGapError | null } {
-  const journal = withOpenFile(join(directory, `${uid}.journal`), nodeFs, true, (file) => {
+  const path = join(directory, `${uid}.journal`);
+  const journal = withOpenFile(path, nodeFs, /* followSymlinks */ true, (file) => {
     return readUpToGap(chunkReader(file, nodeFs));
   });
   if (journal === null) return { state: readJsonState(directory, uid), gap: null };

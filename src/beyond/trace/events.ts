@@ -3,9 +3,9 @@
  * invariants depend only on these events, so they work on simulated and real runs alike. In a file,
  * an event is one line of JSON.
  *
- * A replica's decisions are defined in `wire/replica-events.ts` and by the layers that add to it, and
- * its I/O events in `wire/events.ts`. This file combines the tables and validates events against
- * them.
+ * A replica's protocol events are defined in `wire/replica-events.ts` and in the modules that
+ * extend it, and its I/O events in `wire/events.ts`. This file combines their schema tables, and
+ * validates events against them.
  */
 import '../register-all.ts';
 import { REJOIN_EVENTS } from '../../trouble/rejoin-strategy.ts';
@@ -29,7 +29,7 @@ export type { ReplicaEvent } from '../../wire/replica-events.ts';
 export type { MembersEvent, StoreEvent } from '../store/events.ts';
 
 /** The schemas of all events. A module that extends `ReplicaEvents` must add its table here. */
-const EVENTS: { readonly [Name in TraceEvent['event']]: Fields } = {
+const EVENT_SCHEMAS: { readonly [Name in TraceEvent['event']]: Fields } = {
   ...REPLICA_EVENTS,
   ...REJOIN_EVENTS,
   ...store.STORE_EVENT_SCHEMAS,
@@ -50,8 +50,8 @@ export function validateTraceEvent(line: unknown): string | null {
   if (!isUid(server, ANY_UID)) return '"server" is not a server name';
   if (!isCount(turn)) return '"turn" is not a whole number';
   if (typeof event !== 'string') return '"event" is not a string';
-  if (!Object.hasOwn(EVENTS, event)) return `there is no event ${excerpt(event)}`;
-  const schema = EVENTS[event as TraceEvent['event']];
+  if (!Object.hasOwn(EVENT_SCHEMAS, event)) return `there is no event ${excerpt(event)}`;
+  const schema = EVENT_SCHEMAS[event as TraceEvent['event']];
   const problem = validateFields(fields, schema, ANY_UID) ?? checkFieldRelations(fields, event);
   return problem === null ? null : `in "${event}", ${problem}`;
 }

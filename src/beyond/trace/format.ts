@@ -33,7 +33,7 @@ export class EventReader {
     this.#findCluster = findCluster;
   }
 
-  /** Returns the event, or an error text before which the caller puts the line's location. */
+  /** Returns the event, or an error message. The caller prefixes that with the line's location. */
   read(line: unknown): TraceEvent | string {
     let event = line;
     if (isRecord(line) && (line['event'] === 'start' || line['event'] === 'resume')) {

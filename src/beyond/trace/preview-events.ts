@@ -14,7 +14,7 @@ type Line = Readonly<Record<string, unknown>>;
 /** A placeholder: sync requests of the preview release had no digest. */
 const NO_DIGEST = '00000000';
 
-/** Returns whether this line is a start event in the preview format. */
+/** Returns whether this line is a start event of the preview, which did not list the `uids`. */
 export function isPreviewStartEvent(line: Line): boolean {
   return line['event'] === 'start' && 'layers' in line && !('uids' in line);
 }
@@ -34,6 +34,7 @@ export function upgradePreviewEvent(line: Line, uids: readonly Uid[]): Line {
     const chainFields = { instanceNumber: line['instanceNumber'], ...chain };
     if (validateFields(chainFields, CHAIN_SCHEMA, ANY_UID) !== null) return line;
     const digest = digestOf(chainOf(chainFields as unknown as ServerState));
+    // The current format has the whole chain only after a catch-up, when there is no single link.
     return { ...fields, event, chain: line['link'] === null ? chain : null, digest };
   }
   // `lost` is what a power cut destroyed on disk. The preview did not record that.
@@ -43,7 +44,8 @@ export function upgradePreviewEvent(line: Line, uids: readonly Uid[]): Line {
 
 function parseState(state: unknown, uids: readonly Uid[]): ServerState | null {
   if (!isRecord(state)) return null;
-  // The preview had no rejoin, so every server voted from instance 1 on.
+  // In the preview, a server that lost its disk could not rejoin, so every server voted from
+  // instance 1 on.
   const fullState = { members: uids, votesFrom: 1, ...state };
   return validateStateFields(fullState, ANY_UID) === null
     ? (fullState as unknown as ServerState)

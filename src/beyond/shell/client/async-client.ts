@@ -20,7 +20,8 @@ export class AsyncClient {
     network: ClientNetwork,
     onSend: (to: Uid, message: ClientMessage) => void = () => {},
   ) {
-    this.#session = new ClientSession(randomBytes(8).toString('hex'), network.uids, {
+    const clientId = randomBytes(8).toString('hex');
+    this.#session = new ClientSession(clientId, network.uids, {
       after: (delayMs, callback) => new Alarm(delayMs, callback),
       send: (to, message) => {
         onSend(to, message);

@@ -2,8 +2,6 @@
  * The network layer of a client that waits for replies. A datagram is accepted only if it comes
  * from a server (judged by its HMAC or, without a key, by its source address), is a valid reply,
  * and answers a pending request. All other datagrams are ignored and counted.
- *
- * The transport's `book` is its address book, which resolves the servers' host names.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -18,7 +16,7 @@ import {
   splitAddress,
 } from '../../../shell/config/cluster-file.ts';
 import { type Lookup, systemLookup } from '../../../shell/net/address-book.ts';
-import { SHORT_PROBE } from '../../../shell/net/fragmentation.ts';
+import { SHORT_PROBE as FRAGMENTATION_PROBE } from '../../../shell/net/fragmentation.ts';
 import type { Envelope } from '../../../shell/net/hmac-envelope.ts';
 import { UdpTransport } from '../../../shell/net/udp-transport.ts';
 import { Alarm } from '../../../shell/runtime/alarm.ts';
@@ -44,28 +42,30 @@ export class ClientNetwork {
   readonly #listeners = new Set<Listener>();
   /** The error text of the latest failed DNS lookup. */
   #lookupError = '';
-  /** The request id of this object's own `members` requests. */
-  readonly #requestId = `${randomBytes(8).toString('hex')}-1-1`;
-  #seq = 0;
-  #ignored = 0;
+  /** The id of this object's own `members` requests, in the format CLIENT-INSTANCE-COUNTER. */
+  readonly #membersRequestId = `${randomBytes(8).toString('hex')}-1-1`;
+  #sequenceNumber = 0;
+  #ignoredCount = 0;
 
   private constructor(
     cluster: Cluster,
-    envelope: Envelope,
+    authenticator: Envelope,
     log: (why: string) => void,
     lookup: Lookup,
   ) {
     this.uids = [...cluster.keys()];
-    this.#logThrottle = new Throttle(MAX_LOG_LINES_PER_SECOND, after, ({ why }) => log(why));
+    this.#logThrottle = new Throttle(MAX_LOG_LINES_PER_SECOND, setBackgroundTimer, ({ why }) =>
+      log(why),
+    );
+    const onLookupResult = ({ address, why }: { address: unknown; why: string }) => {
+      if (address === null) this.#lookupError = why;
+      log(why);
+    };
     this.#transport = new UdpTransport(cluster, {
-      envelope,
+      envelope: authenticator,
       lookup,
-      after,
-      // Called with the result of each DNS lookup.
-      tell: ({ address, why }) => {
-        if (address === null) this.#lookupError = why;
-        log(why);
-      },
+      after: setBackgroundTimer,
+      tell: onLookupResult,
       failed: (why) => this.#ignore(`the network: ${why}`),
       receive: (bytes, source) => this.#receive(bytes, source),
     });
@@ -78,12 +78,12 @@ export class ClientNetwork {
    */
   static async open(
     cluster: Cluster,
-    envelope: Envelope,
+    authenticator: Envelope,
     log: (why: string) => void,
     lookup: Lookup = systemLookup,
   ): Promise<ClientNetwork> {
-    const network = new ClientNetwork(cluster, envelope, log, lookup);
-    await network.#transport.addressBook.open();
+    const network = new ClientNetwork(cluster, authenticator, log, lookup);
+    await network.#transport.addressBook.open(); // resolves the host names
     await network.#transport.openSockets();
     if (network.#transport.addressBook.allAddresses.length > 0) return network;
     network.close();
@@ -92,7 +92,7 @@ export class ClientNetwork {
 
   /** The number of datagrams ignored so far. */
   get ignoredCount(): number {
-    return this.#ignored;
+    return this.#ignoredCount;
   }
 
   listen(listener: Listener): void {
@@ -103,13 +103,13 @@ export class ClientNetwork {
   send(to: Uid, message: ClientMessage): void {
     if (!this.#transport.addressBook.has(to)) return this.#askForMembers();
     if (this.#transport.addressOf(to) === null) return; // the failed lookup was already reported
-    this.#seq += 1;
+    this.#sequenceNumber += 1;
     // This is a retransmission, so the reply may have been too long for the network. A probe tells
     // the server that it may fragment its replies to this client.
-    if (this.#sent.has(message)) this.#transport.send(to, SHORT_PROBE);
+    if (this.#sent.has(message)) this.#transport.send(to, FRAGMENTATION_PROBE);
     this.#sent.add(message);
     // If the datagram is lost, the client retries.
-    const bytes = encodeDatagram(this.#seq, message);
+    const bytes = encodeDatagram(this.#sequenceNumber, message);
     this.#transport.send(to, bytes, (why) => this.#logThrottle.report({ why }));
   }
 
@@ -123,19 +123,19 @@ export class ClientNetwork {
       this.#askForMembers();
       await pause(MEMBERS_RETRY_MS);
     }
-    return this.#transport.addressBook.configuredAddressOf(uid); // the host and port, unresolved
+    return this.#transport.addressBook.configuredAddressOf(uid);
   }
 
   /** Asks all known servers for the membership, to find a server that the cluster file lacks. */
   #askForMembers(): void {
-    for (const uid of this.uids) this.send(uid, { type: 'members', requestId: this.#requestId });
+    for (const uid of this.uids)
+      this.send(uid, { type: 'members', requestId: this.#membersRequestId });
   }
 
   #addMembers({ members }: MembersReply): void {
     for (const [uid, { address }] of Object.entries(members)) {
       if (address === null) continue;
       const { host, port } = splitAddress(address);
-      // Adds the server to the address book, or updates its address.
       this.#transport.addressBook.setAddress(uid, { host: canonicalHost(host), port });
       if (!this.uids.includes(uid)) this.uids.push(uid);
     }
@@ -147,7 +147,7 @@ export class ClientNetwork {
   }
 
   #receive(bytes: Uint8Array, source: Address): void {
-    // `open` authenticates and reassembles. It returns null if there is nothing to deliver yet.
+    // Authenticates the datagram and reassembles fragments. Null: nothing to deliver yet.
     const arrival = this.#transport.open(bytes, source);
     if (arrival === null) return;
     const { source: from } = arrival;
@@ -159,20 +159,20 @@ export class ClientNetwork {
     const { message } = decoded;
     if (!isReply(message)) return this.#ignore(`${peer}: ${message.type} is not a reply`);
 
-    this.#transport.addressBook.recordMessageFrom(peer); // confirms the peer's address
+    this.#transport.addressBook.recordMessageFrom(peer);
     if (message.type === 'members_report') this.#addMembers(message);
-    if (message.requestId === this.#requestId) return;
+    if (message.requestId === this.#membersRequestId) return;
     const isHandled = [...this.#listeners].some((listener) => listener(peer, message));
     if (!isHandled) this.#ignore(`${peer}: this ${message.type} matches no pending request`);
   }
 
   #ignore(why: string): void {
-    this.#ignored += 1;
+    this.#ignoredCount += 1;
     this.#logThrottle.report({ why: `ignored: ${why}` });
   }
 }
 
 /** Starts a timer that does not keep the process alive. */
-function after(delayMs: number, callback: () => void) {
+function setBackgroundTimer(delayMs: number, callback: () => void) {
   return new Alarm(delayMs, callback).unref();
 }
