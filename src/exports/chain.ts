@@ -15,23 +15,29 @@ export {
   type MembersLink,
   type Role,
   type Roster,
+  /** @deprecated Use `splitByVotingRight`. */
   splitByVotingRight as rollOf,
+  /** @deprecated Use `VotersAndNonVoters`. */
   type VotersAndNonVoters as Roll,
 } from '../beyond/store/members-link.ts';
-export { isChangeInEffect as isMade } from '../beyond/store/membership.ts';
+export {
+  /** @deprecated Use `isChangeInEffect`. */
+  isChangeInEffect as isMade,
+} from '../beyond/store/membership.ts';
 export type { Link as SingleLink } from '../chain.ts';
 export * from '../chain.ts';
 export { digestOf } from '../wire/digest.ts';
 
 /**
- * Any link. Older programs rule out every kind that they know, and then read `link.update`. That
- * still compiles when part III has added its own kind, which no replica with a leader ever sees.
+ * Any link (log entry). Older programs rule out every kind that they know, and then read
+ * `link.update`. This type keeps such code compiling now that leaderless (EPaxos) links exist too.
+ * A Multi-Paxos replica never sees those.
  */
 export type Link = ReadableAsUpdate<AnyLink>;
 
-// An index signature, because a required `update` would not accept an `EpaxosLink`, and an optional
-// one would add `undefined` to the type of `link.update`.
-// Only that leaderless kind of link has the field `placed`, which holds its command.
+// Gives EPaxos links, which are recognized by their field `placed`, a readable `update`. A required
+// field would not accept an `EpaxosLink`, and an optional one would add `undefined` to the type of
+// `link.update`. So this is an index signature, whose key must be a pattern and not a literal.
 type ReadableAsUpdate<L> = L extends { readonly placed: unknown }
   ? L & { readonly [field: `update${string}`]: never }
   : L;

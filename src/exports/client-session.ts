@@ -7,7 +7,7 @@ export type { MembersChange as Change } from '../beyond/store/messages.ts';
 export * from '../client/session.ts';
 
 export class ClientSession extends CurrentClientSession {
-  /** The former name of `inquire`. */
+  /** Sends a request, and retries until it has an outcome. The former name of `inquire`. */
   ask(...args: Parameters<CurrentClientSession['inquire']>): void {
     this.inquire(...args);
   }

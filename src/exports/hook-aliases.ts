@@ -1,5 +1,6 @@
 /**
- * Makes renamed hooks available under their old names, for layers written for earlier releases.
+ * Makes renamed *hooks* (methods and getters that subclasses override) available under their old
+ * names, for *layers* (mixin classes of the server) that were written for earlier releases.
  * Importing this file is enough: `server.ts` and the simulator's programs do.
  *
  * Forwarding calls is not enough, because each layer may override a hook and then call `super`. So
@@ -9,8 +10,6 @@
  * The names in `RENAMED` were already free in version 1.2, so a layer may use one for a member of
  * its own. Such a member counts as a hook only if it calls `super` under the same name, or if
  * `old-hooks.ts` is imported. A name in `old-replica-members.ts` always counts as a hook.
- *
- * A layer is a mixin class of the server, and a hook is a method or getter that layers override.
  */
 import { Hooks } from '../hooks.ts';
 import { ReplicatedValue } from '../replicated-value.ts';
@@ -134,8 +133,8 @@ export function addRemovedGetters(prototype: object): void {
 }
 
 /**
- * Inserted above `ReplicatedValue` for its constructor alone. Every replica thus has both names as
- * soon as it exists, and no class has to be replaced by a subclass.
+ * Inserted as the superclass of `ReplicatedValue`, only so that this constructor runs. Every
+ * replica thus has both names as soon as it exists, and no class has to be replaced by a subclass.
  */
 abstract class AliasingHooks extends Hooks {
   constructor(...args: ConstructorParameters<typeof Hooks>) {

@@ -24,6 +24,7 @@ export {
   type AddressesByUid as Places,
   type AnsweredReply,
   type ChangeMessage,
+  /** The reply to a query, with the result that was found. */
   type FoundReply,
   isAddress,
   type LinksMessage,
@@ -47,7 +48,7 @@ export {
   type ProgressReply,
   /** @deprecated Use `ProgressReply`. */
   type ProgressReply as LevelReply,
-  /** @deprecated Use `LevelReply`. */
+  /** @deprecated Use `ProgressReply`. */
   type ProgressReply as Level,
   type ProgressRequest,
   /** @deprecated Use `ProgressRequest`. */
@@ -58,7 +59,7 @@ export {
   type QuorumReadReport,
   /** @deprecated Use `QuorumReadReport`. */
   type QuorumReadReport as ExtentReply,
-  /** @deprecated Use `ExtentReply`. */
+  /** @deprecated Use `QuorumReadReport`. */
   type QuorumReadReport as Extent,
   SNAPSHOT_TEXT,
   type SnapshotChunk,
@@ -121,11 +122,13 @@ export {
 export type RejoinRequest = PeerMessages['rejoin_request'];
 export type RejoinAnswer = PeerMessages['rejoin_answer'];
 export type ProposeMessage = ClientMessages['propose'];
+/** A client's ping, which asks which instance the server has reached. */
 export type ReachMessage = ClientMessages['reach'];
 export type StatusMessage = ClientMessages['status'];
 export type QueryMessage = ClientMessages['query'];
 export type QuorumQueryMessage = ClientMessages['quorum_query'];
 export type MembersMessage = ClientMessages['members'];
+/** The reply to a `ReachMessage`. */
 export type ReachedReply = Replies['reached'];
 export type TransferredReply = Replies['transferred'];
 export type ChangedReply = Replies['changed'];

@@ -1,5 +1,5 @@
-/** The replicas that programs extend. Their layers may use hooks under their old names. */
-import './old-hooks.ts';
+/** Compatibility entry point: the replica classes that programs extend. */
+import './old-hooks.ts'; // lets subclasses override methods under their deprecated names
 import { LeaderlessReplica } from '../beyond/leaderless/replicas.ts';
 import { CallbackReads, StoreSize } from './leaderless/removed-hooks.ts';
 
@@ -7,9 +7,10 @@ export * from '../beyond/leaderless/replicas.ts';
 export * from '../beyond/store/replicas.ts';
 export * from '../learn/simulation/replicas.ts';
 
-// Inserted below the class, so that it keeps its identity and its subclasses get the hooks too.
-const Parent: typeof LeaderlessReplica = Object.getPrototypeOf(LeaderlessReplica);
-const WithRemovedHooks = StoreSize(CallbackReads(Parent));
+// Insert the compatibility mixins as superclasses of `LeaderlessReplica`. The class object thus
+// stays the same, and its existing subclasses inherit the restored methods too.
+const Superclass: typeof LeaderlessReplica = Object.getPrototypeOf(LeaderlessReplica);
+const WithRemovedHooks = StoreSize(CallbackReads(Superclass));
 Object.setPrototypeOf(LeaderlessReplica, WithRemovedHooks);
 Object.setPrototypeOf(LeaderlessReplica.prototype, WithRemovedHooks.prototype);
 

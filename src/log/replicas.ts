@@ -1,2 +1,2 @@
-/** Forwards an old path, which custom servers written for an earlier release import. */
+/** Re-exports the store's replicas under their old path, for programs of earlier releases. */
 export * from '../beyond/store/replicas.ts';

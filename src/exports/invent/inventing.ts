@@ -1,9 +1,11 @@
 /// <reference lib="dom" />
 /**
- * Compatibility entry point: the state of "Invent it" when the page had no guided tour.
+ * Compatibility entry point: the state of the web page "Invent it", with the API that it had before
+ * the page got a guided tour.
  *
- * On that page, the user answers design questions, and the resulting protocol runs through trials.
- * A `Counterexample` is a run in which it fails, and its moments are the steps of the replay.
+ * On that page, the user designs a consensus protocol by answering questions. The design then runs
+ * through test scenarios (`TRIALS`). If it fails one, the page replays the counterexample frame by
+ * frame. The base class keeps the design, the test results and the replay position in `panel`.
  */
 import { explainWrongAnswer } from '../../learn/invent/blame.ts';
 import {
@@ -24,24 +26,27 @@ export class Inventing extends InventState {
     super(onChange, onChange);
   }
 
+  /** The run in which the design fails, or null if it has not failed. */
   get fault(): Counterexample | null {
     return this.panel.outcomes.at(-1)?.fault ?? null;
   }
 
-  /** Whether the protocol has passed all trials. */
+  /** Whether the protocol has passed all test scenarios. */
   get holds(): boolean {
     return this.panel.outcomes.length === TRIALS.length && this.fault === null;
   }
 
+  /** The frames of the counterexample's replay. */
   get moments(): readonly Frame[] {
     return this.fault === null ? [] : counterexampleFrames(this.fault);
   }
 
+  /** The frame that is shown. */
   get moment(): Frame | null {
     return this.moments[Math.min(this.panel.index, this.moments.length - 1)] ?? null;
   }
 
-  /** Whether the replay shows its last step. */
+  /** Whether the replay shows its last frame. */
   get isOver(): boolean {
     return this.panel.index >= this.moments.length - 1;
   }
@@ -63,6 +68,7 @@ export class Inventing extends InventState {
     return `Try “${answerOf(PAXOS_DESIGN, decision).label}”.`;
   }
 
+  /** Whether `hint` can still help: the design has failed, and no question is shown yet. */
   get hasHint(): boolean {
     return this.fault !== null && this.screen.answers.length === 0;
   }
@@ -71,17 +77,17 @@ export class Inventing extends InventState {
     super.open(protocolName === '' ? formatDesign(this.panel.design) : protocolName);
   }
 
-  /** Skips the replay of the previous failure, so that presses count from the first moment. */
+  /** Changes an answer, and opens the new design directly, so that `goTo(0)` is its first frame. */
   override choose(decision: DesignDecision, key: string): void {
     this.open(formatDesign({ ...this.panel.design, [decision]: key }));
   }
 
-  /** Shows the step of the replay with this index. */
-  goTo(pressed: number): void {
-    this.#showScreen(Math.max(0, Math.min(pressed, this.moments.length - 1)));
+  /** Shows the frame of the replay with this index. */
+  goTo(frameIndex: number): void {
+    this.#showScreen(Math.max(0, Math.min(frameIndex, this.moments.length - 1)));
   }
 
-  /** Goes to the question that is at fault. */
+  /** Shows the question whose answer caused the failure. It follows the last frame. */
   hint(): void {
     this.#showScreen(this.moments.length);
   }

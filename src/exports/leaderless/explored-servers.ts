@@ -1,5 +1,5 @@
-/** The explorer's servers of part III, with the old name of `respond`. */
-import './leaderless.ts';
+/** Compatibility entry point: the model checker's EPaxos servers, under their earlier names. */
+import './leaderless.ts'; // adds the deprecated method `reply` to the servers' base class
 
 export * from '../../learn/simulation/explorer/leaderless-servers.ts';
 export {

@@ -1,12 +1,10 @@
 /**
- * Compatibility entry point: three layers of part III, as programs for earlier releases compose
- * them. There, `Forgetting` (compaction) also helped lagging servers catch up, `Commands` was a
- * complete store, and `Reads` was below `Commands`.
- *
- * Part III is the leaderless protocol (EPaxos), and a layer is a mixin class of the server.
+ * Compatibility entry point: three mixin layers of the EPaxos server, with the scope that they had
+ * in earlier releases. In those releases, the compaction layer also helped lagging servers catch
+ * up, `Commands` was a complete store, and `Reads` was applied before `Commands`.
  */
 
-import { Laggards } from '../../beyond/leaderless/catch-up.ts';
+import { Laggards as SnapshotCatchUp } from '../../beyond/leaderless/catch-up.ts';
 import { Commands as CommandQueue } from '../../beyond/leaderless/commands.ts';
 import { Compaction as CompactionOnly } from '../../beyond/leaderless/compaction.ts';
 import type { Leaderless } from '../../beyond/leaderless/leaderless.ts';
@@ -19,13 +17,17 @@ import { ClientAnswers } from '../../client/answers.ts';
 import type { Constructor } from '../../replicated-value.ts';
 import { CallbackReads, StoreSize } from './removed-hooks.ts';
 
-export type Forgetting = Laggards;
-/** Adds compaction, and catch-up for lagging servers (`Laggards`). */
+/** @deprecated Use the layers of `compaction.ts` and `catch-up.ts`. */
+export type Forgetting = SnapshotCatchUp;
+/**
+ * Adds compaction, and catch-up for lagging servers.
+ * @deprecated Use the layers of `compaction.ts` and `catch-up.ts`.
+ */
 export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
-  return Laggards(CompactionOnly(Base));
+  return SnapshotCatchUp(CompactionOnly(Base));
 }
 
-/** Adds quorum reads that end in a callback. */
+/** Adds quorum reads with a callback API. */
 export function Reads<TBase extends Constructor<Leaderless>>(Base: TBase) {
   return CallbackReads(Base);
 }
@@ -36,6 +38,6 @@ export function Commands<TBase extends Constructor<Forgetting & Recovery>>(Base:
   const WithReads = CurrentReads(
     WithStore as unknown as Constructor<Store & CommandQueue & Recovery>,
   );
-  // `CurrentReads` would take the answers that a `CallbackReads` below it waits for.
+  // `CallbackReads` must wrap `CurrentReads`, which would otherwise consume its replies.
   return StoreSize(CallbackReads(Status(WithReads)));
 }

@@ -1,4 +1,4 @@
-/** The base class of part III, with the old name of `respond`. */
+/** Compatibility entry point: the EPaxos class `Leaderless`, with the deprecated `reply`. */
 import { Leaderless } from '../../beyond/leaderless/leaderless.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { PeerMessage } from '../../messages.ts';
@@ -6,13 +6,17 @@ import type { PeerMessage } from '../../messages.ts';
 export * from '../../beyond/leaderless/leaderless.ts';
 
 class WithReply extends Leaderless {
-  /** @deprecated Use `respond`. Above `ClientAnswers`, `reply` answers a client instead. */
+  /**
+   * Sends a reply to a peer. In subclasses with the mixin `ClientAnswers`, `reply` is a different
+   * method, which answers a client.
+   * @deprecated Use `respond`.
+   */
   reply(to: Uid, message: PeerMessage): void {
     this.respond(to, message);
   }
 }
 
-// On the class itself, so that its existing subclasses have the method too.
+// Define the method on `Leaderless` itself, so that its existing subclasses have the method too.
 Object.defineProperty(Leaderless.prototype, 'reply', {
   value: WithReply.prototype.reply,
   writable: true,

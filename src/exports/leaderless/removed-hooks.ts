@@ -1,9 +1,6 @@
 /**
- * Two compatibility layers that restore hooks which were removed from part III.
- *
- * Part III is the leaderless protocol (EPaxos). A layer is a mixin class of the server, and a hook
- * is a method that layers call or override. A "place" is a key or a lock. A read asks a quorum
- * which instances write to its place, and waits until those have been executed.
+ * Two mixin classes that restore methods which were removed from the EPaxos server, for programs
+ * written for earlier releases.
  */
 import type { Leaderless } from '../../beyond/leaderless/leaderless.ts';
 import type { WritersRequest } from '../../beyond/leaderless/messages.ts';
@@ -20,11 +17,14 @@ interface PendingRead {
   readonly answer: () => void;
   readonly responders: Set<Uid>;
   /** The instances that must be executed before the answer. */
-  readonly after: Set<number>;
+  readonly dependencies: Set<number>;
   askedAtMs: number;
 }
 
-/** Adds quorum reads that end in a callback. `beyond/leaderless/reads.ts` explains the protocol. */
+/**
+ * Adds quorum reads with a callback API. A read asks a quorum which instances write its key or
+ * lock, and waits until those have been executed: see `beyond/leaderless/reads.ts`.
+ */
 export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase) {
   return class CallbackReads extends Base {
     readonly #reads = new Map<RequestId, PendingRead>();
@@ -38,26 +38,30 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
     }
 
     /**
-     * Calls `answer` once this server has the newest value of `place`.
+     * Calls `answer` once this server has the newest value of this key or lock.
      * @deprecated Pass a query to `receiveFromClient`.
      */
-    protected readAt(requestId: RequestId, place: string, answer: () => void): void {
+    protected readAt(requestId: RequestId, conflictKey: string, answer: () => void): void {
       const askedAtMs = this.environment.clock.now();
       const existing = this.#reads.get(requestId);
       if (existing !== undefined) {
         existing.askedAtMs = askedAtMs;
         return this.sendToPeers(existing.request);
       }
-      // `highestInstances` has the highest known instance of each server.
+      // Every peer message needs an instance number, so use the highest known one.
       const instanceNumber = Math.max(1, ...this.highestInstances);
-      // A unique id, which matches the replies to this request.
-      const question = this.newLinkId();
-      const request = { type: 'writers_request', instanceNumber, question, place } as const;
+      const readId = this.newLinkId();
+      const request = {
+        type: 'writers_request',
+        instanceNumber,
+        question: readId,
+        place: conflictKey,
+      } as const;
       this.#reads.set(requestId, {
         request,
         answer,
         responders: new Set(),
-        after: new Set(),
+        dependencies: new Set(),
         askedAtMs,
       });
       this.receive(this.uid, request);
@@ -66,32 +70,34 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
 
     override receive(from: Uid, message: PeerMessage): void {
       if (message.type === 'writers_request') {
-        const { instanceNumber, question, place } = message;
-        const after = this.instancesWriting(place);
-        return this.respond(from, { type: 'writers', instanceNumber, question, after });
+        const { instanceNumber, question: readId, place: conflictKey } = message;
+        const writers = this.instancesWriting(conflictKey);
+        return this.respond(from, {
+          type: 'writers',
+          instanceNumber,
+          question: readId,
+          after: writers,
+        });
       }
       if (message.type !== 'writers') return super.receive(from, message);
       const read = [...this.#reads.values()].find(
         (pending) => pending.request.question === message.question,
       );
       if (read === undefined) return super.receive(from, message);
-      // Makes this server learn the outcomes of those instances.
+      // The reply lists the instances that the read must come after.
       this.trackInstancesUpTo(message.after);
-      for (const number of message.after) read.after.add(number);
+      for (const number of message.after) read.dependencies.add(number);
       read.responders.add(from);
       this.#answerFinishedReads();
     }
 
-    /** Called whenever the server may be able to make progress. */
+    /** Called after commands have been executed: answers the reads that waited for them. */
     protected override pursue(): void {
       this.#answerFinishedReads();
       super.pursue();
     }
 
-    /**
-     * Called periodically. Retransmits unanswered requests, and drops reads that their caller has
-     * stopped repeating.
-     */
+    /** Retransmits unanswered requests, and drops reads that their caller has stopped repeating. */
     protected override onHeartbeatTimer(): void {
       super.onHeartbeatTimer();
       const expiredBeforeMs = this.environment.clock.now() - REQUEST_EXPIRY_MS;
@@ -102,8 +108,8 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
     }
 
     #answerFinishedReads(): void {
-      for (const [requestId, { responders, after, answer }] of this.#reads) {
-        const isExecuted = [...after].every((number) => this.executedInstances.has(number));
+      for (const [requestId, { responders, dependencies, answer }] of this.#reads) {
+        const isExecuted = [...dependencies].every((number) => this.executedInstances.has(number));
         if (responders.size < quorumOf(this.uids.length) || !isExecuted) continue;
         this.#reads.delete(requestId);
         answer();

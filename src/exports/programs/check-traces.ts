@@ -15,7 +15,11 @@ export {
 } from '../../learn/checker/violation.ts';
 export { describeViolation } from '../../programs/check/traces.ts';
 
-/** @deprecated Use `checkTraces` of `src/programs/check/traces.ts`. */
+/**
+ * Returns the first violated invariant, or null. `isHealed` says that all faults had ended before
+ * the end of the run, so that liveness is checked too.
+ * @deprecated Use `checkTraces` of `src/programs/check/traces.ts`.
+ */
 export function checkTraces(traces: RecordedRun, isHealed: boolean): Violation | null {
   return currentCheckTraces(traces, isHealed).violation;
 }

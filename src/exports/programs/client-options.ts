@@ -10,6 +10,7 @@ export * from '../../programs/client/options.ts';
 
 /** @deprecated Use `readClientOptions` of `src/programs/client/options.ts`. */
 export function readClientOptions(args: readonly string[], isTerminal: boolean): ClientOptions {
+  // A terminal delivers single key presses, and a pipe or file whole lines.
   return currentReadClientOptions(args, isTerminal ? 'keys' : 'lines');
 }
 export {

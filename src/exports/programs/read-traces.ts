@@ -5,14 +5,14 @@ import { describeError, Failure } from '../../shell/runtime/failure.ts';
 export * from '../../programs/common/read-traces.ts';
 
 /**
- * Reads the lines of a file. Throws a `Failure` that calls the file `what`.
+ * Reads the lines of a file. Throws a `Failure`, whose message begins with `description`.
  * @deprecated Use `readTraces`, which also reads files that do not fit into a string.
  */
-export function readLines(what: string, path: string): readonly string[] {
+export function readLines(description: string, path: string): readonly string[] {
   try {
     return readFileSync(path, 'utf8').split('\n');
   } catch (error) {
-    throw new Failure(`${what} ${path} cannot be read: ${describeError(error)}`);
+    throw new Failure(`${description} ${path} cannot be read: ${describeError(error)}`);
   }
 }
 

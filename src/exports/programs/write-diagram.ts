@@ -1,4 +1,4 @@
-/** Compatibility entry point: `node/write-diagram.ts`, with the old name of `buildDiagram`. */
+/** Compatibility entry point for the old path `node/write-diagram.ts`. */
 export {
   /** @deprecated Use `buildDiagram`. */
   buildDiagram as diagramOfTraces,

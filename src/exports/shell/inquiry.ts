@@ -1,6 +1,6 @@
 /**
- * The bootstrap poll of the deprecated `Witness`: a server without a state asks each peer whether
- * that peer has seen it vote. This file decides how long to wait for the answers.
+ * The bootstrap poll of the deprecated `Witness`: a server that has no saved state asks each
+ * peer whether that peer has seen it vote. This file decides how long to wait for the answers.
  *
  * A running peer must be heard, even on a slow network. But in a new cluster the peers may not be
  * running yet, and the server should then start quickly. So the long timeout applies only to peers
@@ -9,15 +9,15 @@
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Address } from '../../shell/config/cluster.ts';
-import { type Knock, knock } from './knock.ts';
+import { type Knock as PortProbe, knock as startPortProbe } from './knock.ts';
 
-/** The network operations that the poll needs. */
+/** The network operations with which the poll reaches the peers. */
 export interface Reach {
   /** Sends the question, which may be lost. */
   ask(uid: Uid): void;
   /** Returns a peer's address, or null if it is unknown. */
   addressOf(uid: Uid): Address | null;
-  /** Whether a lookup of the peer's host name is in flight. */
+  /** Whether the peer's address is still being sought: a DNS lookup is in flight. */
   isSought(uid: Uid): boolean;
 }
 
@@ -26,7 +26,7 @@ const PROBE_INTERVAL_MS = 1_000;
 /** The minimum wait for a peer that is not running, in case it is just starting. */
 const MIN_WAIT_MS = 300;
 /** The wait for such a peer is also at least this many times the slowest round trip so far. */
-const ROUND_TRIPS = 4;
+const GRACE_ROUND_TRIPS = 4;
 /** The timeout for a silent peer, whose machine is down or unreachable. */
 const SILENT_TIMEOUT_MS = 5_000;
 const LOOKUP_TIMEOUT_MS = 10_000;
@@ -38,12 +38,15 @@ interface PeerPoll {
   /** The time until the first response: an answer, or a report that the port is closed. */
   responseMs: number | null;
   /** Whether the peer has answered that it has not seen this server vote. */
-  hasDenied: boolean;
+  hasSeenNoVote: boolean;
   /** The probe that detects whether the peer's port is closed; null until it is started. */
-  knock: Knock | null;
+  portProbe: PortProbe | null;
 }
 
-/** @deprecated Only the deprecated `Witness` uses it. */
+/**
+ * One run of the bootstrap poll.
+ * @deprecated Only the deprecated `Witness` uses it. It keeps the names that it had in version 1.2.
+ */
 export class Inquiry {
   readonly #network: Reach;
   readonly #peers: ReadonlyMap<Uid, PeerPoll>;
@@ -56,8 +59,13 @@ export class Inquiry {
   constructor(peers: readonly Uid[], network: Reach, onDone: (witness: Uid | null) => void) {
     this.#network = network;
     this.#onDone = onDone;
-    const unknown = { askedAtMs: null, responseMs: null, hasDenied: false, knock: null };
-    this.#peers = new Map(peers.map((uid) => [uid, { ...unknown }]));
+    const initialPoll = {
+      askedAtMs: null,
+      responseMs: null,
+      hasSeenNoVote: false,
+      portProbe: null,
+    };
+    this.#peers = new Map(peers.map((uid) => [uid, { ...initialPoll }]));
     this.#timers = [
       setInterval(() => this.#askAll(), QUERY_INTERVAL_MS),
       setInterval(() => this.#probeAgain(), PROBE_INTERVAL_MS),
@@ -69,19 +77,19 @@ export class Inquiry {
   hear(from: Uid, hasVoted: boolean | null): void {
     const peer = this.#peers.get(from);
     if (peer === undefined) return;
-    if (hasVoted === true) return this.#close(from);
+    if (hasVoted === true) return this.#finish(from);
     if (hasVoted === null) {
-      if (!peer.hasDenied) this.#network.ask(from);
+      if (!peer.hasSeenNoVote) this.#network.ask(from);
       return;
     }
-    peer.hasDenied = true;
+    peer.hasSeenNoVote = true;
     this.#recordResponseTime(peer);
-    this.#closeIfDue();
+    this.#finishIfDue();
   }
 
   #askAll(): void {
     for (const [uid, peer] of this.#peers) {
-      if (peer.hasDenied) continue;
+      if (peer.hasSeenNoVote) continue;
       const address = this.#network.addressOf(uid);
       if (address === null && this.#network.isSought(uid)) continue;
       peer.askedAtMs ??= performance.now();
@@ -89,40 +97,43 @@ export class Inquiry {
       else this.#ask(uid, peer, address);
     }
     // If this process was paused, answers may be waiting to be read. Handle those first.
-    setImmediate(() => this.#closeIfDue());
+    setImmediate(() => this.#finishIfDue());
   }
 
   #ask(uid: Uid, peer: PeerPoll, address: Address): void {
-    peer.knock ??= knock(address, () => this.#recordResponseTime(peer));
+    peer.portProbe ??= startPortProbe(address, () => this.#recordResponseTime(peer));
     this.#network.ask(uid);
   }
 
   #probeAgain(): void {
-    for (const { knock, responseMs } of this.#peers.values())
-      if (responseMs === null) knock?.again();
+    for (const { portProbe, responseMs } of this.#peers.values())
+      if (responseMs === null) portProbe?.again();
   }
 
   #recordResponseTime(peer: PeerPoll): void {
     peer.responseMs ??= performance.now() - (peer.askedAtMs ?? 0);
   }
 
-  #closeIfDue(): void {
+  #finishIfDue(): void {
     const peers = [...this.#peers.values()];
     const slowestMs = Math.max(0, ...peers.map(({ responseMs }) => responseMs ?? 0));
-    const graceMs = Math.min(SILENT_TIMEOUT_MS, Math.max(MIN_WAIT_MS, ROUND_TRIPS * slowestMs));
-    const deadlineMs = ({ hasDenied, askedAtMs, responseMs }: PeerPoll) => {
-      if (hasDenied) return 0;
+    const graceMs = Math.min(
+      SILENT_TIMEOUT_MS,
+      Math.max(MIN_WAIT_MS, GRACE_ROUND_TRIPS * slowestMs),
+    );
+    const deadlineMs = ({ hasSeenNoVote, askedAtMs, responseMs }: PeerPoll) => {
+      if (hasSeenNoVote) return 0;
       if (askedAtMs === null) return this.#startedAtMs + LOOKUP_TIMEOUT_MS;
       return askedAtMs + (responseMs === null ? SILENT_TIMEOUT_MS : graceMs);
     };
-    if (performance.now() >= Math.max(0, ...peers.map(deadlineMs))) this.#close(null);
+    if (performance.now() >= Math.max(0, ...peers.map(deadlineMs))) this.#finish(null);
   }
 
-  #close(witness: Uid | null): void {
+  #finish(witness: Uid | null): void {
     if (this.#isDone) return;
     this.#isDone = true;
     for (const timer of this.#timers) clearInterval(timer);
-    for (const { knock } of this.#peers.values()) knock?.end();
+    for (const { portProbe } of this.#peers.values()) portProbe?.end();
     this.#onDone(witness);
   }
 }

@@ -1,7 +1,9 @@
 /**
- * A port probe, which finds out whether a server is running at an address. Silence proves nothing,
- * since the network may be slow. But a machine answers a datagram to a closed port with an ICMP
- * error, which a connected socket reports.
+ * A port probe, which finds out whether a server is running at an address. Version 1.2 called it a
+ * "knock", and the exports keep that name.
+ *
+ * Silence proves nothing, since the network may be slow. But a machine answers a datagram to a
+ * closed port with an ICMP error, which a connected socket reports.
  *
  * The probe is one byte, which servers ignore. It needs its own socket, because a connected socket
  * receives from only one peer, and the server's socket must keep receiving from all.
@@ -12,7 +14,9 @@ import { createSocket } from 'node:dgram';
 import { type Address, isLoopback } from '../../shell/config/cluster.ts';
 import { familyOf } from '../../shell/net/udp-socket.ts';
 
-/** The probe's only byte. `witness.ts` uses 4 and 5. */
+/**
+ * The probe's only byte. It must differ from the first bytes of `witness.ts`'s datagrams, 4 and 5.
+ */
 const PROBE = Uint8Array.of(6);
 
 /** Whether a datagram is a port probe, which needs no answer. */
@@ -20,7 +24,7 @@ export function isKnock(bytes: Uint8Array): boolean {
   return bytes.length === 1 && bytes[0] === PROBE[0];
 }
 
-/** A server on the same machine answers sooner, unless the machine is very busy. */
+/** A server on the same machine answers within this time, unless the machine is very busy. */
 const LOOPBACK_TIMEOUT_MS = 200;
 
 /** A running port probe. */
@@ -48,21 +52,21 @@ export function knock(
     lookup: (_host, _options, callback) => callback(null, host, family),
   });
   // Node cannot close a socket while it is connecting.
-  let isSettled = false;
+  let hasConnectFinished = false;
   let isConnected = false;
   let isEnded = false;
   const sendProbe = () => {
     if (isConnected) socket.send(PROBE, (error) => error !== null && onClosed());
   };
-  const settle = (error?: Error) => {
-    isSettled = true;
+  const onConnectFinished = (error?: Error) => {
+    hasConnectFinished = true;
     isConnected = error === undefined && !isEnded;
     if (isEnded) socket.close();
     else if (isConnected) sendProbe();
     else onClosed();
   };
   socket.on('error', onClosed);
-  socket.connect(port, host, settle);
+  socket.connect(port, host, onConnectFinished);
   return {
     again: sendProbe,
     end() {
@@ -70,7 +74,7 @@ export function knock(
       isEnded = true;
       isConnected = false;
       clearTimeout(timeout);
-      if (isSettled) socket.close();
+      if (hasConnectFinished) socket.close();
     },
   };
 }

@@ -1,4 +1,6 @@
-/** The separate transport that version 1.2 had for a cluster on one machine. */
+/**
+ * Compatibility entry point: the UDP transport that version 1.2 had for a cluster on one machine.
+ */
 import type { Address, Cluster } from '../../shell/config/cluster.ts';
 import { NO_AUTHENTICATION } from '../../shell/net/envelope.ts';
 import { type TransportListener, UdpTransport } from '../../shell/net/udp-transport.ts';
@@ -22,19 +24,19 @@ export type Carrier = Pick<UdpTransport, 'send' | 'answer' | 'open' | 'addressOf
 
 /** @deprecated Use the transport of `udp-transport.ts` with `isLoopbackOnly`. */
 export class LocalPost extends UdpTransport {
-  /** Binds the address `own`. Throws a `Failure` with advice if that fails. */
+  /** Binds `ownAddress`. Throws a `Failure` with advice if that fails. */
   static async open(
     servers: Cluster,
-    own: Address,
+    ownAddress: Address,
     listener: TransportListener,
   ): Promise<LocalPost> {
     let isOpen = false;
     const transport = new LocalPost(servers, {
-      own: [own],
+      own: [ownAddress],
       envelope: NO_AUTHENTICATION,
       isLoopbackOnly: true,
       after: (delayMs, callback) => new Alarm(delayMs, callback).unref(),
-      // Discards the transport's notices.
+      // Receives the results of DNS lookups, which loopback addresses do not need.
       tell: () => {},
       receive: (bytes, source) => listener.receive(bytes, source),
       failed: (reason) => {
@@ -42,7 +44,7 @@ export class LocalPost extends UdpTransport {
       },
     });
     await transport.openSockets();
-    const bindError = transport.whyUnreachable(own);
+    const bindError = transport.whyUnreachable(ownAddress);
     if (bindError !== null) {
       transport.close();
       throw new Failure(bindError);

@@ -1,8 +1,8 @@
 /**
  * The two messengers of version 1.2, with the methods that they had then.
  *
- * A messenger sends and receives a server's messages. A `Witness` is that version's check for a
- * lost state: it records which peers have had a state.
+ * A messenger sends and receives a server's messages. With a `Witness`, version 1.2 detected that a
+ * server had lost its state file: each server records which of its peers have ever saved state.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { addressOf, type Cluster } from '../../shell/config/cluster.ts';
@@ -24,7 +24,7 @@ declare module '../../shell/net/udp-messenger.ts' {
   interface UdpMessenger {
     /** @deprecated Servers check storage ids instead: see `checkPeersWith`. */
     callWitness(witness: Witness, peers: readonly Uid[]): Promise<Uid | null>;
-    /** @deprecated Only `callWitness` needs to know whether a name is being looked up. */
+    /** @deprecated Only `callWitness` needs to know whether a peer's DNS lookup is in flight. */
     isSought(uid: Uid): boolean;
   }
 }
@@ -70,10 +70,10 @@ export class LocalMessenger extends UdpMessenger {
     return this.listener;
   }
 
-  /** A hook that is called before a datagram is sent or read. */
+  /** Called before a datagram is sent or read. The old name of `applyMembership`. */
   protected moves(): void {}
 
-  /** A hook that is called with the sender of each message between servers, or null if unknown. */
+  /** Called with each peer message's sender, or null if unknown. The old `recordSender`. */
   protected heard(_peer: Uid | null, _body: Uint8Array): void {}
 
   /** Returns false, because the addresses of a local cluster need no DNS lookup. */
@@ -118,28 +118,28 @@ for (const [oldName, name] of Object.entries(RENAMED_MEMBERS)) {
 }
 
 UdpMessenger.prototype.isSought = function (uid) {
-  // `addressBook` is the transport's table of peer addresses.
   return this['transport'].addressBook.isResolving(uid);
 };
 
-// Connects the witness to this messenger. If this server has no state, also polls the peers, and
-// resolves to one that has seen it vote, or to null.
+// Connects the witness to this messenger. If this server has no state file, also polls the peers,
+// and resolves to one that has seen it vote, or to null.
 UdpMessenger.prototype.callWitness = async function (witness, peers) {
   this.checkPeersWith({
-    // A trailing space in a datagram says that its sender has a state.
+    // A trailing space in a datagram says that its sender has saved state.
     messageSuffix: () => (witness.hasState ? ' ' : ''),
     receiveControl: (from, datagram) => {
-      // `take` handles the poll's questions and answers, and returns null for other datagrams.
+      // The witness handles its own questions and answers. The result is null for other datagrams.
       const result = witness.take(from, datagram);
       if (result?.answer) this.sendDatagram(from, result.answer);
       return result !== null;
     },
     admit: (from, datagram, message) => {
-      // `see` records that the peer has a state.
+      // The witness records that the peer has saved state. Returning null admits the message.
       if (senderHasState(datagram, message)) witness.see(from);
       return null;
     },
   });
+  // Only a new server, one that has never saved state here, needs to ask its peers.
   if (!witness.isNew) return null;
   return witness.ask(peers, (to, datagram) => this.sendDatagram(to, datagram), {
     addressOf: (uid) => this['transport'].addressOf(uid),

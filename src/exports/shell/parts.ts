@@ -1,14 +1,19 @@
 /**
  * Compatibility entry point: `Alarm`, `Throttle` and `Witness` with their API of version 1.1.
  *
- * A `Throttle` limits the rate of reports. A `Witness` detects a lost state, by asking the peers
- * whether they have seen this server vote.
+ * An `Alarm` is a timer. A `Throttle` limits the rate of reports. A `Witness` detects that a server
+ * has lost its state file: each server records which peers have voted, and a server that starts
+ * without a state file asks its peers whether they have such a record of it.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
 import type { PeerMessage } from '../../messages.ts';
-import { Throttle as ThrottleToday } from '../../shell/runtime/throttle.ts';
-import { QUESTION, type Say, Witness as WitnessToday } from './witness.ts';
+import { Throttle as CurrentThrottle } from '../../shell/runtime/throttle.ts';
+import {
+  Witness as CurrentWitness,
+  QUESTION as HAVE_I_VOTED_QUERY,
+  type Say as SendDatagram,
+} from './witness.ts';
 
 /** A `Timer` that wraps a timeout which the caller has already set. */
 export class Alarm implements Timer {
@@ -23,44 +28,45 @@ export class Alarm implements Timer {
   }
 }
 
-type After = (delayMs: number, callback: () => void) => Timer;
+type SetTimer = (delayMs: number, callback: () => void) => Timer;
 
-export class Throttle<Report extends { readonly why: string }> extends ThrottleToday<Report> {
-  #window: Timer | null = null;
+export class Throttle<Report extends { readonly why: string }> extends CurrentThrottle<Report> {
+  #summaryTimer: Timer | null = null;
 
-  constructor(limit: number, after: After, emit: (report: Report) => void) {
-    super(limit, (delayMs, callback) => (this.#window = after(delayMs, callback)), emit);
+  constructor(limit: number, setTimer: SetTimer, emit: (report: Report) => void) {
+    super(limit, (delayMs, callback) => (this.#summaryTimer = setTimer(delayMs, callback)), emit);
   }
 
   /** Cancels the pending summary of suppressed reports. */
   stop(): void {
-    this.#window?.cancel();
+    this.#summaryTimer?.cancel();
   }
 }
 
 /** The message types that count as votes. */
-const VOTES: readonly string[] = ['promise', 'nack', 'accepted', 'pre_accepted'];
+const VOTE_TYPES: readonly string[] = ['promise', 'nack', 'accepted', 'pre_accepted'];
 const QUERY_INTERVAL_MS = 100;
-/** The peers' addresses are unknown, so the poll uses its shortest timeout. */
+/** A network in which no peer has an address, and no DNS lookup is in flight (`isSought`). */
 const UNKNOWN_ADDRESSES = { addressOf: () => null, isSought: () => false };
 
-export class Witness extends WitnessToday {
-  /** Records that the sender has a state. If a message is given, does so only for a vote. */
+export class Witness extends CurrentWitness {
+  /** Records that this server has seen `from` vote. Ignores a `message` that is not a vote. */
   override see(from: Uid, message?: PeerMessage): void {
-    if (message === undefined || VOTES.includes(message.type)) super.see(from);
+    if (message === undefined || VOTE_TYPES.includes(message.type)) super.see(from);
   }
 
   /**
-   * Polls the peers. Without `network`, it only sends questions with `send`, and probes no ports.
+   * Asks the peers whether they have seen this server vote. Resolves to one that has, or to null.
+   * Without `network`, it cannot tell whether a peer is running, and waits only briefly.
    */
   override async ask(
     peers: readonly Uid[],
-    send: Say,
-    network?: Parameters<WitnessToday['ask']>[2],
+    send: SendDatagram,
+    network?: Parameters<CurrentWitness['ask']>[2],
   ): Promise<Uid | null> {
     if (network !== undefined) return super.ask(peers, send, network);
     const askAll = () => {
-      for (const uid of peers) send(uid, Uint8Array.of(QUESTION));
+      for (const uid of peers) send(uid, Uint8Array.of(HAVE_I_VOTED_QUERY));
     };
     const interval = setInterval(askAll, QUERY_INTERVAL_MS);
     const answer = super.ask(peers, send, UNKNOWN_ADDRESSES);

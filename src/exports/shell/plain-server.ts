@@ -1,6 +1,9 @@
-/** Compatibility entry point: `plain-server.ts` with its names of version 1.2. */
+/**
+ * Compatibility entry point: `PlainServer`, the basic server without optional features, with the
+ * exports and method names that it had in version 1.2.
+ */
 import type { PlainOptions } from '../../shell/plain-options.ts';
-import { PlainServer as Current } from '../../shell/plain-server.ts';
+import { PlainServer as CurrentPlainServer } from '../../shell/plain-server.ts';
 import { type OldServerHooks, withOldHooks } from './server-hooks.ts';
 
 export type {
@@ -8,11 +11,14 @@ export type {
   ClusterMembers as Joined,
 } from '../../shell/plain-server.ts';
 export * from '../../shell/plain-server.ts';
-export { whyItStops } from './state-advice.ts';
+export {
+  /** @deprecated Describes the error that stops a server. Print the error's message instead. */
+  whyItStops,
+} from './state-advice.ts';
 
-export type PlainServer<Options extends PlainOptions = PlainOptions> = Current<Options> &
+export type PlainServer<Options extends PlainOptions = PlainOptions> = CurrentPlainServer<Options> &
   OldServerHooks;
-export const PlainServer = withOldHooks(Current) as new <
+export const PlainServer = withOldHooks(CurrentPlainServer) as new <
   Options extends PlainOptions = PlainOptions,
 >(
   options: Options,

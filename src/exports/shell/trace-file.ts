@@ -1,6 +1,7 @@
 /**
  * Compatibility entry point: `trace-file.ts` with its names of version 1.2. It also registers the
- * links and events of parts II and III, so that a program that imports nothing else can write them.
+ * log entries and events of the key-value store and of EPaxos, so that a program that imports
+ * nothing else can write them.
  */
 import '../../beyond/register-all.ts';
 

@@ -1,59 +1,59 @@
 /**
- * The bootstrap check of versions 1.1 and 1.2, which detects a lost state. Each server records in
- * its marker file (`A.mark` for server A, next to its state) which peers have had a state. Before a
- * server without a state starts, it asks its peers whether they have such a record of it.
+ * The bootstrap check of versions 1.1 and 1.2, which detects that a server has lost its state file.
+ * Each server records in its marker file (`A.mark` for server A, next to its state file) which
+ * peers have saved state. Before a server without a state file starts, it asks its peers whether
+ * they have such a record of it. The exports keep the names that they had in those versions.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';
 import type { ReassemblyResult } from '../../shell/net/fragmentation.ts';
-import { Inquiry, type Reach } from './inquiry.ts';
+import { Inquiry as BootstrapPoll, type Reach as PollNetwork } from './inquiry.ts';
 
-/** The first byte of a question. Fragmentation uses 1 to 3, and a JSON message begins with `{`. */
+/** The first byte of the question "have you seen me vote?". Fragmentation uses 1 to 3. */
 export const QUESTION = 4;
+/** The first byte of the answer. The second byte is 1 for yes and 0 for no. */
 const ANSWER = 5;
 
-/**
- * A record in the marker file. A server has a state once it votes, or soon after it sees a vote.
- */
+/** Matches a line like "A has voted" in the marker file, which records that A has saved state. */
 const VOTER_RECORD = /^([A-Z][0-9]*) has voted$/gm;
 
-/** Sends a datagram that may be lost. */
+/** A function that sends a datagram to a peer. The datagram may be lost. */
 export type Say = (to: Uid, datagram: Uint8Array) => void;
 
 /** @deprecated Servers check storage ids instead: see `trouble/storage-ids.ts`. */
 export class Witness {
   readonly #directory: string;
   readonly #uid: Uid;
-  /** The peers known to have had a state. `#recorded` has those that are recorded on disk. */
+  /** The peers known to have saved state. `#recorded` has those that are recorded on disk. */
   readonly #voters: Set<Uid>;
   readonly #recorded: Set<Uid>;
   #hasState = false;
   /** The running poll, if any. */
-  #poll: Inquiry | null = null;
+  #poll: BootstrapPoll | null = null;
 
   /** Reads the records of server `uid` from its state directory. */
   constructor(directory: string, uid: Uid) {
     this.#directory = directory;
     this.#uid = uid;
     this.#recorded = new Set(
-      [...this.#marker.matchAll(VOTER_RECORD)].map(([, voter = '']) => voter),
+      [...this.#markerText.matchAll(VOTER_RECORD)].map(([, voter = '']) => voter),
     );
     this.#voters = new Set(this.#recorded);
   }
 
   /** Whether this server has never kept a state in its directory. */
   get isNew(): boolean {
-    return !['json', 'journal', 'mark'].some((end) => this.#has(end));
+    return !['json', 'journal', 'mark'].some((extension) => this.#fileExists(extension));
   }
 
   /** Whether this server has saved a state. If so, it must never again start without one. */
   get hasState(): boolean {
-    this.#hasState ||= this.#has('mark');
+    this.#hasState ||= this.#fileExists('mark');
     return this.#hasState;
   }
 
-  /** Durably records that a peer has a state. Call it before handling that peer's message. */
+  /** Durably records that a peer has saved state. Call it before handling that peer's message. */
   see(from: Uid): void {
     this.#voters.add(from);
     // The records go into the marker file, which does not exist before the first save.
@@ -67,25 +67,30 @@ export class Witness {
   take(from: Uid, datagram: Uint8Array): ReassemblyResult | null {
     const [kind, hasVoted] = datagram;
     if (kind === ANSWER) this.#poll?.hear(from, hasVoted === 1);
-    // `whole` is a message for the replica, of which there is none here. `answer` is sent back.
+    // These datagrams hold no `whole` message for the replica. The caller sends `answer` back.
     if (kind !== QUESTION) return kind === ANSWER ? { whole: null, answer: null } : null;
+    // The peer has asked its own question, so it is running, and is worth asking again.
     this.#poll?.hear(from, null);
     return { whole: null, answer: Uint8Array.of(ANSWER, Number(this.#voters.has(from))) };
   }
 
-  /** Asks the others whether this server has voted. Returns one that says so, or null. */
-  async ask(peers: readonly Uid[], send: Say, network: Omit<Reach, 'ask'>): Promise<Uid | null> {
+  /** Asks the peers whether this server has voted. Returns one that says so, or null. */
+  async ask(
+    peers: readonly Uid[],
+    send: Say,
+    network: Omit<PollNetwork, 'ask'>,
+  ): Promise<Uid | null> {
     if (peers.length === 0) return null;
     const ask = (uid: Uid) => send(uid, Uint8Array.of(QUESTION));
-    const witness = await new Promise<Uid | null>((end) => {
-      this.#poll = new Inquiry(peers, { ...network, ask }, end);
+    const witness = await new Promise<Uid | null>((resolve) => {
+      this.#poll = new BootstrapPoll(peers, { ...network, ask }, resolve);
     });
     this.#poll = null;
     return witness;
   }
 
-  /** The contents of the marker file; empty if it cannot be read. `isNew` needs only its name. */
-  get #marker(): string {
+  /** The contents of the marker file; empty if it cannot be read. */
+  get #markerText(): string {
     try {
       return fs.readFileSync(this.#path('mark'), 'latin1');
     } catch {
@@ -93,12 +98,12 @@ export class Witness {
     }
   }
 
-  #path(end: string): string {
-    return join(this.#directory, `${this.#uid}.${end}`);
+  #path(extension: string): string {
+    return join(this.#directory, `${this.#uid}.${extension}`);
   }
 
-  #has(end: string): boolean {
-    return fs.existsSync(this.#path(end));
+  #fileExists(extension: string): boolean {
+    return fs.existsSync(this.#path(extension));
   }
 
   /**

@@ -19,7 +19,7 @@ function WithRequestMethods<TBase extends Constructor<CurrentStoryActions>>(Base
       this.sendRequest(uid, client, { type: 'request', value: unescapeStoryValue(text) });
     }
 
-    /** Sends a read. It is local, and so may be stale, unless `locally` is empty. */
+    /** Sends a read. If `locally` is not empty, the read is local and may be stale. */
     read(uid: Uid, client: string, locally: string): void {
       this.sendRequest(uid, client, { type: 'read', isLocal: locally !== '' });
     }

@@ -15,17 +15,19 @@ export const LOCK_QUERIES: readonly string[] = ['lock NAME'];
 export class Locks extends CurrentLocks {
   /** Applies `lock NAME OWNER MS`, `renew NAME TOKEN MS` or `unlock NAME TOKEN`. */
   apply(words: readonly string[], instanceNumber: number): string {
-    const [verb, name = '', second = '', third = ''] = words;
-    if (verb === 'lock') return this.acquire(name, second, Number(third), instanceNumber);
-    const whyNot = this.checkHeld(name, Number(second), instanceNumber);
-    if (whyNot !== null) return whyNot;
-    return verb === 'renew' ? this.renew(name, Number(third), instanceNumber) : this.release(name);
+    const [verb, name = '', ownerOrToken = '', durationMs = ''] = words;
+    if (verb === 'lock')
+      return this.acquire(name, ownerOrToken, Number(durationMs), instanceNumber);
+    const holderError = this.checkHeld(name, Number(ownerOrToken), instanceNumber);
+    if (holderError !== null) return holderError;
+    return verb === 'renew'
+      ? this.renew(name, Number(durationMs), instanceNumber)
+      : this.release(name);
   }
 
   /** Releases an expired lock, unless it has since been renewed or acquired again. */
-  expire({ name, since }: Expiry): string {
-    // `checkCanExpire` returns the failure result in that case, and otherwise null. `release` releases.
-    return this.checkCanExpire(name, since) ?? this.release(name);
+  expire({ name, since: renewedAtInstance }: Expiry): string {
+    return this.checkCanExpire(name, renewedAtInstance) ?? this.release(name);
   }
 }
 export {

@@ -1,3 +1,4 @@
+/** Compatibility entry point: the trace events, with their deprecated names. */
 export * from '../../beyond/trace/events.ts';
 export {
   /** @deprecated Use `validateTraceEvent`. */

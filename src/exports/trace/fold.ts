@@ -1,6 +1,7 @@
 /**
  * Compatibility entry point: `trace/fold.ts` with its names of version 1.2. It also registers the
- * link kinds of part II, so that a program that imports nothing else can fold a store's trace.
+ * log entries of the key-value store, so that a program that imports nothing else can rebuild a
+ * store's state from its trace.
  */
 import '../../beyond/store/links.ts';
 

@@ -5,11 +5,15 @@ import type { Operation } from '../../learn/checker/register-history.ts';
 
 export * from '../../learn/checker/history.ts';
 
-/** A client's write or read. */
+/**
+ * A client's write or read.
+ * @deprecated Use `SessionRequest`.
+ */
 export type Asked = Extract<SessionRequest, { type: 'request' | 'read' }>;
 
 /**
- * Builds the history entry for a request that began at `startMs` and ended at `endMs` (both ms).
+ * Builds the history entry for a request that began at `startMs` and ended at `endMs`.
+ * @deprecated Use `recordCall` of `HistoryRecorder`.
  */
 export function operationOf(
   client: string,
@@ -19,17 +23,24 @@ export function operationOf(
   outcome: Outcome,
 ): Operation {
   const normalized = request.type === 'read' ? { ...request, isLocal: false } : request;
-  // `recordCall` records the start of the request, and returns a function that records its end.
-  return new HistoryRecorder(false).recordCall(
+  // Records the start of the request. The function that this returns then records its end.
+  return new HistoryRecorder(/* isStore */ false).recordCall(
     client,
     normalized,
     startMs,
   )(endMs, outcome) as Operation;
 }
 
-/** Builds the history entry for an update whose client did not wait for the outcome. */
+/**
+ * Builds the history entry for an update whose client did not wait for the outcome.
+ * @deprecated Use `recordFireAndForget` of `HistoryRecorder`.
+ */
 export function firedOf(client: string, value: string, startMs: number): Operation {
-  return new HistoryRecorder(false).recordFireAndForget(client, value, startMs) as Operation;
+  return new HistoryRecorder(/* isStore */ false).recordFireAndForget(
+    client,
+    value,
+    startMs,
+  ) as Operation;
 }
 export {
   /** @deprecated Use `findHistoryContradiction`. */
