@@ -181,7 +181,7 @@ const INVALID_REQUESTS: readonly HttpExchange[] = [
   ['PUT //kv/a x', 404],
   ['OPTIONS /x', 404],
   ['GET /kv/a/b', '404 unknown path; in a key, write / as %2F'],
-  ['GET /kv/', /^400 .* 1 to 200 characters; for the keys \. and \.\. use \/kv"/],
+  ['GET /kv/', /^400 .* 1 to 200 characters; for a key named \. or \.\., use GET or POST \/kv"/],
   [`PUT /kv/${TOO_LONG_NAME} x`, /^400 .* 1 to 200 characters"/],
   [`DELETE /kv/${TOO_LONG_NAME}`, /^400 .* 1 to 200 characters"/],
   ['GET /kv/%ZZ', /^400 .* a % escape that is malformed/],

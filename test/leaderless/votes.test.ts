@@ -182,7 +182,10 @@ test('an EPaxos server rejects a saved state with a malformed instance', () => {
   ] as const) {
     assert.ok(text.includes(valid), valid);
     const saved = JSON.parse(text.replace(valid, malformed));
-    assert.throws(() => restartServer(saved), /^Error: its stored instances are invalid$/);
+    assert.throws(
+      () => restartServer(saved),
+      /^Error: the EPaxos instances in the saved state are invalid$/,
+    );
   }
 });
 

@@ -144,7 +144,7 @@ test('a journal line whose fsync failed at one start is not trusted by the next'
     disk.kill();
     // This line is in the cache only, but the next start will read it.
     disk.injectFault('it fails', 0, 'fdatasync');
-    assert.throws(() => scenario.restart(), /A\.journal cannot be kept: i\/o error/);
+    assert.throws(() => scenario.restart(), /A\.journal cannot be updated: i\/o error/);
     disk.kill();
     scenario.restart();
     disk.cutPower();
