@@ -17,6 +17,12 @@ const QUERIES: readonly Syntax[] = ['balance ACCOUNT', 'total'];
 
 const MAX_NAME_LENGTH = 60;
 
+// Never reword an answer or an error message: they are stored in the replicated state.
+const INVALID_AMOUNT_MESSAGE = 'an amount is a whole number from 1 on';
+const DUPLICATE_ACCOUNT_ANSWER = 'there is one of that name already';
+const UNKNOWN_ACCOUNT_ANSWER = 'there is no such account';
+const TOTAL_OVERFLOW_ANSWER = 'that is more than there is';
+
 /**
  * Accounts with integer balances. No transfer can overdraw an account, even if several arrive at
  * different servers at the same time. All servers apply them one by one in the same order, so each
@@ -27,9 +33,7 @@ export class Bank implements StateMachine {
   readonly #digest = new IncrementalDigest();
   #total = 0;
 
-  /**
-   * Validates a command. Its messages and all answers are replicated state, and must not change.
-   */
+  /** Validates a command. Returns an error message, or null if the command is valid. */
   whyNoCommand(line: string): string | null {
     const match = matchSyntax(line, COMMANDS);
     if ('why' in match) return match.why;
@@ -39,10 +43,10 @@ export class Bank implements StateMachine {
       return `the name of an account has 1 to ${MAX_NAME_LENGTH} characters`;
     }
     const amount = verb === 'open' ? 1 : parseSafeInteger(args.at(-1) ?? '');
-    return amount === null || amount < 1 ? 'an amount is a whole number from 1 on' : null;
+    return amount === null || amount < 1 ? INVALID_AMOUNT_MESSAGE : null;
   }
 
-  /** Validates a query. Returns an error message or null. */
+  /** Validates a query. Returns an error message, or null if the query is valid. */
   whyNoQuery(line: string): string | null {
     const match = matchSyntax(line, QUERIES);
     return 'why' in match ? match.why : null;
@@ -79,13 +83,16 @@ export class Bank implements StateMachine {
     return [...this.#balances];
   }
 
-  restore(piece: unknown): void {
-    if (!isBalance(piece)) throw new Error('invalid account entry: expected [account, balance]');
-    const [account, balance] = piece;
+  /** Adds one of the entries that `snapshot` returned. Throws if it is invalid. */
+  restore(snapshotEntry: unknown): void {
+    if (!isBalance(snapshotEntry))
+      throw new Error('invalid account entry: expected [account, balance]');
+    const [account, balance] = snapshotEntry;
     if (this.#balances.has(account)) throw new Error('duplicate account in the snapshot');
     this.#set(account, balance);
   }
 
+  /** The size of the bank, as text for a status report. */
   get size(): string {
     return `${this.#balances.size} accounts`;
   }
@@ -104,23 +111,22 @@ export class Bank implements StateMachine {
   }
 
   #open(account: string): string {
-    if (this.#balances.has(account)) return 'there is one of that name already';
+    if (this.#balances.has(account)) return DUPLICATE_ACCOUNT_ANSWER;
     this.#set(account, 0);
     return 'ok';
   }
 
   #deposit(account: string, amount: number): string {
     const balance = this.#balances.get(account);
-    if (balance === undefined) return 'there is no such account';
-    // The answer means that the bank's total would exceed the largest safe integer.
-    if (!Number.isSafeInteger(this.#total + amount)) return 'that is more than there is';
+    if (balance === undefined) return UNKNOWN_ACCOUNT_ANSWER;
+    if (!Number.isSafeInteger(this.#total + amount)) return TOTAL_OVERFLOW_ANSWER;
     this.#set(account, balance + amount);
     return String(balance + amount);
   }
 
   #transfer(from: string, to: string, amount: number): string {
     const balance = this.#balances.get(from);
-    if (balance === undefined || !this.#balances.has(to)) return 'there is no such account';
+    if (balance === undefined || !this.#balances.has(to)) return UNKNOWN_ACCOUNT_ANSWER;
     if (balance < amount) return `it would be overdrawn: it has ${balance}`;
     this.#set(from, balance - amount);
     this.#set(to, (this.#balances.get(to) ?? 0) + amount);

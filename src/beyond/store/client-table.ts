@@ -1,10 +1,10 @@
 /**
  * The client table: deduplicates requests by remembering each client's latest request and answer.
  *
- * The chain remembers only a hundred clients, because every `catchup` message contains them all and
- * must fit into one datagram. A store never sends its state in one message, so it can remember many
- * more clients, and their answers. This table decides which requests are new, and it is part of
- * every snapshot.
+ * Without a key-value store, the replicated state holds at most 100 clients, because every
+ * `catchup` message contains them all and must fit into one datagram. The key-value store sends its
+ * state in many messages, so it can remember many more clients, and their answers. This table
+ * decides which requests are new, and it is part of every snapshot.
  *
  * The table is also bounded in size: an answer has at most `MAX_ANSWER_LENGTH` characters, so all
  * answers together take at most four million bytes. `chain.ts` explains which client is evicted
@@ -24,6 +24,7 @@ export const MAX_CLIENT_TABLE_SIZE = 10_000;
 
 /** A client's latest request that took effect, the instance that chose it, and its answer. */
 interface ClientEntry {
+  /** The client's sequence number for the request. */
   readonly number: number;
   readonly instanceNumber: number;
   readonly answer: string;
@@ -32,7 +33,7 @@ interface ClientEntry {
 /** A table entry as it appears in a snapshot. */
 type ClientEntryPiece = readonly [
   client: string,
-  number: number,
+  requestNumber: number,
   instanceNumber: number,
   answer: string,
 ];
@@ -55,11 +56,8 @@ export class ClientTable {
 
   /** Classifies a request against the table. Only a request that is `'new'` may take effect. */
   statusOf(request: RequestId): RequestStatus {
-    return requestStatusFromLatest(
-      this.#entries.get(parseRequestId(request).client),
-      this.#evictedUpTo,
-      request,
-    );
+    const latestRequest = this.#entries.get(parseRequestId(request).client);
+    return requestStatusFromLatest(latestRequest, this.#evictedUpTo, request);
   }
 
   /** Returns the answer to the latest request of the client that sent `request`, if known. */
@@ -68,11 +66,13 @@ export class ClientTable {
   }
 
   /**
-   * Records that a request took effect. Evicts the least recently active client if over the limit.
+   * Records that a request took effect. If the table is then too large, evicts the least recently
+   * active client.
    */
   remember(request: RequestId, instanceNumber: number, answer: string): void {
     const { client, number } = parseRequestId(request);
     this.#remove(client);
+    // The answer may be a substring of a long command. A copy does not keep that command in memory.
     this.#put(client, { number, instanceNumber, answer: detachString(answer) });
     if (this.#entries.size <= this.#maxClients) return;
     for (const [oldest, { instanceNumber: evictedInstance }] of this.#entries) {
@@ -95,8 +95,8 @@ export class ClientTable {
   }
 
   /**
-   * Returns a copy of the table as snapshot pieces (JSON data). The first piece is the eviction
-   * mark `#evictedUpTo`; each other one is an entry.
+   * Returns a copy of the table as JSON values, the *pieces* of a snapshot. The first piece is
+   * `#evictedUpTo`, and each further piece is an entry.
    */
   snapshot(): Iterable<unknown> {
     const pieces = [...this.#entries].map(

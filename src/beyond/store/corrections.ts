@@ -1,9 +1,9 @@
 /**
  * "Did you mean" suggestions for invalid commands and queries, based on common typing mistakes.
  *
- * A correction is only shown, never executed. It is computed only when a server validates a
- * client's input. The answer to a malformed line that was chosen anyway is replicated state, and
- * must never change.
+ * A correction is only shown, never executed. Corrections are computed only when a server validates
+ * a client's input. They are never added to the state machine's answers, because those are
+ * replicated and must not differ between releases.
  */
 import { COMMANDS, validateCommand } from './commands.ts';
 import { QUERIES, validateQuery } from './queries.ts';
@@ -18,8 +18,19 @@ interface Mistake {
 }
 
 const NEEDS_QUOTES = 'a key or value with spaces or quotes must be a JSON string in double quotes';
-/** Matches a trailing `if VERSION`, or the keyword of `if-token NAME TOKEN`, in any case. */
-const CONDITION_WORDS = /\s(?:if\s+(?:[0-9][0-9.,]*|none|any)$|if-token(?=\s+\S+\s+\S+$))/i;
+/** The pattern of what follows `if`: versions such as `17` or `17,18.2`, or `none` or `any`. */
+const VERSIONS = '(?:[0-9][0-9.,]*|none|any)';
+/** Matches a trailing `if VERSION`, or the keyword of `if-token NAME TOKEN`, in either case. */
+const CONDITION_WORDS = new RegExp(
+  String.raw`\s(?:if\s+${VERSIONS}$|if-token(?=\s+\S+\s+\S+$))`,
+  'i',
+);
+/** Matches a trailing `if`, `if VERSION` or `if-token …`. */
+const TRAILING_CONDITION = new RegExp(String.raw`\sif(?:\s+${VERSIONS}?$|$|-token\b)`);
+/** Matches everything before the last argument: the verb, and for `set` also the key. */
+const BEFORE_LAST_ARGUMENT = /^(?:set\s+(?:"[^"]*"|\S+)|get|entry|keys|delete)\s+/;
+/** Matches text in single or typographic quotes, and captures the text. */
+const WRONGLY_QUOTED = /(?<=\s)['‘“„]([^'‘’“”„]*)['’”“](?=\s|$)/g;
 /** The verbs that a part of a transaction (`all …`) can begin with. */
 const PART_VERBS = ['set', 'delete', 'check', 'held'];
 
@@ -37,31 +48,36 @@ const MISTAKES: readonly Mistake[] = [
 ];
 
 /**
- * Returns an error message with a suggested fix for an invalid command, or `why` if it has none.
+ * Returns an error message with a suggested fix for an invalid command, or the parser's message
+ * `why` if there is no suggestion.
  */
 export function explainCommand(line: string, why: string): string {
   const verb = parseVerb(line);
   if (!Object.hasOwn(QUERIES, verb) || Object.hasOwn(COMMANDS, verb)) {
     return withCorrection(why, line, validateCommand);
   }
-  const query = findCorrection(line, validateQuery)?.line ?? QUERIES[verb]?.form ?? verb;
+  const syntax = QUERIES[verb]?.form;
+  const query = findCorrection(line, validateQuery)?.line ?? syntax ?? verb;
   const reason = `${verb} is a query, not a command: send it with --read`;
   return withExample(reason, `--read ${quoteForShell(query)}`);
 }
 
-/** Returns an error message with a suggested fix for an invalid query, or `why` if it has none. */
+/**
+ * Returns an error message with a suggested fix for an invalid query, or the parser's message `why`
+ * if there is no suggestion.
+ */
 export function explainQuery(line: string, why: string): string {
   const verb = parseVerb(line);
   const command = findCorrection(line, validateCommand)?.line;
   const spec = Object.hasOwn(COMMANDS, verb) ? COMMANDS[verb] : undefined;
+  const { form: syntax, isOfServers: isInternal } = spec ?? {};
   // `lock` is both a command and a query.
   const isCommand = command !== undefined || !Object.hasOwn(QUERIES, verb);
-  // `isOfServers` marks an internal command, which clients cannot send.
-  if (spec === undefined || spec.isOfServers || !isCommand) {
+  if (syntax === undefined || isInternal || !isCommand) {
     return withCorrection(why, line, validateQuery);
   }
   const reason = `${verb} is a command, not a query: send it without --read`;
-  return withExample(reason, `${quoteForShell(command ?? spec.form)} --wait`);
+  return withExample(reason, `${quoteForShell(command ?? syntax)} --wait`);
 }
 
 type Validator = (line: string) => string | null;
@@ -71,15 +87,15 @@ function withCorrection(why: string, line: string, validate: Validator): string 
   return correction === null ? why : withExample(correction.reason ?? why, correction.line);
 }
 
-/** Appends the example to the reason, unless it does not fit: a truncated one would be wrong. */
+/** Appends the example to the reason, if both fit. A truncated example would be wrong. */
 function withExample(reason: string, example: string): string {
   const message = `${reason}; try: ${example}`;
   return message.length <= MAX_ANSWER_LENGTH ? message : reason;
 }
 
 /**
- * Applies corrections until the line is valid. Returns it with the reason for the last correction,
- * or null if it stays invalid.
+ * Applies corrections until the line is valid. Returns the line with the reason for the last
+ * correction, or null if the line stays invalid.
  */
 function findCorrection(
   invalidLine: string,
@@ -121,9 +137,7 @@ function withoutEquals(line: string): string {
 
 /** Turns words in single or typographic quotes into JSON strings. */
 function withStraightQuotes(line: string): string {
-  return line.replace(/(?<=\s)['‘“„]([^'‘’“”„]*)['’”“](?=\s|$)/g, (_, text) =>
-    JSON.stringify(text),
-  );
+  return line.replace(WRONGLY_QUOTED, (_, text) => JSON.stringify(text));
 }
 
 function withClosingQuote(line: string): string {
@@ -134,12 +148,10 @@ function withClosingQuote(line: string): string {
  * Quotes a trailing key or value that contains spaces, leaving any condition outside the quotes.
  */
 function withQuotedText(line: string): string {
-  // Matches everything before the last argument: the verb, and for `set` also the key.
-  const start = /^(?:set\s+(?:"[^"]*"|\S+)|get|entry|keys|delete)\s+/.exec(line)?.[0];
+  const start = BEFORE_LAST_ARGUMENT.exec(line)?.[0];
   if (start === undefined) return line;
   const rest = line.slice(start.length);
-  // Finds a trailing `if`, `if VERSION` or `if-token …`.
-  const condition = /\sif(?:\s+(?:[0-9][0-9.,]*|none|any)?$|$|-token\b)/.exec(rest);
+  const condition = TRAILING_CONDITION.exec(rest);
   const end = condition?.index ?? rest.length;
   const text = rest.slice(0, end).trimEnd();
   return text === '' || splitWords(text)?.length === 1

@@ -1,4 +1,7 @@
-/** The trace events of part II. `../../wire/decisions.ts` explains the table format. */
+/**
+ * The schemas of the trace events of the key-value store and of reconfiguration. Each schema maps
+ * the fields of an event to their validators: see `../../wire/replica-events.ts`.
+ */
 
 import { isLargePositiveInteger, isRequestId } from '../../wire/fields.ts';
 import { type EventsOf, isText } from '../../wire/replica-events.ts';
@@ -20,9 +23,12 @@ export const STORE_EVENT_SCHEMAS = {
     digest: isDigest,
   },
   /**
-   * A snapshot of the state before this instance was `taken`, `restored` from the server's own
-   * disk, or `installed` from another server. `reading`: the download from the server `from` has
-   * started.
+   * Something happened to the snapshot of the state before this instance.
+   *
+   * - `taken`: this server has written it.
+   * - `restored`: this server has loaded it from its own disk.
+   * - `reading`: this server has started to download it from the server `from`.
+   * - `installed`: the download is complete, and has replaced this server's state.
    */
   snapshot: {
     ...inInstance,
@@ -43,6 +49,7 @@ export const STORE_EVENT_SCHEMAS = {
     ...inInstance,
     what: isOneOf('changed', 'overtaken', 'past', 'removed', 'left'),
     voters: isListOf(isUid),
+    /** The members that do not vote. */
     others: isListOf(isUid),
   },
 };

@@ -1,5 +1,5 @@
 /**
- * Reassembles a snapshot that another server sends in chunks ("parts").
+ * Reassembles a snapshot that another server sends in parts, one per `SnapshotChunk` message.
  *
  * Parts may be lost, duplicated or reordered. Each part is parsed once all earlier ones have
  * arrived, into a new state that is separate from the live one. So a snapshot that turns out to be
@@ -66,8 +66,9 @@ export class IncomingSnapshot<State extends StateBuilder = StateBuilder> {
   }
 
   /**
-   * Adds a part for which `isExpected` is true, and parses up to the first missing part. Returns the
-   * snapshot's head once it is complete, and null before. Throws if the snapshot is invalid.
+   * Adds a part for which `isExpected` is true, and parses up to the first missing part. Returns
+   * the snapshot's header (its instance number, chain state and digest) once all parts are parsed,
+   * and null before. Throws if the snapshot is invalid.
    */
   add({ offset, text }: SnapshotChunk): SnapshotHeader | null {
     this.#outOfOrder.set(offset, text);
@@ -79,15 +80,18 @@ export class IncomingSnapshot<State extends StateBuilder = StateBuilder> {
       this.#parts.push(next);
     }
     if (this.parsedLength < this.total) return null;
-    const head = this.#reader.end();
-    if (head.instanceNumber === this.instanceNumber) return head;
+    const header = this.#reader.end();
+    if (header.instanceNumber === this.instanceNumber) return header;
     throw new Error(WRONG_INSTANCE_MESSAGE);
   }
 
-  /** Returns the offsets to request now, keeping at most `window` parts in flight. */
-  takeOffsetsToRequest(window: number): readonly number[] {
+  /**
+   * Returns the offsets to request now, and marks them as requested. Keeps at most
+   * `maxPartsInFlight` requests open.
+   */
+  takeOffsetsToRequest(maxPartsInFlight: number): readonly number[] {
     const offsets: number[] = [];
-    const until = Math.min(this.total, this.parsedLength + window * this.#partLength);
+    const until = Math.min(this.total, this.parsedLength + maxPartsInFlight * this.#partLength);
     for (; this.#requestedUntil < until; this.#requestedUntil += this.#partLength)
       offsets.push(this.#requestedUntil);
     return offsets;
@@ -117,11 +121,11 @@ export class IncomingSnapshot<State extends StateBuilder = StateBuilder> {
   }
 
   /**
-   * Returns `parsedPrefix` and marks it as saved, if at least `characters` have been parsed since the last
-   * save. Otherwise returns null.
+   * Returns `parsedPrefix` and marks it as saved, if at least `minCharacters` have been parsed
+   * since the last save. Otherwise returns null.
    */
-  takePrefixToSave(characters: number): Snapshot | null {
-    if ((this.#parts.length - this.#savedParts) * this.#partLength < characters) return null;
+  takePrefixToSave(minCharacters: number): Snapshot | null {
+    if ((this.#parts.length - this.#savedParts) * this.#partLength < minCharacters) return null;
     this.#savedParts = this.#parts.length;
     return this.parsedPrefix;
   }

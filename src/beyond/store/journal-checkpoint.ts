@@ -3,31 +3,39 @@
  *
  * A large state in one line would block the server while it is encoded, and could exceed V8's
  * maximum string length. So the first line holds the state with its large lists and records
- * emptied, and the following lines fill them in, as ordinary changes.
+ * emptied, and the following lines fill them in. These lines have the same format as the changes
+ * later in the journal.
  *
  * A change uses `add` to append to a list, `set` to assign fields, and `in` to descend into a
- * field. `isPart` marks a line after which the checkpoint continues.
+ * field. Every line of a checkpoint but the last has the flag `isPart`.
  */
 import { isRecord } from '../../wire/shapes.ts';
 
-/** The target number of lines per piece. A piece is what one save writes of a new journal. */
-const LINES_PER_PIECE = 4;
+/**
+ * A new journal is written incrementally: each save writes one chunk of `chunkBytes` bytes. This is
+ * the target number of lines per chunk.
+ */
+const LINES_PER_CHUNK = 4;
 /** The assumed size of a list entry, for deciding whether a list needs lines of its own. */
 const BYTES_PER_ENTRY = 2_000;
 /** A list or record with more characters of JSON than this is never written in one line. */
 const MAX_UNSPLIT_LENGTH = 16_000;
 /** The estimated JSON length of a number, a boolean or null. */
 const SCALAR_LENGTH = 6;
+/** The length of the quotes around a string, or of the brackets around a list or record. */
+const DELIMITERS_LENGTH = 2;
+/** The length of the punctuation of a field: the key's quotes, the colon and the comma. */
+const FIELD_PUNCTUATION_LENGTH = 4;
 
 /** A list or record that the first line leaves empty, and the keys that lead to it. */
 type Deferred = readonly [path: readonly string[], value: object];
 
-/** Yields the contents of the lines of a checkpoint. All but the last one have `isPart`. */
-export function* checkpointLines(state: object, pieceBytes: number): Generator<object, void> {
+/** Yields the contents of the lines of a checkpoint. */
+export function* checkpointLines(state: object, chunkBytes: number): Generator<object, void> {
   const deferred: Deferred[] = [];
-  let line: object = { state: stripLargeValues(state, [], pieceBytes / BYTES_PER_ENTRY, deferred) };
+  let line: object = { state: stripLargeValues(state, [], chunkBytes / BYTES_PER_ENTRY, deferred) };
   for (const [path, value] of deferred) {
-    for (const change of changesToFill(value, pieceBytes / LINES_PER_PIECE)) {
+    for (const change of changesToFill(value, chunkBytes / LINES_PER_CHUNK)) {
       yield { isPart: true, ...line };
       // Wraps the change in one `in` for each key of its path.
       line = path.reduceRight((inner, key) => ({ in: { [key]: inner } }), change);
@@ -56,7 +64,9 @@ function stripLargeValues(
     );
   }
   if (!Array.isArray(value)) return value;
-  if (value.some((child) => Array.isArray(child) && child.length > maxEntries)) {
+  const hasLongInnerList = value.some((child) => Array.isArray(child) && child.length > maxEntries);
+  if (hasLongInnerList) {
+    // Keep the outer list in the first line, and defer only the long lists inside it.
     return value.map((child, index) => (Array.isArray(child) ? stripChild(index, child) : child));
   }
   return value.length + countNestedEntries(value) <= maxEntries ? value : defer(value);
@@ -107,8 +117,8 @@ function emptyLike(value: object): object {
  * large value takes no longer than a small one.
  */
 export function estimatedLength(value: unknown, limit: number): number {
-  if (typeof value === 'string') return value.length + 2;
-  let length = 2;
+  if (typeof value === 'string') return value.length + DELIMITERS_LENGTH;
+  let length = DELIMITERS_LENGTH;
   if (Array.isArray(value)) {
     for (let index = 0; index < value.length && length <= limit; index += 1) {
       length += estimatedLength(value[index], limit - length) + 1;
@@ -116,8 +126,7 @@ export function estimatedLength(value: unknown, limit: number): number {
   } else if (isRecord(value)) {
     for (const key in value) {
       if (length > limit) break;
-      // The 4 is for the key's quotes, the colon and the comma.
-      length += key.length + estimatedLength(value[key], limit - length) + 4;
+      length += key.length + estimatedLength(value[key], limit - length) + FIELD_PUNCTUATION_LENGTH;
     }
   } else return SCALAR_LENGTH;
   return length;

@@ -1,6 +1,9 @@
 /**
  * The line format of the journal (the write-ahead log), and the detection of damaged lines.
  *
+ * A journal begins with a *checkpoint*: the whole state, in one or more lines. Each further line
+ * holds the changes of one save.
+ *
  * The checksum of a line covers the line *and all lines before it*. So a reader detects a missing
  * line, and a line from another journal. A bad line is one of three kinds:
  *
@@ -30,13 +33,13 @@ export interface RecordChange {
   readonly in?: Record<string, StateChange>;
 }
 
-/**
- * The changes of a list: `cut` has the removed ranges, and `add` the appended entries. Only
- * checkpoint lines use `in`, to fill a nested list or record.
- */
+/** The changes of a list. */
 export interface ListChange {
+  /** The ranges that were removed. */
   readonly cut?: readonly (readonly [index: number, count: number])[];
+  /** The entries that were appended. */
   readonly add?: readonly unknown[];
+  /** Changes inside entries, by index. Only a checkpoint uses this, to fill nested values. */
   readonly in?: Record<string, StateChange>;
 }
 
@@ -70,12 +73,12 @@ export type JournalSource = Uint8Array | ReadChunk;
 
 /** The error for a line with zeros that is not the last one: kind 2 above. */
 export class JournalGapError extends Error {
-  /** The number of the line, counted from 1. */
+  /** Counted from 1. */
   readonly lineNumber: number;
 
-  constructor(entry: number) {
-    super(corruptLineMessage(entry));
-    this.lineNumber = entry;
+  constructor(lineNumber: number) {
+    super(corruptLineMessage(lineNumber));
+    this.lineNumber = lineNumber;
   }
 }
 
@@ -85,8 +88,13 @@ const decoder = new TextDecoder('utf-8', { fatal: true });
 export const NEWLINE = 10;
 const CHECKSUM_PREFIX = '{"checksum":"';
 const CHECKSUM_DIGITS = 8;
+/** Reserves the space for the checksum, which is computed once the line is encoded. */
+const CHECKSUM_PLACEHOLDER = '0'.repeat(CHECKSUM_DIGITS);
 /** The length of a line's prefix, which the checksum does not cover. */
-const HEAD_BYTES = `${CHECKSUM_PREFIX}01234567",`.length;
+const PREFIX_BYTES = `${CHECKSUM_PREFIX}${CHECKSUM_PLACEHOLDER}",`.length;
+/** Matches a line that begins like `{"version":2,`, within the first `VERSION_PREFIX_BYTES`. */
+const VERSION_PREFIX = /^\{"version":([0-9]+),/;
+const VERSION_PREFIX_BYTES = 24;
 /** The length of V8's longest string, rounded up. No server writes a longer line. */
 const MAX_LINE_LENGTH = 2 ** 29;
 /** A UTF-16 code unit takes up to three bytes in UTF-8. */
@@ -102,8 +110,8 @@ export class JournalLineEncoder {
   bytes = 0;
 
   /** Resumes encoding after a line that was read from an existing journal. */
-  resumeAfter({ entry, checksum, endsAt }: JournalEntry): void {
-    this.lineNumber = entry;
+  resumeAfter({ entry: lineNumber, checksum, endsAt }: JournalEntry): void {
+    this.lineNumber = lineNumber;
     this.checksum = checksum;
     this.bytes = endsAt;
   }
@@ -114,9 +122,9 @@ export class JournalLineEncoder {
     const rest = JSON.stringify(body).slice(1); // drop the `{`; an empty body leaves only `}`
     const comma = rest.length > 1 ? ',' : '';
     const bytes = encoder.encode(
-      `${CHECKSUM_PREFIX}01234567","entry":${this.lineNumber}${comma}${rest}\n`,
+      `${CHECKSUM_PREFIX}${CHECKSUM_PLACEHOLDER}","entry":${this.lineNumber}${comma}${rest}\n`,
     );
-    this.checksum = crc32(bytes.subarray(HEAD_BYTES, -1), this.checksum);
+    this.checksum = crc32(bytes.subarray(PREFIX_BYTES, -1), this.checksum);
     const digits = formatChecksum(this.checksum);
     for (let index = 0; index < CHECKSUM_DIGITS; index += 1) {
       bytes[CHECKSUM_PREFIX.length + index] = digits.charCodeAt(index);
@@ -136,32 +144,33 @@ export function* readJournalEntries(source: JournalSource): Generator<JournalEnt
   const lines = readLines(read, 0);
   let lineOffset = 0;
   let checksum = 0;
-  let isPart = true;
-  let entry = 1;
+  let isInCheckpoint = true;
+  let lineNumber = 1;
   for (const bytes of lines) {
-    if (entry === 1) checkVersion(parseVersion(bytes));
-    const parsed = parseTerminatedLine(bytes, entry, checksum);
+    if (lineNumber === 1) checkVersion(parseVersion(bytes));
+    const parsed = parseTerminatedLine(bytes, lineNumber, checksum);
     if (parsed === null) {
       // The checkpoint was complete before the file was renamed into place, so it cannot be torn.
-      if (isPart) throw new Error(corruptLineMessage(entry));
-      if (isTorn(bytes, lines, entry, checksum)) return;
+      if (isInCheckpoint) throw new Error(corruptLineMessage(lineNumber));
+      if (isTorn(bytes, lines, lineNumber, checksum)) return;
       // A running server may have written the line since it was read.
       const [reread = bytes] = readLines(read, lineOffset);
-      if (parseTerminatedLine(reread, entry, checksum) !== null) return;
+      if (parseTerminatedLine(reread, lineNumber, checksum) !== null) return;
       const isGap = hasHole(bytes.subarray(0, lengthWithoutPadding(bytes)));
-      throw isGap ? new JournalGapError(entry) : new Error(corruptLineMessage(entry));
+      throw isGap ? new JournalGapError(lineNumber) : new Error(corruptLineMessage(lineNumber));
     }
     lineOffset += bytes.length;
     checksum = parsed.checksum;
-    isPart &&= parsed.isPart;
+    const { isPart: checkpointContinues } = parsed;
+    isInCheckpoint &&= checkpointContinues;
     yield { ...parsed, bytes, endsAt: lineOffset };
-    entry += 1;
+    lineNumber += 1;
   }
-  if (isPart && lineOffset > 0) throw new Error(`line ${entry} is missing`);
+  if (isInCheckpoint && lineOffset > 0) throw new Error(`line ${lineNumber} is missing`);
 }
 
-function corruptLineMessage(entry: number): string {
-  return `line ${entry} is corrupt`;
+function corruptLineMessage(lineNumber: number): string {
+  return `line ${lineNumber} is corrupt`;
 }
 
 /**
@@ -205,9 +214,8 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
  * none. Looks only at the prefix, because a newer version may change everything after it.
  */
 function parseVersion(line: Uint8Array): unknown {
-  const head = String.fromCharCode(...line.subarray(0, 24));
-  // Matches a line that begins like `{"version":2,`.
-  const [, version] = /^\{"version":([0-9]+),/.exec(head) ?? [];
+  const prefix = String.fromCharCode(...line.subarray(0, VERSION_PREFIX_BYTES));
+  const [, version] = VERSION_PREFIX.exec(prefix) ?? [];
   return version === undefined ? undefined : Number(version);
 }
 
@@ -215,16 +223,14 @@ function parseVersion(line: Uint8Array): unknown {
 function isTorn(
   line: Uint8Array,
   laterLines: Iterable<Uint8Array>,
-  entry: number,
+  lineNumber: number,
   checksum: number,
 ): boolean {
   for (const bytes of laterLines) if (lengthWithoutPadding(bytes) > 0) return false;
   if (line.at(-1) === NEWLINE) return hasHole(line);
   // No interrupted write leaves a complete line followed by a byte other than a newline.
-  return (
-    parseLine(line.subarray(0, lengthWithoutPadding(line)).subarray(0, -1), entry, checksum) ===
-    null
-  );
+  const withoutLastByte = line.subarray(0, lengthWithoutPadding(line)).subarray(0, -1);
+  return parseLine(withoutLastByte, lineNumber, checksum) === null;
 }
 
 /** Returns the length without the zeros at the end, which are preallocated space. */
@@ -237,10 +243,12 @@ export function lengthWithoutPadding(bytes: Uint8Array): number {
 /** Parses a line with its newline. Returns null if it has none, or is damaged. */
 function parseTerminatedLine(
   line: Uint8Array,
-  entry: number,
+  lineNumber: number,
   previousChecksum: number,
 ): ParsedLine | null {
-  return line.at(-1) === NEWLINE ? parseLine(line.subarray(0, -1), entry, previousChecksum) : null;
+  return line.at(-1) === NEWLINE
+    ? parseLine(line.subarray(0, -1), lineNumber, previousChecksum)
+    : null;
 }
 
 /** Detects unwritten space in a line. A single zero in the middle may be a bit flip instead. */
@@ -248,18 +256,27 @@ function hasHole(line: Uint8Array): boolean {
   return line[0] === 0 || line.some((byte, index) => byte === 0 && line[index + 1] === 0);
 }
 
-/**
- * Parses a line without its newline. `previousChecksum` is the previous checksum. Null if it is
- * damaged.
- */
-function parseLine(line: Uint8Array, entry: number, previousChecksum: number): ParsedLine | null {
-  const rest = line.subarray(HEAD_BYTES);
+/** Parses a line without its newline. Returns null if the line is damaged. */
+function parseLine(
+  line: Uint8Array,
+  lineNumber: number,
+  previousChecksum: number,
+): ParsedLine | null {
+  const rest = line.subarray(PREFIX_BYTES);
   const checksum = crc32(rest, previousChecksum);
   try {
     const text = decoder.decode(line);
     if (!text.startsWith(`${CHECKSUM_PREFIX}${formatChecksum(checksum)}",`)) return null;
-    const { checksum: _, entry: number, state, isPart = false, ...change } = JSON.parse(text);
-    return number === entry ? { entry, state, change, isPart, checksum } : null;
+    const {
+      checksum: _,
+      entry: storedLineNumber,
+      state,
+      isPart = false,
+      ...change
+    } = JSON.parse(text);
+    return storedLineNumber === lineNumber
+      ? { entry: lineNumber, state, change, isPart, checksum }
+      : null;
   } catch {
     return null; // not UTF-8, or not JSON
   }
@@ -267,7 +284,7 @@ function parseLine(line: Uint8Array, entry: number, previousChecksum: number): P
 
 // Checksums.
 
-/** Computes CRC-32, as in zip files, continuing from the checksum `previousChecksum`. */
+/** Computes CRC-32, as in zip files, continuing from `previousChecksum`. */
 function crc32(bytes: Uint8Array, previousChecksum: number): number {
   let crc = ~previousChecksum;
   for (let index = 0; index < bytes.length; index += 1) {
@@ -276,9 +293,12 @@ function crc32(bytes: Uint8Array, previousChecksum: number): number {
   return ~crc >>> 0;
 }
 
+/** The generator polynomial of CRC-32, with its bits reversed. */
+const CRC_POLYNOMIAL = 0xedb88320;
 const CRC_TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
   let crc = byte;
-  for (let bit = 0; bit < 8; bit += 1) crc = (crc & 1) === 0 ? crc >>> 1 : (crc >>> 1) ^ 0xedb88320;
+  for (let bit = 0; bit < 8; bit += 1)
+    crc = (crc & 1) === 0 ? crc >>> 1 : (crc >>> 1) ^ CRC_POLYNOMIAL;
   return crc;
 });
 

@@ -5,13 +5,13 @@
  * clients. All servers know which one is preferred, and two of them act on it:
  *
  * - A *master* that is not preferred resigns when it receives a message from the preferred server
- *   and that server is caught up. (An earlier message would not prove that it is still up.) The
- *   master hears from every live server each time it renews its lease.
+ *   and that server is caught up. The message shows that the preferred server is up now. The master
+ *   hears from every live server each time it renews its lease.
  * - The *preferred* server runs for master as soon as a lease is given up. The others wait for a
  *   random time, and the one that resigned waits longest.
  *
- * No server gets a lease that it could not have got without this layer, so safety does not depend
- * on it. Availability may suffer: a preferred server that is reachable but cannot lead would cause
+ * No server gets a lease that it could not have got without this mixin, so the mixin cannot affect
+ * safety. Availability may suffer: a preferred server that is reachable but cannot lead would cause
  * one handover after another. So the master backs off exponentially after each failed handover.
  */
 import type { Link } from '../../chain.ts';
@@ -23,7 +23,7 @@ import type { Constructor } from '../../replicated-value.ts';
 const INITIAL_BACKOFF_MS = 10_000;
 export const MAX_HANDOVER_BACKOFF_MS = 600_000;
 
-/** Hands the lease over to the preferred server. Must be applied above `MasterLeases`. */
+/** Hands the lease over to the preferred server. `Base` must include `MasterLeases`. */
 export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: TBase) {
   return class LeaderPreference extends Base {
     #resignedAtMs = Number.NEGATIVE_INFINITY;
@@ -38,12 +38,12 @@ export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: 
     override receive(from: Uid, message: PeerMessage): void {
       super.receive(from, message);
       if (from !== this.preferredMaster || from === this.uid) return;
-      // Allow a lag of one: the slowest acceptor answers for an instance that is already closed.
+      // Allow a lag of one: the slowest acceptor answers for an instance that is already decided.
       const isCaughtUp = message.instanceNumber >= this.instanceNumber - 1;
       if (isCaughtUp) this.#handOver();
     }
 
-    /** Called after the chain has advanced by `link`, or by a catch-up if it is null. */
+    /** Called after `link` was chosen. It is null after a catch-up that skipped instances. */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       const holder = this.chain.lease?.holder ?? null;
@@ -51,11 +51,14 @@ export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: 
       this.#isLeaseFree = holder === null;
     }
 
-    /** Called whenever the server may have something to propose. */
+    /**
+     * Runs for master if this server is preferred and the lease has just been given up. This hook
+     * is called whenever the server may have something to propose.
+     */
     protected override pursue(): void {
-      const isOurTurn = this.#isLeaseFree && this.preferredMaster === this.uid;
+      const shouldRunForMaster = this.#isLeaseFree && this.preferredMaster === this.uid;
       this.#isLeaseFree = false;
-      if (isOurTurn) this.stand(); // run for master
+      if (shouldRunForMaster) this.stand();
       super.pursue();
     }
 

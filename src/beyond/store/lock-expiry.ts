@@ -12,10 +12,12 @@
  *
  *   1. *A lock lasts at least as long as requested.* A server counts from when it applies the
  *      command, and the holder from when it sent it, which is earlier. The lock lasts longer if no
- *      server can propose the expiry, or if those that can have restarted or installed a snapshot:
- *      they do not know how long the lock has been held, and start counting again.
- *   2. *A late `expire` link is harmless.* It names the instance in which the lock was acquired or
- *      last renewed. If the lock was renewed since, or has a new holder, the link changes nothing.
+ *      server can propose the expiry, or if the servers that could propose it have restarted or
+ *      installed a snapshot. Such servers do not know how long the lock has been held, and start
+ *      counting again.
+ *   2. *A late `expire` link is harmless.* Its argument SINCE is the instance in which the lock was
+ *      acquired or last renewed. If the lock was renewed since, or has a new holder, the link
+ *      changes nothing.
  *
  * Only the first guarantee depends on clocks: if a clock is off by 5 %, so is the duration. That is
  * one more reason for a holder to send its fencing token with each request: see `locks.ts`.
@@ -32,7 +34,7 @@ import type { Store } from './store.ts';
 const STAGGER_MS = 500;
 /** The retry interval for an expired lock whose `expire` link has not been chosen yet. */
 const RETRY_MS = 1_000;
-/** The minimum timer delay. A timer may fire slightly early, and must not be re-armed in a spin. */
+/** The minimum timer delay. A timer may fire slightly early, which must not cause a busy loop. */
 const MIN_DELAY_MS = 1;
 
 /** The deadline of a lock, on this server's clock. */
@@ -40,7 +42,7 @@ interface Deadline extends Expiry {
   readonly atMs: number;
 }
 
-/** Proposes `expire` commands for expired locks. Must be applied above `Store`. */
+/** Proposes `expire` commands for expired locks. `Base` must include `Store`. */
 export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
   return class LockExpiry extends Base {
     /** The locks for which the deadlines were last computed. */
@@ -64,7 +66,10 @@ export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
       if (this.isRunning) this.#updateDeadlines();
     }
 
-    /** Updates the deadlines after a jump (`link` is null), which may have replaced the locks. */
+    /**
+     * Updates the deadlines after a snapshot was installed (`link` is null), which may have
+     * replaced the locks.
+     */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       if (link === null) this.#updateDeadlines();
@@ -80,11 +85,13 @@ export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
       const nowMs = this.environment.clock.now();
       const oldDeadlines = this.#deadlines;
       this.#deadlines = new Map();
-      for (const [name, { since, forMs }] of entriesFrom(locks)) {
+      for (const [name, { since: renewedInInstance, forMs: durationMs }] of entriesFrom(locks)) {
         const previous = oldDeadlines.get(name);
-        const waitMs = forMs + this.environment.random() * STAGGER_MS;
-        const deadline =
-          previous?.since === since ? previous : { name, since, atMs: nowMs + waitMs };
+        const waitMs = durationMs + this.environment.random() * STAGGER_MS;
+        const isUnchanged = previous?.since === renewedInInstance;
+        const deadline = isUnchanged
+          ? previous
+          : { name, since: renewedInInstance, atMs: nowMs + waitMs };
         this.#deadlines.set(name, deadline);
       }
       this.#scheduleTimer();
@@ -113,7 +120,6 @@ export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
     /** Queues the `expire` command, unless it is already queued or this server may not propose. */
     protected proposeExpiry(expiry: Expiry): void {
       const update = formatExpireCommand(expiry);
-      // `queuedLinks` is the queue of links. `reasonToRefuse` returns a refusal if this server may not propose.
       const isWaiting = this.queuedLinks.some((link) => 'update' in link && link.update === update);
       if (isWaiting || this.reasonToRefuse() !== null) return;
       this.enqueue({ update, id: this.newLinkId() });

@@ -23,12 +23,11 @@ import {
 } from './state-machine.ts';
 
 /**
- * Valid lock and owner names. They are restricted because they appear in answers and environment
- * variables.
- * The pattern allows visible ASCII except the double quote.
+ * Matches a valid lock or owner name: visible ASCII except the double quote. Names are restricted
+ * because they appear in answers and environment variables.
  */
 const NAME_PATTERN = /^[!#-~]{1,64}$/;
-/** Replicated state, like all validation messages of commands: see `commands.ts`. */
+/** Do not reword: the text may be stored as an answer, so all releases must agree on it. */
 export const INVALID_LOCK_NAME_MESSAGE =
   'the name of a lock, or an owner, has 1 to 64 printable ASCII characters';
 /** The minimum lock duration. A shorter lock would expire before its holder gets the answer. */
@@ -57,25 +56,27 @@ export class Locks {
   }
 
   /**
-   * Acquires the lock for `owner`, for at least `forMs` from when the owner sent the command. An
-   * owner that already holds the lock gets the same token again.
+   * Acquires the lock for `owner`, for at least `durationMs` from when the owner sent the command.
+   * An owner that already holds the lock gets the same token again.
    */
-  acquire(name: string, owner: string, forMs: number, instanceNumber: number): string {
+  acquire(name: string, owner: string, durationMs: number, instanceNumber: number): string {
     const lock = getValue(this.#held, name);
     if (lock !== undefined && lock.owner !== owner) return heldBy(lock);
     if (lock === undefined && sizeOf(this.#held) >= MAX_LOCKS) {
       return formatResult('manyLocks', { count: MAX_LOCKS });
     }
     const token = lock?.token ?? instanceNumber;
-    this.#replace(name, { owner: detachString(owner), token, since: instanceNumber, forMs });
+    // `owner` is a substring of the command. A copy does not keep the whole command in memory.
+    const ownerCopy = detachString(owner);
+    this.#replace(name, { owner: ownerCopy, token, since: instanceNumber, forMs: durationMs });
     return formatResult('token', { token });
   }
 
   /** Restarts the duration of a lock, keeping its owner and token. */
-  renew(name: string, forMs: number, instanceNumber: number): string {
+  renew(name: string, durationMs: number, instanceNumber: number): string {
     const lock = getValue(this.#held, name);
     if (lock === undefined) return NOT_HELD;
-    this.#replace(name, { ...lock, since: instanceNumber, forMs });
+    this.#replace(name, { ...lock, since: instanceNumber, forMs: durationMs });
     return formatResult('done');
   }
 
@@ -87,8 +88,9 @@ export class Locks {
 
   /**
    * Returns null if the lock is held with this token, and otherwise the failure result. A token is
-   * not valid in the instance that acquires the lock, where a client can only have guessed it.
-   * Otherwise one batch could release the lock and acquire it again with the same token.
+   * valid only after the instance that acquired the lock, because no client can know it earlier.
+   * Without this rule, several commands in one instance could release the lock and acquire it
+   * again, which would give two holders the same token.
    */
   checkHeld(name: string, token: number, instanceNumber: number): string | null {
     const lock = getValue(this.#held, name);
@@ -98,23 +100,26 @@ export class Locks {
 
   /**
    * Checks the precondition of `expire`. Returns null if the lock was last acquired or renewed in
-   * instance `since`, and otherwise the failure result.
+   * the given instance, and otherwise the failure result.
    */
-  checkCanExpire(name: string, since: number): string | null {
+  checkCanExpire(name: string, renewedInInstance: number): string | null {
     const lock = getValue(this.#held, name);
     if (lock === undefined) return NOT_HELD;
-    return lock.since === since ? null : formatResult('renewed');
+    return lock.since === renewedInInstance ? null : formatResult('renewed');
   }
 
   /** Answers the `lock` query: returns a description of the holder, or null if there is none. */
   describe(name: string): string | null {
     const lock = getValue(this.#held, name);
     if (lock === undefined) return null;
-    const { owner, token, forMs: ms, since } = lock;
-    return formatResult('heldFor', { owner, token, ms, since });
+    const { owner, token, forMs: ms, since: renewedInInstance } = lock;
+    return formatResult('heldFor', { owner, token, ms, since: renewedInInstance });
   }
 
-  /** Returns the current locks as snapshot pieces. Later changes do not affect the result. */
+  /**
+   * Returns the current locks as JSON values, the *pieces* of a snapshot. Later changes do not
+   * affect the result.
+   */
   snapshot(): Iterable<LockPiece> {
     return toPieces(this.#held);
   }
@@ -159,8 +164,8 @@ export function validateLockDuration(word: string): string | null {
 }
 
 /**
- * The message for a token that is not a positive integer. Replicated state: do not reword it. It
- * means: a token is the number that the `lock` command returned.
+ * The message for a token that is not a positive integer. Do not reword: the text may be stored as
+ * an answer, so all releases must agree on it.
  */
 export const INVALID_TOKEN_MESSAGE =
   'a token is the number that the answer to lock has told, like 17';
@@ -196,10 +201,10 @@ export function parseLockHolder(answer: string): Pick<Lock, 'owner' | 'token'> |
 /** Parses the answer to a `lock` query; null if it describes no lock. */
 export function parseHeldLock(answer: string): Lock | null {
   const holder = parseLockHolder(answer);
-  const { ms, since } = parseResult(answer)?.data ?? {};
+  const { ms, since: renewedInInstance } = parseResult(answer)?.data ?? {};
   return holder === null || ms === undefined
     ? null
-    : { ...holder, forMs: Number(ms), since: Number(since) };
+    : { ...holder, forMs: Number(ms), since: Number(renewedInInstance) };
 }
 
 /** The expiry of the lock `name`, which was acquired or last renewed in instance `since`. */
@@ -209,16 +214,16 @@ export interface Expiry {
 }
 
 /** Formats an `expire` command. */
-export function formatExpireCommand({ name, since }: Expiry): string {
-  return `expire ${name} ${since}`;
+export function formatExpireCommand({ name, since: renewedInInstance }: Expiry): string {
+  return `expire ${name} ${renewedInInstance}`;
 }
 
 /** Parses an `expire` command. Returns null for any other line. */
 export function parseExpireCommand(line: string): Expiry | null {
   if (!line.startsWith('expire ')) return null;
-  const [, name = '', since = '', ...extra] = splitWords(line) ?? [];
-  if (extra.length > 0 || !isLockName(name) || !isToken(since)) return null;
-  return { name, since: Number(since) };
+  const [, name = '', renewedInInstance = '', ...extra] = splitWords(line) ?? [];
+  if (extra.length > 0 || !isLockName(name) || !isToken(renewedInInstance)) return null;
+  return { name, since: Number(renewedInInstance) };
 }
 
 function heldBy({ owner, token }: Lock): string {
@@ -235,15 +240,30 @@ function* toPieces(locks: Tree<Lock>): Generator<LockPiece> {
 /** Checks whether a snapshot piece is a valid lock. */
 export function isLockPiece(piece: unknown): piece is LockPiece {
   if (typeof piece !== 'object' || piece === null || !('lock' in piece)) return false;
-  const { lock, owner, token, since, forMs, ...extra } = piece as Record<keyof LockPiece, unknown>;
+  const {
+    lock,
+    owner,
+    token,
+    since: renewedInInstance,
+    forMs: durationMs,
+    ...extra
+  } = piece as Record<keyof LockPiece, unknown>;
   const hasValidNames = [lock, owner].every((name) => typeof name === 'string' && isLockName(name));
-  const hasValidNumbers = [token, since, forMs].every(
+  const hasValidNumbers = [token, renewedInInstance, durationMs].every(
     (value) => Number.isSafeInteger(value) && Number(value) > 0,
   );
   return hasValidNames && hasValidNumbers && Object.keys(extra).length === 0;
 }
 
-/** Returns a lock's input to the digest. It cannot equal a key's, which begins with a version. */
-function formatForDigest({ owner, token, since, forMs }: Lock): string {
-  return `lock ${owner} ${token} ${since} ${forMs}`;
+/**
+ * Returns the text that represents a lock in the digest. The prefix `lock` keeps it distinct from
+ * the text for a key, which begins with a version number.
+ */
+function formatForDigest({
+  owner,
+  token,
+  since: renewedInInstance,
+  forMs: durationMs,
+}: Lock): string {
+  return `lock ${owner} ${token} ${renewedInInstance} ${durationMs}`;
 }

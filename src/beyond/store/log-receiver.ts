@@ -1,18 +1,17 @@
 /**
  * `LogReceiver`: catches up a lagging server by log replication or snapshot transfer.
  *
- * The server closes its missed instances one by one, with the links that a peer sends. Several
- * datagrams of links are in flight at a time. They may arrive in any order, but the links are
- * applied in instance order. When all have arrived, the server asks for more.
+ * A peer sends the links that the server has missed, and the server applies them one by one.
+ * Several datagrams of links are in flight at a time. They may arrive in any order, but the links
+ * are applied in instance order. When all have arrived, the server asks for more.
  *
  * If the peer no longer has the links, the server downloads a snapshot instead, with a sliding
- * window: it requests several parts at once, and more as they arrive. It retransmits unanswered
- * requests. After a few attempts it starts over with another peer, because the first may have
- * crashed, taken a newer snapshot, or sent an invalid part.
+ * window: it requests several parts (one per `snapshot_chunk` message) at once, and more as they
+ * arrive. It retransmits unanswered requests. After a few attempts it starts over with another
+ * peer, because the first may have crashed, taken a newer snapshot, or sent an invalid part.
  *
- * A *jump* is the catch-up of part I, which skips links; a store must never do that. The strings
- * passed to `ignore` are the server's terminal lines. `maxDatagramsInFlight` is the number of datagrams that may
- * be in flight.
+ * The basic server catches up by copying a peer's latest value and skipping the links in between. A
+ * key-value store must apply every link, so it ignores such `catchup` messages.
  */
 
 import type { ChainState, Link } from '../../chain.ts';
@@ -27,36 +26,41 @@ import type { LogSender } from './log-sender.ts';
 import type { LinksMessage, SnapshotChunk } from './messages.ts';
 import { SnapshotDownload } from './snapshot-download.ts';
 
-/** The number of `links` messages after which the state is saved: half a window. */
+/** The number of `links` messages after which the state is saved: half a sliding window. */
 const MESSAGES_PER_SAVE = 8;
+/**
+ * The limit on buffered out-of-order messages, as a multiple of `maxDatagramsInFlight`. Two peers
+ * may send at once, and each may need twice as many datagrams if these are only half full.
+ */
+const MAX_BUFFERED_WINDOWS = 4;
 /** The retransmission timeout, and the number of attempts before the next peer is tried. */
 const RETRY_MS = 300;
 const ATTEMPTS_PER_PEER = 3;
 
 /** The progress of catching up. */
 interface CatchUpProgress {
-  /** The open instance of the most recent sender. It is more reliable than `highest`. */
+  /** The instance that the most recent sender has reached. */
   readonly senderInstance: number;
   /** When the last useful message arrived. */
   readonly lastReceivedAtMs: number;
   /** All links before this instance have arrived or are in flight. */
-  readonly until: number;
-  /** The highest instance that any server has reported as open. */
-  readonly highest: number;
+  readonly requestedUntil: number;
+  /** The highest instance that any server has reported. That server may be unreachable now. */
+  readonly highestReportedInstance: number;
   /** Whether a request to a peer was suppressed because a transfer was already in progress. */
   readonly hasSuppressedRequest: boolean;
 }
 const NO_PROGRESS: CatchUpProgress = {
   senderInstance: 1,
   lastReceivedAtMs: Number.NEGATIVE_INFINITY,
-  until: 1,
-  highest: 1,
+  requestedUntil: 1,
+  highestReportedInstance: 1,
   hasSuppressedRequest: false,
 };
 
 /**
- * Closes instances with links from peers, or installs a peer's snapshot. Must be applied above
- * `LogSender`. Handles `links` and `snapshot_chunk`.
+ * Applies links from peers, or installs a peer's snapshot. Handles the messages `links` and
+ * `snapshot_chunk`. `Base` must include `LogSender`.
  */
 export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
   return class LogReceiver extends Base {
@@ -68,7 +72,10 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     #progress = NO_PROGRESS;
     #retryTimer: Timer | null = null;
 
-    /** Returns whether an instance is ahead of this server's. See rule 1 in `log.ts`. */
+    /**
+     * Returns whether an instance is ahead of this server's. A snapshot of an earlier instance must
+     * never be installed, because clients have already seen what this server has applied.
+     */
     protected isLaterInstance(instanceNumber: number): boolean {
       return instanceNumber > this.instanceNumber;
     }
@@ -80,9 +87,8 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
 
     /** The data to save: the log, and the downloaded prefix of a snapshot. */
     protected override get kept(): LogOnDisk {
-      // `read` is the saved log's field for an incomplete download.
-      const partial = this.#download.prefixToSave;
-      return partial === null ? super.kept : { ...super.kept, read: partial };
+      const partialDownload = this.#download.prefixToSave;
+      return partialDownload === null ? super.kept : { ...super.kept, read: partialDownload };
     }
 
     protected override save(): void {
@@ -97,17 +103,19 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
         case 'snapshot_chunk':
           return this.#receiveSnapshotChunk(from, message);
         case 'catchup':
+          // `ignore` traces the reason, which the server prints in the first person.
           return this.ignore('I must not jump');
         default:
           return super.receive(from, message);
       }
     }
 
-    /** Called after the chain has advanced by `link`, or by a catch-up if it is null. */
+    /** Called after `link` was chosen. It is null after a catch-up that skipped instances. */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       const { instanceNumber = 0 } = this.#download.incoming ?? {};
-      if (!this.isLaterInstance(instanceNumber)) this.#download.discard(); // links made the snapshot obsolete
+      // Links may have brought this server past the snapshot that it is downloading.
+      if (!this.isLaterInstance(instanceNumber)) this.#download.discard();
     }
 
     // Links.
@@ -125,29 +133,31 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
         ...this.#progress,
         senderInstance,
         lastReceivedAtMs: this.environment.clock.now(),
-        until: Math.max(this.#progress.until, until),
-        highest: Math.max(this.#progress.highest, senderInstance),
+        requestedUntil: Math.max(this.#progress.requestedUntil, until),
+        highestReportedInstance: Math.max(this.#progress.highestReportedInstance, senderInstance),
       };
       if (first > this.instanceNumber) this.#buffer(message);
       else this.#applyLinks(message);
       this.#continueCatchUp(from);
     }
 
-    /** Buffers an out-of-order message. The buffer is bounded by what two peers send at a time. */
+    /** Buffers an out-of-order message. Drops it if the buffer is full. */
     #buffer(message: LinksMessage): void {
       this.ignore('there is a gap before these links');
-      if (this.#outOfOrder.size < 4 * this.maxDatagramsInFlight)
+      if (this.#outOfOrder.size < MAX_BUFFERED_WINDOWS * this.maxDatagramsInFlight)
         this.#outOfOrder.set(message.first, message);
     }
 
-    /** Closes instances with these links, and with any buffered links that follow without a gap. */
+    /** Applies these links, and any buffered links that follow without a gap. */
     #applyLinks(message: LinksMessage): void {
       const links: Link[] = [];
       for (let next: LinksMessage | undefined = message; next !== undefined; ) {
         links.push(...next.links.slice(this.instanceNumber + links.length - next.first));
         this.#unsavedMessages += 1;
-        const open = this.instanceNumber + links.length;
-        next = [...this.#outOfOrder.values()].find((buffered) => containsInstance(open, buffered));
+        const nextInstance = this.instanceNumber + links.length;
+        next = [...this.#outOfOrder.values()].find((buffered) =>
+          containsInstance(nextInstance, buffered),
+        );
       }
       this.applyChosenLinks(links);
       for (const buffered of this.#outOfOrder.values()) {
@@ -173,10 +183,10 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       if (outcome === null || incoming === null)
         return this.ignore('I am not waiting for this part');
       this.#progress = { ...this.#progress, lastReceivedAtMs: this.environment.clock.now() };
-      // `wrong` is the error message for an invalid snapshot. `head` is set once it is complete.
-      if (outcome.wrong !== undefined) return this.#rejectSnapshot(from, outcome.wrong);
-      if (outcome.head !== undefined) return this.#install(incoming, outcome.head.chain);
-      // Save whenever another `charactersPerStep` characters have arrived.
+      const { wrong: error, head: completedHeader } = outcome;
+      if (error !== undefined) return this.#rejectSnapshot(from, error);
+      if (completedHeader !== undefined) return this.#install(incoming, completedHeader.chain);
+      // Saving the download in steps keeps each save short.
       if (this.#download.markForSaveIfDue(this.charactersPerStep)) this.save();
       this.#requestParts(incoming);
     }
@@ -192,19 +202,20 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
         return;
       this.#download.begin(from, chunk, this.createStateBuilder(), this.knownServers);
       const senderInstance = Math.max(this.#progress.senderInstance, instanceNumber);
-      const highest = Math.max(this.#progress.highest, instanceNumber);
-      this.#progress = { ...this.#progress, senderInstance, highest };
+      const { highestReportedInstance: previousHighest } = this.#progress;
+      const highestReportedInstance = Math.max(previousHighest, instanceNumber);
+      this.#progress = { ...this.#progress, senderInstance, highestReportedInstance };
       this.traceSnapshot('reading', instanceNumber, from, null);
     }
 
-    /** Requests as many parts as the window allows, and repeats requests without an answer. */
+    /** Requests as many parts as may be in flight, and repeats requests without an answer. */
     #requestParts(incoming: IncomingSnapshot): void {
       const { from } = incoming;
       const requestAt = (offset: number): PeerMessage => {
         return {
           type: 'snapshot_request',
           instanceNumber: this.instanceNumber,
-          of: incoming.instanceNumber, // identifies the snapshot
+          of: incoming.instanceNumber, // the instance at which the snapshot was taken
           offset,
         };
       };
@@ -216,7 +227,9 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
 
     #install(incoming: IncomingSnapshot, chain: ChainState): void {
       const { from, instanceNumber, state } = incoming;
-      if (incoming.isPartlySaved && this.#download.markForSaveIfDue(0)) this.save();
+      // If the beginning of the snapshot is on disk, save the rest too, however short it is.
+      const minCharacters = 0;
+      if (incoming.isPartlySaved && this.#download.markForSaveIfDue(minCharacters)) this.save();
       // Reuse the saved object: the journal diffs by identity, so it will not write the text again.
       const snapshot = this.#download.prefixToSave ?? incoming.parsedPrefix;
       this.#download.discard();
@@ -233,9 +246,10 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       this.ignore(`${IMPLAUSIBLE_PREFIX}: ${why}`);
       this.#retryTimer?.cancel();
       this.#retryTimer = this.environment.clock.after(RETRY_MS, () => {
-        if (this.isLaterInstance(this.#progress.highest)) this.#requestLinks(this.#peerAfter(from));
+        if (this.isLaterInstance(this.#progress.highestReportedInstance))
+          this.#requestLinks(this.#peerAfter(from));
       });
-      this.pursue();
+      this.pursue(); // resume proposals that were held back during catch-up
     }
 
     // Asking for more.
@@ -244,12 +258,13 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     #continueCatchUp(from: Uid): void {
       if (this.#download.incoming !== null) return; // a snapshot download has its own retry timer
       this.#retryTimer?.cancel();
-      if (!this.isLaterInstance(this.#progress.highest)) return this.#sendSuppressedRequest(from);
-      if (this.instanceNumber >= this.#progress.until) return this.#requestLinks(from);
+      if (!this.isLaterInstance(this.#progress.highestReportedInstance))
+        return this.#sendSuppressedRequest(from);
+      if (this.instanceNumber >= this.#progress.requestedUntil) return this.#requestLinks(from);
       this.#startRetryTimer(from, [this.#syncRequest]); // more links are in flight
     }
 
-    /** Whether a peer that is ahead has sent useful data recently. If not, it may have crashed. */
+    /** Whether a peer that is ahead has sent useful data recently. If not, the peer may be down. */
     protected override get isCatchingUp(): boolean {
       const { lastReceivedAtMs: atMs, senderInstance } = this.#progress;
       const isRecent = this.environment.clock.now() < atMs + RETRY_MS;
@@ -282,7 +297,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     #startRetryTimer(peer: Uid, requests: readonly PeerMessage[], attempt = 1): void {
       this.#retryTimer?.cancel();
       this.#retryTimer = this.environment.clock.after(RETRY_MS, () => {
-        if (!this.isLaterInstance(this.#progress.highest)) return;
+        if (!this.isLaterInstance(this.#progress.highestReportedInstance)) return;
         if (attempt < ATTEMPTS_PER_PEER) {
           for (const request of requests) this.environment.messenger.send([peer], request);
           this.#startRetryTimer(peer, requests, attempt + 1);
@@ -303,7 +318,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
 
 export type LogReceiver = InstanceType<ReturnType<typeof LogReceiver<Constructor<LogSender>>>>;
 
-/** Returns whether the message contains the link of instance `open`. */
-function containsInstance(open: number, { first, links }: LinksMessage): boolean {
-  return first <= open && open < first + links.length;
+/** Returns whether the message contains the link of this instance. */
+function containsInstance(instanceNumber: number, { first, links }: LinksMessage): boolean {
+  return first <= instanceNumber && instanceNumber < first + links.length;
 }

@@ -1,9 +1,9 @@
 /**
  * `Log`: the replicated log, with snapshots and log compaction.
  *
- * In part I only the latest value matters, so a lagging server may jump to the current instance. A
- * state machine needs every link. So each server keeps the latest links: `log-sender.ts` sends them
- * to a lagging server, and `log-receiver.ts` closes instances with them.
+ * Without a state machine only the latest value matters, so a lagging server may skip to the
+ * current instance. A state machine needs every link. So each server keeps the latest links:
+ * `log-sender.ts` sends them to a lagging server, and `log-receiver.ts` applies them there.
  *
  * Without compaction the log would grow forever, while the state that the links produce does not
  * grow with their number. A *snapshot* is that state at some instance, together with the chain's
@@ -50,26 +50,36 @@ import {
 
 /**
  * The number of recent links that compaction keeps. A snapshot is taken when the log has twice as
- * many links, or uses twice its share of the memory.
+ * many links, or when their size is twice `keepBytes`.
  */
 export const KEEP_LINKS = 10_000;
 
 /**
- * The number of blocks that the kept links are divided into: see `link-list.ts`. The journal writes
- * a block again when it becomes full, so blocks should be short.
+ * The number of blocks that `KEEP_LINKS` links are divided into: see `link-list.ts`. The journal
+ * writes a block again when it becomes full, so blocks should be short.
  */
 const BLOCK_COUNT = 400;
 
+/** Compaction starts when the log is this many times as large as what compaction keeps. */
+const COMPACTION_FACTOR = 2;
+/** Replaces `COMPACTION_FACTOR` while a peer downloads the snapshot, so that it can finish. */
+const COMPACTION_FACTOR_DURING_DOWNLOAD = 4;
+/** From this multiple of its target size on, the log is growing faster than it is compacted. */
+const OVERLOAD_FACTOR = 3;
+/** Under such overload, a step writes this many snapshot characters per byte of new links. */
+const CHARACTERS_PER_NEW_BYTE = 2;
+
 /** How many characters of a snapshot are written in one turn: about a millisecond's work. */
-const STEP_LENGTH = 64_000;
+const CHARACTERS_PER_STEP = 64_000;
 /** The pause between two steps of writing a snapshot, in which the server handles messages. */
 const STEP_PAUSE_MS = 1;
 
-/** The saved log: a snapshot, and all links from it (or from earlier) up to the open instance. */
+/** The saved log: a snapshot, and all links from it (or from earlier) to the latest chosen one. */
 export interface LogOnDisk extends LinkBlocks {
   readonly snapshot: Snapshot;
-  /** Incomplete snapshots: one being written, and one being downloaded. See rule 2. */
+  /** The beginning of a snapshot that this server is still writing. See rule 2. */
   readonly written?: Snapshot;
+  /** The beginning of a snapshot that this server is still downloading. */
   readonly read?: Snapshot;
   /** The instance of the first link; it may be before that of the snapshot. */
   readonly first: number;
@@ -79,7 +89,7 @@ export interface LogOnDisk extends LinkBlocks {
 export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class Log extends Base {
     #snapshot!: Snapshot; // set during `start`
-    /** The links before the open instance, without a gap. */
+    /** The latest chosen links, without a gap. */
     #links!: LinkList; // set during `start`
     /** The timer for the next step of writing a snapshot; null if none is being written. */
     #writeTimer: Timer | null = null;
@@ -104,10 +114,10 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
 
     /** The number of characters of a snapshot to write in one turn. */
     protected get charactersPerStep(): number {
-      return STEP_LENGTH;
+      return CHARACTERS_PER_STEP;
     }
 
-    /** The instance of the oldest link that is kept. */
+    /** The instance of the oldest link that is still in the log. */
     get firstKept(): number {
       return this.instanceNumber - this.#links.length;
     }
@@ -130,7 +140,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return this.#snapshot.instanceNumber;
     }
 
-    /** The digest of chain and state. Servers with the same open instance must agree on it. */
+    /** The digest of chain and state. Servers at the same instance must agree on it. */
     override get digest(): string {
       return combineDigests(super.digest, this.stateDigest);
     }
@@ -140,12 +150,15 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return this.#isRunning;
     }
 
-    // Hooks for the layers above, which build a state from the links.
+    // Hooks for the mixins that extend this one and build a state from the links.
 
     /** Applies the link chosen in this instance. Also called during replay at startup. */
     protected apply(_link: Link, _instanceNumber: number): void {}
 
-    /** Traces the answers of an instance. A request is null if its client does not wait. */
+    /**
+     * Traces the answers of an instance. An entry of `requests` is null if no client expects that
+     * answer.
+     */
     protected traceApplied(
       instanceNumber: number,
       requests: readonly (RequestId | null)[],
@@ -156,7 +169,10 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       this.environment.trace({ event: 'apply', instanceNumber, requests, answers, digest });
     }
 
-    /** Returns the current state as JSON pieces. Later changes must not affect the result. */
+    /**
+     * Returns the current state as JSON values (*pieces*), one per line of a snapshot. Later
+     * changes must not affect the result.
+     */
     protected captureStatePieces(): Iterable<unknown> {
       return [];
     }
@@ -188,24 +204,27 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       super.stop();
     }
 
-    /** The data of this layer that is saved with the server's state. */
+    /** The data of this mixin that is saved with the server's state. */
     protected override get kept(): LogOnDisk {
       const snapshot = this.#snapshot;
-      const written = this.#partialSnapshot;
+      const partialSnapshot = this.#partialSnapshot;
       const first = this.firstKept;
       const { blocks, links } = this.#links.savedForm;
-      if (written === null) return { snapshot, first, blocks, links };
-      return { snapshot, written, first, blocks, links };
+      if (partialSnapshot === null) return { snapshot, first, blocks, links };
+      return { snapshot, written: partialSnapshot, first, blocks, links };
     }
 
-    /** Loads the snapshot and replays the links after it. Skips `super`, which knows no log. */
+    /**
+     * Loads the snapshot and replays the links after it. Does not call `super`, which would reject
+     * a log.
+     */
     protected override restore(saved: unknown): void {
       if (saved === undefined) {
         if (this.instanceNumber > 1) throw new FatalStateError(NOT_A_STORE_MESSAGE);
         this.#links = new LinkList(this.#blockLength);
-        const head = { instanceNumber: 1, chain: EMPTY_CHAIN, digest: this.digest };
+        const header = { instanceNumber: 1, chain: EMPTY_CHAIN, digest: this.digest };
         const writer = new SnapshotWriter(
-          { head, pieces: this.captureStatePieces() },
+          { head: header, pieces: this.captureStatePieces() },
           this.partLength,
         );
         this.#snapshot = writer.write(Number.POSITIVE_INFINITY) as Snapshot;
@@ -217,7 +236,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       for (const part of snapshot.parts) reader.add(part);
       let { chain, instanceNumber } = reader.end();
       if (instanceNumber !== snapshot.instanceNumber) throw new Error(WRONG_INSTANCE_MESSAGE);
-      state.use(); // makes it the live state
+      state.use(); // makes the restored state the live one
       this.#snapshot = snapshot;
       this.#links = new LinkList(this.#blockLength, { blocks, links });
       for (const link of [...blocks, links].flat().slice(instanceNumber - first)) {
@@ -227,13 +246,13 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       }
     }
 
-    /** Called after the chain has advanced by `link`, or by a catch-up if it is null. */
+    /** Called after `link` was chosen. It is null after a catch-up that skipped instances. */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       if (link === null) return;
       this.#links.push(link);
       this.apply(link, this.instanceNumber - 1);
-      if (this.#isTooLong) this.#startSnapshot();
+      if (this.#isDueForCompaction) this.#startSnapshot();
     }
 
     /** Replaces the state and the links with this snapshot. */
@@ -244,33 +263,34 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       state.use();
       this.#snapshot = snapshot;
       this.#links = new LinkList(this.#blockLength);
-      // Move straight to the snapshot's instance.
+      // Skip to the snapshot's instance, without applying the links in between.
       this.jump(snapshot.instanceNumber, chain);
     }
 
-    /** Whether a lagging server is downloading the snapshot. */
+    /** Whether a lagging server is downloading the snapshot. `LogSender` overrides this. */
     protected get isSnapshotBeingDownloaded(): boolean {
       return false;
     }
 
-    /**
-     * Whether the log is due for compaction. The threshold doubles while a peer downloads the
-     * current snapshot, or it might never finish a large one. The byte threshold grows with the
-     * snapshot, so that a few large values do not cause a large state to be rewritten.
-     */
-    get #isTooLong(): boolean {
-      const factor = this.isSnapshotBeingDownloaded ? 4 : 2;
+    get #isDueForCompaction(): boolean {
+      const factor = this.isSnapshotBeingDownloaded
+        ? COMPACTION_FACTOR_DURING_DOWNLOAD
+        : COMPACTION_FACTOR;
       const { length, bytes } = this.#links;
       if (length >= factor * this.keepLinks) return true;
       return bytes >= factor * this.#targetBytes;
     }
 
-    get #isFarTooLong(): boolean {
-      return this.#links.bytes >= 3 * this.#targetBytes;
+    get #isOverloaded(): boolean {
+      return this.#links.bytes >= OVERLOAD_FACTOR * this.#targetBytes;
     }
 
+    /**
+     * The size that the log should have after compaction. It grows with the snapshot, so that a few
+     * large values do not cause a large state to be rewritten.
+     */
     get #targetBytes(): number {
-      return Math.max(this.keepBytes, snapshotTextLength(this.#snapshot) / 2);
+      return Math.max(this.keepBytes, snapshotTextLength(this.#snapshot) / COMPACTION_FACTOR);
     }
 
     /** Takes a snapshot, which is written in later turns. */
@@ -287,8 +307,10 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       const bytesBefore = this.#links.bytes;
       this.#writeTimer = this.environment.clock.after(STEP_PAUSE_MS, () => {
         // Large links may arrive faster than normal steps write, and would exhaust the memory.
-        const newBytes = this.#isFarTooLong ? this.#links.bytes - bytesBefore : 0;
-        const snapshot = writer.write(Math.max(this.charactersPerStep, 2 * newBytes));
+        const newBytes = this.#isOverloaded ? this.#links.bytes - bytesBefore : 0;
+        const snapshot = writer.write(
+          Math.max(this.charactersPerStep, CHARACTERS_PER_NEW_BYTE * newBytes),
+        );
         if (snapshot === null || this.#partialSnapshot !== null) {
           // Save the text written so far. A snapshot that needs only one step skips this.
           this.#partialSnapshot = snapshot ?? writer.writtenPrefix;
@@ -319,7 +341,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return Math.ceil(this.keepLinks / BLOCK_COUNT);
     }
 
-    /** Validates a saved log. Throws if it is malformed or does not match the open instance. */
+    /** Validates a saved log. Throws if it is malformed or does not end at the current instance. */
     #validate(saved: unknown): LogOnDisk {
       const { knownServers: uids } = this;
       const { snapshot, first, blocks, links } = isRecord(saved) ? saved : {};
@@ -332,7 +354,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
         first === this.instanceNumber - [...blocks, links].flat().length &&
         first <= snapshot.instanceNumber &&
         snapshot.instanceNumber <= this.instanceNumber;
-      if (!isValid) throw new Error('its log is malformed or inconsistent with its open instance');
+      if (!isValid) throw new Error(INVALID_LOG_MESSAGE);
       return saved as LogOnDisk;
     }
 
@@ -349,13 +371,15 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
 
 export type Log = InstanceType<ReturnType<typeof Log<Constructor<ReplicatedValue>>>>;
 
+// The caller puts the name of the state file before these two messages.
+const INVALID_LOG_MESSAGE = 'its log is malformed or inconsistent with its open instance';
 const NOT_A_STORE_MESSAGE =
   'it was written without --store, so its values are not commands: omit that flag';
 
 export const WRONG_INSTANCE_MESSAGE =
   'the snapshot header has a different instance number than expected';
 
-/** The empty state, used when no layer above the log builds one. */
+/** The empty state, used when no other mixin builds a state from the log. */
 const NO_STATE: StateBuilder = {
   digest: '00000000',
   add() {

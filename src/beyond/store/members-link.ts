@@ -24,16 +24,17 @@ export interface Member {
 export type Roster = Readonly<Record<Uid, Member>>;
 
 /**
- * A reconfiguration: "from the next instance on, these are all the members." It takes effect only
- * if the latest change is still the one chosen in instance `of` (0 if there was none). So of two
- * concurrent changes, only one takes effect. See `members.ts`.
+ * A reconfiguration: "from the next instance on, these are all the members." The link names the
+ * previous change, and takes effect only if that is still the latest one. So of two concurrent
+ * changes, only one takes effect. See `members.ts`.
  */
 export interface MembersLink {
   readonly members: Roster;
   /** Every server name ever used in this cluster, including those of the current members. */
   readonly used: readonly Uid[];
+  /** The instance that chose the previous change; 0 if there was none. */
   readonly of: number;
-  /** The client's request for this change. */
+  /** The id of the client's request for this change. */
   readonly by: RequestId;
   readonly id: LinkId;
 }
@@ -41,9 +42,11 @@ export interface MembersLink {
 /** The members, and the change that established them. */
 export interface Membership {
   readonly members: Roster;
+  /** Every server name ever used in this cluster. */
   readonly used: readonly Uid[];
-  /** The instance that chose the change. The members count from the next one on. */
+  /** The instance that chose the change. The membership takes effect in the next instance. */
   readonly since: number;
+  /** The id of the client's request for the change. */
   readonly by: RequestId;
 }
 
@@ -63,19 +66,21 @@ export function isMembersLink(link: object): link is MembersLink {
 
 LINK_KINDS.members = { apply: applyChange };
 // Includes the membership in the chain's digest. The `mix` functions add data to a hash.
-CHAIN_EXTENSIONS.set('membership', (hash: number, { members, used, since, by }: Membership) => {
-  const mixed = mixText(mixNumber(hash, since), by);
-  return mixText(mixText(mixed, used.join(' ')), formatRoster(members));
+CHAIN_EXTENSIONS.set('membership', (hash: number, membership: Membership) => {
+  const { members, used: usedNames, since: chosenInInstance, by: requestId } = membership;
+  const mixed = mixText(mixNumber(hash, chosenInInstance), requestId);
+  return mixText(mixText(mixed, usedNames.join(' ')), formatRoster(members));
 });
 
 function applyChange(chain: ChainState, link: MembersLink, instanceNumber: number): ChainState {
-  const { members, used, of, by } = link;
-  if (of !== (chain.membership?.since ?? 0)) return chain; // another change was chosen first
+  const { members, used: usedNames, of: previousChangeInstance, by: requestId } = link;
+  const latestChangeInstance = chain.membership?.since ?? 0;
+  if (previousChangeInstance !== latestChangeInstance) return chain; // another change came first
   // Names are never reused, so the latest update id of a removed server can be dropped.
   const latest = Object.entries(chain.latestUpdateIds).filter(([uid]) =>
     Object.hasOwn(members, uid),
   );
-  const membership = { members, used, since: instanceNumber, by };
+  const membership = { members, used: usedNames, since: instanceNumber, by: requestId };
   return { ...chain, latestUpdateIds: Object.fromEntries(latest), membership };
 }
 
@@ -90,18 +95,21 @@ export interface VotersAndNonVoters {
   /** The membership that the lists were derived from; undefined for the cluster file. */
   readonly membership: Membership | undefined;
   readonly voters: readonly Uid[];
+  /** The members that do not vote. */
   readonly others: readonly Uid[];
 }
 
-/** Splits the members into voters and non-voters. Until the first change, the `founders` vote. */
+/**
+ * Splits the members into voters and non-voters. Until the first change, all initial members vote.
+ */
 export function splitByVotingRight(
   membership: Membership | undefined,
-  founders: readonly Uid[],
+  initialMembers: readonly Uid[],
 ): VotersAndNonVoters {
-  if (membership === undefined) return { membership, voters: founders, others: [] };
+  if (membership === undefined) return { membership, voters: initialMembers, others: [] };
   const voters = votersOf(membership.members);
-  const others = Object.keys(membership.members).filter((uid) => !voters.includes(uid));
-  return { membership, voters, others: others.sort() };
+  const nonVoters = Object.keys(membership.members).filter((uid) => !voters.includes(uid));
+  return { membership, voters, others: nonVoters.sort() };
 }
 
 /** Returns the names of the voting members, sorted. */

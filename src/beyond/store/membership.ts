@@ -2,7 +2,8 @@
  * The rules for membership changes, as pure functions.
  *
  * A change can `remove` servers, make them voters (`vote`), and add non-voters that will vote later
- * (`join`) or never (`follow`). `used` lists every server name that the cluster has ever had.
+ * (`join`, with the role `joining`) or never (`follow`, with the role `passive`). `used` lists
+ * every server name that the cluster has ever had.
  */
 
 import type { Uid } from '../../composable-paxos.ts';
@@ -38,17 +39,18 @@ export function applyMembershipChange(
   ]) {
     for (const [uid, address] of Object.entries(addresses)) {
       const existing = members.get(uid);
-      // A server without state may ask to join again if it was interrupted. Only the chain knows
-      // that it has never voted, so the repeated request is allowed, and must be chosen again.
-      const isSame = existing?.role === role && existing.address === address;
-      const why = isSame ? null : validateNewMember(uid, address, before.used);
+      // A joining server that crashed before its first save repeats its request. The request is
+      // allowed, and goes through consensus again, because only the current membership can prove
+      // that the server has never voted.
+      const isRepeatedRequest = existing?.role === role && existing.address === address;
+      const why = isRepeatedRequest ? null : validateNewMember(uid, address, before.used);
       if (why !== null) return why;
       members.set(uid, { address: address ?? '', role });
     }
   }
-  const used = [...new Set([...before.used, ...members.keys()])];
-  const why = validateMembers(members, used, before.members);
-  return why ?? { members: Object.fromEntries(members), used };
+  const usedNames = [...new Set([...before.used, ...members.keys()])];
+  const why = validateMembers(members, usedNames, before.members);
+  return why ?? { members: Object.fromEntries(members), used: usedNames };
 }
 
 /**
@@ -56,11 +58,11 @@ export function applyMembershipChange(
  * join or follow, which must be chosen even if the server is already a member.
  */
 export function isChangeInEffect(
-  { members, used }: MemberState,
+  { members, used: usedNames }: MemberState,
   { remove, vote, join, follow }: Omit<MembersChange, 'isForced'>,
 ): boolean {
   if (Object.keys({ ...join, ...follow }).length > 0) return false;
-  const isRemoved = (uid: Uid) => used.includes(uid) && !(uid in members);
+  const isRemoved = (uid: Uid) => usedNames.includes(uid) && !(uid in members);
   return (
     remove.every(isRemoved) &&
     Object.entries(vote).every(([uid, newAddress]) => {
@@ -77,14 +79,14 @@ export function isChangeInEffect(
 function makeVoter(
   uid: Uid,
   address: string | null,
-  { members, used }: MemberState,
+  { members, used: usedNames }: MemberState,
   { isForced }: ChangeMessage,
 ): Member | string {
   const existing = members[uid];
   if (existing === undefined) {
     // An address is required only if forced. Otherwise the server supplies it when it joins.
     const newAddress = isForced ? address : '';
-    const why = validateNewMember(uid, newAddress, used);
+    const why = validateNewMember(uid, newAddress, usedNames);
     if (why !== null) return why;
     if (isForced) return { address: address ?? '', role: 'voting' };
     return `${uid} has not joined: start it with --join first`;
@@ -93,7 +95,7 @@ function makeVoter(
   if (existing.role === 'voting')
     return hasMoved ? { ...existing, address } : `${uid} votes already`;
   if (existing.role === 'passive') {
-    return `${uid} is passive and can never vote: let it join as ${newNameFor(uid, used)}`;
+    return `${uid} is passive and can never vote: let it join as ${newNameFor(uid, usedNames)}`;
   }
   if (hasMoved)
     return `${uid} joined with the address ${existing.address}: use that one, or omit the address`;
@@ -101,16 +103,20 @@ function makeVoter(
 }
 
 /** Checks that a new member has an unused name and an address. Returns an error message or null. */
-function validateNewMember(uid: Uid, address: string | null, used: readonly Uid[]): string | null {
-  if (used.includes(uid))
-    return `the name ${uid} was given before: take a new one, like ${newNameFor(uid, used)}`;
+function validateNewMember(
+  uid: Uid,
+  address: string | null,
+  usedNames: readonly Uid[],
+): string | null {
+  if (usedNames.includes(uid))
+    return `the name ${uid} was given before: take a new one, like ${newNameFor(uid, usedNames)}`;
   return address === null ? `the address of ${uid} is unknown: use ${uid}=host:port` : null;
 }
 
 /** Checks the size limits, and that addresses are distinct. Returns an error message or null. */
 function validateMembers(
   members: ReadonlyMap<Uid, Member>,
-  used: readonly Uid[],
+  usedNames: readonly Uid[],
   before: Roster,
 ): string | null {
   const voters = [...members.values()].filter(({ role }) => role === 'voting').length;
@@ -118,7 +124,7 @@ function validateMembers(
   if (voters > MAX_VOTERS) return `no more than ${MAX_VOTERS} servers may vote`;
   if (members.size - voters > MAX_NON_VOTERS)
     return `at most ${MAX_NON_VOTERS} members may be non-voting`;
-  if (used.length > MAX_USED_NAMES)
+  if (usedNames.length > MAX_USED_NAMES)
     return `no more than ${MAX_USED_NAMES} server names can ever be used`;
   const owners = new Map<string, Uid>();
   for (const [uid, { address }] of members) {

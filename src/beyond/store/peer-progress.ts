@@ -1,6 +1,6 @@
 /**
- * `PeerProgress`: tracks how far each peer has got. In message and method names, the *level* of a
- * server means its open instance number.
+ * `PeerProgress`: tracks each peer's current instance, the first one whose chosen link the peer
+ * does not know yet.
  *
  * Before a reconfiguration, a server needs to know which peers are reachable, and how many links
  * they lack. Afterwards, it needs to know whether a quorum of the new members has the change on
@@ -23,43 +23,54 @@ interface ProgressReport {
   readonly instanceNumber: number;
 }
 
-/** Polls peers for their open instance (`level_request`), and answers such polls (`level`). */
+/**
+ * Polls peers for their current instance, and answers such polls. On the wire, the poll is called
+ * `level_request` and its answer `level`.
+ */
 export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>(Base: TBase) {
   return class PeerProgress extends Base {
-    /** The id that matches answers to this server's polls. It is never reused after a restart. */
+    /**
+     * The id that matches answers to this server's polls. It is generated like a link id, because
+     * those are unique even across restarts.
+     */
     #pollId: LinkId | null = null;
     readonly #reports = new Map<Uid, ProgressReport>();
 
     override receive(from: Uid, message: PeerMessage): void {
       switch (message.type) {
         case 'level_request':
-          return this.#receiveLevelRequest(from, message);
+          return this.#receiveProgressRequest(from, message);
         case 'level':
-          return this.#receiveLevel(from, message);
+          return this.#receiveProgressReply(from, message);
         default:
           return super.receive(from, message);
       }
     }
 
-    #receiveLevelRequest(from: Uid, message: ProgressRequest): void {
+    #receiveProgressRequest(from: Uid, message: ProgressRequest): void {
       if (this.isImplausible(message)) return;
-      // `question` is the poll's id. `requestFrom` asks a peer that is ahead for missing links.
-      const { instanceNumber, question } = message;
-      if (instanceNumber > this.instanceNumber) this.requestFrom(from);
+      const { instanceNumber, question: pollId } = message;
+      this.#catchUpIfBehind(from, instanceNumber);
       this.environment.messenger.send([from], {
         type: 'level',
         instanceNumber: this.instanceNumber,
-        question,
+        question: pollId,
       });
     }
 
-    #receiveLevel(from: Uid, message: ProgressReply): void {
+    #receiveProgressReply(from: Uid, message: ProgressReply): void {
       if (this.isImplausible(message)) return;
-      const { instanceNumber, question } = message;
-      if (question !== this.#pollId) return this.ignore('this run has not asked that');
+      const { instanceNumber, question: pollId } = message;
+      // Ignore the answer to an outdated poll, such as one from before a restart.
+      if (pollId !== this.#pollId) return this.ignore('this run has not asked that');
       this.#reports.set(from, { instanceNumber, atMs: this.environment.clock.now() });
-      if (instanceNumber > this.instanceNumber) this.requestFrom(from);
+      this.#catchUpIfBehind(from, instanceNumber);
       this.onProgressReport();
+    }
+
+    /** Requests the missing links from a peer that is ahead. */
+    #catchUpIfBehind(peer: Uid, peerInstance: number): void {
+      if (peerInstance > this.instanceNumber) this.requestFrom(peer);
     }
 
     /** Polls these servers, skipping this one. */
@@ -68,8 +79,8 @@ export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>
       if (others.length === 0) return;
       this.#pollId ??= this.newLinkId();
       const { instanceNumber } = this;
-      const question = this.#pollId;
-      this.environment.messenger.send(others, { type: 'level_request', instanceNumber, question });
+      const poll = { type: 'level_request', instanceNumber, question: this.#pollId } as const;
+      this.environment.messenger.send(others, poll);
     }
 
     /**
@@ -84,7 +95,7 @@ export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>
     /** Hook: called after a peer has answered a poll. */
     protected onProgressReport(): void {}
 
-    /** Returns the open instance of `uid`, or null if it has not answered since `sinceMs`. */
+    /** Returns the current instance of `uid`, or null if it has not answered since `sinceMs`. */
     protected reportedInstanceOf(
       uid: Uid,
       sinceMs = this.environment.clock.now() - MAX_REPORT_AGE_MS,
@@ -94,9 +105,9 @@ export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>
       return report !== undefined && report.atMs >= sinceMs ? report.instanceNumber : null;
     }
 
-    /** Returns whether `uid` last reported an open instance above `since`. True for this server. */
-    protected hasAdvancedPast(uid: Uid, since: number): boolean {
-      return uid === this.uid || (this.#reports.get(uid)?.instanceNumber ?? 0) > since;
+    /** Returns whether `uid` last reported an instance after this one. True for this server. */
+    protected hasAdvancedPast(uid: Uid, instanceNumber: number): boolean {
+      return uid === this.uid || (this.#reports.get(uid)?.instanceNumber ?? 0) > instanceNumber;
     }
   };
 }

@@ -5,8 +5,8 @@ import { matchSyntax, parseSafeInteger, quoteWord, type Syntax } from './state-m
 
 interface QuerySpec {
   /**
-   * The syntax. A query with a KEY or a lock's NAME reads only that; others may read all keys. A
-   * trailing `?` marks an optional argument.
+   * The syntax. A query with a KEY or NAME argument reads only that key or lock. Other queries may
+   * read all keys. A trailing `?` marks an optional argument.
    */
   readonly form: Syntax;
   /** Returns the answer, or null if the key or lock does not exist. */
@@ -41,7 +41,7 @@ export const QUERIES: Readonly<Record<string, QuerySpec>> = {
   lock: { form: 'lock NAME', find: ([, name = ''], { locks }) => locks.describe(name) },
 };
 
-const FORMS = Object.values(QUERIES).map(({ form }) => form);
+const SYNTAXES = Object.values(QUERIES).map(({ form: syntax }) => syntax);
 
 interface Query {
   readonly spec: QuerySpec;
@@ -50,7 +50,7 @@ interface Query {
 
 /** Parses a line into a query, or returns an error message in `why`. */
 function parseQuery(line: string): Query | { readonly why: string } {
-  const match = matchSyntax(line, FORMS);
+  const match = matchSyntax(line, SYNTAXES);
   if ('why' in match) return match;
   const { words } = match;
   const [verb = '', , limit = ''] = words;
@@ -73,21 +73,27 @@ export function answerQuery(line: string, state: KeyValueState): string | null {
   return 'why' in query ? query.why : query.spec.find(query.words, state);
 }
 
-/** Returns the conflict key of the one key or lock that a query reads; null for other queries. */
+/**
+ * Returns the *conflict key* of a query: a name for the key or lock that it reads, by which the
+ * leaderless protocol (EPaxos) finds the commands that interfere with it. Returns null if the query
+ * does not read exactly one key or lock.
+ */
 export function queryConflictKey(line: string): string | null {
   const query = parseQuery(line);
   if ('why' in query) return null;
   return argumentConflictKeys(query.spec.form, query.words)[0] ?? null;
 }
 
-/** Nearly every query is shorter. Thousands of these may wait, but only a few longer ones. */
+/** A query with more characters than this counts as long. Such queries are rare. */
 const LONG_QUERY_LENGTH = 512;
+/** A long query is refused if this many queries are already waiting for their answers. */
 const MAX_WAITING_BEFORE_LONG_QUERY = 16;
 
 /**
  * Bounds the memory of waiting queries. Returns a temporary refusal, or null to admit the query.
  */
-export function checkLongQuery(query: string, waiting: number): Refusal | null {
-  if (query.length <= LONG_QUERY_LENGTH || waiting < MAX_WAITING_BEFORE_LONG_QUERY) return null;
+export function checkLongQuery(query: string, waitingCount: number): Refusal | null {
+  if (query.length <= LONG_QUERY_LENGTH || waitingCount < MAX_WAITING_BEFORE_LONG_QUERY)
+    return null;
   return { why: `the server is too busy for a query of ${query.length} characters`, master: null };
 }

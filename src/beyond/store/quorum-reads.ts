@@ -1,10 +1,10 @@
 /**
  * `QuorumReads`: linearizable reads that need neither a master nor a link in the chain.
  *
- * Part I has two kinds of linearizable read. A master reads from memory while its clock says that
- * its lease is valid. Or the read is a link of the chain, which costs as much as a write: two
- * phases, and a save at every server. This third kind needs no clock and no save: a server asks a
- * quorum for its progress, and answers the read once it has caught up to that point. (See
+ * The basic server has two kinds of linearizable read. A master reads from memory while its clock
+ * says that its lease is valid. Or the read is a link of the chain, which costs as much as a write:
+ * two phases, and a save at every server. This third kind needs no clock and no save: a server asks
+ * a quorum for its progress, and answers the read once it has caught up to that point. (See
  * "Linearizable Quorum Reads in Paxos", Charapko, Ailijiang and Demirbas, 2019. Compare ReadIndex
  * in Raft, which needs a leader.)
  *
@@ -13,8 +13,8 @@
  *   1. It was chosen, in some instance `i`: a quorum had accepted it, each on its disk.
  *   2. Any two quorums share a server, so one of those that are asked had accepted in `i`. It
  *      answers with the first instance in which it has accepted *nothing*: `i + 1` or a later one.
- *   3. The server waits until it has reached the highest answer. By then it has applied everything
- *      before that, and `i` is part of it. What other reads returned is found the same way.
+ *   3. The server waits until it has reached the highest answer. By then it has applied all earlier
+ *      instances, including `i`. The same argument covers any value that an earlier read returned.
  *
  * If a value is accepted but not chosen yet, the read waits for it. If its proposer has crashed, a
  * server that has accepted it finishes the round after a timeout, as usual. A server that has lost
@@ -22,16 +22,14 @@
  *
  * **Incompatible with masters.** A quorum may have accepted a value that the master does not yet
  * know to be chosen. A client could see it in a quorum read, then ask the master, which reads from
- * memory, and get the older value. So servers with leases do not use this layer.
+ * memory, and get the older value. So servers with leases do not use this mixin.
  *
- * **With reconfiguration** (`members.ts`), the server asks the voters of its open instance, and
+ * **With reconfiguration** (`members.ts`), the server asks the voters of its current instance, and
  * starts over if the voters change before the read completes. Suppose the members changed before
  * the read began, and this server does not know it yet. Then a quorum of the servers that it asks
  * had accepted the change, so their answers make it catch up past the change.
  *
- * The layer has no timer: each retry of the client makes the server ask its peers again.
- *
- * A server's *extent* is the first instance in which it has accepted nothing.
+ * This mixin has no timer: each retry of the client makes the server ask its peers again.
  */
 
 import type { LinkId, RequestId } from '../../chain.ts';
@@ -54,19 +52,20 @@ interface QuorumRead {
   /** The voting members when they were asked. */
   readonly voters: readonly Uid[];
   /** The id that matches answers to this read. It is unique, even across restarts. */
-  readonly question: LinkId;
+  readonly pollId: LinkId;
   /** The first instance in which each server has accepted nothing, as reported so far. */
-  readonly extents: ReadonlyMap<Uid, number>;
+  readonly reports: ReadonlyMap<Uid, number>;
 }
 
 /**
  * Answers `quorum_query` from local state, once a quorum has reported its progress and this server
- * has caught up. Handles `extent_request` and `extent`. Must be applied above `Store`.
+ * has caught up. On the wire, the poll is called `extent_request` and a report `extent`. `Base`
+ * must include `Store`.
  */
 export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TBase) {
   return class QuorumReads extends Base {
     #reads = new Map<RequestId, QuorumRead>();
-    /** The request id of each read, by its `question` id. */
+    /** The request id of each read, by its `pollId`. */
     #requestIds = new Map<LinkId, RequestId>();
 
     override receiveFromClient(client: ClientAddress, message: ClientMessage): void {
@@ -90,17 +89,17 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
     }
 
     /** Creates the initial fields of a read, with a new id and only this server's own answer. */
-    get #newRead(): Pick<QuorumRead, 'question' | 'voters' | 'extents'> {
-      const extents = new Map(this.canVote ? [[this.uid, this.firstUnacceptedInstance]] : []);
-      return { question: this.newLinkId(), voters: this.uids, extents };
+    get #newRead(): Pick<QuorumRead, 'pollId' | 'voters' | 'reports'> {
+      const reports = new Map(this.canVote ? [[this.uid, this.firstUnacceptedInstance]] : []);
+      return { pollId: this.newLinkId(), voters: this.uids, reports };
     }
 
     #pollPeers(requestId: RequestId, read: QuorumRead): void {
       this.#reads.set(requestId, read);
       const { instanceNumber } = this;
-      const { question } = read;
-      this.#requestIds.set(question, requestId);
-      this.sendToPeers({ type: 'extent_request', instanceNumber, question });
+      const { pollId } = read;
+      this.#requestIds.set(pollId, requestId);
+      this.sendToPeers({ type: 'extent_request', instanceNumber, question: pollId });
     }
 
     override receive(from: Uid, message: PeerMessage): void {
@@ -119,27 +118,31 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
       return this.instanceNumber + Number(this.acceptorState.acceptedId !== null);
     }
 
-    protected receiveQuorumReadPoll(from: Uid, { question }: QuorumReadPoll): void {
+    protected receiveQuorumReadPoll(from: Uid, { question: pollId }: QuorumReadPoll): void {
       if (!this.canVote) return this.ignore('I have no vote here');
       const { firstUnacceptedInstance: instanceNumber } = this;
-      this.environment.messenger.send([from], { type: 'extent', instanceNumber, question });
+      this.environment.messenger.send([from], { type: 'extent', instanceNumber, question: pollId });
     }
 
     protected receiveQuorumReadReport(from: Uid, message: QuorumReadReport): void {
       if (this.isImplausible(message)) return;
-      const { question, instanceNumber } = message;
-      const requestId = this.#requestIds.get(question) ?? '';
+      const { question: pollId, instanceNumber } = message;
+      const requestId = this.#requestIds.get(pollId) ?? '';
       const read = this.#reads.get(requestId);
-      const isExpected = read?.voters.includes(from) === true && !read.extents.has(from);
+      const isExpected = read?.voters.includes(from) === true && !read.reports.has(from);
+      // Ignore a duplicate, a non-voter's report, and a report for a read that has ended.
       if (read === undefined || !isExpected) return this.ignore('nobody waits for that any more');
-      const extents = new Map([...read.extents, [from, instanceNumber]]);
-      this.#reads.set(requestId, { ...read, extents });
+      const reports = new Map([...read.reports, [from, instanceNumber]]);
+      this.#reads.set(requestId, { ...read, reports });
       // If the peer is ahead, ask it for the missing links.
       if (instanceNumber > this.instanceNumber) this.requestFrom(from);
       this.#answerIfReady(requestId);
     }
 
-    /** Called after the chain has advanced, which may complete pending reads. */
+    /**
+     * Answers the reads that have become ready. This hook is called whenever the server may be able
+     * to make progress, in particular after the chain has advanced.
+     */
     protected override pursue(): void {
       super.pursue();
       for (const requestId of this.#reads.keys()) this.#answerIfReady(requestId);
@@ -150,9 +153,9 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
       return this.quorum;
     }
 
-    #isReady({ extents }: QuorumRead): boolean {
-      const highestExtent = Math.max(...extents.values());
-      return extents.size >= this.requiredReports && highestExtent <= this.instanceNumber;
+    #isReady({ reports }: QuorumRead): boolean {
+      const highestReport = Math.max(...reports.values());
+      return reports.size >= this.requiredReports && highestReport <= this.instanceNumber;
     }
 
     /** Answers the read if this server has caught up with a quorum, so its state is up to date. */
@@ -165,14 +168,14 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
 
     /** Restarts a read after the voters have changed. */
     #restart(requestId: RequestId, read: QuorumRead): void {
-      this.#requestIds.delete(read.question);
+      this.#requestIds.delete(read.pollId);
       this.#pollPeers(requestId, { ...read, ...this.#newRead });
     }
 
     #answer(requestId: RequestId, read: QuorumRead): void {
       const { client, query } = read;
       this.#remove(requestId, read);
-      this.answerFromMemory(client, requestId, query); // answers from memory
+      this.answerFromMemory(client, requestId, query);
     }
 
     #dropAbandoned(): void {
@@ -182,9 +185,9 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
       }
     }
 
-    #remove(requestId: RequestId, { question }: QuorumRead): void {
+    #remove(requestId: RequestId, { pollId }: QuorumRead): void {
       this.#reads.delete(requestId);
-      this.#requestIds.delete(question);
+      this.#requestIds.delete(pollId);
     }
   };
 }

@@ -1,12 +1,12 @@
 /**
- * The memory that is reserved for commands which a server has accepted but not yet applied.
+ * The memory that is reserved for commands which a server has queued but not yet applied.
  *
  * Without reservations, a store with one free byte would accept a whole queue of commands. A
  * transaction of many short keys takes twenty times its own length, so that could exhaust the heap.
  */
 export class Reservations {
   /** The commands and their bytes, oldest first. */
-  readonly #queue: { readonly line: string; readonly bytes: number }[] = [];
+  readonly #queue: { readonly command: string; readonly bytes: number }[] = [];
   #bytes = 0;
 
   /** The sum of all reservations. */
@@ -14,14 +14,14 @@ export class Reservations {
     return this.#bytes;
   }
 
-  add(line: string, bytes: number): void {
-    this.#queue.push({ line, bytes });
+  add(command: string, bytes: number): void {
+    this.#queue.push({ command, bytes });
     this.#bytes += bytes;
   }
 
   /** Releases the oldest reservation if it is for this command, which has been applied. */
-  release(line: string): void {
-    if (this.#queue[0]?.line === line) this.keepLatest(this.#queue.length - 1);
+  release(command: string): void {
+    if (this.#queue[0]?.command === command) this.keepLatest(this.#queue.length - 1);
   }
 
   /** Releases all but the latest `count`. This covers commands that were dropped or reordered. */

@@ -9,7 +9,10 @@
  * may word it differently.
  */
 
-/** A version of a key, like 17 or 17.2. */
+/**
+ * Matches a version of a key: the instance of its latest change, like 17. If one instance changes a
+ * key several times, the later versions are 17.2, 17.3 and so on.
+ */
 export const KEY_VERSION_PATTERN = '[1-9][0-9]{0,15}(?:\\.[1-9][0-9]{0,15})?';
 
 /** The regular expression for each placeholder in the templates. */
@@ -26,22 +29,27 @@ const FIELD_PATTERNS = {
   why: '.*',
 } as const;
 
+/** The text of each result, by its code. Programs depend on both, so neither may change. */
 const TEMPLATES = {
   done: 'ok',
   /** A `set` that changed its key a second or later time in one instance, like 17.2. */
   doneAs: 'ok, as {version}',
   sum: '{sum}',
   noKey: 'there is no such key',
+  /** The condition `if VERSION` failed: the key has this other version. */
   changed: 'it was changed in {version}',
   /** A `swap` found a value other than the expected one. */
   otherValue: 'it is something else by now',
   /** An `add` found a value that is not an integer. */
   noNumber: 'what it holds is no whole number',
+  /** The result of an `add` would not be a safe integer. */
   tooLarge: 'the sum would be too large',
+  /** A lock was granted, with this fencing token. */
   token: 'token {token}',
+  /** The lock has another holder. */
   held: 'held by {owner}, token {token}',
   notHeld: 'the lock is not held',
-  /** The answer to a query. */
+  /** The answer to a `lock` query. */
   heldFor: 'held by {owner}, token {token}, for {ms} ms since instance {since}',
   /** The limit on the number of locks is reached. */
   manyLocks: '{count} locks are held already',
@@ -52,6 +60,7 @@ const TEMPLATES = {
 } as const;
 
 export type ResultCode = keyof typeof TEMPLATES;
+/** The names of the `{placeholders}` in a template. */
 type Placeholders<Text extends string> = Text extends `${string}{${infer Name}}${infer Rest}`
   ? Name | Placeholders<Rest>
   : never;
@@ -73,7 +82,10 @@ const PATTERNS = Object.entries(TEMPLATES).map(([code, text]) => {
   return { code: code as ResultCode, pattern: new RegExp(`^${pattern}$`, 's') };
 });
 
-/** Formats a result as the text that is stored and sent. */
+/**
+ * Formats a result as the text that is stored and sent. The argument `data` is required if the
+ * template has placeholders, and not allowed otherwise.
+ */
 export function formatResult<C extends ResultCode>(
   code: C,
   ...[data]: [Placeholders<(typeof TEMPLATES)[C]>] extends [never] ? [] : [DataOf<C>]

@@ -1,7 +1,9 @@
 /**
- * Tracks the download of a snapshot from a peer. Used in both log-based and leaderless stores.
+ * Tracks the download of a snapshot from a peer. The key-value store uses this class with both
+ * Multi-Paxos and EPaxos.
  *
- * The download is saved incrementally, so that the last save is short: see rule 2 in `log.ts`.
+ * The download is saved incrementally, so that installing the snapshot does not need one long write
+ * to disk.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { KnownServers } from '../../wire/shapes.ts';
@@ -9,18 +11,17 @@ import { IncomingSnapshot } from './incoming-snapshot.ts';
 import type { SnapshotChunk } from './messages.ts';
 import type { Snapshot, SnapshotHeader, StateBuilder } from './snapshot.ts';
 
-/**
- * The outcome of a part: `head` if the snapshot is complete, `wrong` if it is invalid, or neither.
- */
+/** The outcome of adding a chunk. Neither field is set if more chunks are needed. */
 interface ChunkOutcome {
+  /** The snapshot's header, once the download is complete. */
   readonly head?: SnapshotHeader;
-  /** The error message. */
+  /** The error message, if the snapshot is invalid. */
   readonly wrong?: string;
 }
 
 export class SnapshotDownload<State extends StateBuilder = StateBuilder> {
   #incoming: IncomingSnapshot<State> | null = null;
-  #onDisk: Snapshot | null = null;
+  #prefixToSave: Snapshot | null = null;
 
   /** The snapshot that is being downloaded; null if there is none. */
   get incoming(): IncomingSnapshot<State> | null {
@@ -29,10 +30,12 @@ export class SnapshotDownload<State extends StateBuilder = StateBuilder> {
 
   /** The prefix of the download to include in the saved state; null if there is none. */
   get prefixToSave(): Snapshot | null {
-    return this.#onDisk;
+    return this.#prefixToSave;
   }
 
-  /** Starts a new download, discarding any other. The caller must still pass `first` to `addChunk`. */
+  /**
+   * Starts a new download, discarding any other. The caller must still pass `first` to `addChunk`.
+   */
   begin(
     from: Uid,
     first: SnapshotChunk,
@@ -47,26 +50,29 @@ export class SnapshotDownload<State extends StateBuilder = StateBuilder> {
   /** Discards the current download, if any. */
   discard(): void {
     this.#incoming = null;
-    this.#onDisk = null;
+    this.#prefixToSave = null;
   }
 
-  /** Adds a part. Returns null if it was not requested from that server, or is a duplicate. */
+  /** Adds a chunk. Returns null if it was not requested from that server, or is a duplicate. */
   addChunk(from: Uid, chunk: SnapshotChunk): ChunkOutcome | null {
     const incoming = this.#incoming;
     if (incoming?.from !== from || !incoming.isExpected(chunk)) return null;
     try {
-      const head = incoming.add(chunk);
-      return head === null ? {} : { head };
+      const header = incoming.add(chunk);
+      return header === null ? {} : { head: header };
     } catch (error) {
       this.discard();
       return { wrong: error instanceof Error ? error.message : String(error) };
     }
   }
 
-  /** Returns whether `characters` have arrived since the last save, and if so updates `prefixToSave`. */
-  markForSaveIfDue(characters: number): boolean {
-    const snapshot = this.#incoming?.takePrefixToSave(characters) ?? null;
-    this.#onDisk = snapshot ?? this.#onDisk;
+  /**
+   * If at least `minCharacters` characters have arrived since the last save, updates `prefixToSave`
+   * and returns true. The caller must then save the server's state.
+   */
+  markForSaveIfDue(minCharacters: number): boolean {
+    const snapshot = this.#incoming?.takePrefixToSave(minCharacters) ?? null;
+    this.#prefixToSave = snapshot ?? this.#prefixToSave;
     return snapshot !== null;
   }
 }

@@ -1,11 +1,12 @@
 /**
  * The snapshot format, used both on disk and on the wire.
  *
- * A snapshot consists of JSON lines. The first line, the *head*, contains the instance number, the
- * chain's state and a digest. Every other line is a *piece* of the state. So a busy server can
- * write it a few lines at a time, between other work, and read it in the same way, into a new state
- * that is separate from the live one. The text is split into *parts* of equal length, one per
- * datagram. It is ASCII, so no split falls inside a character.
+ * A snapshot consists of JSON lines. The first line, the *header*, contains the instance number,
+ * the chain's state and a digest. Every other line is a *piece* of the state. So a busy server can
+ * write a snapshot a few lines at a time, between other work, and read one in the same way, into a
+ * new state that is separate from the live one. The text is split into *parts* of equal length, and
+ * each part is sent in one `snapshot_chunk` message. The text is ASCII, so no split falls inside a
+ * character.
  */
 
 import type { ChainState } from '../../chain.ts';
@@ -49,6 +50,8 @@ export interface StateBuilder {
 
 /** The maximum line length: enough for a key and a value with every character escaped. */
 const MAX_LINE_LENGTH = 2 ** 18;
+/** The number of fields in a `SnapshotHeader`. */
+const HEADER_FIELD_COUNT = 3;
 
 /** Returns the length of a snapshot's text, in characters. */
 export function snapshotTextLength({ parts }: Snapshot): number {
@@ -83,11 +86,11 @@ export class SnapshotWriter {
   /** Text that does not fill a part yet. */
   #text: string;
 
-  constructor({ head, pieces }: SnapshotSource, partLength: number) {
-    this.#instanceNumber = head.instanceNumber;
+  constructor({ head: header, pieces }: SnapshotSource, partLength: number) {
+    this.#instanceNumber = header.instanceNumber;
     this.#pieces = pieces[Symbol.iterator]();
     this.#partLength = partLength;
-    this.#text = encodeLine(head);
+    this.#text = encodeLine(header);
   }
 
   /**
@@ -113,6 +116,7 @@ export class SnapshotWriter {
   }
 
   #splitIntoParts(text: string, isComplete: boolean): void {
+    // The parts are copied, because a substring would keep all of `text` in memory.
     const length = this.#partLength;
     let from = 0;
     for (; from + length <= text.length; from += length) {
@@ -127,7 +131,7 @@ export class SnapshotWriter {
 export class SnapshotReader {
   readonly #uids: KnownServers;
   readonly #state: StateBuilder;
-  #head: SnapshotHeader | null = null;
+  #header: SnapshotHeader | null = null;
   /** The incomplete last line of the text so far. */
   #rest = '';
 
@@ -146,26 +150,27 @@ export class SnapshotReader {
   }
 
   /**
-   * Finishes parsing and returns the head. Throws if the text is incomplete or the digest is wrong.
+   * Finishes parsing and returns the header. Throws if the text is incomplete or the digest is
+   * wrong.
    */
   end(): SnapshotHeader {
-    const head = this.#head;
-    if (head === null || this.#rest !== '')
+    const header = this.#header;
+    if (header === null || this.#rest !== '')
       throw new Error('the snapshot ends in the middle of a line');
-    const digest = combineDigests(digestOf(head.chain), this.#state.digest);
-    if (digest === head.digest) return head;
+    const digest = combineDigests(digestOf(header.chain), this.#state.digest);
+    if (digest === header.digest) return header;
     throw new Error('the snapshot does not match its digest');
   }
 
   #read(line: unknown): void {
-    if (this.#head !== null) return this.#state.add(line);
+    if (this.#header !== null) return this.#state.add(line);
     if (isRecord(line)) checkVersion(line['version']);
-    if (!isHead(line, this.#uids)) throw new Error('the snapshot has an invalid header');
-    this.#head = line;
+    if (!isHeader(line, this.#uids)) throw new Error('the snapshot has an invalid header');
+    this.#header = line;
   }
 }
 
-/** Combines two digests. */
+/** Combines two digests, each of eight hexadecimal digits, by XOR. */
 export function combineDigests(a: string, b: string): string {
   const combined = Number.parseInt(a, 16) ^ Number.parseInt(b, 16);
   return (combined >>> 0).toString(16).padStart(8, '0');
@@ -203,8 +208,8 @@ function parseLine(line: string): unknown {
   }
 }
 
-function isHead(value: unknown, uids: KnownServers): value is SnapshotHeader {
-  if (!isRecord(value) || Object.keys(value).length !== 3) return false;
+function isHeader(value: unknown, uids: KnownServers): value is SnapshotHeader {
+  if (!isRecord(value) || Object.keys(value).length !== HEADER_FIELD_COUNT) return false;
   const { chain, instanceNumber, digest } = value;
   if (!isRecord(chain) || !isDigest(digest)) return false;
   return validateFields({ instanceNumber, ...chain }, CHAIN_SCHEMA, uids) === null;

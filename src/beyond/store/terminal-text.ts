@@ -1,16 +1,21 @@
 /**
- * The terminal text for the messages, events and links of stores and reconfiguration. Servers speak
- * in the first person. A line consists of the text `before`, optionally followed by a quoted
- * `value`.
+ * The terminal text for the messages, events and links of the key-value store and of
+ * reconfiguration.
  *
- * An event's text is in `words`, its colour in `mood`, and `isChatter` hides it without
- * `--verbose`. On the wire, a server's *level* is its open instance, and its *extent* is the first
- * instance in which it has accepted nothing.
+ * Servers speak in the first person. In a line about a message, "it" is the other server or the
+ * value, and "here" is the instance that the line shows. A `LineText` consists of the text
+ * `before`, optionally followed by a quoted `value`.
  */
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Message, PeerMessage, Reply } from '../../messages.ts';
-import { type LineText, type StyledText, TEXT_PROVIDERS } from '../../wire/text-providers.ts';
+import {
+  type LineText,
+  type LineTone,
+  type OutcomeEvents,
+  type StyledText,
+  TEXT_PROVIDERS,
+} from '../../wire/text-providers.ts';
 import { type MembersEvent, STORE_EVENT_SCHEMAS, type StoreEvent } from './events.ts';
 import { type BatchLink, isBatch } from './links.ts';
 import { isMembersLink, type MembersLink } from './members-link.ts';
@@ -20,17 +25,20 @@ import type { ChangeMessage, LinksMessage, SnapshotChunk } from './messages.ts';
 export const STORE_MESSAGE_LABELS: Partial<Record<Message['type'], string>> = {
   snapshot_request: 'next part',
   snapshot_chunk: 'snapshot',
-  level_request: 'level?',
+  level_request: 'level?', // a progress poll
   members_report: 'answer',
   changed: 'answer',
-  extent_request: 'how far',
-  extent: 'so far',
+  extent_request: 'how far', // the poll of a quorum read
+  extent: 'so far', // the answer to that poll
   accepted_id: 'accepted',
   chosen_id: 'chosen',
   quorum_query: 'query',
   answered: 'answer',
   found: 'answer',
 };
+
+/** Marks a change that adds a voter even if it has not caught up. Stories use the same words. */
+const FORCED_CHANGE_LABEL = 'level or not';
 
 /** Messages that are frequent or not interesting, and therefore shown only on demand. */
 export const STORE_VERBOSE_MESSAGES: readonly Message['type'][] = [
@@ -61,7 +69,7 @@ export function describeStoreMessage(message: Message): LineText | null {
   }
 }
 
-/** Describes a message in the sender's voice; null if it is not a message of part II. */
+/** Describes a message in the sender's voice; null if it has no text here. */
 export function describeSentStoreMessage(message: PeerMessage): LineText | null {
   switch (message.type) {
     case 'links':
@@ -87,7 +95,7 @@ export function describeSentStoreMessage(message: PeerMessage): LineText | null 
   }
 }
 
-/** Describes a reply to a client; null if it is not a reply of part II. */
+/** Describes a reply to a client; null if it has no text here. */
 export function describeStoreReply(message: Reply): LineText | null {
   switch (message.type) {
     case 'answered':
@@ -132,30 +140,43 @@ function describeSnapshotEvent({
 }: Extract<StoreEvent, { event: 'snapshot' }>): StyledText {
   switch (what) {
     case 'taken':
-      return { words: { before: 'I take a snapshot, and forget old links' } };
+      return eventText('I take a snapshot, and forget old links');
     case 'restored':
-      return { words: { before: 'my state is back' }, isChatter: true };
-    case 'reading':
-      return { words: { before: `I have missed too much: I read it from ${from}` } };
-    case 'installed':
-      return { words: { before: 'it is whole: I am here now' }, mood: 'quorum' };
+      return verboseEventText('my state is back');
+    case 'reading': // the download of the snapshot has started
+      return eventText(`I have missed too much: I read it from ${from}`);
+    case 'installed': // the download is complete
+      return colouredEventText('it is whole: I am here now', 'quorum');
   }
 }
 
-function describeMembersEvent({ what, voters, others }: MembersEvent): StyledText {
-  const memberList = formatMemberList(voters, others);
+function describeMembersEvent({ what, voters, others: nonVoters }: MembersEvent): StyledText {
+  const memberList = formatMemberList(voters, nonVoters);
   switch (what) {
     case 'changed':
-      return { words: { before: `from here on ${memberList}` }, mood: 'quorum' };
+      return colouredEventText(`from here on ${memberList}`, 'quorum');
     case 'overtaken':
-      return { words: { before: 'another change came before mine' }, mood: 'trouble' };
-    case 'past':
-      return { words: { before: `a quorum of ${memberList} knows it` } };
+      return colouredEventText('another change came before mine', 'trouble');
+    case 'past': // a quorum of the new members has saved the change
+      return eventText(`a quorum of ${memberList} knows it`);
     case 'removed':
-      return { words: { before: 'I am no longer a member' }, mood: 'trouble' };
+      return colouredEventText('I am no longer a member', 'trouble');
     case 'left':
-      return { words: { before: `${memberList} can do without me: I end` }, mood: 'quorum' };
+      return colouredEventText(`${memberList} can do without me: I end`, 'quorum');
   }
+}
+
+function eventText(text: string): StyledText {
+  return { words: { before: text } };
+}
+
+function colouredEventText(text: string, colour: LineTone): StyledText {
+  return { ...eventText(text), mood: colour };
+}
+
+/** Returns the text of an event that is shown only with `--verbose`. */
+function verboseEventText(text: string): StyledText {
+  return { ...eventText(text), isChatter: true };
 }
 
 /**
@@ -183,8 +204,8 @@ function formatMembers({ members }: MembersLink): string {
 }
 
 /** Formats the voters, followed by the non-voters in parentheses. */
-function formatMemberList(voters: readonly Uid[], others: readonly Uid[]): string {
-  return others.length === 0 ? voters.join(' ') : `${voters.join(' ')} (${others.join(' ')})`;
+function formatMemberList(voters: readonly Uid[], nonVoters: readonly Uid[]): string {
+  return nonVoters.length === 0 ? voters.join(' ') : `${voters.join(' ')} (${nonVoters.join(' ')})`;
 }
 
 /** Formats a requested membership change, in the terms of `client.ts`. */
@@ -197,8 +218,7 @@ function formatChange({ remove, vote, join, follow, isForced }: ChangeMessage): 
   ];
   const parts = actions.filter(([, uids]) => uids.length > 0);
   const text = parts.map(([action, uids]) => `${action} ${uids.join(' ')}`).join(', ');
-  // "Level or not" means: even if the new voter has not caught up.
-  return isForced ? `${text}, level or not` : text;
+  return isForced ? `${text}, ${FORCED_CHANGE_LABEL}` : text;
 }
 
 function formatLinkRange({ first, links }: LinksMessage): string {
@@ -209,20 +229,22 @@ function formatChunkProgress({ offset, text, total }: SnapshotChunk): string {
   return `${offset + text.length} of ${total} characters`;
 }
 
+/** The messages that help a lagging server to catch up. */
+const CATCH_UP_MESSAGES: readonly Message['type'][] = ['links', 'snapshot_chunk'];
+
+/** For each received message, the events that it causes and that are shown on the same line. */
+const EVENTS_ON_SAME_LINE: OutcomeEvents = {
+  links: ['advance'],
+  snapshot_chunk: ['snapshot'],
+  accepted_id: ['count', 'chosen'],
+  chosen_id: ['advance'],
+};
+
 TEXT_PROVIDERS.push({
   verbs: STORE_MESSAGE_LABELS,
-  // Messages that are hidden without `--verbose`.
   chatter: STORE_VERBOSE_MESSAGES,
-  // Messages that help a server catch up.
-  tells: ['links', 'snapshot_chunk'],
-  // The events that share a line with the received message that caused them.
-  consequences: {
-    links: ['advance'],
-    snapshot_chunk: ['snapshot'],
-    accepted_id: ['count', 'chosen'],
-    chosen_id: ['advance'],
-  },
-  // The texts for any message, a sent one, a reply, an event and a link.
+  tells: CATCH_UP_MESSAGES,
+  consequences: EVENTS_ON_SAME_LINE,
   ofMessage: describeStoreMessage,
   whenSent: describeSentStoreMessage,
   ofReply: describeStoreReply,

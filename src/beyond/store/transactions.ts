@@ -1,15 +1,18 @@
 /**
  * Transactions: several changes at once, all or none.
  *
- *     all "set from 70 if 17" "set to 30 if 18" "check rate if 12" "held job 5"
+ *     all "set alice 70 if 17" "set bob 30 if 18" "check rate if 12" "held job 5"
  *
- * The conditions are those of single commands, and all of them are checked before anything changes.
- * `check KEY if VERSION` only checks a version, and `held NAME TOKEN` checks a lock. A transaction
- * is one command in one link, and servers apply links one after the other. So no client ever sees
- * half of a transaction, and no lock is needed.
+ * Here `if 17` requires that the key has version 17. The conditions are those of single commands,
+ * and all of them are checked before anything changes. `check KEY if VERSION` only checks a
+ * version, and `held NAME TOKEN` checks a lock. A transaction is one command in one link, and
+ * servers apply links one after the other. So no client ever sees half of a transaction, and no
+ * lock is needed.
  */
 import { formatResult, parseResult } from './results.ts';
 import { quoteWord, splitWords } from './state-machine.ts';
+
+const UNKNOWN_VERB_MESSAGE = 'it is no set, delete, check or held';
 
 /** One command of a transaction. */
 export interface TransactionPart {
@@ -45,8 +48,8 @@ function parsePart(text: string): TransactionPart | null {
 }
 
 /**
- * Validates the parts of a transaction. Returns an error message or null. The messages are
- * replicated state, and must never be reworded: see `commands.ts`.
+ * Validates the parts of a transaction. Returns an error message or null. Never reword the
+ * messages: they may be stored as answers, so all releases must agree on them.
  */
 export function validateTransaction(
   parts: readonly (TransactionPart | null)[],
@@ -54,8 +57,7 @@ export function validateTransaction(
 ): string | null {
   const keys = new Set<string | null>();
   for (const [index, part] of parts.entries()) {
-    // The message means: a part must be a `set`, `delete`, `check` or `held` command.
-    if (part === null) return formatPartFailure(index, 'it is no set, delete, check or held');
+    if (part === null) return formatPartFailure(index, UNKNOWN_VERB_MESSAGE);
     const why = keys.has(part.key) ? 'an earlier part has this key' : validateLine(part.line);
     if (why !== null) return formatPartFailure(index, why);
     if (part.key !== null) keys.add(part.key);

@@ -21,7 +21,7 @@ import type { Store } from './store.ts';
 
 /** The maximum number of buffered changes. A byte limit also applies: `MEMORY_BUDGETS.changes`. */
 const MAX_CHANGES = 100_000;
-/** The buffer is compacted when one slot in this many is an evicted one. */
+/** The buffer is compacted when a tenth of its slots are evicted. */
 const COMPACTION_RATIO = 10;
 /** The overhead of a change besides its key and value: its objects, version and link id. */
 const CHANGE_BYTES = 400;
@@ -40,13 +40,13 @@ export interface InstanceChanges {
   readonly locks: readonly LockChange[];
 }
 
-/** Buffers the latest changes for watchers. Must be applied above `Store`. */
+/** Buffers the latest changes for watchers. `Base` must include `Store`. */
 export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
   return class Watch extends Base {
     /** The changes by instance, oldest first. Instances without changes are left out. */
     #buffer: (InstanceChanges | null)[] = [];
     /** The index of the oldest entry that has not been evicted. */
-    #first = 0;
+    #oldestIndex = 0;
     #count = 0;
     #bytes = 0;
     /** All changes since this instance are kept. */
@@ -68,7 +68,7 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
 
     /** Returns the first changes in or after this instance; null if there are none yet. */
     changesFrom(instanceNumber: number): InstanceChanges | null {
-      let low = this.#first;
+      let low = this.#oldestIndex;
       let high = this.#buffer.length;
       while (low < high) {
         const middle = (low + high) >> 1;
@@ -84,8 +84,8 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
      * recreated with empty disks has other link ids, so a watcher can detect that.
      */
     linkIdAt(instanceNumber: number): LinkId | null {
-      const changed = this.changesFrom(instanceNumber);
-      if (changed?.instanceNumber === instanceNumber) return changed.linkId;
+      const entry = this.changesFrom(instanceNumber);
+      if (entry?.instanceNumber === instanceNumber) return entry.linkId;
       return this.linksFrom(instanceNumber, 1)?.[0]?.id ?? null;
     }
 
@@ -120,7 +120,10 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
       for (const notify of this.#watchers) notify();
     }
 
-    /** Clears the buffer after a jump (`link` is null), because the skipped changes are unknown. */
+    /**
+     * Clears the buffer after a snapshot was installed (`link` is null), because the changes in the
+     * skipped instances are unknown.
+     */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       if (link !== null) return;
@@ -132,27 +135,27 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
       this.#firstInstance = instanceNumber;
       this.#nextInstance = instanceNumber;
       this.#buffer = [];
-      this.#first = 0;
+      this.#oldestIndex = 0;
       this.#count = 0;
       this.#bytes = 0;
     }
 
-    #append(changed: InstanceChanges): void {
-      this.#buffer.push(changed);
-      this.#updateTotals(changed, 1);
+    #append(entry: InstanceChanges): void {
+      this.#buffer.push(entry);
+      this.#updateTotals(entry, 1);
       const maxBytes = budgetBytes(MEMORY_BUDGETS.changes, this.environment);
       while (this.#count > this.maxBufferedChanges || this.#bytes > maxBytes) {
-        const oldest = this.#buffer[this.#first];
+        const oldest = this.#buffer[this.#oldestIndex];
         if (!oldest) break;
-        this.#buffer[this.#first] = null; // frees its values now
-        this.#first += 1;
+        this.#buffer[this.#oldestIndex] = null; // frees its values now
+        this.#oldestIndex += 1;
         this.#updateTotals(oldest, -1);
         this.#firstInstance = oldest.instanceNumber + 1;
       }
       // Remove evicted slots in bulk: `shift` on a long array costs as much as copying it.
-      if (this.#first * COMPACTION_RATIO < this.#buffer.length) return;
-      this.#buffer = this.#buffer.slice(this.#first);
-      this.#first = 0;
+      if (this.#oldestIndex * COMPACTION_RATIO < this.#buffer.length) return;
+      this.#buffer = this.#buffer.slice(this.#oldestIndex);
+      this.#oldestIndex = 0;
     }
 
     #updateTotals({ changes, locks }: InstanceChanges, sign: 1 | -1): void {
