@@ -121,9 +121,6 @@ export const RENAMED_REPLICA_MEMBERS: Record<string, Record<string, string>> = {
     receiveExtent: 'receiveQuorumReadReport',
     receiveExtentRequest: 'receiveQuorumReadPoll',
   },
-  'beyond/store/rescue.ts': {
-    finish: 'markExecuted',
-  },
   'beyond/store/store.ts': {
     changed: 'onCommandApplied',
     forgetClients: 'evictClients',
