@@ -1,8 +1,6 @@
 /**
  * Automatic play. Each message in flight is delivered after a pseudo-random delay, and timers fire
  * in between. The output is ordinary story commands, the same that a user would have given.
- *
- * A `ClusterSnapshot` is a snapshot of the simulated cluster, and a `InFlightMessage` is a message in flight.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -15,7 +13,7 @@ const MAX_DELAY_MS = 80;
 
 export class Autopilot {
   readonly #seed: string | number;
-  /** The simulated time at which each message in flight arrives, keyed by `flightKey`. */
+  /** The simulated time at which each message in flight arrives, keyed by `messageKey`. */
   #dueMs = new Map<string, number>();
 
   constructor(seed: string | number) {
@@ -26,11 +24,11 @@ export class Autopilot {
    * Returns the commands for the next step: a `wait`, a `deliver`, or both. Returns none if no
    * message is in flight and no timer is pending.
    */
-  next(stage: ClusterSnapshot): readonly string[] {
-    const { flights, nowMs, nextTimerMs } = stage;
-    this.#drawDelays(flights, nowMs);
-    const dueMs = (flight: InFlightMessage) => this.#dueMs.get(flightKey(flight)) ?? nowMs;
-    const [first] = flights.toSorted((a, b) => dueMs(a) - dueMs(b));
+  next(cluster: ClusterSnapshot): readonly string[] {
+    const { flights: inFlight, nowMs, nextTimerMs } = cluster;
+    this.#drawDelays(inFlight, nowMs);
+    const dueMs = (message: InFlightMessage) => this.#dueMs.get(messageKey(message)) ?? nowMs;
+    const [first] = inFlight.toSorted((a, b) => dueMs(a) - dueMs(b));
     const timerMs = nextTimerMs === null ? Number.POSITIVE_INFINITY : Math.ceil(nextTimerMs);
     const waitMs = first === undefined ? timerMs : Math.ceil(dueMs(first) - nowMs);
     if (first === undefined || timerMs < waitMs) {
@@ -40,10 +38,10 @@ export class Autopilot {
     return waitMs > 0 ? [`wait ${waitMs}`, deliver] : [deliver];
   }
 
-  #drawDelays(flights: readonly InFlightMessage[], nowMs: number): void {
+  #drawDelays(inFlight: readonly InFlightMessage[], nowMs: number): void {
     const dueMs = new Map<string, number>();
-    for (const flight of flights) {
-      const key = flightKey(flight);
+    for (const message of inFlight) {
+      const key = messageKey(message);
       // The delay depends only on the seed and the message, not on when it is drawn.
       const random = () => new Random(this.#seed, 'autopilot', key);
       const drawDueMs = () => nowMs + Math.round(random().between(MIN_DELAY_MS, MAX_DELAY_MS));
@@ -53,7 +51,7 @@ export class Autopilot {
   }
 }
 
-function flightKey({ from, to, seq }: InFlightMessage): string {
+function messageKey({ from, to, seq }: InFlightMessage): string {
   return `${from ?? ''}->${to} ${seq}`;
 }
 
@@ -61,14 +59,14 @@ function flightKey({ from, to, seq }: InFlightMessage): string {
 export const STOP_CONDITIONS = ['chosen', 'nack', 'master', 'violation'] as const;
 export type StopCondition = (typeof STOP_CONDITIONS)[number];
 
-/** Returns the first of `events` that matches one of `stops`, with its server, or null. */
+/** Returns the first of `events` that matches one of `conditions`, with its server, or null. */
 export function findStopEvent(
   events: readonly TraceEvent[],
-  stops: ReadonlySet<StopCondition>,
+  conditions: ReadonlySet<StopCondition>,
 ): { readonly stop: StopCondition; readonly server: Uid } | null {
   for (const event of events) {
     const stop = stopConditionFor(event);
-    if (stop !== null && stops.has(stop)) return { stop, server: event.server };
+    if (stop !== null && conditions.has(stop)) return { stop, server: event.server };
   }
   return null;
 }

@@ -1,8 +1,6 @@
 /**
- * Finds the values that are chosen in a run, for the strip at the top of the stage.
- *
- * The stage is the picture of the cluster, with one card per server. The strip has one slot per
- * instance. A link is an entry of the replicated chain.
+ * Finds the values that are chosen in a run, for the row of slots (one per instance) above the
+ * picture of the cluster.
  */
 
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
@@ -20,15 +18,16 @@ import type { ChosenSlot } from './scene.ts';
  */
 export function findChosenSlots(
   events: readonly TraceEvent[],
-  stage: ClusterSnapshot,
+  cluster: ClusterSnapshot,
 ): ChosenSlot[] {
-  const slots = [...findChosenLinks(events, stage)]
+  const slots = [...findChosenLinks(events, cluster)]
     .map(([number, links]) => ({ number, values: links.map(formatChosenLink) }))
     .sort((a, b) => a.number - b.number);
+  const { cards: servers } = cluster;
   // Only leaderless servers have a list of `unfinished` instances.
-  const isLeaderless = stage.cards.some(({ unfinished }) => unfinished !== undefined);
+  const isLeaderless = servers.some(({ unfinished }) => unfinished !== undefined);
   const next = (slots.at(-1)?.number ?? 0) + 1;
-  const isNextOpen = !isLeaderless && stage.cards.some((card) => card.instanceNumber >= next);
+  const isNextOpen = !isLeaderless && servers.some((server) => server.instanceNumber >= next);
   return isNextOpen || slots.length === 0 ? [...slots, { number: next, values: [] }] : slots;
 }
 
@@ -39,7 +38,7 @@ export function findChosenSlots(
  */
 function findChosenLinks(
   events: readonly TraceEvent[],
-  { uids, hasMembers }: ClusterSnapshot,
+  { uids, hasMembers: hasDynamicMembership }: ClusterSnapshot,
 ): ReadonlyMap<number, readonly Link[]> {
   const chosen = new Map<number, readonly Link[]>();
   const acceptorsByProposal = new Map<string, Set<Uid>>();
@@ -48,8 +47,7 @@ function findChosenLinks(
     if (!links.some(({ id }) => id === link.id)) chosen.set(instanceNumber, [...links, link]);
   };
   const accept = (uid: Uid, instanceNumber: number, id: ProposalId | null, link: Link | null) => {
-    // `hasMembers`: the membership can change.
-    if (hasMembers || id === null || link === null) return;
+    if (hasDynamicMembership || id === null || link === null) return;
     const proposal = `${instanceNumber} ${formatId(id)} ${link.id}`;
     const acceptors = (acceptorsByProposal.get(proposal) ?? new Set<Uid>()).add(uid);
     acceptorsByProposal.set(proposal, acceptors);
@@ -70,6 +68,7 @@ function findChosenLinks(
 }
 
 function formatChosenLink(link: Link): string {
-  // `placed` is the command of a leaderless link, or null for a no-op.
-  return formatUnquotedValue(isEpaxosLink(link) ? (link.placed ?? link) : link);
+  if (!isEpaxosLink(link)) return formatUnquotedValue(link);
+  const { placed: command } = link; // null for a no-op
+  return formatUnquotedValue(command ?? link);
 }

@@ -1,7 +1,6 @@
 /**
- * Decides which slots of the strip of chosen values fit on the stage.
- *
- * The strip is the row above the picture of the cluster (the stage), with one slot per instance.
+ * Decides which slots fit into the strip of chosen values: the row above the picture of the
+ * cluster, with one slot per instance.
  */
 import type { ChosenSlot } from './scene.ts';
 

@@ -1,9 +1,4 @@
-/**
- * The cluster configuration of a story, including any rule that is broken on purpose.
- *
- * A story is a script of simulator commands. A `Bug` is a variant of the server with one rule
- * disabled.
- */
+/** The cluster configuration of a story, including any rule that is broken on purpose. */
 import { findBug } from '../simulation/broken/all.ts';
 import type { Bug } from '../simulation/broken/layers.ts';
 import type { ScriptItem } from './script.ts';
@@ -23,7 +18,7 @@ export interface ClusterSettings {
   readonly members: boolean;
   /** The random seed for timers and delays, or null if the story does not set one. */
   readonly seed: string | null;
-  /** The rule that is broken on purpose, or null. */
+  /** The bug that the servers have on purpose (one rule of the protocol is broken), or null. */
   readonly broken: Bug | null;
 }
 
@@ -32,19 +27,19 @@ export function parseClusterSettings(script: readonly ScriptItem[]): ClusterSett
   const commands = script.flatMap(({ kind, text }) => (kind === 'command' ? [text] : []));
   const cluster = commands.find((text) => text.startsWith('cluster '));
   if (cluster === undefined) return null;
-  // In `cluster A B C D with members A B C`, the uids are A to D, and the founders A to C.
+  // In `cluster A B C D with members A B C`, the uids are A to D, and the initial members A to C.
   const [, uids = ''] = /^cluster ((?:[A-Z]\d* ?)+)/.exec(cluster) ?? [];
-  const [, founders = null] = / with members((?: [A-Z]\d*)+)/.exec(cluster) ?? [];
-  const breakName = commands.findLast((text) => text.startsWith('break '))?.slice('break '.length);
+  const [, initialMembers = null] = / with members((?: [A-Z]\d*)+)/.exec(cluster) ?? [];
+  const bugName = commands.findLast((text) => text.startsWith('break '))?.slice('break '.length);
   const leaderless = cluster.includes(' without a leader');
   return {
-    servers: (founders ?? uids).trim().split(' ').length,
+    servers: (initialMembers ?? uids).trim().split(' ').length,
     store: leaderless || cluster.includes(' of stores'),
     leaderless,
     leases: cluster.includes(' with leases'),
-    members: founders !== null,
+    members: initialMembers !== null,
     seed: / seed ([0-9]+)$/.exec(cluster)?.[1] ?? null,
-    broken: findBug(breakName),
+    broken: findBug(bugName),
   };
 }
 
@@ -54,22 +49,21 @@ const SERVER_NAMES = 'ABCDEFGHI';
 
 /** Returns the commands that create and start a fresh cluster with this configuration. */
 export function clusterSetupCommands(settings: ClusterSettings): readonly string[] {
-  const { broken, seed } = settings;
-  // A broken rule comes with the kind of cluster that exposes it.
-  const kind = broken ?? settings;
-  const founders = [...SERVER_NAMES].slice(0, kind.servers);
-  const uids = [...SERVER_NAMES].slice(
-    0,
-    kind.servers + (kind.members === true ? SPARE_SERVERS : 0),
-  );
+  const { broken: bug, seed } = settings;
+  // A bug comes with the kind of cluster that exposes it.
+  const shape = bug ?? settings;
+  const hasDynamicMembership = shape.members === true;
+  const initialMembers = [...SERVER_NAMES].slice(0, shape.servers);
+  const spareCount = hasDynamicMembership ? SPARE_SERVERS : 0;
+  const uids = [...SERVER_NAMES].slice(0, shape.servers + spareCount);
   const cluster = [`cluster ${uids.join(' ')}`];
-  if (kind.leaderless === true) cluster.push('without a leader');
-  else if (kind.store === true) cluster.push('of stores');
-  if (kind.leases) cluster.push('with leases');
-  if (broken?.journal === true) cluster.push('with journals');
-  if (kind.members === true) cluster.push(`with members ${founders.join(' ')}`);
+  if (shape.leaderless === true) cluster.push('without a leader');
+  else if (shape.store === true) cluster.push('of stores');
+  if (shape.leases) cluster.push('with leases');
+  if (bug?.journal === true) cluster.push('with journals');
+  if (hasDynamicMembership) cluster.push(`with members ${initialMembers.join(' ')}`);
   if (seed !== null) cluster.push(`seed ${seed}`);
   const commands = [cluster.join(' ')];
-  if (broken !== null) commands.push(`break ${broken.name}`);
+  if (bug !== null) commands.push(`break ${bug.name}`);
   return [...commands, `start ${uids.join(' ')}`, 'deliver all'];
 }

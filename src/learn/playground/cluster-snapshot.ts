@@ -1,7 +1,6 @@
 /**
- * A snapshot of the simulated cluster, as plain data: one card per server, with its state in memory
- * and on disk, and the messages in flight. It is built from the simulated world and the servers'
- * trace events.
+ * A snapshot of the simulated cluster, as plain data: each server's state in memory and on disk,
+ * and the messages in flight. It is built from the simulated world and the servers' trace events.
  */
 
 import { Leaderless } from '../../beyond/leaderless/leaderless.ts';
@@ -25,7 +24,8 @@ export interface OnDisk {
 export interface ServerSnapshot {
   readonly uid: Uid;
   /**
-   * `absent`: never started. `paused`: its process is stopped. `asleep`: its machine is suspended.
+   * The state of the server's process. It is `absent` if it was never started, `paused` if it is
+   * stopped by a signal, and `asleep` if its machine is suspended.
    */
   readonly condition: 'absent' | 'down' | 'paused' | 'asleep' | 'running';
   /**
@@ -38,12 +38,11 @@ export interface ServerSnapshot {
   readonly acceptedId: ProposalId | null;
   readonly acceptedValue: Link | null;
   readonly currentValue: string | null;
-  /**
-   * The id of the server's own round, or null. `promises` counts the promises for that round, and
-   * `leads` says whether they are a quorum.
-   */
+  /** The proposal id of the server's own round, or null if it has none. */
   readonly round: ProposalId | null;
+  /** The number of promises for that round. */
   readonly promises: number;
+  /** Whether those promises are a quorum. */
   readonly leads: boolean;
   readonly isMaster: boolean;
   /** The server that this one believes to be master, or null. */
@@ -57,7 +56,7 @@ export interface ServerSnapshot {
   /** False if the server has promised or accepted something that is not fsynced yet. */
   readonly isDurable: boolean;
   readonly membership: Membership;
-  /** Only in a leaderless cluster: the instances that this server does not know to be chosen. */
+  /** Only in a leaderless (EPaxos) cluster: the instances not yet known to be chosen. */
   readonly unfinished?: readonly number[];
 }
 
@@ -90,6 +89,7 @@ export interface ClusterSnapshot {
   readonly hasLeases: boolean;
   readonly hasJournals: boolean;
   readonly nowMs: number;
+  /** The state of each server, which the page draws as a card. */
   readonly cards: readonly ServerSnapshot[];
   /** The messages in flight, oldest first. */
   readonly flights: readonly InFlightMessage[];
@@ -101,46 +101,49 @@ export interface ClusterSnapshot {
   readonly nextTimerMs: number | null;
 }
 
-/** Takes a snapshot. `standings` has each server's state as derived from its trace events. */
+/** Takes a snapshot. `serverViews` has each server's state as derived from its trace events. */
 export function snapshotCluster(
   world: World,
   heldBack: readonly Datagram[],
-  standings: ReadonlyMap<Uid, ServerView>,
-  { isStore, hasMembers }: Pick<ClusterSnapshot, 'isStore' | 'hasMembers'>,
+  serverViews: ReadonlyMap<Uid, ServerView>,
+  { isStore, hasMembers: hasDynamicMembership }: Pick<ClusterSnapshot, 'isStore' | 'hasMembers'>,
 ): ClusterSnapshot {
   const { uids, nowMs, nextAtMs } = world;
   // Name the messages lazily: many snapshots are kept, but few are ever shown.
   const inFlightDatagrams = [...world.inFlight];
   const heldBackDatagrams = [...heldBack];
-  let flights: readonly InFlightMessage[] | null = null;
-  let heldBackFlights: readonly InFlightMessage[] | null = null;
+  let inFlightMessages: readonly InFlightMessage[] | null = null;
+  let heldBackMessages: readonly InFlightMessage[] | null = null;
   const connections = uids.flatMap((from) => uids.map((to) => [from, to] as const));
-  const cards = uids.map((uid) => buildCard(world, uid, standings.get(uid) ?? NOT_STARTED_VIEW));
+  const servers = uids.map((uid) =>
+    snapshotServer(world, uid, serverViews.get(uid) ?? NOT_STARTED_VIEW),
+  );
   return {
     uids,
     isStore,
-    hasMembers,
+    hasMembers: hasDynamicMembership,
     hasLeases: [...world.machines.values()].some(({ replica }) => replica?.hasLeases === true),
     hasJournals: world.hasJournals,
     nowMs,
-    cards,
+    cards: servers,
     get flights() {
-      flights ??= nameFlights(inFlightDatagrams);
-      return flights;
+      inFlightMessages ??= nameMessages(inFlightDatagrams);
+      return inFlightMessages;
     },
     get kept() {
-      heldBackFlights ??= nameFlights(heldBackDatagrams);
-      return heldBackFlights;
+      heldBackMessages ??= nameMessages(heldBackDatagrams);
+      return heldBackMessages;
     },
     cuts: connections.filter(([from, to]) => from !== to && world.network.isCut(from, to)),
     nextTimerMs: Number.isFinite(nextAtMs) ? nextAtMs - nowMs : null,
   };
 }
 
-function buildCard(world: World, uid: Uid, standing: ServerView): ServerSnapshot {
+function snapshotServer(world: World, uid: Uid, view: ServerView): ServerSnapshot {
   const machine = world.machine(uid);
   const { replica } = machine;
-  const { condition, holder, chain, ...traced } = standing;
+  // The traced lease holder is left out: `master` comes from the replica itself.
+  const { condition, holder: _leaseHolder, chain, ...traced } = view;
   const acceptor = replica?.acceptorState ?? null;
   const synced = machine.disk.synced;
   const disk = synced === null ? null : pickDiskFields(synced);
@@ -163,11 +166,16 @@ function buildCard(world: World, uid: Uid, standing: ServerView): ServerSnapshot
   };
 }
 
-function membershipOf(uid: Uid, { membership }: ChainState, founders: readonly Uid[]): Membership {
-  if (membership === undefined) return founders.includes(uid) ? 'voting' : 'unknown';
+function membershipOf(
+  uid: Uid,
+  { membership }: ChainState,
+  initialMembers: readonly Uid[],
+): Membership {
+  if (membership === undefined) return initialMembers.includes(uid) ? 'voting' : 'unknown';
   const member = membership.members[uid];
   if (member !== undefined) return member.role === 'voting' ? 'voting' : 'passive';
-  return membership.used.includes(uid) ? 'removed' : 'unknown';
+  const { used: allNamesEverUsed } = membership;
+  return allNamesEverUsed.includes(uid) ? 'removed' : 'unknown';
 }
 
 function pickDiskFields({ instanceNumber, promisedId, acceptedId, acceptedValue }: OnDisk): OnDisk {
@@ -190,7 +198,7 @@ function isOnDisk(
 }
 
 /** Gives each datagram the unique name by which story commands refer to it. */
-function nameFlights(datagrams: readonly Datagram[]): InFlightMessage[] {
+function nameMessages(datagrams: readonly Datagram[]): InFlightMessage[] {
   const counts = new Map<string, number>();
   return datagrams.map(({ from, to, seq, message }) => {
     const kind = `${from ?? ''}->${to} ${message.type}`;

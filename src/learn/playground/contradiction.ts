@@ -1,13 +1,13 @@
 /**
- * Finds the two events that contradict each other in a violation, to show them side by side.
- *
- * A violation is a broken invariant. A turn is a server's handling of one message or timer.
+ * Finds the two events that contradict each other when an invariant is violated, to show them side
+ * by side.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Link } from '../../chain.ts';
 import { compareProposalIds } from '../../composable-paxos.ts';
 import type { Violation } from '../checker/invariants/checker.ts';
+import { INVARIANT } from '../checker/invariants/numbers.ts';
 
 type EventPairTest = (earlier: TraceEvent, later: TraceEvent) => boolean;
 
@@ -43,35 +43,35 @@ const isSameProposal: EventPairTest = (earlier, later) =>
 
 const isSameServer: EventPairTest = (earlier, later) => earlier.server === later.server;
 
-/** Tests whether another server won the lease (`ours`) in the earlier event. */
-const isOtherServersLease: EventPairTest = (earlier, later) =>
-  earlier.event === 'lease' && earlier.what === 'ours' && !isSameServer(earlier, later);
+/** The `what` of a lease event in which the server has won the lease. */
+const LEASE_WON = 'ours';
 
-/** By invariant number: the test for the earlier event. The latest event that passes is used. */
+/** Tests whether another server won the lease in the earlier event. */
+const isOtherServersLease: EventPairTest = (earlier, later) =>
+  earlier.event === 'lease' && earlier.what === LEASE_WON && !isSameServer(earlier, later);
+
+const hasAcceptedAnotherValue: EventPairTest = (earlier, later) =>
+  earlier.event === 'accept' && hasConflictingLink(earlier, later);
+
+/** For each invariant: the test for the earlier event. The latest event that passes is used. */
 const EARLIER_EVENT_TESTS: Readonly<Record<number, EventPairTest>> = {
-  // Agreement and stability: another value was accepted in the same instance.
-  1: (earlier, later) => earlier.event === 'accept' && hasConflictingLink(earlier, later),
-  2: (earlier, later) => earlier.event === 'accept' && hasConflictingLink(earlier, later),
-  // One value per proposal id.
-  4: (earlier, later) => isSameProposal(earlier, later) && hasConflictingLink(earlier, later),
-  // Promises only grow.
-  5: (earlier, later) =>
+  [INVARIANT.agreement]: hasAcceptedAnotherValue,
+  [INVARIANT.stability]: hasAcceptedAnotherValue,
+  [INVARIANT.oneValuePerId]: (earlier, later) =>
+    isSameProposal(earlier, later) && hasConflictingLink(earlier, later),
+  [INVARIANT.promisesOnlyGrow]: (earlier, later) =>
     isSameServer(earlier, later) && ['promise', 'accept'].includes(earlier.event),
-  // State is saved before it is sent.
-  6: (earlier, later) => isSameServer(earlier, later) && earlier.event === 'save',
-  // The chain only grows.
-  7: (earlier, later) => isSameServer(earlier, later) && earlier.event === 'advance',
-  // At most one master.
-  8: isOtherServersLease,
-  // Servers at the same instance have the same state.
-  11: (earlier, later) =>
+  [INVARIANT.saveBeforeSend]: (earlier, later) =>
+    isSameServer(earlier, later) && earlier.event === 'save',
+  [INVARIANT.chainOnlyGrows]: (earlier, later) =>
+    isSameServer(earlier, later) && earlier.event === 'advance',
+  [INVARIANT.oneMaster]: isOtherServersLease,
+  [INVARIANT.sameState]: (earlier, later) =>
     earlier.event === 'advance' &&
     !isSameServer(earlier, later) &&
     instanceOf(earlier) === instanceOf(later),
-  // A proposer is bound to the value that its promises report.
-  12: hasConflictingLink,
-  // Replies to clients are true.
-  9: (earlier, later) =>
+  [INVARIANT.adoptsAcceptedValue]: hasConflictingLink,
+  [INVARIANT.correctReplies]: (earlier, later) =>
     earlier.event === 'reply' && later.event === 'reply' && earlier.message.type === 'chosen',
 };
 
@@ -87,6 +87,7 @@ export function contradictedEvents(
   const contradicts = EARLIER_EVENT_TESTS[invariant];
   if (contradicts === undefined) return [later];
   const before = events.slice(0, events.lastIndexOf(later));
+  // A turn is a server's handling of one message or timer.
   const isSameTurn = (event: TraceEvent) => isSameServer(event, later) && event.turn === later.turn;
   const earlier = before.findLast((event) => !isSameTurn(event) && contradicts(event, later));
   return earlier === undefined ? [later] : [earlier, later];

@@ -1,8 +1,6 @@
 /**
- * Summarises a move, or the events that it caused, in one plain sentence.
- *
- * A move is one action of the user, and consists of one or more simulator commands. The events are
- * the servers' trace events.
+ * Summarises one move of the user in a plain sentence, from the servers' trace events. A move
+ * consists of one or more story commands.
  */
 
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
@@ -14,32 +12,25 @@ import { formatShortValue, withCurlyQuotes } from './labels.ts';
 import { formatMessageType } from './message-labels.ts';
 import type { StorySession } from './story-session.ts';
 
-/** `events` are all events that are being summarised. Null: this event is not worth a sentence. */
+/** Returns a sentence for `event`, which is one of `events`, or null if it is not worth one. */
 type Formatter<Event> = (event: Event, events: readonly TraceEvent[]) => string | null;
 type EventFormatters = { readonly [Kind in TraceEvent['event']]?: Formatter<EventOf<Kind>> };
 
 function formatValue(link: Link): string {
-  // `placed` is the command of a leaderless link.
+  // In the leaderless protocol (EPaxos), a link is a no-op if no command is placed in it.
   if (isEpaxosLink(link) && link.placed === null) return 'a no-op';
   return withCurlyQuotes(formatShortValue(link)).replace(/^lease for/, 'a lease for');
 }
 
-/** The sentence for each kind of event, most important kind first. */
+/** Maps each event name of the trace format to its formatter, most important event first. */
 const EVENT_FORMATTERS: EventFormatters = {
   chosen: ({ server, value }) => `${server} learns that ${formatValue(value)} is chosen.`,
-  // Leaderless: a commit message has arrived.
-  told: ({ server, from, value }) =>
-    `${from} tells ${server} that ${formatValue(value)} is chosen.`,
+  told: describeCommitReceived,
   crash: ({ server }) => `${server} has crashed. Its card shows what is on its disk.`,
   start: ({ server }) => `${server} runs again, with what is on its disk.`,
-  // The server sends a nack (`refuse`), or receives one (`refused`).
-  refuse: ({ server, to, promisedId }) =>
-    server === to
-      ? `${server} gives up its own round: it has promised ${formatId(promisedId)} meanwhile.`
-      : `${server} refuses ${to}: it has promised ${formatId(promisedId)}.`,
-  refused: ({ server, from }) =>
-    `${server} receives the nack from ${from}. It steps down, and tries again later.`,
-  lead: describeLead,
+  refuse: describeNackSent,
+  refused: describeNackReceived,
+  lead: describePromiseQuorum,
   accept: ({ server, from, value }) =>
     server === from
       ? `${server} proposes ${formatValue(value)}, and accepts it itself.`
@@ -50,26 +41,54 @@ const EVENT_FORMATTERS: EventFormatters = {
     server === to
       ? `${server} starts round ${formatId(proposalId)}, and asks the others for a promise.`
       : `${server} promises ${to} to ignore all ids below ${formatId(proposalId)}.`,
-  // Leaderless: the server answers a pre-accept. `after` lists the command's dependencies.
-  seen: ({ server, from, instanceNumber, after }) =>
-    server === from
-      ? `${server} asks the others what must come before #${instanceNumber}.`
-      : `${server} answers that #${instanceNumber} comes after ${formatInstances(after)}.`,
-  // Leaderless: the owner of the instance counts the answers to its pre-accept.
-  heard: ({ server, instanceNumber, count, servers }) =>
-    count > 1 ? `${server} has answers for #${instanceNumber} from ${count} of ${servers}.` : null,
-  count: describeCount,
-  timer: ({ server, why }) => `A timer of ${server} has fired: ${why}.`,
+  seen: describePreAccept,
+  heard: describePreAcceptReplies,
+  count: describeCountedVote,
+  timer: ({ server, why: purpose }) => `A timer of ${server} has fired: ${purpose}.`,
   receive: describeReceive,
 };
+
+function describeNackSent({ server, to, promisedId }: EventOf<'refuse'>): string {
+  return server === to
+    ? `${server} gives up its own round: it has promised ${formatId(promisedId)} meanwhile.`
+    : `${server} refuses ${to}: it has promised ${formatId(promisedId)}.`;
+}
+
+function describeNackReceived({ server, from }: EventOf<'refused'>): string {
+  return `${server} receives the nack from ${from}. It steps down, and tries again later.`;
+}
+
+/** Describes the arrival of an EPaxos commit message. */
+function describeCommitReceived({ server, from, value }: EventOf<'told'>): string {
+  return `${from} tells ${server} that ${formatValue(value)} is chosen.`;
+}
+
+/** Describes how an EPaxos server starts or answers a pre-accept, which collects dependencies. */
+function describePreAccept(event: EventOf<'seen'>): string {
+  const { server, from, instanceNumber, after: dependencies } = event;
+  return server === from
+    ? `${server} asks the others what must come before #${instanceNumber}.`
+    : `${server} answers that #${instanceNumber} comes after ${formatInstances(dependencies)}.`;
+}
+
+/** Describes how many replies to its pre-accept an EPaxos server has, from the second on. */
+function describePreAcceptReplies(event: EventOf<'heard'>): string | null {
+  const { server, instanceNumber, count, servers } = event;
+  return count > 1
+    ? `${server} has answers for #${instanceNumber} from ${count} of ${servers}.`
+    : null;
+}
 
 function formatInstances(numbers: readonly number[]): string {
   return numbers.map((number) => `#${number}`).join(', ') || 'nothing';
 }
 
 /** Describes the end of the first phase: the server has promises from a quorum. */
-function describeLead(lead: EventOf<'lead'>, events: readonly TraceEvent[]): string | null {
-  const { server, bound: reportedValue, count } = lead;
+function describePromiseQuorum(
+  quorumEvent: EventOf<'lead'>,
+  events: readonly TraceEvent[],
+): string | null {
+  const { server, bound: adoptedValue, count } = quorumEvent;
   const isLeaderless = events.some(
     (event) => event.event === 'accept' && isEpaxosLink(event.value),
   );
@@ -77,14 +96,15 @@ function describeLead(lead: EventOf<'lead'>, events: readonly TraceEvent[]): str
   if (count === 0 || isLeaderless) return null;
   const start =
     count === 1 ? `${server} needs only its own promise` : `${server} has ${count} promises`;
-  if (reportedValue === null) return `${start}, so it may propose.`;
-  return `${start}. One reports ${formatValue(reportedValue)}, so it must propose that value.`;
+  if (adoptedValue === null) return `${start}, so it may propose.`;
+  return `${start}. One reports ${formatValue(adoptedValue)}, so it must propose that value.`;
 }
 
-/** Describes a vote that did not complete a quorum. `of` is the kind of vote. */
-function describeCount({ server, count, servers, of }: EventOf<'count'>): string {
+/** Describes a vote that did not complete a quorum. */
+function describeCountedVote({ server, count, servers, of: voteKind }: EventOf<'count'>): string {
   const quorum = quorumOf(servers);
-  if (of === 'accepted') return `${server} knows of ${count} of the ${quorum} acceptances needed.`;
+  if (voteKind === 'accepted')
+    return `${server} knows of ${count} of the ${quorum} acceptances needed.`;
   if (count < quorum) return `${server} has ${count} of the ${quorum} promises needed.`;
   return `${server} already had promises from a quorum, so this one changes nothing.`;
 }
@@ -97,7 +117,8 @@ function describeReceive(receive: EventOf<'receive'>, events: readonly TraceEven
   const ignored = events.find((event) => event.event === 'ignore');
   if (ignored !== undefined) return `${server} receives ${name}, and ignores it: ${ignored.why}.`;
   const sent = events.find((event) => event.event === 'send')?.message.type;
-  if (sent === 'sync_request') return `${name} shows ${server} that it is behind, so it asks.`;
+  if (sent === 'sync_request')
+    return `${name} shows ${server} that it is behind, so it asks for a catch-up.`;
   if (sent === 'catchup') return `${from} is behind, so ${server} sends it a catch-up.`;
   return `${server} receives ${name}.`;
 }
@@ -119,6 +140,7 @@ const COMMAND_SUMMARIES: readonly (readonly [RegExp, string])[] = [
   // `mend AB->AB` restores both directions between A and B.
   [/^mend ([A-Z]\d*)([A-Z]\d*)->.*$/, '$1 and $2 are connected again.'],
   [/^drop (\w+)->(\w+) .*$/, 'The message from $1 to $2 is lost.'],
+  // A delivery causes no event only if the receiver is not running or the connection is cut.
   [/^deliver \w+->(\w+) .*$/, 'The message does not reach $1.'],
   [/^pause (\w+)$/, '$1 is paused: it handles no messages and no timers.'],
   [/^resume (\w+)$/, '$1 runs again.'],
@@ -126,8 +148,9 @@ const COMMAND_SUMMARIES: readonly (readonly [RegExp, string])[] = [
 ];
 
 /**
- * Describes the move that consists of the steps from `start` up to but not including `end`. Sync
- * requests that were delivered automatically after its first command are not mentioned.
+ * Describes the move that consists of the session's steps (executed commands) from `start` up to
+ * but not including `end`. Only one command is described: the last `wait`, or else the first
+ * command. The others only skip timers without effect or deliver sync requests.
  */
 export function summarizeMove(
   { steps, events }: Pick<StorySession, 'steps' | 'events'>,

@@ -1,15 +1,13 @@
 /**
- * Finds an invariant violation and turns it into a story. A seed is run in the simulator. If it
- * fails, its schedule is minimised and written out as a story, with one command per delivery.
+ * Finds an invariant violation and turns it into a story. The simulator runs the schedule of one
+ * seed: its random client actions and faults. If the run violates an invariant, the schedule is
+ * minimised and written out as a story, with one command per delivery.
  *
  * The story uses the same seed, so the same timers fire at the same times. Faults that no story
- * command can express are removed from the schedule first. Others can be expressed only roughly (a
- * crash at the third of several crash points), so the story may end differently from the
- * simulation. In that case the result has a seed but no story.
- *
- * A story is a script of simulator commands. A schedule is the list of client actions and faults
- * that a seed generates. A `Bug` is a variant of the server with one rule disabled. A turn is a
- * server's handling of one message or timer.
+ * command can express are removed from the schedule first. Others can be expressed only roughly: a
+ * story can name a crash point, for example, but not how often the server passes it before it
+ * crashes. So the story may end differently from the simulation. In that case the result has a seed
+ * but no story.
  */
 
 import type { MembersChange } from '../../beyond/store/messages.ts';
@@ -26,7 +24,15 @@ import { StoryInterpreter } from '../simulation/story/story.ts';
 import { ordinal } from './cluster-snapshot.ts';
 import { formatScript, parseScript } from './script.ts';
 
+import { roundUpToMicrosecond } from './story-session.ts';
+
 const RUN_SECONDS = 60;
+/** The name, in a schedule, of the action that impairs a server permanently. */
+const PERMANENT_FAULT_ACTION = 'spoil';
+/** The clause of a story command that forces a membership change even if a new voter lags. */
+const FORCE_CLAUSE = 'level or not';
+/** A story has the clients `c1` to `c9`. */
+const STORY_CLIENT_COUNT = 9;
 
 export interface FoundViolation {
   readonly seed: number;
@@ -38,42 +44,39 @@ export interface FoundViolation {
 }
 
 /**
- * Runs one seed with a broken rule. Returns null if none of the invariants that the rule protects
- * is violated. Calls `onViolation` as soon as a violation is found, before the schedule is
+ * Runs one seed on servers that have `bug`. Returns null if none of the invariants that the bug can
+ * break is violated. Calls `onViolation` as soon as a violation is found, before the schedule is
  * minimised, which may take longer than the whole search so far.
  */
-export function trySeed(broken: Bug, seed: number, onViolation = () => {}): FoundViolation | null {
-  const { servers, faults, invariants } = broken;
-  const fullSchedule = generateScheduleFor(broken, seed, servers, RUN_SECONDS, faults);
+export function trySeed(bug: Bug, seed: number, onViolation = () => {}): FoundViolation | null {
+  const { servers, faults, invariants } = bug;
+  const fullSchedule = generateScheduleFor(bug, seed, servers, RUN_SECONDS, faults);
   const findViolation = (schedule: Schedule) => {
-    const { violation } = run(schedule, broken);
+    const { violation } = run(schedule, bug);
     return violation !== null && invariants.includes(violation.invariant) ? violation : null;
   };
   const schedule = withoutPermanentFaults(fullSchedule);
-  const reproducible = findViolation(schedule);
+  const reproducibleViolation = findViolation(schedule);
   // The violation may depend on exactly those faults that a story cannot express.
   const hasRemovedFaults = schedule.actions.length < fullSchedule.actions.length;
-  const violation = reproducible ?? (hasRemovedFaults ? findViolation(fullSchedule) : null);
+  const violation =
+    reproducibleViolation ?? (hasRemovedFaults ? findViolation(fullSchedule) : null);
   if (violation === null) return null;
   onViolation();
   const { invariant, why } = violation;
-  if (reproducible === null) return { seed, invariant, why, story: null };
-  const minimalSchedule = minimise(schedule, broken, invariant);
-  const story = truncateAfterViolation(
-    scheduleToStory(minimalSchedule, broken, broken.name),
-    invariants,
-  );
+  if (reproducibleViolation === null) return { seed, invariant, why, story: null };
+  const minimalSchedule = minimise(schedule, bug, invariant);
+  const story = truncateAfterViolation(scheduleToStory(minimalSchedule, bug, bug.name), invariants);
   return { seed, invariant, why, story };
 }
 
 /** Cuts a story off after it first violates one of `invariants`. Returns null if it never does. */
 function truncateAfterViolation(story: string, invariants: readonly number[]): string | null {
-  const teller = new StoryInterpreter();
+  const interpreter = new StoryInterpreter();
   const items = parseScript(story);
   for (const [index, { text }] of items.entries()) {
-    // Executes the command.
-    teller.execute(text);
-    if (teller.violations.some(({ invariant }) => invariants.includes(invariant))) {
+    interpreter.execute(text);
+    if (interpreter.violations.some(({ invariant }) => invariants.includes(invariant))) {
       return formatScript(items.slice(0, index + 1));
     }
   }
@@ -82,8 +85,7 @@ function truncateAfterViolation(story: string, invariants: readonly number[]): s
 
 /** Removes the faults that a story cannot express: those that impair a server permanently. */
 function withoutPermanentFaults(schedule: Schedule): Schedule {
-  // `spoil` is the action that gives a server a permanent fault.
-  const actions = schedule.actions.filter((action) => action.do !== 'spoil');
+  const actions = schedule.actions.filter((action) => action.do !== PERMANENT_FAULT_ACTION);
   return { ...schedule, actions };
 }
 
@@ -91,16 +93,16 @@ function withoutPermanentFaults(schedule: Schedule): Schedule {
 export function scheduleToStory(
   schedule: Schedule,
   variant: Variant,
-  broken: string | null,
+  bugName: string | null,
 ): string {
-  const writer = new StoryWriter(schedule, variant, broken);
+  const writer = new StoryWriter(schedule, variant, bugName);
   const events: TraceEvent[] = [];
   run(schedule, variant, (event) => events.push(event));
   writer.write(events);
   return writer.text;
 }
 
-interface InFlight {
+interface Datagram {
   readonly from: Uid;
   readonly to: Uid;
   readonly seq: number;
@@ -108,56 +110,59 @@ interface InFlight {
 }
 
 /** Delays a bit flip until just after the crash that the same action causes. */
-const SHORTLY_AFTER_MS = 0.001;
+const BIT_FLIP_DELAY_MS = 0.001;
 
 type Crash = EventOf<'crash'>;
 
-/** Formats a crash as a command. `where` is the crash point, and `lost` says what data was lost. */
-function formatCrash({ server, where, lost }: Crash): string {
-  const at = where === 'now' ? '' : ` at ${where}`;
-  if (lost === 'disk') return `lose disk ${server}${at}`;
-  return `crash ${server}${at}${lost === null ? '' : ' with power cut'}`;
+/** Formats a crash as a story command. */
+function formatCrash({ server, where: crashPoint, lost: lostData }: Crash): string {
+  const at = crashPoint === 'now' ? '' : ` at ${crashPoint}`;
+  if (lostData === 'disk') return `lose disk ${server}${at}`;
+  return `crash ${server}${at}${lostData === null ? '' : ' with power cut'}`;
 }
 
-/** Translates the trace of a simulated run into story commands. */
+/**
+ * Translates the trace of a simulated run into story commands, one turn at a time. A turn is a
+ * server's handling of one message or timer.
+ */
 class StoryWriter {
   readonly #commands: string[];
-  readonly #leases: boolean;
-  readonly #broken: string | null;
-  readonly #withoutDisk = new Set<Uid>();
-  #inFlight: InFlight[] = [];
+  readonly #hasLeases: boolean;
+  readonly #bugName: string | null;
+  readonly #uidsWithLostDisk = new Set<Uid>();
+  #inFlight: Datagram[] = [];
   #nowMs = 0;
-  readonly #clients = new Map<string, string>();
+  readonly #clientNames = new Map<string, string>();
   /** Commands for scheduled actions that leave no event in the trace, earliest first. */
-  readonly #actions: { readonly atMs: number; readonly command: string }[];
+  readonly #timedCommands: { readonly atMs: number; readonly command: string }[];
 
-  constructor(schedule: Schedule, variant: Variant, broken: string | null) {
+  constructor(schedule: Schedule, variant: Variant, bugName: string | null) {
     const { leases, store, leaderless, journal } = variant;
-    const { seed, uids, founders, actions, clockRates, saveMs } = schedule;
-    this.#leases = leases;
-    this.#broken = broken;
-    const rates = uids.filter((uid) => (clockRates[uid] ?? 1) !== 1);
+    const { seed, uids, founders: initialMembers, actions, clockRates, saveMs } = schedule;
+    this.#hasLeases = leases;
+    this.#bugName = bugName;
+    const driftingUids = uids.filter((uid) => (clockRates[uid] ?? 1) !== 1);
     const cluster = ['cluster', ...uids];
     if (store === true) cluster.push('of stores');
     if (leaderless === true) cluster.push('without a leader');
     if (leases) cluster.push('with leases');
     if (journal === true) cluster.push('with journals');
-    if (founders !== undefined) cluster.push('with members', ...founders);
-    if (rates.length > 0)
-      cluster.push('clocks', ...rates.map((uid) => `${uid} ${clockRates[uid]}`));
+    if (initialMembers !== undefined) cluster.push('with members', ...initialMembers);
+    if (driftingUids.length > 0)
+      cluster.push('clocks', ...driftingUids.map((uid) => `${uid} ${clockRates[uid]}`));
     cluster.push(`seed ${seed}`);
-    const slow = uids.filter((uid) => (saveMs[uid] ?? 0) > 0);
+    const slowDiskUids = uids.filter((uid) => (saveMs[uid] ?? 0) > 0);
     this.#commands = [cluster.join(' ')];
-    if (broken !== null) this.#commands.push(`break ${broken}`);
-    for (const uid of slow) this.#commands.push(`save takes ${saveMs[uid]} at ${uid}`);
+    if (bugName !== null) this.#commands.push(`break ${bugName}`);
+    for (const uid of slowDiskUids) this.#commands.push(`save takes ${saveMs[uid]} at ${uid}`);
     const timedCommands = actions.flatMap((action) => {
-      const delayMs = action.do === 'flip bit' ? SHORTLY_AFTER_MS : 0;
+      const delayMs = action.do === 'flip bit' ? BIT_FLIP_DELAY_MS : 0;
       return storyCommandsFor(action).map(({ atMs, command }) => ({
         atMs: atMs + delayMs,
         command,
       }));
     });
-    this.#actions = timedCommands.sort((a, b) => a.atMs - b.atMs);
+    this.#timedCommands = timedCommands.sort((a, b) => a.atMs - b.atMs);
   }
 
   get text(): string {
@@ -165,12 +170,12 @@ class StoryWriter {
   }
 
   write(events: readonly TraceEvent[]): void {
-    const arrivals = new Map<string, number>();
+    const deliveryCounts = new Map<string, number>();
     const crashes = firstCrashPerTurn(events);
     for (const event of events) {
       if (event.event !== 'receive' || event.from === null) continue;
       const key = `${event.from}${event.server}${event.seq}`;
-      arrivals.set(key, (arrivals.get(key) ?? 0) + 1);
+      deliveryCounts.set(key, (deliveryCounts.get(key) ?? 0) + 1);
     }
     let turn = '';
     for (const event of events) {
@@ -182,7 +187,7 @@ class StoryWriter {
         for (const to of event.to) {
           const { seq, server: from, message } = event;
           this.#inFlight.push({ from, to, seq, type: message.type });
-          const copies = (arrivals.get(`${from}${to}${seq}`) ?? 0) - 1;
+          const copies = (deliveryCounts.get(`${from}${to}${seq}`) ?? 0) - 1;
           for (let copy = 0; copy < copies; copy += 1) this.#repeat(from, to, message.type);
         }
       }
@@ -209,22 +214,25 @@ class StoryWriter {
     this.#writeActionsUntil(event.at);
     this.#waitUntil(event.at);
     const crash = event.event === 'crash' ? event : crashInTurn;
-    if (crash?.lost === 'disk') this.#withoutDisk.add(event.server);
+    if (crash?.lost === 'disk') this.#uidsWithLostDisk.add(event.server);
     if (crash !== null) this.#commands.push(formatCrash(crash));
     if (event.event === 'start') this.#start(event);
     if (event.event === 'receive') this.#deliver(event);
   }
 
-  /** Starts a server with the layers that it had in the run, which may not be the cluster's. */
+  /**
+   * Starts a server with or without leases, as it started in the run. If that differs from the rest
+   * of the cluster, `switch to` selects the other kind of server for this start only.
+   */
   #start({ server, layers }: EventOf<'start'>): void {
     const hasLeases = layers.includes('MasterLeases');
     const switchCommand = (leases: boolean) => `switch to ${leases ? 'leases' : 'plain'}`;
-    const differsFromCluster = hasLeases !== this.#leases;
+    const differsFromCluster = hasLeases !== this.#hasLeases;
     if (differsFromCluster) this.#commands.push(switchCommand(hasLeases));
-    this.#commands.push(`${this.#withoutDisk.delete(server) ? 'rejoin' : 'start'} ${server}`);
+    this.#commands.push(`${this.#uidsWithLostDisk.delete(server) ? 'rejoin' : 'start'} ${server}`);
     if (!differsFromCluster) return;
-    this.#commands.push(switchCommand(this.#leases));
-    if (this.#broken !== null) this.#commands.push(`break ${this.#broken}`);
+    this.#commands.push(switchCommand(this.#hasLeases));
+    if (this.#bugName !== null) this.#commands.push(`break ${this.#bugName}`);
   }
 
   #deliver({ server: to, from, seq, message }: EventOf<'receive'>): void {
@@ -245,50 +253,53 @@ class StoryWriter {
   }
 
   #clientCommand(to: Uid, message: EventOf<'receive'>['message']): string | null {
+    const commandFor = (verb: string, { requestId }: { readonly requestId: string }) =>
+      `${verb} ${to} ${this.#clientName(requestId)}`;
     switch (message.type) {
       case 'propose':
         return `submit ${to} ${escapeStoryValue(message.value)}`;
       case 'request':
-        return `request ${to} ${this.#alias(message.requestId)} ${escapeStoryValue(message.value)}`;
+        return `${commandFor('request', message)} ${escapeStoryValue(message.value)}`;
       case 'read':
-        return `read ${to} ${this.#alias(message.requestId)}${message.isLocal ? ' locally' : ''}`;
+        return `${commandFor('read', message)}${message.isLocal ? ' locally' : ''}`;
       case 'query':
         // A local query has no effect on the protocol, so the story omits it.
         if (message.isLocal) return null;
-        return `query ${to} ${this.#alias(message.requestId)} ${escapeStoryValue(message.query)}`;
+        return `${commandFor('query', message)} ${escapeStoryValue(message.query)}`;
       case 'transfer':
-        return `transfer ${to} ${this.#alias(message.requestId)} to ${message.to}`;
+        return `${commandFor('transfer', message)} to ${message.to}`;
       case 'change':
-        return `change ${to} ${this.#alias(message.requestId)} ${formatChange(message)}`;
+        return `${commandFor('change', message)} ${formatChange(message)}`;
       default:
         return null;
     }
   }
 
   /** Returns the story's name (`c1` to `c9`) for the client that sent this request. */
-  #alias(requestId: string): string {
+  #clientName(requestId: string): string {
     // A request id starts with the id of its client.
-    const session = requestId.split('-')[0] ?? '';
-    const clientName = this.#clients.get(session) ?? `c${(this.#clients.size % 9) + 1}`;
-    this.#clients.set(session, clientName);
+    const clientId = requestId.split('-')[0] ?? '';
+    const clientName =
+      this.#clientNames.get(clientId) ?? `c${(this.#clientNames.size % STORY_CLIENT_COUNT) + 1}`;
+    this.#clientNames.set(clientId, clientName);
     return clientName;
   }
 
   #writeActionsUntil(atMs: number): void {
     for (
-      let next = this.#actions[0];
+      let next = this.#timedCommands[0];
       next !== undefined && next.atMs <= atMs;
-      next = this.#actions[0]
+      next = this.#timedCommands[0]
     ) {
       this.#waitUntil(next.atMs);
       this.#commands.push(next.command);
-      this.#actions.shift();
+      this.#timedCommands.shift();
     }
   }
 
   #waitUntil(atMs: number): void {
     if (atMs <= this.#nowMs) return;
-    const waitMs = Math.ceil((atMs - this.#nowMs) * 1_000) / 1_000;
+    const waitMs = roundUpToMicrosecond(atMs - this.#nowMs);
     this.#commands.push(`wait ${waitMs}`);
     this.#nowMs += waitMs;
   }
@@ -303,8 +314,7 @@ function formatChange({ remove, vote, join, follow, isForced }: MembersChange): 
     const uids = Object.keys(addresses);
     if (uids.length > 0) clauses.push(`${role} ${uids.join(' ')}`);
   }
-  // This clause forces the change even if a new voter has not caught up.
-  if (isForced) clauses.push('level or not');
+  if (isForced) clauses.push(FORCE_CLAUSE);
   return clauses.join(', ');
 }
 

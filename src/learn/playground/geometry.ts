@@ -1,8 +1,7 @@
 /**
- * The geometry of the stage, in pixels. Server cards lie on an ellipse. Each label goes beside the
- * connection between two servers, where it covers nothing else.
- *
- * The stage is the picture of the cluster. A card is the box that shows one server's state.
+ * The geometry of the stage (the picture of the cluster), in pixels. Each server is drawn as a
+ * card, and the cards lie on an ellipse. Each label goes beside the connection between two servers,
+ * where it covers nothing else.
  */
 import type { Uid } from '../../composable-paxos.ts';
 
@@ -38,28 +37,43 @@ const COMPACT_HEIGHT_PX = 320;
 /** The size class of a card, which decides how much it shows. */
 export type CardSizeClass = 'wide' | 'large' | 'medium' | 'small' | 'narrow';
 
-/**
- * Returns the size of a server's card, given the number of servers and the size of the stage.
- * `form` is its size class.
- */
+/** The width of a card: a fraction of the stage's width, up to a maximum. */
+const CARD_WIDTHS = {
+  large: { maxPx: 178, fraction: 0.4 },
+  medium: { maxPx: 150, fraction: 0.3 },
+  small: { maxPx: 124, fraction: 0.215 },
+};
+/** A card that is narrower than this gets a smaller size class. */
+const MIN_CARD_WIDTH_PX = { large: 165, medium: 128, small: 104 };
+const CARD_HEIGHT_PX = { large: 132, medium: 114, compact: 98, small: 82 };
+/** The maximum height of a small card, as a fraction of the stage's height. */
+const SMALL_CARD_HEIGHT_FRACTION = { upToSevenServers: 0.18, moreServers: 0.165 };
+
+/** Returns the size and the size class (`form`) of the cards, given the size of the stage. */
 export function cardSize(
-  servers: number,
+  serverCount: number,
   { width, height }: Size,
 ): Size & { readonly form: CardSizeClass } {
-  const cappedWidth = (maxPx: number, fraction: number) =>
+  const widthOf = ({ maxPx, fraction }: typeof CARD_WIDTHS.large) =>
     Math.min(maxPx, Math.floor(fraction * width));
-  const large = cappedWidth(178, 0.4);
-  const medium = cappedWidth(150, 0.3);
-  // On a low stage, smaller cards leave room for the messages.
-  if (servers <= 3 && height < COMPACT_HEIGHT_PX)
-    return { width: medium, height: 98, form: 'medium' };
-  if (servers <= 3 && large >= 165) return { width: large, height: 132, form: 'large' };
-  if (servers <= 3) return { width: large, height: 114, form: 'medium' };
-  if (servers <= 5 && medium >= 128) return { width: medium, height: 114, form: 'medium' };
-  const small = servers <= 5 ? medium : cappedWidth(124, 0.215);
-  const form = small >= 104 ? 'small' : 'narrow';
-  const maxHeight = Math.floor((servers <= 7 ? 0.18 : 0.165) * height);
-  return { width: small, height: Math.min(82, maxHeight), form };
+  const large = widthOf(CARD_WIDTHS.large);
+  const medium = widthOf(CARD_WIDTHS.medium);
+  // On a short stage, smaller cards leave room for the messages.
+  if (serverCount <= 3 && height < COMPACT_HEIGHT_PX) {
+    return { width: medium, height: CARD_HEIGHT_PX.compact, form: 'medium' };
+  }
+  if (serverCount <= 3 && large >= MIN_CARD_WIDTH_PX.large) {
+    return { width: large, height: CARD_HEIGHT_PX.large, form: 'large' };
+  }
+  if (serverCount <= 3) return { width: large, height: CARD_HEIGHT_PX.medium, form: 'medium' };
+  if (serverCount <= 5 && medium >= MIN_CARD_WIDTH_PX.medium) {
+    return { width: medium, height: CARD_HEIGHT_PX.medium, form: 'medium' };
+  }
+  const small = serverCount <= 5 ? medium : widthOf(CARD_WIDTHS.small);
+  const sizeClass = small >= MIN_CARD_WIDTH_PX.small ? 'small' : 'narrow';
+  const { upToSevenServers, moreServers } = SMALL_CARD_HEIGHT_FRACTION;
+  const maxHeight = Math.floor((serverCount <= 7 ? upToSevenServers : moreServers) * height);
+  return { width: small, height: Math.min(CARD_HEIGHT_PX.small, maxHeight), form: sizeClass };
 }
 
 /** Returns the centre of each card: the first at the top, the others clockwise. */
@@ -126,17 +140,17 @@ export function placeBeside(
 }
 
 /**
- * Positions a menu on the side of its owner where it covers the least card area. On a tie, the menu
- * goes below.
+ * Positions a menu beside `anchor`, on the side where it covers the least card area. On a tie, the
+ * menu goes below.
  */
-export function placeMenu(menu: Size, owner: Box, cards: readonly Box[], stage: Size): Box {
-  const offsetX = (owner.width + menu.width) / 2 + MARGIN_PX;
-  const offsetY = (owner.height + menu.height) / 2 + MARGIN_PX;
+export function placeMenu(menu: Size, anchor: Box, cards: readonly Box[], stage: Size): Box {
+  const offsetX = (anchor.width + menu.width) / 2 + MARGIN_PX;
+  const offsetY = (anchor.height + menu.height) / 2 + MARGIN_PX;
   const sides = [
-    { x: owner.x, y: owner.y + offsetY },
-    { x: owner.x, y: owner.y - offsetY },
-    { x: owner.x + offsetX, y: owner.y },
-    { x: owner.x - offsetX, y: owner.y },
+    { x: anchor.x, y: anchor.y + offsetY },
+    { x: anchor.x, y: anchor.y - offsetY },
+    { x: anchor.x + offsetX, y: anchor.y },
+    { x: anchor.x - offsetX, y: anchor.y },
   ];
   const boxes = sides.map(({ x, y }) => ({
     x: clampCentre(x, menu.width, stage.width),
@@ -144,7 +158,7 @@ export function placeMenu(menu: Size, owner: Box, cards: readonly Box[], stage: 
     ...menu,
   }));
   const coveredArea = (box: Box) =>
-    [owner, ...cards].reduce((sum, other) => sum + overlapArea(box, other), 0);
+    [anchor, ...cards].reduce((sum, other) => sum + overlapArea(box, other), 0);
   return boxes.reduce((best, box) => (coveredArea(box) < coveredArea(best) ? box : best));
 }
 

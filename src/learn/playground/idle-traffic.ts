@@ -1,29 +1,29 @@
 /**
  * Detects idle traffic: the sync requests that servers keep exchanging when all are caught up. A
- * user should not have to step through them.
- *
- * A sync request asks a peer whether it is ahead. A `ClusterSnapshot` is a snapshot of the cluster, with one
- * card per server, and a `InFlightMessage` is a message in flight.
+ * sync request asks a peer whether it is ahead. A user should not have to step through them.
  */
 import type { ClusterSnapshot, InFlightMessage } from './cluster-snapshot.ts';
 
 /** Returns true for a sync request whose receiver is not ahead of the sender. */
 export function isIdleSyncRequest(
   { message, to }: InFlightMessage,
-  { cards }: Pick<ClusterSnapshot, 'cards'>,
+  { cards: servers }: Pick<ClusterSnapshot, 'cards'>,
 ): boolean {
   if (message.type !== 'sync_request') return false;
-  const receiver = cards.find(({ uid }) => uid === to);
+  const receiver = servers.find(({ uid }) => uid === to);
   return receiver === undefined || receiver.instanceNumber <= message.instanceNumber;
 }
 
-/** Returns true for a sync request that can change nothing: no server would answer or act on it. */
+/**
+ * Returns true for a sync request that can change nothing: its receiver is not running, or is
+ * neither ahead of the sender nor behind it.
+ */
 export function isNoOpSyncRequest(
   { message, to }: InFlightMessage,
-  { cards }: ClusterSnapshot,
+  { cards: servers }: ClusterSnapshot,
 ): boolean {
   if (message.type !== 'sync_request') return false;
-  const receiver = cards.find(({ uid }) => uid === to);
+  const receiver = servers.find(({ uid }) => uid === to);
   return receiver?.condition !== 'running' || receiver.instanceNumber === message.instanceNumber;
 }
 
@@ -31,17 +31,18 @@ export function isNoOpSyncRequest(
  * Returns the oldest message in flight that is not idle traffic, or null if there is none. A step
  * delivers this message and all idle traffic before it.
  */
-export function oldestRelevantMessage(stage: ClusterSnapshot): InFlightMessage | null {
-  return stage.flights.find((flight) => !isIdleSyncRequest(flight, stage)) ?? null;
+export function oldestRelevantMessage(cluster: ClusterSnapshot): InFlightMessage | null {
+  const { flights: inFlight } = cluster;
+  return inFlight.find((message) => !isIdleSyncRequest(message, cluster)) ?? null;
 }
 
 /** Returns true if no message is in flight and the timers will produce only idle traffic. */
-export function isIdle({ cards, flights, hasLeases }: ClusterSnapshot): boolean {
-  const running = cards.filter(({ condition }) => condition === 'running');
+export function isIdle({ cards: servers, flights: inFlight, hasLeases }: ClusterSnapshot): boolean {
+  const running = servers.filter(({ condition }) => condition === 'running');
   const instances = new Set(running.map(({ instanceNumber }) => instanceNumber));
-  // `round` is the id of the server's own round, and `waiting` the length of its queue.
-  const hasOpenInstance = running.some(
-    ({ round, waiting, promisedId }) => round !== null || waiting > 0 || promisedId !== null,
+  const hasWorkInProgress = running.some(
+    ({ round: ownProposalId, waiting: queueLength, promisedId }) =>
+      ownProposalId !== null || queueLength > 0 || promisedId !== null,
   );
-  return !hasLeases && !hasOpenInstance && instances.size <= 1 && flights.length === 0;
+  return !hasLeases && !hasWorkInProgress && instances.size <= 1 && inFlight.length === 0;
 }

@@ -1,8 +1,6 @@
 /**
- * Finds the points in a long run that the user can jump to.
- *
- * These landmarks are the first choice of a value in an instance, the start of an instance, and the
- * violation of an invariant. A moment is a snapshot of the run, and a `Position` is its position.
+ * Finds the points in a long run that the user can jump to. These landmarks are the first time that
+ * a value is chosen in an instance, the start of an instance, and the violation of an invariant.
  */
 import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Position, StorySession } from './story-session.ts';
@@ -10,14 +8,14 @@ import type { Position, StorySession } from './story-session.ts';
 export type Landmark = 'chosen' | 'instance' | 'violation';
 
 /**
- * Returns the position of the next such landmark after the current moment, wrapping around to the
+ * Returns the position of the next such landmark after the current position, wrapping around to the
  * first. Returns null if the run has none.
  */
 export function landmarkAfter(session: StorySession, landmark: Landmark): Position | null {
-  const { allEvents, moment } = session;
+  const { allEvents } = session;
+  const { events: shownEventCount } = session.moment;
   const indices = landmarkIndices(session, landmark, allEvents);
-  // `moment.events` is the number of events up to the moment that is shown.
-  const next = indices.find((index) => index >= moment.events) ?? indices[0];
+  const next = indices.find((index) => index >= shownEventCount) ?? indices[0];
   return next === undefined ? null : session.positionOfEvent(next);
 }
 
@@ -32,11 +30,12 @@ function landmarkIndices(
       .filter((index) => index >= 0)
       .sort((a, b) => a - b);
   }
-  const seen = new Set<number>();
+  const seenInstances = new Set<number>();
   return events.flatMap((event, index) => {
     const isLandmark = event.event === (landmark === 'chosen' ? 'chosen' : 'advance');
-    if (!isLandmark || !('instanceNumber' in event) || seen.has(event.instanceNumber)) return [];
-    seen.add(event.instanceNumber);
+    if (!isLandmark || !('instanceNumber' in event) || seenInstances.has(event.instanceNumber))
+      return [];
+    seenInstances.add(event.instanceNumber);
     return [index];
   });
 }

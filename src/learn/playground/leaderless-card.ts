@@ -1,12 +1,10 @@
 /**
- * The content of a server's card in a leaderless cluster: its latest commands, and its votes.
- *
- * A card is the box that shows one server's state. `unfinished` lists the instances that the server
- * does not know to be chosen. It traces `seen` when it answers a pre-accept, and `done` when it
- * executes a command.
+ * The content of a server's card (its box in the picture of the cluster) for the leaderless
+ * protocol, EPaxos: the server's latest commands, and the votes that it has collected.
  */
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
+import type { Link } from '../../chain.ts';
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
 import type { ServerSnapshot } from './cluster-snapshot.ts';
@@ -15,20 +13,32 @@ import type { Instance, Votes } from './scene.ts';
 
 /** The number of commands that fit on the widest card. */
 const MAX_SHOWN_COMMANDS = 3;
+/** The names of the trace events in which a server pre-accepts a command, and executes one. */
+const PRE_ACCEPT_EVENT = 'seen';
+const EXECUTE_EVENT = 'done';
+
+/** Returns the client's command without its dependencies, or null for a no-op. */
+function commandIn(link: Link): Link | null {
+  return 'placed' in link ? link.placed : link;
+}
 
 /** Returns the latest commands that a server has seen, sorted by instance number. */
 export function leaderlessChain(
-  { unfinished = [] }: Pick<ServerSnapshot, 'unfinished'>,
+  { unfinished: unchosenInstances = [] }: Pick<ServerSnapshot, 'unfinished'>,
   serverEvents: readonly TraceEvent[],
 ): readonly Instance[] {
   const instances = new Map<number, Instance>();
   for (const event of serverEvents) {
-    if (event.event !== 'seen' && event.event !== 'done') continue;
+    if (event.event !== PRE_ACCEPT_EVENT && event.event !== EXECUTE_EVENT) continue;
     const { instanceNumber: number, value } = event;
-    // `placed` is the command of a leaderless link, or null for a no-op.
-    const command = value !== null && 'placed' in value ? value.placed : value;
+    const command = value === null ? null : commandIn(value);
     const text = command === null ? '' : formatUnquotedValue(command);
-    instances.set(number, { number, isChosen: !unfinished.includes(number), value: text, id: '' });
+    instances.set(number, {
+      number,
+      isChosen: !unchosenInstances.includes(number),
+      value: text,
+      id: '',
+    });
   }
   return [...instances.values()].sort((a, b) => a.number - b.number).slice(-MAX_SHOWN_COMMANDS);
 }
@@ -38,43 +48,52 @@ export function leaderlessChain(
  */
 export function countVotes(
   uid: Uid,
-  servers: number,
+  serverCount: number,
   serverEvents: readonly TraceEvent[],
   isAnswer: (message: Message) => boolean,
 ): Omit<Votes, 'label'> {
   const senders = serverEvents.flatMap((event) =>
     event.event === 'receive' && event.from !== null && isAnswer(event.message) ? [event.from] : [],
   );
-  const by = [...new Set([uid, ...senders])];
-  return { by, servers, missing: Math.max(0, quorumOf(servers) - by.length) };
+  const voters = [...new Set([uid, ...senders])];
+  return {
+    by: voters,
+    servers: serverCount,
+    missing: Math.max(0, quorumOf(serverCount) - voters.length),
+  };
 }
 
-/** Returns the server's latest unfinished command of its own, and its accept if it has sent one. */
+/**
+ * Returns the latest instance that the server has started and does not know to be chosen, with its
+ * accept event once the second phase has begun. Returns null if there is no such instance.
+ */
 function findOwnInstance(
-  { uid, unfinished = [] }: ServerSnapshot,
+  { uid, unfinished: unchosenInstances = [] }: ServerSnapshot,
   serverEvents: readonly TraceEvent[],
 ) {
   const preAccept = serverEvents.findLast(
-    (event): event is EventOf<'seen'> =>
-      event.event === 'seen' && event.from === uid && unfinished.includes(event.instanceNumber),
+    (event): event is EventOf<typeof PRE_ACCEPT_EVENT> =>
+      event.event === PRE_ACCEPT_EVENT &&
+      event.from === uid &&
+      unchosenInstances.includes(event.instanceNumber),
   );
   if (preAccept === undefined) return null;
   const { instanceNumber } = preAccept;
-  const proposed = serverEvents.find(
+  const acceptEvent = serverEvents.find(
     (event): event is EventOf<'accept'> =>
       event.event === 'accept' && event.instanceNumber === instanceNumber,
   );
-  return { instanceNumber, proposed };
+  return { instanceNumber, acceptEvent };
 }
 
 /** Returns what a running server is doing, in a few words. */
 export function leaderlessHeadline(
-  card: ServerSnapshot,
+  server: ServerSnapshot,
   serverEvents: readonly TraceEvent[],
 ): string {
-  const instance = findOwnInstance(card, serverEvents);
+  const instance = findOwnInstance(server, serverEvents);
   if (instance === null) return 'ready';
-  return instance.proposed === undefined ? 'wants answers' : 'asks to accept';
+  return instance.acceptEvent === undefined ? 'pre-accepting' : 'asks to accept';
 }
 
 /**
@@ -82,25 +101,25 @@ export function leaderlessHeadline(
  * vote counts from the start, and the others count as their messages arrive.
  */
 export function leaderlessVotes(
-  card: ServerSnapshot,
-  servers: number,
+  server: ServerSnapshot,
+  serverCount: number,
   serverEvents: readonly TraceEvent[],
 ): Votes | null {
-  const { uid, condition } = card;
-  const instance = findOwnInstance(card, serverEvents);
+  const { uid, condition } = server;
+  const instance = findOwnInstance(server, serverEvents);
   if (condition !== 'running' || instance === null) return null;
-  const { instanceNumber, proposed } = instance;
-  const type = proposed === undefined ? 'pre_accepted' : 'accepted';
-  const count = countVotes(uid, servers, serverEvents, (message) => {
+  const { instanceNumber, acceptEvent } = instance;
+  const type = acceptEvent === undefined ? 'pre_accepted' : 'accepted';
+  const votes = countVotes(uid, serverCount, serverEvents, (message) => {
     return message.type === type && message.instanceNumber === instanceNumber;
   });
-  const dependencies =
-    proposed !== undefined && isEpaxosLink(proposed.value) ? proposed.value.after : [];
+  const link = acceptEvent?.value;
+  const { after: dependencies } = link !== undefined && isEpaxosLink(link) ? link : { after: [] };
   const dependencyText =
     dependencies.length === 0
       ? ''
       : ` after ${dependencies.map((number) => `#${number}`).join(' ')}`;
-  const verb = proposed === undefined ? 'answered' : `accepted${dependencyText}`;
+  const verb = acceptEvent === undefined ? 'answered' : `accepted${dependencyText}`;
   const label = `#${instanceNumber} ${verb} by`;
-  return { label, ...count };
+  return { label, ...votes };
 }

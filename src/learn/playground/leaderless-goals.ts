@@ -1,14 +1,10 @@
-/**
- * The goals of part III, set in leaderless (EPaxos) clusters.
- *
- * A goal is an exercise that the playground checks: see `goal.ts` for its fields.
- */
+/** Goals (exercises that the playground checks) for the leaderless protocol, EPaxos. */
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
 import { commands, eventsOfKind, type Goal } from './goal.ts';
 
 export const LEADERLESS_GOALS: readonly Goal[] = [
   {
-    name: 'circle',
+    name: 'circle', // the exercise's id in URLs
     level: 2,
     title: 'A dependency cycle',
     task:
@@ -32,11 +28,12 @@ export const LEADERLESS_GOALS: readonly Goal[] = [
       'deliver B->A accept; deliver A->B accepted',
     ),
     isReached: (run) => {
-      // `after` lists the instances on which a chosen command depends.
       const dependencies = new Map(
-        eventsOfKind(run, 'chosen').flatMap(({ instanceNumber, value }) =>
-          isEpaxosLink(value) ? [[instanceNumber, value.after] as const] : [],
-        ),
+        eventsOfKind(run, 'chosen').flatMap(({ instanceNumber, value }) => {
+          if (!isEpaxosLink(value)) return [];
+          const { after: dependsOn } = value;
+          return [[instanceNumber, dependsOn] as const];
+        }),
       );
       return [...dependencies].some(([number, dependsOn]) =>
         dependsOn.some((other) => dependencies.get(other)?.includes(number) === true),

@@ -1,10 +1,10 @@
 /**
- * Interprets a lesson's commands: the button label, the next message, and the owners of values.
+ * Interprets story commands for the page: labels the button that runs them, and finds the message
+ * that they deliver and the values that they submit.
  *
- * A lesson is a story (a script of simulator commands) that is played one button press at a time.
  * Commands look like `crash A`, `submit A apple`, `request A c1 apple` (from client c1), `deliver
- * A->B prepare`, `cut A|B`, and `mend AB->AB`, which undoes that cut. A value's owner is the server
- * to which it was submitted.
+ * A->B prepare`, `cut A|B`, and `mend AB->AB`, which reconnects A and B. In the patterns below,
+ * `[A-Z]\d*` matches a server's name.
  */
 
 import type { Uid } from '../../composable-paxos.ts';
@@ -59,15 +59,18 @@ export function formatStepLabel(commands: readonly string[]): string {
 /** Returns the message that these commands deliver first, or null if something else comes first. */
 export function firstDeliveredMessage(
   commands: readonly string[],
-  stage: ClusterSnapshot | null,
+  cluster: ClusterSnapshot | null,
 ): InFlightMessage | null {
   const isDelivery = (command: string) => /^deliver [A-Z]/.test(command);
   const command = commands.find((text) => isDelivery(text) || /^(?:submit|start|wait) /.test(text));
   if (command === undefined || !isDelivery(command)) return null;
   const [, from, to, type] = /^deliver ([A-Z\d]+)->([A-Z\d]+) ([a-z_]+)/.exec(command) ?? [];
-  const matchesCommand = (flight: InFlightMessage) =>
-    flight.from === from && to?.includes(flight.to) === true && flight.message.type === type;
-  return stage?.flights.find(matchesCommand) ?? null;
+  const { flights: inFlight = [] } = cluster ?? {};
+  const matchesCommand = (candidate: InFlightMessage) =>
+    candidate.from === from &&
+    to?.includes(candidate.to) === true &&
+    candidate.message.type === type;
+  return inFlight.find(matchesCommand) ?? null;
 }
 
 /** Maps each value that a client submits in these commands to the server that receives it. */

@@ -1,14 +1,15 @@
 /**
- * What follows each lesson: an exercise that the page checks, and a section of the book to read.
+ * What follows each lesson of the playground: an exercise that the page checks, and a section of
+ * the project's tutorial (the book) to read.
  */
 
 export interface LessonFollowUp {
   /**
-   * The name of a goal in `goals.ts`. Reaching the goal leads to the next lesson, so no two lessons
-   * may share one.
+   * The exercise's id in URLs, which is the name of a goal in `goals.ts`. Reaching the goal leads
+   * to the next lesson, so no two lessons may share one.
    */
   readonly goal: string;
-  /** The file and anchor of the section, such as `README.adoc#stays`. */
+  /** The file and anchor of the section, such as `README.adoc#algorithm`. */
   readonly section: string;
   /** The heading of that section, or the end of the heading. */
   readonly heading: string;
@@ -24,28 +25,28 @@ export const LESSON_FOLLOW_UPS: Readonly<Record<string, LessonFollowUp>> = {
     heading: 'The algorithm in one page',
   },
   'a-quorum-is-enough': {
-    goal: 'without-one',
+    goal: 'without-one', // get a value chosen while two of five servers hear nothing
     section: 'README.adoc#algorithm',
     heading: 'The algorithm in one page',
   },
   'two-at-once': {
-    goal: 'refused',
+    goal: 'refused', // make a server send a nack
     section: 'src/README.adoc#duel',
     heading: 'Two servers at once',
   },
   orphan: {
-    goal: 'orphan',
+    goal: 'orphan', // complete the proposal of a crashed server
     section: 'src/README.adoc#resolution-strategy',
     heading: 'how does an instance end?',
   },
   'why-it-stays-chosen': {
-    goal: 'unnoticed',
+    goal: 'unnoticed', // get a value chosen without any server learning it
     section: 'README.adoc#stays',
     heading: 'Why a chosen value stays chosen',
     hasQuorums: true,
   },
   'a-forgotten-promise': {
-    goal: 'broken-word',
+    goal: 'broken-word', // exploit a server that forgets its promises
     section: 'src/learn/simulation/README.adoc#broken',
     heading: 'Broken on purpose',
   },
@@ -55,7 +56,7 @@ export const LESSON_FOLLOW_UPS: Readonly<Record<string, LessonFollowUp>> = {
     heading: 'what must a server do to be safe?',
   },
   'a-server-that-was-away': {
-    goal: 'laggard',
+    goal: 'laggard', // let a server fall behind and catch up
     section: 'src/README.adoc#sync-strategy',
     heading: 'what if a server has missed something?',
   },
@@ -70,13 +71,16 @@ export const LESSON_FOLLOW_UPS: Readonly<Record<string, LessonFollowUp>> = {
     heading: 'How long a lease binds',
   },
   'nobody-leads': {
-    goal: 'circle',
+    goal: 'circle', // create a dependency cycle in EPaxos
     section: 'src/beyond/leaderless/README.adoc#neither',
     heading: 'Why does one of two commands always know the other?',
   },
 };
 
-/** For exercises with a broken rule: maps each goal's name to the goal that follows it. */
+/**
+ * The exercises in which a rule of Paxos is switched off form a series: forgotten promises, then a
+ * quorum of one, then a stale master. Maps the name of each goal to the name of the next.
+ */
 export const NEXT_GOAL_BY_GOAL: Readonly<Record<string, string>> = {
   'broken-word': 'two-values',
   'two-values': 'old-news',

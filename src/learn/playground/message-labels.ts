@@ -1,8 +1,6 @@
 /**
- * Converts a message in flight into what the stage shows: its name, its text and its proposer.
- *
- * The stage is the picture of the cluster. It shows a message's text in the first person (`says`),
- * or, if there is little room, only its payload (`carries`).
+ * Converts a message in flight into what the picture of the cluster shows: its text in the first
+ * person, a short form of its payload for when there is little room, and its proposer.
  */
 
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
@@ -15,7 +13,7 @@ import { formatShortValue, withCurlyQuotes } from './labels.ts';
 import type { SceneMessage } from './scene.ts';
 
 export function toSceneMessage({ message, name, from, to }: InFlightMessage): SceneMessage {
-  const [says, carries] = describeMessage(message);
+  const [text, payload] = describeMessage(message);
   const id = formatMessageId(message);
   const number = 'instanceNumber' in message ? `#${message.instanceNumber}` : '';
   return {
@@ -23,17 +21,17 @@ export function toSceneMessage({ message, name, from, to }: InFlightMessage): Sc
     from,
     to,
     id,
-    carries,
+    carries: payload,
     type: displayName(message.type),
     // A leaderless message without a proposal id already shows its instance as its id.
     instance: id.startsWith('#') ? '' : number,
-    says: withCurlyQuotes(says),
+    says: withCurlyQuotes(text),
     owner: proposerOf({ message, from, to }),
   };
 }
 
 /** Returns the message's text in the first person, and the shortest form of its payload. */
-function describeMessage(message: Message): readonly [says: string, carries: string] {
+function describeMessage(message: Message): readonly [text: string, payload: string] {
   switch (message.type) {
     case 'prepare':
       return ['will you promise?', ''];
@@ -48,12 +46,13 @@ function describeMessage(message: Message): readonly [says: string, carries: str
       return describeValue('please accept', message.proposalValue);
     case 'accepted':
       return describeValue('I accepted', message.proposalValue);
+    // In the leaderless protocol (EPaxos), a pre-accept asks which commands must come before one.
     case 'pre_accept':
       return [`before ${formatShortValue(message.link)}?`, ''];
     case 'pre_accepted': {
-      // `after` lists the instances on which the command depends.
-      const after = message.after.map((number) => `#${number}`).join(' ');
-      return [`it comes after ${after || 'nothing'}`, ''];
+      const { after: dependencies } = message;
+      const dependencyText = dependencies.map((number) => `#${number}`).join(' ');
+      return [`it comes after ${dependencyText || 'nothing'}`, ''];
     }
     case 'nack': {
       const promised = `promised ${formatId(message.promisedProposalId)}`;
@@ -73,9 +72,10 @@ function describeMessage(message: Message): readonly [says: string, carries: str
 }
 
 /**
- * Prefixes a value with `prefix`, unless it is a command with dependencies, which fills the line.
+ * Prefixes a value with `prefix`, unless it is a command with dependencies, whose text is too long
+ * to leave room for a prefix.
  */
-function describeValue(prefix: string, value: Link): readonly [says: string, carries: string] {
+function describeValue(prefix: string, value: Link): readonly [text: string, payload: string] {
   const short = formatShortValue(value);
   return [isEpaxosLink(value) ? short : `${prefix} ${short}`, short];
 }

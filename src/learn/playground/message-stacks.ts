@@ -1,10 +1,9 @@
 /**
- * Lays out the messages in flight on the stage. The messages from one server to another form a pile
- * beside the connection, oldest first. The more messages there are, the less detail each shows.
- * Messages that do not fit are only counted, and listed in a menu. A message never covers another
- * message or a server's card, because the cards show the state that the user needs to see.
- *
- * The stage is the picture of the cluster, and a card is the box of one server.
+ * Lays out the messages in flight on the stage (the picture of the cluster). The messages from one
+ * server to another form a stack beside the connection, oldest first. The more messages there are,
+ * the less detail each shows. Messages that do not fit are only counted, and listed in a menu. A
+ * message never covers another message or a server's card, because the cards show the state that
+ * the user needs to see.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { measureText } from '../diagram/text.ts';
@@ -18,13 +17,15 @@ const PADDING_PX = 28;
 /** The width of the counter of hidden messages. */
 const COUNTER_WIDTH_PX = 40;
 const MAX_WIDTH_PX = 230;
+/** A stack is at least this much narrower than the stage. */
+const STAGE_MARGINS_PX = 16;
 const OVERFLOW_COUNTER_SIZE = { width: 104, height: 26 };
 const CUT_LABEL_SIZE = { width: 62, height: 18 };
 /** The label of a cut connection is omitted unless it fits this close to the midpoint. */
 const MAX_CUT_LABEL_DISTANCE_PX = 60;
 const MESSAGE_FONT = { sizePx: 12, isBold: false };
 
-/** A level of detail: the maximum number of messages per pile, and whether to omit payloads. */
+/** A level of detail: the maximum number of messages per stack, and whether to omit payloads. */
 interface Detail {
   readonly maxMessages: number;
   readonly isBrief: boolean;
@@ -39,8 +40,8 @@ const DETAILS: readonly Detail[] = [
   MIN_DETAIL,
 ];
 
-/** A pile that has a size but no position yet. */
-interface SizedPile extends Size {
+/** A stack that has a size but no position yet. */
+interface SizedStack extends Size {
   readonly from: Uid | null;
   readonly to: Uid;
   /** Oldest first. */
@@ -50,15 +51,15 @@ interface SizedPile extends Size {
 }
 
 /** The messages in flight from one sender to one receiver, with their position. */
-export type MessageStack = SizedPile & Box;
+export type MessageStack = SizedStack & Box;
 
 export interface StackLayout {
   readonly piles: readonly MessageStack[];
   /** Whether payloads are omitted. */
   readonly isBrief: boolean;
-  /** The messages whose piles did not fit, and the position of their counter, or null. */
+  /** The messages whose stacks did not fit, and the position of their counter, or null. */
   readonly others: { readonly messages: readonly SceneMessage[]; readonly at: Box } | null;
-  /** The positions of the "cut" labels that fit, keyed by the two uids in sorted order. */
+  /** The boxes of the labels on cut connections, keyed by the two uids in sorted order. */
   readonly cuts: ReadonlyMap<string, Box>;
 }
 
@@ -75,32 +76,33 @@ export function layOutMessageStacks(
   const routes = groupByRoute(messages);
   const freeArea = areaOf([stage]) - areaOf(obstacles);
   for (const detail of DETAILS) {
-    const sized = routes.map((messages) => sizedPile(messages, detail, stage));
+    const sized = routes.map((messages) => measureStack(messages, detail, stage));
     if (areaOf(sized) > freeArea) continue;
-    const piles = placePiles(sized, obstacles, place);
-    if (piles.length < routes.length) continue;
-    const cutLabels = placeCuts(cuts, cards, [...obstacles, ...piles], place);
-    return { piles, isBrief: detail.isBrief, others: null, cuts: cutLabels };
+    const stacks = placeStacks(sized, obstacles, place);
+    if (stacks.length < routes.length) continue;
+    const cutLabels = placeCutLabels(cuts, cards, [...obstacles, ...stacks], place);
+    return { piles: stacks, isBrief: detail.isBrief, others: null, cuts: cutLabels };
   }
   return layOutCrowded(routes, stage, obstacles, place);
 }
 
 type PlaceLabel = (label: ConnectionLabel, occupied: readonly Box[]) => Box | null;
 
-/** The fallback if not all piles fit: shows the oldest, and counts the rest near the centre. */
+/** The fallback if not all stacks fit: shows the oldest, and counts the rest near the centre. */
 function layOutCrowded(
   routes: readonly (readonly SceneMessage[])[],
   stage: Size,
   obstacles: readonly Box[],
   place: PlaceLabel,
 ): StackLayout {
+  // A label without a sender and a receiver is placed near the centre.
   const at = place({ from: '', to: '', ...OVERFLOW_COUNTER_SIZE }, obstacles);
   const occupied = at === null ? obstacles : [...obstacles, at];
-  const sized = routes.map((messages) => sizedPile(messages, MIN_DETAIL, stage));
-  const piles = placePiles(sized, occupied, place);
-  const messages = routes.slice(piles.length).flat();
-  const others = at === null ? null : { messages, at };
-  return { piles, isBrief: true, others, cuts: new Map() };
+  const sized = routes.map((messages) => measureStack(messages, MIN_DETAIL, stage));
+  const stacks = placeStacks(sized, occupied, place);
+  const messages = routes.slice(stacks.length).flat();
+  const overflow = at === null ? null : { messages, at };
+  return { piles: stacks, isBrief: true, others: overflow, cuts: new Map() };
 }
 
 /** Groups messages by sender and receiver, oldest first. */
@@ -113,18 +115,18 @@ function groupByRoute(messages: readonly SceneMessage[]): readonly (readonly Sce
   return [...groups.values()];
 }
 
-function sizedPile(
+function measureStack(
   messages: readonly SceneMessage[],
   { maxMessages, isBrief }: Detail,
   stage: Size,
-): SizedPile {
+): SizedStack {
   const shown = messages.slice(0, maxMessages);
   const rest = messages.slice(maxMessages);
   const { from, to } = messages[0] as SceneMessage;
   const widths = shown.map(
     (message) => measureText(formatSceneMessage(message, isBrief), MESSAGE_FONT) + PADDING_PX,
   );
-  const width = Math.min(stage.width - 16, MAX_WIDTH_PX, Math.max(...widths));
+  const width = Math.min(stage.width - STAGE_MARGINS_PX, MAX_WIDTH_PX, Math.max(...widths));
   const counterWidth = rest.length > 0 ? COUNTER_WIDTH_PX : 0;
   return {
     from,
@@ -136,17 +138,17 @@ function sizedPile(
   };
 }
 
-/** Places piles in order, and stops at the first one that does not fit. */
-function placePiles(
-  piles: readonly SizedPile[],
+/** Places stacks in order, and stops at the first one that does not fit. */
+function placeStacks(
+  stacks: readonly SizedStack[],
   obstacles: readonly Box[],
   place: PlaceLabel,
 ): readonly MessageStack[] {
   const placed: MessageStack[] = [];
-  for (const pile of piles) {
-    const box = place({ ...pile, from: pile.from ?? '' }, [...obstacles, ...placed]);
+  for (const stack of stacks) {
+    const box = place({ ...stack, from: stack.from ?? '' }, [...obstacles, ...placed]);
     if (box === null) return placed;
-    placed.push({ ...pile, ...box });
+    placed.push({ ...stack, ...box });
   }
   return placed;
 }
@@ -155,7 +157,7 @@ function areaOf(boxes: readonly Size[]): number {
   return boxes.reduce((sum, { width, height }) => sum + width * height, 0);
 }
 
-function placeCuts(
+function placeCutLabels(
   cuts: Scene['cuts'],
   cards: ReadonlyMap<Uid, Point>,
   obstacles: readonly Box[],
@@ -163,15 +165,15 @@ function placeCuts(
 ): ReadonlyMap<string, Box> {
   const placed = new Map<string, Box>();
   for (const [from, to] of cuts) {
-    const ends = [from, to].toSorted();
-    const [a, b] = ends.map((uid) => cards.get(uid));
-    if (a === undefined || b === undefined || placed.has(ends.join(''))) continue;
-    const label = { from: ends[0] ?? '', to: ends[1] ?? '', ...CUT_LABEL_SIZE };
+    const endpoints = [from, to].toSorted();
+    const [a, b] = endpoints.map((uid) => cards.get(uid));
+    if (a === undefined || b === undefined || placed.has(endpoints.join(''))) continue;
+    const label = { from: endpoints[0] ?? '', to: endpoints[1] ?? '', ...CUT_LABEL_SIZE };
     const box = place(label, [...obstacles, ...placed.values()]);
     const middle = { x: (a.x + b.x) / 2, y: (a.y + b.y) / 2 };
     const distance =
       box === null ? Number.POSITIVE_INFINITY : Math.hypot(box.x - middle.x, box.y - middle.y);
-    if (box !== null && distance < MAX_CUT_LABEL_DISTANCE_PX) placed.set(ends.join(''), box);
+    if (box !== null && distance < MAX_CUT_LABEL_DISTANCE_PX) placed.set(endpoints.join(''), box);
   }
   return placed;
 }

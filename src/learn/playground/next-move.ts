@@ -1,37 +1,42 @@
 /**
- * Decides which move keeps a simulated cluster going, so that the main button is never useless.
- *
- * The main button of an exercise always offers a next move. A `ClusterSnapshot` is a snapshot of the cluster,
- * with one `ServerSnapshot` per server, and a `InFlightMessage` is a message in flight.
+ * Decides which move keeps a simulated cluster going, so that the main button of an exercise can
+ * always suggest a useful one.
  */
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { ClusterSnapshot, InFlightMessage, ServerSnapshot } from './cluster-snapshot.ts';
 import { isNoOpSyncRequest } from './idle-traffic.ts';
 
-export function runningServers({ cards }: ClusterSnapshot): readonly ServerSnapshot[] {
-  return cards.filter(({ condition }) => condition === 'running');
+export function runningServers({ cards: servers }: ClusterSnapshot): readonly ServerSnapshot[] {
+  return servers.filter(({ condition }) => condition === 'running');
 }
 
 /** Returns the messages worth delivering, oldest first, with those to stopped servers last. */
-export function messagesToDeliver(stage: ClusterSnapshot): readonly InFlightMessage[] {
-  const running = runningServers(stage).map(({ uid }) => uid);
-  const flights = stage.flights.filter((flight) => !isNoOpSyncRequest(flight, stage));
+export function messagesToDeliver(cluster: ClusterSnapshot): readonly InFlightMessage[] {
+  const running = runningServers(cluster).map(({ uid }) => uid);
+  const { flights: inFlight } = cluster;
+  const messages = inFlight.filter((message) => !isNoOpSyncRequest(message, cluster));
   return [
-    ...flights.filter(({ to }) => running.includes(to)),
-    ...flights.filter(({ to }) => !running.includes(to)),
+    ...messages.filter(({ to }) => running.includes(to)),
+    ...messages.filter(({ to }) => !running.includes(to)),
   ];
 }
 
 /** Returns the running servers that will act when one of their timers fires. */
-export function serversWithWork(stage: ClusterSnapshot): readonly ServerSnapshot[] {
-  const running = runningServers(stage);
+export function serversWithWork(cluster: ClusterSnapshot): readonly ServerSnapshot[] {
+  const running = runningServers(cluster);
   const latestInstance = Math.max(...running.map(({ instanceNumber }) => instanceNumber));
-  const needsMaster = stage.hasLeases && !running.some(({ isMaster }) => isMaster);
-  // `round` is the id of the server's own round, and `waiting` the length of its queue. Only
-  // leaderless servers have a list of `unfinished` instances.
-  return running.filter(({ round, waiting, acceptedId, instanceNumber, unfinished }) => {
-    if (unfinished !== undefined) return unfinished.length > 0 || waiting > 0;
-    const hasOpenValue = round !== null || waiting > 0 || acceptedId !== null;
+  const needsMaster = cluster.hasLeases && !running.some(({ isMaster }) => isMaster);
+  return running.filter((server) => {
+    const {
+      round: ownProposalId,
+      waiting: queueLength,
+      acceptedId,
+      instanceNumber,
+      unfinished: unchosenInstances,
+    } = server;
+    // Only a leaderless (EPaxos) server has several instances open, and so has this list.
+    if (unchosenInstances !== undefined) return unchosenInstances.length > 0 || queueLength > 0;
+    const hasOpenValue = ownProposalId !== null || queueLength > 0 || acceptedId !== null;
     return needsMaster || hasOpenValue || instanceNumber < latestInstance;
   });
 }
@@ -40,24 +45,29 @@ export function serversWithWork(stage: ClusterSnapshot): readonly ServerSnapshot
  * Returns a command that repairs a fault, if waiting cannot help: no server is running, or a server
  * has work to do and cannot reach a quorum. Otherwise returns null.
  */
-export function repairCommand(stage: ClusterSnapshot): string | null {
-  const { cards, cuts, uids } = stage;
-  const running = runningServers(stage).map(({ uid }) => uid);
+export function repairCommand(cluster: ClusterSnapshot): string | null {
+  const { cards: servers, cuts: cutConnections, uids } = cluster;
+  const running = runningServers(cluster).map(({ uid }) => uid);
   const cutsOf = (uid: Uid) =>
-    cuts.filter((ends) => ends.includes(uid) && ends.every((end) => running.includes(end)));
-  const blocked = serversWithWork(stage).find(({ uid }) => {
-    const unreachable = new Set(cutsOf(uid).flatMap((ends) => ends.filter((end) => end !== uid)));
+    cutConnections.filter(
+      (endpoints) => endpoints.includes(uid) && endpoints.every((end) => running.includes(end)),
+    );
+  const blocked = serversWithWork(cluster).find(({ uid }) => {
+    const unreachable = new Set(
+      cutsOf(uid).flatMap((endpoints) => endpoints.filter((end) => end !== uid)),
+    );
     return running.length - unreachable.size < quorumOf(uids.length);
   });
   if (blocked === undefined && running.length > 0) return null;
   const [cut] = blocked === undefined ? [] : cutsOf(blocked.uid);
   if (cut !== undefined) return reconnectCommand(...cut);
-  const stopped = cards.find(({ condition }) => condition !== 'running');
+  const stopped = servers.find(({ condition }) => condition !== 'running');
   return stopped === undefined ? null : reviveCommand(stopped);
 }
 
 /** Returns the command that restores both directions of the connection between two servers. */
 export function reconnectCommand(a: Uid, b: Uid): string {
+  // `mend AB->AB` reconnects every sender on the left with every receiver on the right.
   return `mend ${a}${b}->${a}${b}`;
 }
 

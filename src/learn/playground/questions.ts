@@ -7,14 +7,13 @@
  *     ## A is dead. What becomes of its value?
  *     #
  *     # ? What will C propose?
- *     # - plum => C may propose its own value only if no promise names another.
- *     # + orphan => B has accepted it, so it may be chosen already.
+ *     # - "plum" => C may propose its own value only if no promise names another.
+ *     # + "orphan" => B has accepted it, so it may be chosen already.
  *     # ! please accept "orphan"
  *
  * `-` is a wrong answer, `+` the right one, and the text after `=>` explains it. `!` is what a
  * server prints in the next step: the proof that the answer is right.
  *
- * A story is a script of simulator commands, narrated by its comments.
  */
 
 export interface Answer {
@@ -70,7 +69,7 @@ export function parseParagraph(lines: readonly string[], lineNumber: number): Pa
 }
 
 function parseQuestion(lines: readonly string[], lineNumber: number): Paragraph {
-  const entries: [mark: string, words: string][] = [];
+  const entries: [mark: string, content: string][] = [];
   for (const line of lines) {
     const [, mark = '', content = ''] = QUESTION_ENTRY.exec(line) ?? [];
     const last = entries.at(-1);
@@ -81,8 +80,8 @@ function parseQuestion(lines: readonly string[], lineNumber: number): Paragraph 
     entries.flatMap(([mark, content]) => (mark === wantedMark ? [content] : []));
   const answers = entries.flatMap(([mark, content]) => {
     if (mark !== '+' && mark !== '-') return [];
-    const [text = '', why = ''] = content.split(/ +=> +/);
-    return [{ text, isRight: mark === '+', why }];
+    const [text = '', explanation = ''] = content.split(/ +=> +/);
+    return [{ text, isRight: mark === '+', why: explanation }];
   });
   const text = entriesMarked('?').join(' ');
   const question = { answers, proof: entriesMarked('!').join(' ') };
@@ -96,7 +95,7 @@ function findQuestionProblem({ answers, proof }: Question): string | null {
   if (answers.length < 2) return 'needs at least two answers';
   if (rightCount === 0) return 'has no right answer: mark one with "+"';
   if (rightCount > 1) return `has ${rightCount} right answers; expected exactly one`;
-  const unexplained = answers.find(({ why }) => why === '');
+  const unexplained = answers.find(({ why: explanation }) => explanation === '');
   if (unexplained !== undefined)
     return `has no explanation for the answer "${unexplained.text}": add "=> …"`;
   return proof === '' ? 'has no proof: add "! …" with text that a server prints next' : null;
@@ -120,15 +119,15 @@ export function formatStoryParagraph({ text, isHeading, question }: Paragraph): 
   ].join('\n');
 }
 
-/** Word-wraps a comment. `first` is the prefix of the first line, and `others` of the rest. */
-export function wrapComment(first: string, others: string, text: string): string {
+/** Word-wraps a comment, starting each line with the given prefix. */
+export function wrapComment(firstPrefix: string, continuationPrefix: string, text: string): string {
   const lines: string[] = [];
-  let line = first;
+  let line = firstPrefix;
   let isEmpty = true;
   for (const word of text.split(/\s+/)) {
     if (!isEmpty && line.length + 1 + word.length > MAX_COLUMNS) {
       lines.push(line);
-      line = others;
+      line = continuationPrefix;
     }
     line += ` ${word}`;
     isEmpty = false;

@@ -15,18 +15,25 @@ export interface QuorumAttempt {
   readonly result: string;
 }
 
-/** Returns every minimal quorum, with what its promises have reported about the chosen value. */
+/**
+ * Returns every minimal quorum, with what its promises have reported about the chosen value.
+ * `scene` is the cluster as it is drawn. The cluster must have three servers, so that a quorum is
+ * two: the proposer, and the sender of one promise.
+ */
 export function quorumAttempts(scene: Scene, events: readonly TraceEvent[]): QuorumAttempt[] {
   const [value = ''] = scene.chosen[0]?.values ?? [];
   // The sender and the receiver of each promise that reported an accepted value.
-  const reports = events.flatMap((event) => {
+  const reportingPairs = events.flatMap((event) => {
     if (event.event !== 'receive' || event.message.type !== 'promise') return [];
     return event.message.lastAcceptedValue === null ? [] : [[event.from, event.server]];
   });
-  return possibleQuorums(scene).map(({ uids, know: acceptors, isNow }) => {
-    const isTried = reports.some((ends) => uids.every((uid) => ends.includes(uid)));
-    if (!isTried) return { uids, isNow, result: isNow ? 'being tried' : 'not tried yet' };
-    const reporters = acceptors.length > 1 ? 'both report' : `${acceptors.join('')} reports`;
-    return { uids, isNow, result: `${reporters} “${value}”` };
+  return possibleQuorums(scene).map((quorum) => {
+    const { uids, know: acceptorsWithValue, isNow: isCurrentQuorum } = quorum;
+    const attempt = (result: string) => ({ uids, isNow: isCurrentQuorum, result });
+    const isTried = reportingPairs.some((pair) => uids.every((uid) => pair.includes(uid)));
+    if (!isTried) return attempt(isCurrentQuorum ? 'being tried' : 'not tried yet');
+    const reporters =
+      acceptorsWithValue.length > 1 ? 'both report' : `${acceptorsWithValue.join('')} reports`;
+    return attempt(`${reporters} “${value}”`);
   });
 }

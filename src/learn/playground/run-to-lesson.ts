@@ -1,8 +1,7 @@
 /**
- * Turns a user's run into a lesson, with one press per move and a heading on the move's effect.
- *
- * A lesson is a story (a script of paragraphs and simulator commands, its items) that advances with
- * each press of a button. Users share runs that violate an invariant in this form.
+ * Turns a user's run into a lesson, so that the user can share a run that violates an invariant.
+ * Each move (one action of the user, recorded as one or more commands) becomes one step of the
+ * lesson, with a heading that summarises its effect.
  */
 import { INVARIANTS } from '../checker/invariants/all.ts';
 import { summarizeMove } from './event-summary.ts';
@@ -10,8 +9,9 @@ import { formatScript, type ScriptItem } from './script.ts';
 import type { StorySession } from './story-session.ts';
 
 /**
- * Returns the lesson as a story. The first `setupLength` items are the setup. `moveStarts` has the
- * index at which each move starts; by default, every later item is a move.
+ * Returns the lesson as the text of a story. The first `setupLength` items (paragraphs and
+ * commands) of the session's script set up the cluster. `moveStarts` has the index at which each
+ * move starts; by default, every later item is a move.
  */
 export function runToLesson(
   session: StorySession,
@@ -21,21 +21,20 @@ export function runToLesson(
   const { steps, violations } = session;
   const heading = (text: string): ScriptItem => ({ kind: 'paragraph', text, isHeading: true });
   // One violation often causes others. The lowest invariant number is the most informative.
-  const [worst] = violations.toSorted((a, b) => a.invariant - b.invariant);
-  const invariant = INVARIANTS.find(({ number }) => number === worst?.invariant);
+  const [mainViolation] = violations.toSorted((a, b) => a.invariant - b.invariant);
+  const invariant = INVARIANTS.find(({ number }) => number === mainViolation?.invariant);
   const narratedMoves = moveStarts.flatMap((start, index) => {
     const end = moveStarts[index + 1] ?? steps.length;
     const items = steps.slice(start, end).map(({ item }) => item);
     return [...items, heading(`${index + 1}. ${summarizeMove(session, start, end)}`)];
   });
-  const title = `I made Paxos lie in ${moveStarts.length} moves`;
-  const [cluster, ...others] = steps.slice(0, setupLength).map(({ item }) => item);
+  const title = `I broke Paxos in ${moveStarts.length} moves`;
+  const setupItems = steps.slice(0, setupLength).map(({ item }) => item);
   const invariantText = invariant === undefined ? '' : ` The invariant: ${invariant.sentence}.`;
   return formatScript([
-    heading(title),
-    ...(cluster === undefined ? [] : [cluster]),
-    ...others,
-    heading(title),
+    heading(title), // the title of the lesson
+    ...setupItems,
+    heading(title), // the heading of its first page, which opens after the setup
     { kind: 'paragraph', text: `One rule is disabled here. Watch what happens.${invariantText}` },
     ...narratedMoves,
   ]);

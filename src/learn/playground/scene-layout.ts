@@ -1,10 +1,6 @@
 /**
- * Lays out a scene in one of two densities. A `calm` stage has large cards, shows the next message
- * to arrive in full (the "letter"), and shows each other message as a small mark. A `full` stage
- * shows every message, so that the user can select any of them.
- *
- * The stage is the picture of the cluster, and a scene is its data. A card is the box of one
- * server. The alarm is a banner that reports a violation.
+ * Lays out a scene (the data for the picture of the cluster) on the stage, the area in which it is
+ * drawn. Each server is a card, and the rest depends on the `Density`.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import {
@@ -19,23 +15,30 @@ import {
 import { layOutMessageStacks, type MessageStack, type StackLayout } from './message-stacks.ts';
 import type { Scene, SceneMessage } from './scene.ts';
 
+/**
+ * How much a layout shows. The simplified layout, `calm`, has large cards, shows only the next
+ * message to arrive with its text, and each other message as a small marker. The `full` layout
+ * shows every message, so that the user can select any of them.
+ */
 export type Density = 'calm' | 'full';
 
-/** On a calm stage: the maximum area of the cards, and the margins below and above it. */
+/** In the simplified layout: the maximum area of the cards, and the margins below and above it. */
 const MAX_AREA: Size = { width: 700, height: 590 };
 const BOTTOM_MARGIN_PX = 12;
 const TOP_MARGIN_PX = 14;
-/** The size class and size of the cards, and the size of the next message. */
+/** The left and right margins together. */
+const SIDE_MARGINS_PX = { small: 16, large: 32 };
+
 interface Sizes {
-  readonly form: CardSizeClass;
+  readonly sizeClass: CardSizeClass;
   readonly card: Size;
-  readonly letter: Size;
+  readonly nextMessage: Size;
 }
 
 const WIDE_SIZES: Sizes = {
-  form: 'wide',
+  sizeClass: 'wide',
   card: { width: 228, height: 152 },
-  letter: { width: 206, height: 56 },
+  nextMessage: { width: 206, height: 56 },
 };
 /** The gap around a message between two cards. */
 const GAP_PX = 8;
@@ -47,13 +50,20 @@ const NARROW_SIZES = {
   widthFraction: 0.47,
   minHeight: 54,
   compactHeight: 66,
-  letter: { width: 178, height: 46 },
+  nextMessage: { width: 178, height: 46 },
 };
-/** The spacing of marks along a connection. `MARK_OFFSET_PX` is their offset to the side. */
-const MARK_PX = 15;
-const MARK_OFFSET_PX = 8;
+/** The gap between the smallest cards. */
+const COMPACT_GAP_PX = 2;
+/** How far the label of a cut connection is moved outwards. */
+const CUT_LABEL_OFFSET_PX = 30;
+const MARKER_SIZE_PX = 11;
+/** The distance between the candidate positions of a marker along its connection. */
+const MARKER_SEARCH_STEP_PX = 4;
+/** The first candidate position of a marker: along its connection, and to the side of it. */
+const MARKER_START_PX = 15;
+const MARKER_OFFSET_PX = 8;
 
-/** The mark for a message in flight, with its direction as an angle. */
+/** The marker for a message in flight, with its direction as an angle. */
 export interface MessageMarker extends Point {
   readonly message: SceneMessage;
   readonly degrees: number;
@@ -64,51 +74,61 @@ export interface SceneLayout {
   readonly cards: ReadonlyMap<Uid, Box>;
   /** The size class of the cards. */
   readonly form: CardSizeClass;
-  /** On a calm stage, the message that arrives next. Null if there is none. */
+  /**
+   * In the simplified layout: the box of the message that arrives next, or null if there is none.
+   */
   readonly letter: (Box & { readonly message: SceneMessage }) | null;
-  /** On a calm stage: the other messages. */
+  /** In the simplified layout: the other messages. */
   readonly marks: readonly MessageMarker[];
-  /** On a full stage: every message. */
+  /** In the full layout: every message, in one stack per sender and receiver. */
   readonly piles: readonly MessageStack[];
-  /** Whether the messages in the piles omit their payloads. */
+  /** Whether the messages in the stacks omit their payloads. */
   readonly isBrief: boolean;
-  /** The messages whose piles did not fit, and the position of their counter, or null. */
+  /** The messages whose stacks did not fit, and the position of their counter, or null. */
   readonly others: StackLayout['others'];
-  /** The positions of the "cut" labels, keyed by the two uids in sorted order. */
+  /** The positions of the labels on cut connections, keyed by the two uids in sorted order. */
   readonly cuts: ReadonlyMap<string, Point>;
 }
 
 /** The height of the legend below the cards. */
 const LEGEND_PX = { calm: 46, full: 24 };
-/** The height of the alarm, between the strip of chosen values and the cards. */
-const ALARM_PX = 52;
+/** The height of the banner that reports a violation, above the cards. */
+const VIOLATION_BANNER_PX = 52;
 /** The height of the strip of chosen values, at the top of the stage. */
-const STRIP_PX = { large: 60, small: 40, low: 30 };
-/** A stage below this height gets the lowest strip. */
-const LOW_STAGE_HEIGHT_PX = 340;
+const STRIP_PX = { large: 60, small: 40, short: 30 };
+/** A stage below this height gets the shortest strip. */
+const SHORT_STAGE_HEIGHT_PX = 340;
 
-/** The area left for the scene itself. `isBelow`: the alarm replaces the legend. */
+/** The area left for the scene itself. */
 export interface SceneArea extends Size {
   readonly top: number;
+  /** Whether the violation banner is below the scene, in place of the legend. */
   readonly isBelow: boolean;
   readonly stripHeight: number;
 }
 
-/** Returns the area left for the scene. A phone has no room for both a legend and an alarm. */
+/** Returns the area left for the scene. A phone has no room for both a legend and a banner. */
 export function sceneArea(
-  { alarm }: Pick<Scene, 'alarm'>,
+  { alarm: violationText }: Pick<Scene, 'alarm'>,
   stage: Size,
   density: Density,
 ): SceneArea {
-  const isBelow = alarm !== null && isSmall(stage);
+  const bannerReplacesLegend = violationText !== null && isSmall(stage);
   const stripHeight = stripHeightOf(stage, density);
-  const top = stripHeight + (alarm === null || isBelow ? 0 : ALARM_PX);
-  const bottom = isBelow ? LEGEND_PX.calm : LEGEND_PX[density];
-  return { width: stage.width, height: stage.height - top - bottom, top, isBelow, stripHeight };
+  const top =
+    stripHeight + (violationText === null || bannerReplacesLegend ? 0 : VIOLATION_BANNER_PX);
+  const bottom = bannerReplacesLegend ? LEGEND_PX.calm : LEGEND_PX[density];
+  return {
+    width: stage.width,
+    height: stage.height - top - bottom,
+    top,
+    isBelow: bannerReplacesLegend,
+    stripHeight,
+  };
 }
 
 function stripHeightOf(stage: Size, density: Density): number {
-  if (stage.height < LOW_STAGE_HEIGHT_PX) return STRIP_PX.low;
+  if (stage.height < SHORT_STAGE_HEIGHT_PX) return STRIP_PX.short;
   return isSmall(stage) || density === 'full' ? STRIP_PX.small : STRIP_PX.large;
 }
 
@@ -118,34 +138,37 @@ export function isSmall({ width, height }: Size): boolean {
 }
 
 export function layOutScene(scene: Scene, stage: Size, density: Density): SceneLayout {
-  return density === 'calm' ? layOutCalm(scene, stage) : layOutFull(scene, stage);
+  return density === 'calm' ? layOutSimplified(scene, stage) : layOutFull(scene, stage);
 }
 
 function layOutFull({ servers, messages, cuts }: Scene, stage: Size): SceneLayout {
   const uids = servers.map(({ uid }) => uid);
-  const { form, ...size } = cardSize(uids.length, stage);
+  const { form: sizeClass, ...size } = cardSize(uids.length, stage);
   const centres = placeCards(uids, stage, size);
   const cards = new Map([...centres].map(([uid, at]) => [uid, { ...at, ...size }]));
   return {
     cards,
-    form,
+    form: sizeClass,
     letter: null,
     marks: [],
     ...layOutMessageStacks(messages, cuts, centres, size, stage),
   };
 }
 
-function layOutCalm(scene: Scene, stage: Size): SceneLayout {
-  const { servers, messages, next, cuts } = scene;
+function layOutSimplified(scene: Scene, stage: Size): SceneLayout {
+  const { servers, messages, next: nextMessageName, cuts } = scene;
   const isNarrow = isSmall(stage);
   const area = {
-    width: Math.min(MAX_AREA.width, stage.width - (isNarrow ? 16 : 32)),
+    width: Math.min(
+      MAX_AREA.width,
+      stage.width - (isNarrow ? SIDE_MARGINS_PX.small : SIDE_MARGINS_PX.large),
+    ),
     height: Math.min(
       MAX_AREA.height,
       stage.height - BOTTOM_MARGIN_PX - (isNarrow ? 0 : TOP_MARGIN_PX),
     ),
   };
-  const { form, card, letter: size } = isNarrow ? narrowSizes(area) : WIDE_SIZES;
+  const { sizeClass, card, nextMessage: size } = isNarrow ? narrowSizes(area) : WIDE_SIZES;
   const left = (stage.width - area.width) / 2;
   const top = (stage.height - BOTTOM_MARGIN_PX - area.height + (isNarrow ? 0 : TOP_MARGIN_PX)) / 2;
   const uids = servers.map(({ uid }) => uid);
@@ -153,43 +176,51 @@ function layOutCalm(scene: Scene, stage: Size): SceneLayout {
   const cards = new Map(
     centres.map(([uid, { x, y }]) => [uid, { x: x + left, y: y + top, ...card }] as const),
   );
-  const arriving = messages.find(({ name }) => name === next);
-  const letter = arriving === undefined ? null : placeNextMessage(arriving, cards, size, stage);
-  const occupied: Box[] = [...cards.values(), ...(letter === null ? [] : [letter])];
-  const marks: MessageMarker[] = [];
+  const nextMessage = messages.find(({ name }) => name === nextMessageName);
+  const nextMessageBox =
+    nextMessage === undefined ? null : placeNextMessage(nextMessage, cards, size, stage);
+  const occupied: Box[] = [...cards.values(), ...(nextMessageBox === null ? [] : [nextMessageBox])];
+  const markers: MessageMarker[] = [];
   for (const message of messages) {
-    if (message === arriving) continue;
-    const mark = placeMark(message, cards, [...occupied, ...marks.map(boxOfMark)]);
-    if (mark !== null) marks.push(mark);
+    if (message === nextMessage) continue;
+    const marker = placeMarker(message, cards, [...occupied, ...markers.map(boxOfMarker)]);
+    if (marker !== null) markers.push(marker);
   }
-  const noPiles = { piles: [], isBrief: false, others: null };
-  return { cards, form, letter, marks, ...noPiles, cuts: placeCuts(cuts, cards, letter, stage) };
+  const noStacks = { piles: [], isBrief: false, others: null };
+  return {
+    cards,
+    form: sizeClass,
+    letter: nextMessageBox,
+    marks: markers,
+    ...noStacks,
+    cuts: placeCutLabels(cuts, cards, nextMessageBox, stage),
+  };
 }
 
 /**
  * Chooses the sizes for a small stage. If three cards do not fit side by side, the message goes
- * between the upper and the lower cards. If the stage is too low for that, smaller cards go side by
- * side, with the message below them.
+ * between the upper and the lower cards. If the stage is too short for that, smaller cards go side
+ * by side, with the message below them.
  */
 function narrowSizes({ width, height }: Size): Sizes {
-  const { letter, card: maxCard, widthFraction, minHeight } = NARROW_SIZES;
+  const { nextMessage, card: maxCard, widthFraction, minHeight } = NARROW_SIZES;
   const card = {
     width: Math.min(maxCard.width, Math.floor(widthFraction * width)),
     height: maxCard.height,
   };
   const fitsSideBySide = 3 * card.width <= width && card.height + 2 * GAP_PX < height;
-  if (fitsSideBySide) return { form: 'medium', card, letter };
-  const availableHeight = (height - letter.height - 4 * GAP_PX) / 2;
+  if (fitsSideBySide) return { sizeClass: 'medium', card, nextMessage };
+  const availableHeight = (height - nextMessage.height - 4 * GAP_PX) / 2;
   if (availableHeight >= minHeight) {
-    return {
-      form: 'medium',
-      card: { ...card, height: Math.min(card.height, availableHeight) },
-      letter,
-    };
+    const shorterCard = { ...card, height: Math.min(card.height, availableHeight) };
+    return { sizeClass: 'medium', card: shorterCard, nextMessage };
   }
-  const thirdOfWidth = Math.floor(width / 3) - 2;
-  const compactCard = { width: thirdOfWidth, height: NARROW_SIZES.compactHeight };
-  return { form: 'small', card: compactCard, letter: { ...letter, width: thirdOfWidth - 2 } };
+  const compactWidth = Math.floor(width / 3) - COMPACT_GAP_PX;
+  return {
+    sizeClass: 'small',
+    card: { width: compactWidth, height: NARROW_SIZES.compactHeight },
+    nextMessage: { ...nextMessage, width: compactWidth - COMPACT_GAP_PX },
+  };
 }
 
 /** Stretches the positions horizontally to `width`, so that a message fits between two cards. */
@@ -223,12 +254,12 @@ function placeNextMessage(
   return box === null ? null : { ...box, message };
 }
 
-function boxOfMark({ x, y }: Point): Box {
-  return { x, y, width: MARK_PX - 4, height: MARK_PX - 4 };
+function boxOfMarker({ x, y }: Point): Box {
+  return { x, y, width: MARKER_SIZE_PX, height: MARKER_SIZE_PX };
 }
 
-/** Places a mark beside its connection, at the free position nearest to the sender. */
-function placeMark(
+/** Places a marker beside its connection, at the free position nearest to the sender. */
+function placeMarker(
   message: SceneMessage,
   cards: ReadonlyMap<Uid, Box>,
   occupied: readonly Box[],
@@ -240,34 +271,35 @@ function placeMark(
   const dx = (b.x - a.x) / length;
   const dy = (b.y - a.y) / length;
   const degrees = Math.round((Math.atan2(dy, dx) * 180) / Math.PI);
-  for (let along = MARK_PX; along < length; along += 4) {
-    const x = a.x + along * dx - MARK_OFFSET_PX * dy;
-    const y = a.y + along * dy + MARK_OFFSET_PX * dx;
-    if (!occupied.some((other) => overlap(boxOfMark({ x, y }), other))) {
+  for (let along = MARKER_START_PX; along < length; along += MARKER_SEARCH_STEP_PX) {
+    const x = a.x + along * dx - MARKER_OFFSET_PX * dy;
+    const y = a.y + along * dy + MARKER_OFFSET_PX * dx;
+    if (!occupied.some((other) => overlap(boxOfMarker({ x, y }), other))) {
       return { x, y, degrees, message };
     }
   }
   return null;
 }
 
-/** Places each "cut" label outside the midpoint of its connection, clear of the next message. */
-function placeCuts(
+/** Places the label of each cut connection beside its midpoint, clear of the next message. */
+function placeCutLabels(
   cuts: Scene['cuts'],
   cards: ReadonlyMap<Uid, Box>,
-  letter: Box | null,
+  nextMessageBox: Box | null,
   stage: Size,
 ): ReadonlyMap<string, Point> {
   const positions = new Map<string, Point>();
-  for (const ends of cuts) {
-    const [a, b] = ends.toSorted().map((uid) => cards.get(uid));
+  for (const endpoints of cuts) {
+    const [a, b] = endpoints.toSorted().map((uid) => cards.get(uid));
     if (a === undefined || b === undefined) continue;
     const x = (a.x + b.x) / 2;
     const y = (a.y + b.y) / 2;
     const side = Math.sign(Math.round(x - stage.width / 2));
-    const isNear = letter !== null && Math.abs(letter.y - y) < letter.height;
-    const edge = isNear ? letter.x + (side * letter.width) / 2 : x;
+    const isNear =
+      nextMessageBox !== null && Math.abs(nextMessageBox.y - y) < nextMessageBox.height;
+    const edge = isNear ? nextMessageBox.x + (side * nextMessageBox.width) / 2 : x;
     const outer = side < 0 ? Math.min(x, edge) : Math.max(x, edge);
-    positions.set(ends.toSorted().join(''), { x: outer + 30 * side, y });
+    positions.set(endpoints.toSorted().join(''), { x: outer + CUT_LABEL_OFFSET_PX * side, y });
   }
   return positions;
 }

@@ -1,8 +1,8 @@
 /**
- * A scene is the view model of the stage (the picture of the cluster): what it shows at one moment,
- * as plain data. `page/stage-view.ts` draws it. Lessons, exercises and free play build their scenes
- * from a simulation, with `buildScene` in `scene-of-run.ts`. A page without a simulation builds its
- * own:
+ * A scene is the view model for the picture of the cluster: everything that the picture shows, as
+ * plain data. `drawStage` in `page/stage-view.ts` draws it. Lessons, exercises and free play build
+ * their scenes from a simulation, with `buildScene` in `scene-of-run.ts`. A page without a
+ * simulation builds its own:
  *
  *     const chain = [{ number: 1, isChosen: false, value: 'plum', id: '2.A' }];
  *     const servers = [{ ...IDLE_SERVER, uid: 'A', headline: 'wants “plum”', chain }];
@@ -34,13 +34,13 @@ export interface Votes {
   readonly missing: number;
 }
 
-/** The content of one server's card. */
+/** The content of the box that shows one server. */
 export interface SceneServer {
   readonly uid: Uid;
   readonly condition: ServerSnapshot['condition'];
   /** What the server is doing, in a few words. */
   readonly headline: string;
-  /** `busy`: the server is running a round of its own. `calm`: it is not. */
+  /** A server is `busy` while it proposes in a round of its own, and `calm` while it is idle. */
   readonly role: 'calm' | 'busy' | 'master';
   readonly membership: Membership;
   /** The instances to show, in order. Open instances come last. */
@@ -76,8 +76,8 @@ export interface SceneMessage {
 
 /** Formats a message as one line. `isBrief` omits the instance and the payload. */
 export function formatSceneMessage(message: SceneMessage, isBrief = false): string {
-  const { type, id, instance, carries } = message;
-  const fields = [formatMessageRoute(message), type, id, ...(isBrief ? [] : [instance, carries])];
+  const { type, id, instance, carries: payload } = message;
+  const fields = [formatMessageRoute(message), type, id, ...(isBrief ? [] : [instance, payload])];
   return fields.filter((field) => field !== '').join(' ');
 }
 
@@ -97,7 +97,7 @@ export interface VoteGroup {
   readonly isQuorum: boolean;
 }
 
-/** One slot of the strip of chosen values: an instance, as an observer of all servers sees it. */
+/** One slot in the row of chosen values: an instance, as an observer of all servers sees it. */
 export interface ChosenSlot {
   readonly number: number;
   /**
@@ -108,9 +108,9 @@ export interface ChosenSlot {
 }
 
 export interface Scene {
-  /** The strip of chosen values, in order. If not all slots fit, the oldest are left out. */
+  /** The row of chosen values, in order. If not all slots fit, the oldest are left out. */
   readonly chosen: readonly ChosenSlot[];
-  /** The first is at the top, and the others follow clockwise. The first four get a colour each. */
+  /** The servers, which are drawn clockwise from the top. The first four get a colour each. */
   readonly servers: readonly SceneServer[];
   /** Oldest first. */
   readonly messages: readonly SceneMessage[];
@@ -118,7 +118,7 @@ export interface Scene {
   readonly next: string | null;
   /** At most two groups: more would be hard to tell apart. */
   readonly groups: readonly VoteGroup[];
-  /** The stage's term for enough servers, such as `a quorum`. Empty until a lesson defines it. */
+  /** The label for a quorum, such as `a quorum`. Empty until a lesson has taught that word. */
   readonly enough: string;
   /** The cut connections, as pairs of sender and receiver. */
   readonly cuts: readonly (readonly [Uid, Uid])[];
@@ -158,13 +158,14 @@ export const EMPTY_SCENE: Scene = {
 export function serversInBothGroups({ groups, servers }: Pick<Scene, 'groups' | 'servers'>): Uid[] {
   const [first, ...others] = groups;
   if (first === undefined || others.length === 0) return [];
-  const shared = first.uids.filter((uid) => others.every(({ uids }) => uids.includes(uid)));
-  return shared.length === servers.length ? [] : shared;
+  const inEveryGroup = first.uids.filter((uid) => others.every(({ uids }) => uids.includes(uid)));
+  return inEveryGroup.length === servers.length ? [] : inEveryGroup;
 }
 
-/** A quorum that a proposer could ask. `know` lists its members that accepted the chosen value. */
+/** A quorum that a proposer could ask. */
 export interface PossibleQuorum {
   readonly uids: readonly Uid[];
+  /** The members that know the chosen value, because they have accepted it. */
   readonly know: readonly Uid[];
   /** Whether this is the quorum that has promised in the current round. */
   readonly isNow: boolean;

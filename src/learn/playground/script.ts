@@ -14,7 +14,6 @@ import {
   type Paragraph,
   parseFormatVersion,
   parseParagraph,
-  wrapComment,
 } from './questions.ts';
 
 /**
@@ -43,13 +42,13 @@ export function parseScript(story: string): readonly ScriptItem[] {
 /** Like `parseScript`, but returns line numbers too. */
 export function parseNumberedScript(story: string): readonly NumberedItem[] {
   const items: NumberedItem[] = [];
-  const isFirstFormat = parseFormatVersion(story) === 1;
+  const isFormat1 = parseFormatVersion(story) === 1;
   let paragraph: string[] = [];
   let isInOutput = false; // true within a command's recorded output, up to an empty line
   const endParagraph = (endLineNumber: number) => {
     const plain = paragraph.map((line) => line.replace(/^#+ ?/, '')).join(' ');
     const lineNumber = endLineNumber - paragraph.length;
-    const item = isFirstFormat
+    const item = isFormat1
       ? ({ kind: 'paragraph', text: plain } as const)
       : parseParagraph(paragraph, lineNumber);
     if (paragraph.length > 0 && item !== null) items.push({ item, lineNumber });
@@ -110,5 +109,5 @@ export function formatScript(
 
 /** Formats plain text as a story comment. */
 export function formatStoryComment(paragraph: string): string {
-  return wrapComment('#', '#', paragraph);
+  return formatStoryParagraph({ kind: 'paragraph', text: paragraph });
 }

@@ -3,17 +3,19 @@
  *
  * - `#story=…`: a whole story, compressed so that 200 commands fit into a URL that any browser or
  *   chat program accepts.
- * - `#break=…`, `#goal=…`: a cluster with a broken rule, or a goal, in the expert view.
- * - `#at=02-duel`: one of the project's stories. `#at=02-duel:12` opens it after 12 items.
+ * - `#break=…`, `#goal=…`: a cluster with a broken rule, or an exercise, in the expert view.
+ * - `#at=02-duel`: one of the project's stories. `#at=02-duel:12` plays its first 12 paragraphs and
+ *   commands.
  * - `#free`: an idle cluster in the expert view.
- * - `#lesson=orphan:3`: a lesson, advanced by three steps.
- * - `#exercise=…`: a goal, in the lesson view.
- * - `#lie=…`: a user's run that violates an invariant, presented as a lesson.
+ * - `#lesson=first-round:3`: a lesson, advanced by three steps.
+ * - `#lessons`: the lesson that was open last.
+ * - `#exercise=…`: an exercise, in the lesson view.
+ * - `#lie=…`: a user's run in which Paxos "lies" (violates an invariant), presented as a lesson.
  * - `#play`: an idle cluster in the lesson view.
- * - `#invent=…`: four design choices for a protocol on the page "Invent it", or a step of its tour.
+ * - `#invent=…`: four design choices for a protocol on the page "Invent it", or a tutorial step.
  *
- * A story is a script of paragraphs and simulator commands (its items). A goal is an exercise that
- * the page checks. The expert view has all controls, and the lesson view only a few.
+ * The lesson view has only a few controls, and the expert view has all. The `kind` of a parsed
+ * route is the keyword of its fragment.
  */
 import { compressText, decompressText } from './compression.ts';
 import { MAX_STORY_COMMANDS } from './script.ts';
@@ -33,16 +35,33 @@ export type PlaygroundRoute =
   | ExpertRoute
   | { readonly kind: 'lie'; readonly text: string }
   | { readonly kind: 'exercise'; readonly name: string }
+  /** `pressed` is the number of steps to play first: how often the main button was pressed. */
   | { readonly kind: 'lesson'; readonly name: string; readonly pressed: number }
   | { readonly kind: 'invent'; readonly name: string }
   | { readonly kind: 'play' | 'lessons' };
 
 /** The maximum length of a decompressed story. It guards against decompression bombs. */
 const MAX_CHARACTERS = 100 * MAX_STORY_COMMANDS;
+/** Matches a percent-encoded ASCII character, also if its `%` was encoded again as `%25`. */
+const PERCENT_ENCODED = /%(?:25)*([0-7][0-9a-f])/gi;
+/** Longer names are cut off or rejected, because the page may quote a name in a message. */
+const MAX_NAME_LENGTH = 80;
+const NAME_PATTERN = `[\\w-]{1,${MAX_NAME_LENGTH}}`;
+const NAME = new RegExp(`^${NAME_PATTERN}$`);
+/** Matches a name, optionally followed by a colon and a count, such as `first-round:3`. */
+const NAME_AND_COUNT = new RegExp(`^(${NAME_PATTERN})(?::([0-9]{1,5}))?$`);
 
-/** Encodes a story, given without its output, as a URL fragment without the `#`. */
+/**
+ * Encodes a story as a URL fragment without the `#`. To keep the URL short, the text should not
+ * include what the servers printed.
+ */
 export async function encodeStoryFragment(text: string): Promise<string> {
   return `story=${await compressText(text)}`;
+}
+
+/** Encodes a lesson that replays a run with an invariant violation, like `encodeStoryFragment`. */
+export async function encodeViolationFragment(lesson: string): Promise<string> {
+  return `lie=${await compressText(lesson)}`;
 }
 
 /**
@@ -51,7 +70,7 @@ export async function encodeStoryFragment(text: string): Promise<string> {
  */
 export async function parseFragment(rawFragment: string): Promise<PlaygroundRoute | null> {
   // Chats and mail filters encode = as %3D, some of them twice. Our own fragments contain no %.
-  const fragment = rawFragment.replaceAll(/%(?:25)*([0-7][0-9a-f])/gi, (_, code) => {
+  const fragment = rawFragment.replaceAll(PERCENT_ENCODED, (_, code) => {
     return String.fromCharCode(Number.parseInt(code, 16));
   });
   if (fragment === '') return null;
@@ -59,19 +78,20 @@ export async function parseFragment(rawFragment: string): Promise<PlaygroundRout
     return { kind: fragment };
   }
   // An unknown protocol is passed on, so that the page can report it.
-  const [, protocol] = /^invent(?:=(.{0,80}).*)?$/s.exec(fragment) ?? [];
-  if (fragment.startsWith('invent')) return { kind: 'invent', name: protocol ?? '' };
+  const [, protocol] = /^invent=(.*)$/s.exec(fragment) ?? [];
+  if (fragment.startsWith('invent'))
+    return { kind: 'invent', name: protocol?.slice(0, MAX_NAME_LENGTH) ?? '' };
   const [, kind, value = ''] =
     /^(story|lie|break|goal|exercise|at|lesson)=(.*)$/s.exec(fragment) ?? [];
   if (kind === 'story' || kind === 'lie') return { kind, text: await decompressStory(value) };
   if (kind === 'at' || kind === 'lesson') {
-    // A name, optionally followed by a colon and a number, such as `orphan:3`.
-    const [, name, count] = /^([\w-]{1,80})(?::([0-9]{1,5}))?$/.exec(value) ?? [];
+    const [, name, count] = NAME_AND_COUNT.exec(value) ?? [];
     const item = count === undefined ? null : Number(count);
     if (name !== undefined && kind === 'at') return { kind, name, item };
     // An unknown lesson is passed on, so that the page can report it.
-    if (kind === 'lesson') return { kind, name: name ?? value.slice(0, 80), pressed: item ?? 0 };
-  } else if (kind !== undefined && /^[\w-]{1,80}$/.test(value)) {
+    if (kind === 'lesson')
+      return { kind, name: name ?? value.slice(0, MAX_NAME_LENGTH), pressed: item ?? 0 };
+  } else if (kind !== undefined && NAME.test(value)) {
     return { kind: kind as 'break' | 'goal' | 'exercise', name: value };
   }
   throw new Error('the URL in the address bar does not name a story, lesson or exercise');

@@ -1,10 +1,9 @@
 /**
- * Single-stepping through a session. A step plays the next moment of the story if there is one.
- * Otherwise it delivers the oldest message, or else waits for a timer.
+ * Single-stepping through a story session.
  *
- * A session plays a story: a script whose items are paragraphs and simulator commands. Each
- * executed item (`session.known`) has one or more snapshots, called moments. A place is an item and
- * a moment within it.
+ * The session executes a script of paragraphs and commands, and takes one or more snapshots, called
+ * moments, during each of them. A step shows the next moment if there is one. Otherwise it delivers
+ * the oldest message in flight, or else waits for a timer.
  */
 
 import type { InFlightMessage } from './cluster-snapshot.ts';
@@ -12,44 +11,47 @@ import { isIdle, isIdleSyncRequest, oldestRelevantMessage } from './idle-traffic
 import { firstDeliveredMessage } from './lesson-commands.ts';
 import { toSceneMessage } from './message-labels.ts';
 import { formatSceneMessage } from './scene.ts';
-import type { Position, StorySession } from './story-session.ts';
+import { momentsOf, type Position, type StorySession } from './story-session.ts';
 
 /** The notice for a step that has nothing to do. */
 const IDLE_NOTICE = 'no message is in flight: give a value to a server, or crash one';
 
-/**
- * Returns a short description of the next step (`words`), and the message that it delivers, if any.
- */
+/** Returns a short description of the next step, and the message that it delivers, if any. */
 export function describeNextStep(session: StorySession): {
   readonly words: string;
   readonly flight: InFlightMessage | null;
 } {
-  const { stage } = session;
-  const { item, moment } = session.place;
-  const isLatest = moment >= (session.known[item - 1]?.moments.length ?? 1) - 1;
-  if (!isLatest) return { words: 'the next moment', flight: null };
-  const next = session.script[item];
-  if (next !== undefined) {
-    if (next.kind === 'paragraph') return { words: 'the next paragraph', flight: null };
-    return { words: next.text, flight: firstDeliveredMessage([next.text], stage) };
-  }
-  if (stage !== null && isIdle(stage)) return { words: IDLE_NOTICE, flight: null };
-  const flight = stage === null ? null : oldestRelevantMessage(stage);
-  const words =
-    flight === null
-      ? 'let time pass'
-      : `deliver ${formatSceneMessage(toSceneMessage(flight), true)}`;
-  return { words, flight };
+  const result = (description: string, message: InFlightMessage | null = null) => ({
+    words: description,
+    flight: message,
+  });
+  if (hasLaterMomentInItem(session)) return result('the next moment');
+  const { stage: cluster, script } = session;
+  const { item: executedCount } = session.place;
+  const next = script[executedCount];
+  if (next?.kind === 'paragraph') return result('the next paragraph');
+  if (next !== undefined) return result(next.text, firstDeliveredMessage([next.text], cluster));
+  if (cluster !== null && isIdle(cluster)) return result(IDLE_NOTICE);
+  const message = cluster === null ? null : oldestRelevantMessage(cluster);
+  if (message === null) return result('let time pass');
+  const isBrief = true;
+  return result(`deliver ${formatSceneMessage(toSceneMessage(message), isBrief)}`, message);
+}
+
+/** Returns true if the session shows the middle of a command, and not its end. */
+function hasLaterMomentInItem({ known: allSteps, place: position }: StorySession): boolean {
+  const { item: executedCount, moment: momentIndex } = position;
+  const currentStep = allSteps[executedCount - 1];
+  return momentIndex < (currentStep?.moments.length ?? 1) - 1;
 }
 
 /** Advances to the next moment of the script. Returns false at the end of the script. */
 export function showNextMoment(session: StorySession): boolean {
-  const { item, moment } = session.place;
-  const moments = session.known[item - 1]?.moments.length ?? 1;
-  if (moment < moments - 1) session.goTo({ item, moment: moment + 1 });
+  const { item: executedCount, moment: momentIndex } = session.place;
+  if (hasLaterMomentInItem(session)) session.goTo({ item: executedCount, moment: momentIndex + 1 });
   else if (session.hasNext) {
     session.next();
-    session.goTo({ item: item + 1, moment: 0 });
+    session.goTo({ item: executedCount + 1, moment: 0 });
   } else return false;
   return true;
 }
@@ -61,19 +63,22 @@ export function showNextMoment(session: StorySession): boolean {
  */
 export function deliverOldest(session: StorySession): void {
   for (;;) {
-    const { stage } = session;
-    const flight = stage?.flights[0];
-    if (stage === null || flight === undefined) break;
-    session.execute(`deliver ${flight.name}`);
-    if (!isIdleSyncRequest(flight, stage)) return;
+    const { stage: cluster } = session;
+    const { flights: inFlight = [] } = cluster ?? {};
+    const [message] = inFlight;
+    if (cluster === null || message === undefined) break;
+    session.execute(`deliver ${message.name}`);
+    if (!isIdleSyncRequest(message, cluster)) return;
   }
-  if (session.stage !== null && isIdle(session.stage)) throw new Error(IDLE_NOTICE);
+  const { stage: cluster } = session;
+  if (cluster !== null && isIdle(cluster)) throw new Error(IDLE_NOTICE);
   waitForTimer(session);
 }
 
 /** Advances time to the next timer. Throws an `Error` for the user if no timer is pending. */
 export function waitForTimer(session: StorySession): void {
-  const step = session.stage === null ? null : session.waitForTimer();
+  const { stage: cluster } = session;
+  const step = cluster === null ? null : session.waitForTimer();
   if (step === null) throw new Error('nothing is in flight, and no timer is running');
 }
 
@@ -85,11 +90,12 @@ export function firstViolation(
   eventsBefore: number,
 ): Position | null {
   if (violations.length === 0) return null;
-  const moments = steps.flatMap(({ moments }, index) =>
-    moments.map((moment, place) => ({ moment, place: { item: index + 1, moment: place } })),
-  );
-  // A moment has the numbers of events and of violations so far.
-  const knownViolations =
-    moments.findLast(({ moment }) => moment.events <= eventsBefore)?.moment.violations ?? 0;
-  return moments.find(({ moment }) => moment.violations > knownViolations)?.place ?? null;
+  const counts = momentsOf(steps).map(({ moment, position }) => ({
+    eventCount: moment.events,
+    violationCount: moment.violations,
+    position,
+  }));
+  const violationsBefore =
+    counts.findLast(({ eventCount }) => eventCount <= eventsBefore)?.violationCount ?? 0;
+  return counts.find(({ violationCount }) => violationCount > violationsBefore)?.position ?? null;
 }

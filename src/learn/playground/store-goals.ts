@@ -1,8 +1,6 @@
 /**
- * The goals of part II, set in key-value stores and in clusters whose membership changes.
- *
- * A goal is an exercise that the playground checks: see `goal.ts` for its fields. A link is an
- * entry of the replicated chain, and its id starts with the name of the server that created it.
+ * Goals (exercises that the playground checks) for the key-value store, and for clusters whose
+ * membership changes.
  */
 
 import { isBatch } from '../../beyond/store/links.ts';
@@ -10,7 +8,7 @@ import { isMembersLink, type Roster } from '../../beyond/store/members-link.ts';
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import { eventsOfKind, type Goal, type RunState } from './goal.ts';
+import { eventsOfKind, type Goal, leaseWins, type RunState, serversOf } from './goal.ts';
 
 const STORE_CLUSTER = 'cluster A B C of stores\n\nstart A B C\n\ndeliver all\n';
 const setupStory = (cluster: string, uids: string, ...commands: readonly string[]) =>
@@ -25,9 +23,11 @@ const CLUSTER_WITH_THREE_SPARES = setupStory('A B C D E F with members A B C', '
 const CLUSTER_WITH_MASTER = setupStory(
   'A B C with leases with members A B C',
   'A B C',
-  'wait 600',
+  'wait 600', // until the first election starts
   'deliver all',
 );
+
+const MAX_HANDOVER_MS = 5_000;
 
 function votersIn(members: Roster): readonly Uid[] {
   return Object.keys(members).filter((uid) => members[uid]?.role === 'voting');
@@ -43,35 +43,36 @@ function voterSets(run: RunState): readonly (readonly Uid[])[] {
 }
 
 /**
- * Returns true if `value` is a batch of several commands from `crashed`, and `proposer` is another
- * server.
+ * Returns true if `value` is a batch of several commands that the server `crashedUid` created, and
+ * `proposer` is another server.
  */
-function isBatchOfCrashedServer(value: Link, proposer: Uid, crashed: Uid): boolean {
+function isBatchOfCrashedServer(value: Link, proposer: Uid, crashedUid: Uid): boolean {
+  // The id of a link starts with the name of the server that created it.
   return (
     isBatch(value) &&
     value.batch.length >= 2 &&
-    value.id.startsWith(`${crashed}-`) &&
-    proposer !== crashed
+    value.id.startsWith(`${crashedUid}-`) &&
+    proposer !== crashedUid
   );
 }
 
 /**
- * Returns true if, in `after`, another server gets a batch of `crashed` chosen that was not chosen
- * in `before`.
+ * Returns true if a batch that `crashedUid` created was not chosen before the crash, and another
+ * server gets it chosen afterwards.
  */
 function isBatchRecovered(
-  before: readonly TraceEvent[],
-  after: readonly TraceEvent[],
-  crashed: Uid,
+  eventsBefore: readonly TraceEvent[],
+  eventsAfter: readonly TraceEvent[],
+  crashedUid: Uid,
 ): boolean {
   const chosenIds = new Set(
-    before.map((event) => (event.event === 'chosen' ? event.value.id : '')),
+    eventsBefore.map((event) => (event.event === 'chosen' ? event.value.id : '')),
   );
-  return after.some(
+  return eventsAfter.some(
     (event) =>
       event.event === 'chosen' &&
       !chosenIds.has(event.value.id) &&
-      isBatchOfCrashedServer(event.value, event.proposalId.uid, crashed),
+      isBatchOfCrashedServer(event.value, event.proposalId.uid, crashedUid),
   );
 }
 
@@ -80,20 +81,20 @@ function isBatchRecovered(
  * applied between the two answers.
  */
 function hasDeduplicatedAnswer({ events }: RunState): boolean {
-  const answers = events.flatMap(({ server, ...event }, at) =>
+  const answers = events.flatMap(({ server, ...event }, index) =>
     event.event === 'reply' && event.message.type === 'answered'
-      ? [{ server, at, ...event.message }]
+      ? [{ server, index, ...event.message }]
       : [],
   );
   return answers.some((first) =>
     answers.some(
       (repeat) =>
-        repeat.at > first.at &&
+        repeat.index > first.index &&
         repeat.server !== first.server &&
         repeat.requestId === first.requestId &&
         repeat.answer === first.answer &&
         events
-          .slice(first.at, repeat.at)
+          .slice(first.index, repeat.index)
           .some((event) => event.event === 'advance' && isUpdateAfter(event, first.instanceNumber)),
     ),
   );
@@ -116,10 +117,10 @@ export const STORE_GOALS: readonly Goal[] = [
   {
     name: 'snapshot',
     level: 2,
-    title: 'Too far behind for links',
+    title: 'Catch up from a snapshot',
     task:
-      'These stores take a snapshot of eight links, and keep the last four. Let one miss so much ' +
-      'that it has to read the snapshot, and install it.',
+      'These servers take a snapshot when their log has eight links, and then keep only the last ' +
+      'four. Let one server miss so much that it has to fetch the snapshot and install it.',
     hints: [
       'Crash C, or cut it off, and let A and B choose one command after the other.',
       'Eight commands are enough. Writing a snapshot takes a moment: let time pass, and let ' +
@@ -136,13 +137,13 @@ export const STORE_GOALS: readonly Goal[] = [
     level: 2,
     title: 'A retry gets the same answer',
     task:
-      'Let a client give the same command to one store, and then to another. Let another command ' +
-      'take effect in between. Both stores must give the client the same answer.',
+      'Let a client give the same command to one server, and then to another. Let another ' +
+      'command take effect in between. Both servers must give the client the same answer.',
     hints: [
       'Give “add visits 1” to A as client c1: the answer is 1.',
       'Now give “add visits 5” to B. Then let c1 give its first command to C.',
     ],
-    lesson: 'The last answer to each client is part of the state. So every store remembers it.',
+    lesson: 'The last answer to each client is part of the state. So every server remembers it.',
     story: STORE_CLUSTER,
     isReached: hasDeduplicatedAnswer,
   },
@@ -151,78 +152,81 @@ export const STORE_GOALS: readonly Goal[] = [
     level: 2,
     title: 'The disk of B is gone',
     task:
-      'Erase the disk of B. Then let D vote in its place, by one change, and deliver ' +
-      'messages until D knows it.',
+      'Erase the disk of B. Then replace B with D in a single membership change, and deliver ' +
+      'messages until D knows that it has a vote.',
     hints: [
-      'D is in no cluster file. Its menu lets it join.',
+      'D is not a member yet. Click D, and let it join.',
       'Choose “Change several at once …” in a menu, and write: remove B, vote D.',
-      'Press “as a command”, and deliver all.',
+      'Press the button “as a command” to run what you wrote, and deliver all.',
     ],
     lesson:
-      'A server that has lost its disk has forgotten its promises. A new name has promised ' +
-      'nothing, so it may start from the beginning.',
+      'A server that has lost its disk has forgotten its promises. A server with a new name has ' +
+      'made no promises, so it can safely start with an empty disk.',
     story: CLUSTER_WITH_SPARE,
     isReached: (run) => {
-      const isLost = eventsOfKind(run, 'crash').some(
+      const hasLostDisk = eventsOfKind(run, 'crash').some(
         ({ server, lost }) => server === 'B' && lost === 'disk',
       );
       const isReplaced = voterSets(run).some((voters) => voters.join('') === 'ACD');
-      const cardOfD = run.stage?.cards.find(({ uid }) => uid === 'D');
-      return isLost && isReplaced && cardOfD?.membership === 'voting';
+      const serverD = serversOf(run).find(({ uid }) => uid === 'D');
+      return hasLostDisk && isReplaced && serverD?.membership === 'voting';
     },
   },
   {
     name: 'cut-batch',
     level: 3,
-    title: 'Half a batch',
+    title: 'A crash while sending a batch',
     task:
-      'Let a store propose several commands in one link, and crash while it sends them to the ' +
-      'others. Then let another store get the same link chosen, whole.',
+      'Let a server propose several commands in one link, and crash while it sends them to the ' +
+      'others. Then let another server get that link chosen, with all its commands.',
     hints: [
       'Give three commands to A before anything is delivered, then deliver its prepares.',
-      'Let A crash at “half a broadcast”, and only then deliver the promise that makes it lead.',
-      'B has the batch now. Deliver it, drop the rest, and give another command to B.',
+      'Select the crash point “half a broadcast” for A. Only then deliver a promise to A.',
+      'Deliver the batch to B, drop the other messages, and give another command to B.',
     ],
-    lesson: 'A batch is one link: it is accepted, found and finished as a whole, or not at all.',
+    lesson:
+      'A batch is one link: it is accepted, recovered by the next proposer and chosen as a ' +
+      'whole, or not at all.',
     story: STORE_CLUSTER,
     isReached: ({ events }) =>
       events.some(
-        (event, at) =>
+        (event, index) =>
           event.event === 'crash' &&
           event.where === 'half a broadcast' &&
-          isBatchRecovered(events.slice(0, at), events.slice(at), event.server),
+          isBatchRecovered(events.slice(0, index), events.slice(index), event.server),
       ),
   },
   {
     name: 'all-replaced',
     level: 3,
-    title: 'Three others, in one step',
+    title: 'Replace all members at once',
     task:
-      'By one change, let D, E and F vote instead of A, B and C. Wait until A, B and C have ' +
-      'shut themselves down. Then get a value chosen by the new members.',
+      'In a single membership change, replace the voters A, B and C with D, E and F. Wait until ' +
+      'A, B and C have shut themselves down. Then get a value chosen by the new members.',
     hints: [
       'First let D, E and F join. They must be up to date before they can vote.',
       'The old members send the new ones what they lack: let time pass, and deliver all.',
       'Give a value to D.',
     ],
     lesson:
-      'What was chosen before an instance names its members. So it is always clear who votes, ' +
-      'and any change can be made in one step.',
+      'The members of an instance are determined by the links chosen before it. So it is always ' +
+      'clear who votes, and any change can be made in one step.',
     story: CLUSTER_WITH_THREE_SPARES,
     isReached: (run) => {
       const changes = voterSets(run);
       const changeIndex = changes.findIndex((voters) => voters.join('') === 'DEF');
-      const before = changeIndex === 0 ? 'ABC' : changes[changeIndex - 1]?.join('');
-      const left = new Set(
+      const previousVoters = changeIndex === 0 ? 'ABC' : changes[changeIndex - 1]?.join('');
+      const departedUids = new Set(
         eventsOfKind(run, 'members').flatMap(({ what, server }) =>
           what === 'left' ? [server] : [],
         ),
       );
-      const cards = run.stage?.cards ?? [];
-      const stopped = cards.filter(({ uid, condition }) => left.has(uid) && condition === 'down');
+      const stopped = serversOf(run).filter(
+        ({ uid, condition: state }) => departedUids.has(uid) && state === 'down',
+      );
       return (
         changeIndex >= 0 &&
-        before === 'ABC' &&
+        previousVoters === 'ABC' &&
         stopped.length === 3 &&
         eventsOfKind(run, 'chosen').some(({ server, value, proposalId }) => {
           const isByNewMember = 'DEF'.includes(server) && 'DEF'.includes(proposalId.uid);
@@ -239,16 +243,15 @@ export const STORE_GOALS: readonly Goal[] = [
       'Remove the master from the members, without killing or stopping any server. Another ' +
       'server must be master less than five seconds later, long before a lease runs out.',
     hints: [
-      'Ask the master to remove itself: it hands its lease over first, and redirects its client.',
-      'Deliver all. Then ask the next master for the same change, until it is made.',
+      'Ask the master to remove itself. It hands its lease over, and redirects the client.',
+      'Deliver all. Then ask the new master for the same change, and deliver all again.',
     ],
     lesson:
-      'When a lease is handed over, the chain ends it for all servers, without waiting. Only ' +
-      'then may its holder go.',
+      'A handover is a link in the chain, so all servers end the lease without waiting for it to ' +
+      'expire. Only then can the old master be removed.',
     story: CLUSTER_WITH_MASTER,
     isReached: (run) => {
-      // `ours`: the server has won the lease.
-      const leaseGrants = eventsOfKind(run, 'lease').filter(({ what }) => what === 'ours');
+      const leaseGrants = leaseWins(run);
       const [first] = leaseGrants;
       const removal = eventsOfKind(run, 'members').find(
         ({ what }) => what === 'removed' || what === 'left',
@@ -262,7 +265,7 @@ export const STORE_GOALS: readonly Goal[] = [
         ({ what, server }) => what === 'handing back' && server === first.server,
       );
       if (next === undefined || handover === undefined || hasInjectedFault) return false;
-      return next.at - handover.at < 5_000;
+      return next.at - handover.at < MAX_HANDOVER_MS;
     },
   },
 ];

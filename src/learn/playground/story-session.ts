@@ -1,23 +1,18 @@
 /**
  * A session plays a story forwards and backwards, with undo, redo and branches.
  *
- * Everything that happens is a story command, so a run is fully defined by its list of commands.
- * The session keeps a snapshot of every moment, and going back only shows an earlier snapshot. A
- * new command from there first replays the commands before it. The abandoned run becomes a branch,
- * to which the user can return.
+ * A story's script is a list of items: paragraphs and commands. Everything that happens is a
+ * command, so a run is fully defined by its script. While a command executes, the session takes a
+ * snapshot (a `Moment`) each time a server has handled a message or timer. So `deliver all` is one
+ * command with many moments.
  *
- * A session advances by *items* (a paragraph or a command) and shows *moments*, one at the end of
- * each turn of a server: `deliver all` is one command with many moments. A *place* is a position in
- * the session: an item, and a moment within it. The stage, lines and events all reflect the current
- * place.
+ * Going back only shows an earlier moment. A new command from there first replays the commands
+ * before it. The abandoned run becomes a branch, to which the user can return.
  *
  * Acting in the middle of a command splits it: the part already shown becomes separate commands,
  * such as single deliveries or a shorter `wait`. Some commands (`resume`) cannot be split, because
  * no command does half of their work. The session then moves to a later moment at which the user
  * can act.
- *
- * A story is a script of simulator commands, which a `StoryInterpreter` executes. A turn is a server's
- * handling of one message or timer. The stage is a snapshot of the cluster.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -41,9 +36,9 @@ export interface Step {
   readonly parts: readonly string[];
 }
 
-/** A snapshot taken at the end of a turn or of a command. */
+/** A snapshot taken after a server has handled a message or timer, or at the end of a command. */
 export interface Moment {
-  /** Null before the story's `cluster` command. */
+  /** The state of the cluster, or null before the story's `cluster` command. */
   readonly stage: ClusterSnapshot | null;
   /** The number of events so far. */
   readonly events: number;
@@ -62,15 +57,17 @@ export interface Moment {
 export interface Branch {
   readonly script: readonly ScriptItem[];
   /**
-   * The place to go to when switching to this branch. For an abandoned run, the furthest reached.
+   * The position to go to when switching to this branch. For an abandoned run, the furthest
+   * reached.
    */
   readonly place: Position;
 }
 
-/** A position in a session: the number of items executed, and a moment of the last one. */
+/** A position in a session. */
 export interface Position {
+  /** The number of script items executed. */
   readonly item: number;
-  /** The index of the moment. Any value from the last index upwards means the end of the item. */
+  /** The index of a moment within the last of them. An index that is too large means its end. */
   readonly moment: number;
 }
 
@@ -79,12 +76,10 @@ interface Fork {
   readonly before: Branch;
   readonly after: Branch;
   /** The length of the script up to and including the command that caused the fork. */
-  readonly item: number;
+  readonly scriptLength: number;
 }
 
 const EMPTY_MOMENT: Moment = { stage: null, events: 0, violations: 0, parts: 0, lines: 0 };
-/** A moment index that stands for the end of an item. */
-const END = Number.POSITIVE_INFINITY;
 /** The maximum number of abandoned runs that are cached, so that returning needs no replay. */
 const MAX_CACHED_RUNS = 3;
 /** The maximum number of forks that `undo` remembers. */
@@ -96,14 +91,44 @@ const MAX_MOMENTS = 1_000;
 export const CANNOT_SPLIT_MESSAGE =
   'a story cannot stop in the middle of this command: moved to a later moment, try again';
 
+/** Returns the position at which the first `itemCount` items are completely executed. */
+export function endOfItems(itemCount: number): Position {
+  return { item: itemCount, moment: Number.POSITIVE_INFINITY };
+}
+
+/** Returns all moments of the steps from `start` up to but not including `end`, in order. */
+export function momentsOf(
+  steps: readonly Step[],
+  start = 0,
+  end = steps.length,
+): { readonly moment: Moment; readonly position: Position }[] {
+  return steps.slice(start, end).flatMap(({ moments }, offset) =>
+    moments.map((moment, index) => ({
+      moment,
+      position: { item: start + offset + 1, moment: index },
+    })),
+  );
+}
+
+/** Creates a session for a script that ships with the project. */
+export function builtInSession(script: readonly ScriptItem[]): StorySession {
+  const isBuiltIn = true;
+  return new StorySession(script, isBuiltIn);
+}
+
+/** Rounds a duration up to three decimals, so that a `wait` command stays short. */
+export function roundUpToMicrosecond(ms: number): number {
+  return Math.ceil(ms * 1_000) / 1_000;
+}
+
 export class StorySession {
   #script: readonly ScriptItem[];
   /** The execution of the script, up to the furthest item ever reached. */
   #run = new Run();
   /** The number of items that are shown as executed. */
-  #item = 0;
+  #executedCount = 0;
   /** The index of the shown moment within the last of those items, or null for its end. */
-  #shownMoment: number | null = null;
+  #shownMomentIndex: number | null = null;
   #branches: readonly Branch[] = [];
   #forks: readonly Fork[] = [];
   #cachedRuns: readonly Run[] = [];
@@ -128,12 +153,12 @@ export class StorySession {
     return this.#script;
   }
 
-  /** The steps up to the current place. */
+  /** The steps up to the current position. */
   get steps(): readonly Step[] {
-    return this.#run.steps.slice(0, this.#item);
+    return this.#run.steps.slice(0, this.#executedCount);
   }
 
-  /** All steps executed so far, including those after the current place. */
+  /** All steps executed so far, including those after the current position. */
   get known(): readonly Step[] {
     return this.#run.steps;
   }
@@ -153,8 +178,8 @@ export class StorySession {
   }
 
   /** Adopts the user's runs from the session that this one replaces, as branches. */
-  inheritUserRuns({ userRuns: own }: StorySession): void {
-    const others = own.filter(({ script }) => !isSameScript(script, this.#script));
+  inheritUserRuns({ userRuns }: StorySession): void {
+    const others = userRuns.filter(({ script }) => !isSameScript(script, this.#script));
     this.#branches = [...others, ...this.#branches];
   }
 
@@ -167,33 +192,35 @@ export class StorySession {
    */
   executedItems(): readonly ScriptItem[] {
     const items = this.#itemsToHere();
-    const step = this.#step;
-    if (this.#shownMoment === null || step === undefined) return items;
+    const step = this.#currentStep;
+    if (this.#shownMomentIndex === null || step === undefined) return items;
     const run = this.#getOrReplayRun(items);
-    const reachesMoment = endsAt(run, step.moments[this.#shownMoment] ?? EMPTY_MOMENT);
+    const reachesMoment = endsAt(run, step.moments[this.#shownMomentIndex] ?? EMPTY_MOMENT);
     this.#cache(run);
     if (reachesMoment) return items;
-    const later = endOfInstant(step, this.#shownMoment);
-    this.#shownMoment =
-      later === this.#shownMoment || later >= lastMomentIndex(step) ? null : later;
+    const later = endOfInstant(step, this.#shownMomentIndex);
+    this.#shownMomentIndex =
+      later === this.#shownMomentIndex || later >= lastMomentIndex(step) ? null : later;
     throw new Error(CANNOT_SPLIT_MESSAGE);
   }
 
   /** Returns the items that lead to the shown moment, assuming that the command can be split. */
   #itemsToHere(): readonly ScriptItem[] {
-    const step = this.#step;
-    if (this.#shownMoment === null || step === undefined) return this.#script.slice(0, this.#item);
-    const startMs = this.known[this.#item - 2]?.moments.at(-1)?.stage?.nowMs ?? 0;
+    const step = this.#currentStep;
+    if (this.#shownMomentIndex === null || step === undefined)
+      return this.#script.slice(0, this.#executedCount);
+    const previousStep = this.#run.steps[this.#executedCount - 2];
+    const startMs = previousStep?.moments.at(-1)?.stage?.nowMs ?? 0;
     return [
-      ...this.#script.slice(0, this.#item - 1),
-      ...itemsUntil(step, this.#shownMoment, startMs),
+      ...this.#script.slice(0, this.#executedCount - 1),
+      ...itemsUntil(step, this.#shownMomentIndex, startMs),
     ];
   }
 
   /**
-   * Replays, one item per iteration, the commands that a `execute` from here or a switch to `branch`
-   * needs, and caches the result. Yields the number of items replayed. Once the generator has
-   * finished, that operation needs no replay.
+   * Replays, one item per iteration, the commands that an `execute` from here or a switch to
+   * `branch` needs, and caches the result. Yields the number of items replayed. Once the generator
+   * has finished, that operation needs no replay.
    */
   *replayInAdvance(branch: Branch | null = null): Generator<number> {
     const items = branch?.script.slice(0, branch.place.item) ?? this.#itemsToHere();
@@ -201,66 +228,71 @@ export class StorySession {
     if (this.#cachedRuns.some((run) => isSameScript(run.items, items))) return;
     const run = new Run();
     for (const [index, item] of items.entries()) {
-      run.execute(item, this.known[index]);
+      run.execute(item, this.#run.steps[index]);
       yield index + 1;
     }
     this.#cache(run);
   }
 
+  /** The current position. */
   get place(): Position {
-    return { item: this.#item, moment: this.#shownMoment ?? lastMomentIndex(this.#step) };
+    return {
+      item: this.#executedCount,
+      moment: this.#shownMomentIndex ?? lastMomentIndex(this.#currentStep),
+    };
   }
 
   /** The moment that is shown. */
   get moment(): Moment {
-    return this.#step?.moments[this.place.moment] ?? EMPTY_MOMENT;
+    return this.#currentStep?.moments[this.place.moment] ?? EMPTY_MOMENT;
   }
 
+  /** The state of the cluster at the current position, or null if there is no cluster yet. */
   get stage(): ClusterSnapshot | null {
     return this.moment.stage;
   }
 
-  /** The lines that the servers have printed up to the current place. */
+  /** The lines that the servers have printed up to the current position. */
   get lines(): readonly Line[] {
     const earlier = this.steps.slice(0, -1);
-    const last = this.#step;
+    const last = this.#currentStep;
     const lastLines = last === undefined ? [] : last.lines.slice(0, this.moment.lines);
     return [...earlier.flatMap(({ lines }) => lines), ...lastLines];
   }
 
-  /** The trace events up to the current place. */
+  /** The trace events up to the current position. */
   get events(): readonly TraceEvent[] {
-    return this.#run.teller.events.slice(0, this.moment.events);
+    return this.#run.interpreter.events.slice(0, this.moment.events);
   }
 
-  /** The first violation of each invariant, up to the current place. */
+  /** The first violation of each invariant, up to the current position. */
   get violations(): readonly Violation[] {
-    return this.#run.teller.violations.slice(0, this.moment.violations);
+    return this.#run.interpreter.violations.slice(0, this.moment.violations);
   }
 
-  /** All trace events, including those after the current place. */
+  /** All trace events, including those after the current position. */
   get allEvents(): readonly TraceEvent[] {
-    return this.#run.teller.events;
+    return this.#run.interpreter.events;
   }
 
-  /** For the last event of each turn: whether its server believed itself to be master then. */
+  /** Maps the last event of each handled message or timer to whether its server was master. */
   get wasMasterAfterEvent(): ReadonlyMap<TraceEvent, boolean> {
-    return this.#run.teller.isMasterAfterEvent;
+    return this.#run.interpreter.isMasterAfterEvent;
   }
 
   get allViolations(): readonly Violation[] {
-    return this.#run.teller.violations;
+    return this.#run.interpreter.violations;
   }
 
-  /** Whether the script has items after the current place. */
+  /** Whether the script has items after the current position. */
   get hasNext(): boolean {
-    return this.#item < this.#script.length;
+    return this.#executedCount < this.#script.length;
   }
 
   /**
-   * Executes a command as the next item. Any items after the current place become a branch. If the
-   * command fails, throws an `Error` for the user and changes nothing. In the middle of a command
-   * that cannot be split, throws and moves on as `done` does.
+   * Executes a command as the next item. Any items after the current position become a branch. If
+   * the command fails, throws an `Error` for the user and changes nothing. In the middle of a
+   * command that cannot be split, throws and moves on as `executedItems` does.
    */
   execute(command: string): Step {
     const before = this.executedItems();
@@ -284,56 +316,58 @@ export class StorySession {
 
   /** Executes the next item of the script. If that fails, throws and changes nothing. */
   next(): Step {
-    const item = this.#script[this.#item];
+    const item = this.#script[this.#executedCount];
     if (item === undefined) throw new Error('the story has no further paragraph or command');
-    const step = this.known[this.#item] ?? this.#execute(this.#run, item);
-    this.#item += 1;
-    this.#shownMoment = null;
+    const step = this.#run.steps[this.#executedCount] ?? this.#execute(this.#run, item);
+    this.#executedCount += 1;
+    this.#shownMomentIndex = null;
     return step;
   }
 
   /** The branch that `undo` would switch to, or null if it would only step back. */
   get undoTarget(): Branch | null {
-    return this.#forkAt(this.#lastCommand)?.before ?? null;
+    return this.#forkAt(this.#lastCommandIndex)?.before ?? null;
   }
 
-  /** Moves to a place, forwards or backwards. Throws if a command on the way fails. */
-  goTo({ item, moment }: Position): void {
-    const targetItem = Math.max(0, Math.min(item, this.#script.length));
-    this.#item = Math.min(targetItem, this.known.length);
-    this.#shownMoment = null;
-    while (this.#item < targetItem) this.next();
-    this.#shownMoment = moment < lastMomentIndex(this.#step) ? Math.max(0, moment) : null;
+  /** Moves to a position, forwards or backwards. Throws if a command on the way fails. */
+  goTo({ item: itemCount, moment: momentIndex }: Position): void {
+    const targetCount = Math.max(0, Math.min(itemCount, this.#script.length));
+    this.#executedCount = Math.min(targetCount, this.#run.steps.length);
+    this.#shownMomentIndex = null;
+    while (this.#executedCount < targetCount) this.next();
+    this.#shownMomentIndex =
+      momentIndex < lastMomentIndex(this.#currentStep) ? Math.max(0, momentIndex) : null;
   }
 
   /**
    * Undoes the last command and any paragraphs after it. Returns false if there is no command. If
-   * the command caused a fork, returns to the script and the place from before the fork.
+   * the command caused a fork, returns to the script and the position from before the fork.
    */
   undo(): boolean {
-    const index = this.#lastCommand;
+    const index = this.#lastCommandIndex;
     if (index < 0) return false;
     const fork = this.#forkAt(index);
     if (fork === undefined) {
-      this.goTo({ item: index, moment: END });
+      this.goTo(endOfItems(index));
       return true;
     }
-    const after = { script: this.#script, place: { item: index + 1, moment: END } };
+    const after = { script: this.#script, place: endOfItems(index + 1) };
     const updatedFork = { ...fork, after };
     this.#forks = this.#forks.map((candidate) => (candidate === fork ? updatedFork : candidate));
     this.switchTo(fork.before);
     return true;
   }
 
-  get #lastCommand(): number {
+  get #lastCommandIndex(): number {
     return this.steps.findLastIndex(({ item }) => item.kind === 'command');
   }
 
   /** Returns the fork that the command at `index` caused, if any. */
   #forkAt(index: number): Fork | undefined {
     return this.#forks.findLast(
-      ({ item, after: { script } }) =>
-        item === index + 1 && commonPrefixLength(script.slice(0, item), this.#script) === item,
+      ({ scriptLength, after: { script } }) =>
+        scriptLength === index + 1 &&
+        commonPrefixLength(script.slice(0, scriptLength), this.#script) === scriptLength,
     );
   }
 
@@ -343,64 +377,69 @@ export class StorySession {
     const fork = this.#forks.findLast(({ before }) => isSameBranch(before, here));
     if (fork === undefined) return this.hasNext ? this.next() : null;
     this.switchTo(fork.after);
-    return this.#step ?? null;
+    return this.#currentStep ?? null;
   }
 
   /**
-   * Replaces the current script, which becomes a branch, and moves to the given place. Throws an
-   * `Error` for the user, and changes nothing, if the new script fails before that place.
+   * Replaces the current script, which becomes a branch, and moves to the given position. Throws an
+   * `Error` for the user, and changes nothing, if the new script fails before that position.
    */
-  switchTo({ script, place }: Branch): void {
+  switchTo({ script, place: position }: Branch): void {
     const run =
-      this.#cachedRunOf({ script, place }) ??
-      this.#getOrReplayRun(script.slice(0, Math.max(0, place.item)));
+      this.#cachedRunOf({ script, place: position }) ??
+      this.#getOrReplayRun(script.slice(0, Math.max(0, position.item)));
     this.#replace(script, run);
-    this.goTo(place);
+    this.goTo(position);
   }
 
   /**
    * Returns the run up to the shown moment as a story, including its output. Throws if no command
-   * has been executed yet, or if the current command cannot be split (see `done`).
+   * has been executed yet, or if the current command cannot be split (see `executedItems`).
    */
   toStory(): string {
     // In the middle of a command, the recorded output does not fit: the story must be replayed.
-    const done = this.executedItems();
-    if (done.every(({ kind }) => kind === 'paragraph'))
+    const items = this.executedItems();
+    if (items.every(({ kind }) => kind === 'paragraph'))
       throw new Error('no command has been executed yet');
-    if (this.#shownMoment !== null) return executeStory(formatScript(done)).text;
-    const printed = (index: number) => this.known[index]?.lines.map(({ text }) => text) ?? [];
-    return formatScript(done, printed);
+    if (this.#shownMomentIndex !== null) return executeStory(formatScript(items)).text;
+    const printed = (index: number) => this.#run.steps[index]?.lines.map(({ text }) => text) ?? [];
+    return formatScript(items, printed);
   }
 
-  /** Returns the end of the turn that contains the event with this index, or null. */
-  positionOfEvent(event: number): Position | null {
-    const item = this.known.findLastIndex(({ firstEvent }) => firstEvent <= event) + 1;
-    const moment = this.known[item - 1]?.moments.findIndex(({ events }) => events > event) ?? -1;
-    return moment < 0 ? null : { item, moment };
+  /** Returns the position of the first moment after the event with this index, or null. */
+  positionOfEvent(eventIndex: number): Position | null {
+    const { steps } = this.#run;
+    const stepIndex = steps.findLastIndex(({ firstEvent }) => firstEvent <= eventIndex);
+    const moments = steps[stepIndex]?.moments ?? [];
+    const momentIndex = moments.findIndex(({ events: eventCount }) => eventCount > eventIndex);
+    return momentIndex < 0 ? null : { item: stepIndex + 1, moment: momentIndex };
   }
 
   get #isAtEnd(): boolean {
-    return this.#item === this.known.length && this.#shownMoment === null;
+    return this.#executedCount === this.#run.steps.length && this.#shownMomentIndex === null;
   }
 
-  /** Returns a run that can continue from the current place, to which `items` must lead. */
+  /** Returns a run that can continue from the current position, to which `items` must lead. */
   #runFromHere(items: readonly ScriptItem[]): Run {
     return this.#isAtEnd ? this.#run : this.#getOrReplayRun(items);
   }
 
-  /** Returns a run of these items: from the cache, or else replayed, reusing the known steps. */
+  /**
+   * Returns a run of these items: from the cache, or else replayed, reusing the current run's
+   * steps.
+   */
   #getOrReplayRun(items: readonly ScriptItem[]): Run {
     const cached = this.#cachedRuns.find((run) => isSameScript(run.items, items));
-    if (cached === undefined) return Run.of(items, this.known);
+    if (cached === undefined) return Run.of(items, this.#run.steps);
     this.#cachedRuns = this.#cachedRuns.filter((run) => run !== cached);
     return cached;
   }
 
-  /** Returns a cached run that follows the branch's script at least up to the branch's place. */
-  #cachedRunOf({ script, place }: Branch): Run | undefined {
+  /** Returns a cached run that follows the branch's script at least up to the branch's position. */
+  #cachedRunOf({ script, place: position }: Branch): Run | undefined {
     return this.#cachedRuns.findLast(
       ({ items }) =>
-        items.length >= place.item && commonPrefixLength(items, script) === items.length,
+        items.length >= position.item && commonPrefixLength(items, script) === items.length,
     );
   }
 
@@ -414,23 +453,24 @@ export class StorySession {
     const before = { script: this.#script, place: this.place };
     const isContinuation = run === this.#run && this.#script.length === items.length;
     this.#replace([...items, step.item], run);
-    this.goTo({ item: this.#script.length, moment: END });
+    this.goTo(endOfItems(this.#script.length));
     const after = { script: this.#script, place: this.place };
-    // After an undo, redo must repeat this command, not an older fork from the same place.
-    const from = isContinuation ? { ...before, script: this.#script } : null;
+    // A command that only extends the run makes no fork. Undoing it leads to `stateAfterUndo`,
+    // and redo must then repeat this command, so drop any older fork that starts there.
+    const stateAfterUndo = { ...before, script: this.#script };
     const others = this.#forks.filter(
-      (candidate) => from === null || !isSameBranch(candidate.before, from),
+      (candidate) => !isContinuation || !isSameBranch(candidate.before, stateAfterUndo),
     );
-    const fork = { before, after, item: after.script.length };
+    const fork = { before, after, scriptLength: after.script.length };
     this.#forks = isContinuation ? others : [...others.slice(1 - MAX_FORKS), fork];
   }
 
-  get #step(): Step | undefined {
-    return this.known[this.#item - 1];
+  get #currentStep(): Step | undefined {
+    return this.#run.steps[this.#executedCount - 1];
   }
 
   get #asBranch(): Branch {
-    return { script: this.#script, place: { item: this.known.length, moment: END } };
+    return { script: this.#script, place: endOfItems(this.#run.steps.length) };
   }
 
   /**
@@ -457,7 +497,7 @@ export class StorySession {
       return run.execute(item);
     } catch (error) {
       // The command may have been partly executed, so rebuild the run without it.
-      if (run === this.#run) this.#run = Run.of(items, this.known);
+      if (run === this.#run) this.#run = Run.of(items, this.#run.steps);
       throw error;
     }
   }
@@ -468,8 +508,8 @@ function isSameScript(a: readonly ScriptItem[], b: readonly ScriptItem[]): boole
 }
 
 function isSameBranch(a: Branch, b: Branch): boolean {
-  const isSamePlace = a.place.item === b.place.item && a.place.moment === b.place.moment;
-  return isSamePlace && isSameScript(a.script, b.script);
+  const isSamePosition = a.place.item === b.place.item && a.place.moment === b.place.moment;
+  return isSamePosition && isSameScript(a.script, b.script);
 }
 
 function lastMomentIndex(step: Step | undefined): number {
@@ -478,8 +518,8 @@ function lastMomentIndex(step: Step | undefined): number {
 
 /** Returns the index of the last moment at the same simulated time as the moment `momentIndex`. */
 function endOfInstant({ moments }: Step, momentIndex: number): number {
-  const atMs = Math.ceil((moments[momentIndex]?.stage?.nowMs ?? 0) * 1_000) / 1_000;
-  return moments.findLastIndex(({ stage }) => (stage?.nowMs ?? 0) <= atMs);
+  const atMs = roundUpToMicrosecond(moments[momentIndex]?.stage?.nowMs ?? 0);
+  return moments.findLastIndex(({ stage: cluster }) => (cluster?.nowMs ?? 0) <= atMs);
 }
 
 /** Returns the commands that lead from the start of a step to one of its moments. */
@@ -494,45 +534,48 @@ function itemsUntil(
   const [, wait] = /^wait ([0-9.]+)$/.exec(item.text) ?? [];
   if (wait === undefined) return [item];
   const elapsedMs = (moment.stage?.nowMs ?? startMs) - startMs;
-  return [command(`wait ${Math.ceil(elapsedMs * 1_000) / 1_000}`)];
+  return [command(`wait ${roundUpToMicrosecond(elapsedMs)}`)];
 }
 
 /** Returns true if the run has ended at `moment`: with as many events, and the same messages. */
-function endsAt({ teller, steps }: Run, moment: Moment): boolean {
-  // The messages that are in flight, and those that are held back (`kept`).
-  const names = (stage: ClusterSnapshot | null | undefined) =>
-    [...(stage?.flights ?? []), ...(stage?.kept ?? [])].map(({ name }) => name).join();
-  const hasAllEvents = teller.events.length === moment.events;
-  return hasAllEvents && names(steps.at(-1)?.moments.at(-1)?.stage) === names(moment.stage);
+function endsAt({ interpreter, steps }: Run, moment: Moment): boolean {
+  const messageNames = (cluster: ClusterSnapshot | null | undefined) => {
+    const { flights: inFlight = [], kept: heldBack = [] } = cluster ?? {};
+    return [...inFlight, ...heldBack].map(({ name }) => name).join();
+  };
+  const hasAllEvents = interpreter.events.length === moment.events;
+  return (
+    hasAllEvents && messageNames(steps.at(-1)?.moments.at(-1)?.stage) === messageNames(moment.stage)
+  );
 }
 
 /** One execution of a script, which only moves forwards. */
 class Run {
   readonly steps: Step[] = [];
-  readonly teller: StoryInterpreter;
+  readonly interpreter: StoryInterpreter;
   /** Each server's state, as derived from its trace events. */
-  readonly #standings = new Map<Uid, ServerView>();
-  /**
-   * The number of events applied to `#standings`. `#eventsInSteps` counts the events assigned to
-   * steps.
-   */
+  readonly #serverViews = new Map<Uid, ServerView>();
+  /** The number of events applied to `#serverViews`. */
   #eventsApplied = 0;
+  /** The number of events assigned to steps. */
   #eventsInSteps = 0;
   #moments: Moment[] = [];
-  /** True while every item so far had a known step, so that no new snapshots are needed. */
-  #isReplayingKnownSteps = true;
+  /** True while every item so far had an earlier step, so that no new snapshots are needed. */
+  #isReusingSteps = true;
 
   constructor() {
-    this.teller = new StoryInterpreter(undefined, () => {
-      if (!this.#isReplayingKnownSteps && this.#moments.length < MAX_MOMENTS)
+    const snapshotAfterHandler = () => {
+      if (!this.#isReusingSteps && this.#moments.length < MAX_MOMENTS) {
         this.#moments.push(this.#snapshot());
-    });
+      }
+    };
+    this.interpreter = new StoryInterpreter(undefined, snapshotAfterHandler);
   }
 
-  /** Executes `items` in a new run. Steps in `known` are reused for the common prefix. */
-  static of(items: readonly ScriptItem[], known: readonly Step[] = []): Run {
+  /** Executes `items` in a new run. Steps in `earlierSteps` are reused for the common prefix. */
+  static of(items: readonly ScriptItem[], earlierSteps: readonly Step[] = []): Run {
     const run = new Run();
-    for (const [index, item] of items.entries()) run.execute(item, known[index]);
+    for (const [index, item] of items.entries()) run.execute(item, earlierSteps[index]);
     return run;
   }
 
@@ -541,38 +584,38 @@ class Run {
   }
 
   /**
-   * Executes an item. `known` is its step from an earlier run, reused if all items so far match.
+   * Executes an item. Reuses `earlierStep`, its result in an earlier run, if all items so far
+   * match.
    */
-  execute(item: ScriptItem, known?: Step): Step {
-    this.#isReplayingKnownSteps = this.#isReplayingKnownSteps && known?.item === item;
+  execute(item: ScriptItem, earlierStep?: Step): Step {
+    this.#isReusingSteps = this.#isReusingSteps && earlierStep?.item === item;
     this.#moments = [];
-    // `execute` executes a command, and returns the lines that it printed.
-    const lines = item.kind === 'command' ? this.teller.execute(item.text) : [];
-    return this.#isReplayingKnownSteps && known !== undefined
-      ? this.#reuse(known)
+    const lines = item.kind === 'command' ? this.interpreter.execute(item.text) : [];
+    return this.#isReusingSteps && earlierStep !== undefined
+      ? this.#reuse(earlierStep)
       : this.#recordStep(item, lines);
   }
 
-  #reuse(known: Step): Step {
-    this.#eventsInSteps = this.teller.events.length;
-    this.steps.push(known);
-    return known;
+  #reuse(earlierStep: Step): Step {
+    this.#eventsInSteps = this.interpreter.events.length;
+    this.steps.push(earlierStep);
+    return earlierStep;
   }
 
   executeTimer(): Step | null {
-    this.#isReplayingKnownSteps = false;
+    this.#isReusingSteps = false;
     this.#moments = [];
-    const waited = this.teller.waitForTimer();
+    const waited = this.interpreter.waitForTimer();
     if (waited === null) return null;
     return this.#recordStep({ kind: 'command', text: waited.command }, waited.lines);
   }
 
   #recordStep(item: ScriptItem, lines: readonly Line[]): Step {
-    const parts = item.kind === 'command' ? [...this.teller.expandedCommands] : [];
+    const parts = item.kind === 'command' ? [...this.interpreter.expandedCommands] : [];
     this.#moments.push(this.#snapshot());
     const moments = mergeFinalMoments(this.#moments);
     const firstEvent = this.#eventsInSteps;
-    this.#eventsInSteps = this.teller.events.length;
+    this.#eventsInSteps = this.interpreter.events.length;
     const step = { item, lines, firstEvent, moments, parts };
     this.steps.push(step);
     return step;
@@ -586,16 +629,16 @@ class Run {
       violations,
       expandedCommands: parts,
       lineCount,
-    } = this.teller;
+    } = this.interpreter;
     for (; this.#eventsApplied < events.length; this.#eventsApplied += 1) {
       const event = events[this.#eventsApplied] as TraceEvent;
-      const before = this.#standings.get(event.server) ?? NOT_STARTED_VIEW;
-      this.#standings.set(event.server, viewAfterEvent(before, event));
+      const before = this.#serverViews.get(event.server) ?? NOT_STARTED_VIEW;
+      this.#serverViews.set(event.server, viewAfterEvent(before, event));
     }
-    const stage =
-      world === null ? null : snapshotCluster(world, heldBack, this.#standings, this.teller);
+    const cluster =
+      world === null ? null : snapshotCluster(world, heldBack, this.#serverViews, this.interpreter);
     return {
-      stage,
+      stage: cluster,
       events: events.length,
       violations: violations.length,
       parts: parts.length,
@@ -604,7 +647,7 @@ class Run {
   }
 }
 
-/** Merges the last two moments if the end of the command is also the end of its last turn. */
+/** Merges the last two moments if nothing has happened between them. */
 function mergeFinalMoments(moments: readonly Moment[]): readonly Moment[] {
   const last = moments.at(-1);
   const before = moments.at(-2);

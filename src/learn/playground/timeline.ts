@@ -1,12 +1,10 @@
 /**
- * The data of the timeline: all moments of a session, and each server's state in them.
- *
- * A session is a playback of a simulated run. A moment is a snapshot of it, and a `Position` is the
- * position of a moment. A `ServerSnapshot` is one server's state in a snapshot.
+ * The data of the timeline of a story session: the positions of all its moments (the snapshots of
+ * the simulated run), and the intervals in which each server keeps the same state.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { ServerSnapshot } from './cluster-snapshot.ts';
-import type { Position, StorySession } from './story-session.ts';
+import { momentsOf, type Position, type StorySession } from './story-session.ts';
 
 /** A range of moments during which a server stays in the same state. */
 export interface StateInterval {
@@ -16,59 +14,64 @@ export interface StateInterval {
   /** The indices of the first and the last moment. */
   readonly from: number;
   readonly to: number;
-  /** `calm`: running without a round. `candidate`: running a round of its own. */
+  /** A running server is a `candidate` while it proposes, and `calm` while it is idle. */
   readonly kind: 'down' | 'calm' | 'candidate' | 'master';
 }
 
 export interface Timeline {
-  /** All known moments, including those after the current one. */
+  /** The positions of all moments, including those after the current one. */
   readonly places: readonly Position[];
   /** The index of the current moment in `places`. */
   readonly now: number;
+  /** The intervals of all servers. Each is drawn as a strip in its server's lane. */
   readonly strips: readonly StateInterval[];
 }
 
-/**
- * Builds the timeline. `known` has all steps executed so far, and `place` is the current position.
- */
-export function buildTimeline({ known, place }: Pick<StorySession, 'known' | 'place'>): Timeline {
-  const places: Position[] = [{ item: 0, moment: 0 }];
-  const strips: { -readonly [Key in keyof StateInterval]: StateInterval[Key] }[] = [];
-  const latestStrips = new Map<Uid, (typeof strips)[number]>();
-  for (const [index, { moments }] of known.entries()) {
-    for (const [moment, { stage }] of moments.entries()) {
-      const position = places.push({ item: index + 1, moment }) - 1;
-      for (const [lane, card] of (stage?.cards ?? []).entries()) {
-        const kind = stripKind(card);
-        const previous = latestStrips.get(card.uid);
-        if (previous?.kind === kind) previous.to = position;
-        else {
-          const strip = {
-            uid: card.uid,
-            lane,
-            from: Math.max(0, position - 1),
-            to: position,
-            kind,
-          };
-          latestStrips.set(card.uid, strip);
-          strips.push(strip);
-        }
+/** The position before the first item of a script. */
+const START: Position = { item: 0, moment: 0 };
+
+export const EMPTY_TIMELINE: Timeline = { places: [START], now: 0, strips: [] };
+
+/** Builds the timeline from all steps that the session has executed. */
+export function buildTimeline(session: Pick<StorySession, 'known' | 'place'>): Timeline {
+  const { known: allSteps, place: current } = session;
+  const positions: Position[] = [START];
+  const intervals: { -readonly [Key in keyof StateInterval]: StateInterval[Key] }[] = [];
+  const latestIntervals = new Map<Uid, (typeof intervals)[number]>();
+  for (const { moment, position } of momentsOf(allSteps)) {
+    const index = positions.push(position) - 1;
+    const { stage: cluster } = moment;
+    const { cards: servers = [] } = cluster ?? {};
+    for (const [lane, server] of servers.entries()) {
+      const { uid } = server;
+      const kind = intervalKind(server);
+      const previous = latestIntervals.get(uid);
+      if (previous?.kind === kind) previous.to = index;
+      else {
+        const interval = { uid, lane, from: Math.max(0, index - 1), to: index, kind };
+        latestIntervals.set(uid, interval);
+        intervals.push(interval);
       }
     }
   }
-  return { places, now: timelineIndex(places, place), strips };
+  return { places: positions, now: timelineIndex(positions, current), strips: intervals };
 }
 
-/** Returns the index in `places` of the last moment at or before `place`. */
-export function timelineIndex(places: readonly Position[], place: Position): number {
-  const index = places.findLastIndex(
-    ({ item, moment }) => item < place.item || (item === place.item && moment <= place.moment),
+/** Returns the index of the last of `positions` that is at or before `current`. */
+export function timelineIndex(positions: readonly Position[], current: Position): number {
+  const { item: itemCount, moment: momentIndex } = current;
+  const index = positions.findLastIndex(
+    ({ item, moment }) => item < itemCount || (item === itemCount && moment <= momentIndex),
   );
   return Math.max(0, index);
 }
 
-function stripKind({ condition, isMaster, round }: ServerSnapshot): StateInterval['kind'] {
+function intervalKind({
+  condition,
+  isMaster,
+  round: ownProposalId,
+}: ServerSnapshot): StateInterval['kind'] {
   if (condition !== 'running') return 'down';
   if (isMaster) return 'master';
-  return round === null ? 'calm' : 'candidate';
+  return ownProposalId === null ? 'calm' : 'candidate';
 }
