@@ -1,9 +1,6 @@
 /**
- * The CSS of the lessons: an uncluttered layout with one text, one stage and one main button.
- *
- * The stage is the picture of the cluster, and `#lesson-time` is the space-time diagram beside it.
- * `.pips` and `.steps` are the progress dots of all lessons and of the open one. Lengths in `PX`
- * are not converted to `rem`.
+ * The CSS of the lessons: an uncluttered layout with one text, one picture of the cluster (the
+ * stage) and one main button. Lengths written as `PX` are not converted to `rem`.
  */
 import { pxToRem } from './px-to-rem.ts';
 
@@ -13,16 +10,18 @@ export const LESSON_STYLE = pxToRem(`
 #lessons button:not(.scene *), #lessons select { border-color: var(--guide); border-radius: 9px;
   padding: 7px 14px; font-size: 14px; }
 #lessons button:not(.scene *):hover { border-color: var(--quiet); }
+/* Primary buttons. */
 #lessons button.strong { background: var(--strong); border-color: var(--strong); }
 #lesson-top { grid-column: 1 / -1; display: flex; gap: 16px; align-items: center;
   justify-content: space-between; padding: 0 24px; border-bottom: 1px solid var(--guide); }
 #lesson-top h1 { font-size: 16px; }
-.where { display: flex; gap: 14px; align-items: center; min-width: 0; }
-#lessons .where select { border-color: transparent; text-align: center; color: var(--quiet); }
-.pips, .steps { display: flex; align-items: center; gap: 9px; }
-.pips i, .steps i { width: 9px; height: 9px; border-radius: 5px; background: var(--guide); }
-.pips .done { background: var(--quiet); }
-.pips .here { width: 26px; background: var(--strong); }
+.lesson-nav { display: flex; gap: 14px; align-items: center; min-width: 0; }
+#lessons .lesson-nav select { border-color: transparent; text-align: center; color: var(--quiet); }
+/* Progress dots: one per lesson, and one per step of the open lesson. */
+.lesson-dots, .steps { display: flex; align-items: center; gap: 9px; }
+.lesson-dots i, .steps i { width: 9px; height: 9px; border-radius: 5px; background: var(--guide); }
+.lesson-dots .done { background: var(--quiet); }
+.lesson-dots .here { width: 26px; background: var(--strong); }
 #lesson-text { overflow: auto; font-size: 16px; padding: 28px 30px 20px;
   border-right: 1px solid var(--guide); }
 #lesson-text p { margin: 0 0 12px; }
@@ -46,24 +45,27 @@ em { font-style: normal; font-weight: bold; }
   padding: 7px 10px; font-size: 13px; }
 .quorums li > b { display: block; }
 .quorums .now { border: 2px solid var(--strong); padding: 6px 9px; }
-.after .quiet { font-size: 13px; margin-top: 4px; }
+.follow-up .quiet { font-size: 13px; margin-top: 4px; }
 #lesson-stage { position: relative; overflow: hidden; min-width: 0;
   background: radial-gradient(circle at 50% 45%, var(--background), var(--panel)); }
+/* The space-time diagram. */
 #lesson-time h3 { font-size: 13px; margin: 0 16px 12px; }
 #lesson-time { border-left: 1px solid var(--guide); padding: 18px 0 0; overflow: hidden; }
 .lane { stroke: var(--guide); stroke-dasharray: 2 4; }
-.head { font-weight: bold; font-size: 14PX; text-anchor: middle; }
+.lane-header { font-weight: bold; font-size: 14PX; text-anchor: middle; }
 .arrow { stroke-width: 2.5PX; fill: none; }
-.arrow.asks { stroke-dasharray: 6 4; stroke-width: 1.8PX; }
-.did, .here, .earlier { font-size: 11.5PX; fill: var(--ink); }
-.ground { fill: var(--background); }
+.arrow.first-phase { stroke-dasharray: 6 4; stroke-width: 1.8PX; }
+.event-label, .here, .earlier { font-size: 11.5PX; fill: var(--ink); }
+.label-background { fill: var(--background); }
 .earlier { fill: var(--quiet); }
-.did.chosen, .here { font-weight: bold; }
-.did.trouble { fill: var(--trouble); }
+.event-label.chosen, .here { font-weight: bold; }
+.event-label.trouble { fill: var(--trouble); }
+/* The bar of buttons. */
 #lesson-steps { grid-area: 4 / 1 / 5 / -1; display: flex; flex-wrap: wrap; gap: 10px 18px;
   align-items: center; min-height: 84px; padding: 12px 24px; border-top: 1px solid var(--guide); }
-.asks { display: flex; gap: 8px; align-items: center; margin-left: auto; color: var(--label); }
-.asks button { font-weight: bold; }
+.submit-buttons { display: flex; gap: 8px; align-items: center; margin-left: auto;
+  color: var(--label); }
+.submit-buttons button { font-weight: bold; }
 .hints button, .verdict button { margin-top: 8px; }
 .hints { margin-bottom: 12px; }
 .in-flight { display: grid; grid-template-columns: repeat(auto-fill, minmax(150px, 1fr)); gap: 4px;
@@ -78,6 +80,7 @@ em { font-style: normal; font-weight: bold; }
   border-radius: 7px; }
 .steps .done, .steps .here { background: var(--strong); border-color: var(--strong); }
 .steps .here { box-shadow: 0 0 0 4px var(--guide); }
+/* The servers' terminal lines. */
 #lesson-lines { grid-area: 3 / 1 / 4 / -1; height: 168px; margin: 0; padding: 8px 24px;
   border-top: 1px solid var(--guide); }
 #lesson-lines[hidden] { display: none; }
@@ -93,13 +96,13 @@ dialog .warning { border-left: 4px solid var(--quiet); padding: 6px 10px;
 }
 @media (max-width: 1100px) {
   #lessons { grid-template-columns: 320px minmax(0, 1fr); }
-  #lesson-time, .pips { display: none; }
+  #lesson-time, .lesson-dots { display: none; }
   .steps { gap: 5px; }
   .steps i { width: 9px; height: 9px; }
   #lesson-top h1 { position: absolute; clip-path: inset(50%); }
   #lesson-top { padding: 0 10px 0 6px; }
   #lesson-top button { white-space: nowrap; }
-  #lessons .where select { padding-right: 26px; text-overflow: ellipsis; }
+  #lessons .lesson-nav select { padding-right: 26px; text-overflow: ellipsis; }
 }
 @media (max-width: 1100px) and (orientation: portrait) {
   #lessons { grid-template: 52px minmax(0, 11fr) minmax(0, 9fr) auto auto / minmax(0, 1fr); }
@@ -117,11 +120,12 @@ dialog .warning { border-left: 4px solid var(--quiet); padding: 6px 10px;
   #lesson-top .buttons { flex: none; }
   #lessons #lesson-top button { padding: 7px 9px; }
   .steps, #lesson-steps [data-key=lines], [data-key=lesson-theme] { display: none; }
-  #lesson-text:has(.question:not(.after)) .kicker { display: none; }
-  #lesson-steps .asks { flex: 1 1 0; justify-content: flex-end; gap: 4px; font-size: 12px; }
-  .asks > span { text-align: right; line-height: 1.2; }
-  #lessons #lesson-steps :is([data-key=lose], [data-key=wait]) { padding: 7px 8px; }
-  #lessons .asks:has(:nth-of-type(4)) button { padding: 7px 9px; }
+  #lesson-text:has(.question:not(.follow-up)) .kicker { display: none; }
+  #lesson-steps .submit-buttons { flex: 1 1 0; justify-content: flex-end; gap: 4px;
+    font-size: 12px; }
+  .submit-buttons > span { text-align: right; line-height: 1.2; }
+  #lessons #lesson-steps :is([data-key=drop], [data-key=wait]) { padding: 7px 8px; }
+  #lessons .submit-buttons:has(:nth-of-type(4)) button { padding: 7px 9px; }
   #lesson-stage .small .server:not(:has(.instance + .instance)) .headline b { white-space: normal;
     font-weight: normal; line-height: 1.05; }
   #lesson-steps { min-height: 0; padding: 8px 12px; gap: 8px; }

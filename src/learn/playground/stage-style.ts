@@ -1,15 +1,12 @@
 /**
- * The CSS of the stage, shared by lessons, exercises and free play.
- *
- * The stage is the picture of the cluster. Among its classes, `.link` is a network connection,
- * `.way` and `.tip` are the arrow of the next message, `.letter` is that message, `.chip` and
- * `.mark` are smaller forms of a message, and `.wanted` is a client's value. `--hue` is a server's
- * colour. Lengths in `PX` are not converted to `rem`.
+ * The CSS of the picture of the cluster, shared by lessons, exercises and free play. `--hue` is a
+ * server's colour. Lengths written as `PX` are not converted to `rem`.
  */
 import { pxToRem } from './px-to-rem.ts';
 
 export const STAGE_STYLE = pxToRem(`
 .scene { position: absolute; left: 0; right: 0; }
+/* The row of chosen values. Two values in one instance are a collision. */
 .chosen-strip { position: absolute; inset: 0 0 auto; display: flex; gap: 0.6em; align-items: center;
   justify-content: center; padding: 0 8px; line-height: 1.2; white-space: nowrap;
   border-bottom: 1px solid var(--guide); background: var(--background); }
@@ -23,7 +20,7 @@ export const STAGE_STYLE = pxToRem(`
 .chosen-strip .value { overflow: hidden; text-overflow: ellipsis; font-weight: bold; }
 .chosen-strip svg { flex: none; width: 1.15em; height: 1.15em; }
 .chosen-strip .badge { fill: var(--good); }
-.chosen-strip .sign { fill: none; stroke: var(--background); stroke-width: 3PX;
+.chosen-strip .glyph { fill: none; stroke: var(--background); stroke-width: 3PX;
   stroke-linecap: round; stroke-linejoin: round; }
 .chosen-strip .empty-slot { flex: none; border: 1.5px dashed var(--quiet); color: var(--label); }
 .chosen-strip.violated { border-bottom: 2px solid var(--trouble); background:
@@ -37,29 +34,34 @@ export const STAGE_STYLE = pxToRem(`
 .collision svg + .value { transform: rotate(-9deg); }
 .chosen-strip .collision svg { z-index: 1; width: 2.7em; height: 2.7em; margin: 0 -0.55em; }
 .chosen-strip .collision .badge { fill: var(--trouble); stroke: var(--background); }
-.alarm { position: absolute; left: 16px; right: 16px; height: 42px; margin: 8px 0 0;
+.violation-banner { position: absolute; left: 16px; right: 16px; height: 42px; margin: 8px 0 0;
   display: grid; align-content: center; padding: 0 14px; overflow: hidden;
   font-size: 15px; line-height: 1.2; font-weight: bold; color: var(--trouble);
   border: 2px solid var(--trouble); border-radius: 10px; background: var(--background); }
-.alarm.below { left: 6px; right: 6px; bottom: 2px; font-size: 13px; }
-.links { position: absolute; inset: 0; width: 100%; height: 100%; }
-.link .target { stroke: transparent; stroke-width: 18; }
-.link .shown { stroke: var(--quiet); stroke-width: 1.5; opacity: 0.5; }
-.link[role] { cursor: pointer; }
-.link[role]:hover .shown, .link:focus .shown { stroke-width: 4; opacity: 1; }
-.link:focus { outline: none; }
-.link:focus-visible .shown { stroke: var(--hue0); stroke-width: 5; }
-.link.cut .shown, .link.half .shown { stroke: var(--trouble); stroke-dasharray: 2 6; opacity: 1; }
-.link .said { fill: var(--trouble); font-size: 13PX; text-anchor: middle; paint-order: stroke;
+.violation-banner.below { left: 6px; right: 6px; bottom: 2px; font-size: 13px; }
+/* The network. A connection that is cut in one direction has the class "half". */
+.connections { position: absolute; inset: 0; width: 100%; height: 100%; }
+.connection .hit-area { stroke: transparent; stroke-width: 18; }
+.connection .visible-line { stroke: var(--quiet); stroke-width: 1.5; opacity: 0.5; }
+.connection[role] { cursor: pointer; }
+.connection[role]:hover .visible-line, .connection:focus .visible-line { stroke-width: 4;
+  opacity: 1; }
+.connection:focus { outline: none; }
+.connection:focus-visible .visible-line { stroke: var(--hue0); stroke-width: 5; }
+.connection.cut .visible-line, .connection.half .visible-line { stroke: var(--trouble);
+  stroke-dasharray: 2 6; opacity: 1; }
+.connection .cut-label { fill: var(--trouble); font-size: 13PX; text-anchor: middle;
+  paint-order: stroke;
   stroke: var(--panel); stroke-width: 5; }
-.links .group { fill: var(--hue); stroke: var(--hue); stroke-linejoin: round; opacity: 0.13; }
-.links .group rect { stroke: none; }
-.links .group.promised { opacity: 0.08; }
-.way { fill: none; stroke: var(--hue); stroke-width: 2.5; }
-.tip { fill: var(--hue); }
-.mark { fill: var(--hue); stroke: var(--hue); stroke-width: 1.2; opacity: 0.75; }
-.mark:is(.prepare, .promise, .nack, .pre-accept, .answer) { fill: var(--background); }
-button:is(.server, .chip, .letter, .more) { min-height: 0; }
+.connections .group { fill: var(--hue); stroke: var(--hue); stroke-linejoin: round; opacity: 0.13; }
+.connections .group rect { stroke: none; }
+.connections .group.promised { opacity: 0.08; }
+.arrow-shaft { fill: none; stroke: var(--hue); stroke-width: 2.5; }
+.arrowhead { fill: var(--hue); }
+.message-marker { fill: var(--hue); stroke: var(--hue); stroke-width: 1.2; opacity: 0.75; }
+.message-marker:is(.prepare, .promise, .nack, .pre-accept, .answer) { fill: var(--background); }
+button:is(.server, .chip, .next-message, .more) { min-height: 0; }
+/* A server's card. It is "busy" while the server proposes, and "shared" if it is in two quorums. */
 .server { position: absolute; display: flex; flex-direction: column; gap: 4px; overflow: hidden;
   padding: 7px 9px; text-align: left; font-size: 12px; line-height: 1.25;
   border: 2px solid var(--guide); border-radius: 12px; background: var(--background); }
@@ -70,9 +72,11 @@ button:is(.server, .chip, .letter, .more) { min-height: 0; }
 .server:is(.down, .absent, .paused, .asleep) { border-style: dashed; border-color: var(--quiet);
   background: repeating-linear-gradient(135deg, var(--background) 0 7px,
   var(--paleDown) 7px 14px); }
+/* Servers without a vote: a non-voting member, a non-member, and a removed member. */
 .server.passive { border-style: double; border-width: 4px; padding: 5px 7px; }
 .server.unknown { border-style: dotted; }
 .server.removed { border-style: dotted; border-color: var(--quiet); }
+/* An element is "lit" while the pointer is on a related one. */
 .server.lit { outline: 3px solid var(--hue); }
 .headline { display: flex; gap: 7px; align-items: center; min-width: 0; flex: none; }
 .headline b { overflow: hidden; text-overflow: ellipsis; white-space: nowrap; flex: 1; }
@@ -84,7 +88,7 @@ button:is(.server, .chip, .letter, .more) { min-height: 0; }
 .removed .tag { text-decoration: line-through; }
 .lease { width: 18px; height: 18px; flex: none; }
 .lease circle { fill: none; stroke-width: 4; stroke: var(--guide); }
-.lease .left { stroke: var(--hue); transform: rotate(-90deg); transform-origin: 9PX 9PX; }
+.lease .remaining { stroke: var(--hue); transform: rotate(-90deg); transform-origin: 9PX 9PX; }
 .chain { display: grid; grid-auto-flow: column; grid-auto-columns: minmax(0, 1fr); gap: 5px;
   flex: none; }
 .instance { border: 1px dashed var(--quiet); border-radius: 5px; padding: 1px 5px; min-width: 0;
@@ -93,8 +97,8 @@ button:is(.server, .chip, .letter, .more) { min-height: 0; }
 .instance > * { display: block; overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
 .instance i { font-style: normal; font-size: 11px; color: var(--label); }
 .instance i span { display: inline; }
-.wanted, .letter b, .chip b { color: color-mix(in srgb, var(--hue) 82%, var(--ink)); }
-.wanted { white-space: nowrap; }
+.client-value, .next-message b, .chip b { color: color-mix(in srgb, var(--hue) 82%, var(--ink)); }
+.client-value { white-space: nowrap; }
 .votes { display: block; flex: none; min-width: 0; }
 .server small, .notes { display: block; font-size: 11px; color: var(--label); overflow: hidden;
   text-overflow: ellipsis; white-space: nowrap; }
@@ -103,11 +107,12 @@ button:is(.server, .chip, .letter, .more) { min-height: 0; }
   text-align: center; font-size: 11px; font-weight: bold; line-height: 14px; }
 .slot.needed { border: 1.5px dashed var(--hue); }
 .slot.full { background: var(--hue); border-color: var(--hue); color: var(--onHue); }
+/* The size classes of the cards. */
 .wide .server { padding: 9px 12px; font-size: 14px; gap: 6px; border-radius: 14px; }
 .wide .tag { min-width: 26px; line-height: 22px; border-radius: 14px; }
 .wide .instance { padding: 2px 7px; font-size: 13px; }
 .wide .instance > span { white-space: normal; max-height: 33px; }
-.wide .instance .wanted { white-space: normal; }
+.wide .instance .client-value { white-space: normal; }
 .wide .instance i, .wide small, .wide .notes { font-size: 12px; }
 .wide .slot { height: 22px; font-size: 13px; line-height: 19px; }
 .wide .lease { width: 22px; height: 22px; }
@@ -125,18 +130,19 @@ button:is(.server, .chip, .letter, .more) { min-height: 0; }
 :is(.small, .narrow) .instance:only-child { display: flex; gap: 4px; }
 :is(.small, .narrow) .instance:only-child i { flex: none; }
 :is(.small, .narrow) .headline { gap: 4px; }
-.letter { position: absolute; display: grid; align-content: center; text-align: center;
+/* Messages: the next one is large, the others are chips, and "more" counts the hidden ones. */
+.next-message { position: absolute; display: grid; align-content: center; text-align: center;
   padding: 2px 6px; border: 2px solid var(--hue); border-radius: 12px; line-height: 1.35;
   font-size: 14px; background: var(--background); white-space: nowrap; overflow: hidden;
   box-shadow: 0 0 0 6px color-mix(in srgb, var(--hue) 16%, transparent); }
-.letter b { white-space: pre; }
-.letter span { font-size: 12px; }
-.letter .wanted { font-weight: normal; }
-:is(.medium, .small) .letter { font-size: 12px; padding: 2px 0; }
-:is(.medium, .small) .letter span { font-size: 11px; }
-.pile { position: absolute; display: flex; flex-direction: column; gap: 2px; }
-.pile .last { display: flex; gap: 4px; }
-.pile .last .chip { flex: 1; }
+.next-message b { white-space: pre; }
+.next-message span { font-size: 12px; }
+.next-message .client-value { font-weight: normal; }
+:is(.medium, .small) .next-message { font-size: 12px; padding: 2px 0; }
+:is(.medium, .small) .next-message span { font-size: 11px; }
+.message-stack { position: absolute; display: flex; flex-direction: column; gap: 2px; }
+.message-stack .last { display: flex; gap: 4px; }
+.message-stack .last .chip { flex: 1; }
 .chip { height: 26px; min-width: 0; padding: 0 8px; border: 2px solid var(--hue);
   border-radius: 13px; font-size: 12px; line-height: 20px; background: var(--background);
   white-space: nowrap; overflow: hidden; text-overflow: ellipsis; text-align: left;
@@ -149,7 +155,7 @@ button:is(.server, .chip, .letter, .more) { min-height: 0; }
 .chip.dragged { z-index: 6; cursor: grabbing; }
 .more { font-size: 12px; height: 26px; min-width: 36px; padding: 0 6px; line-height: 20px;
   border: 2px dotted var(--quiet); border-radius: 13px; }
-.more.apart { position: absolute; }
+.more.standalone { position: absolute; }
 .legend { position: absolute; left: 10px; right: 10px; bottom: 4px; margin: 0; display: flex;
   flex-wrap: wrap; gap: 0 18px; justify-content: center; font-size: 13px; line-height: 19px;
   white-space: nowrap; }
@@ -159,8 +165,8 @@ button:is(.server, .chip, .letter, .more) { min-height: 0; }
   border: 1.5px dashed var(--hue); }
 .legend .marks { color: var(--quiet); }
 @media (prefers-reduced-motion: no-preference) {
-  .letter { animation: glow 2s ease-in-out infinite alternate; }
+  .next-message { animation: glow 2s ease-in-out infinite alternate; }
   @keyframes glow { to { box-shadow: 0 0 0 10px color-mix(in srgb, var(--hue) 20%, transparent); } }
-  .chip, .pile { transition: left 0.15s, top 0.15s; }
+  .chip, .message-stack { transition: left 0.15s, top 0.15s; }
 }
 `);

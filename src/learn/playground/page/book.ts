@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-/** Renders references to the book. They are hyperlinks if the book's URL is known. */
+/** Renders references to the project's tutorial (the book), as hyperlinks if its URL is known. */
 import type { LessonFollowUp } from '../lesson-follow-ups.ts';
 import { SAME_DIRECTORY_BOOK_URL, sitePathOf } from '../site-paths.ts';
 import { h } from './dom.ts';
@@ -24,11 +24,11 @@ export function bookLinkView(): HTMLElement | null {
   return href === null ? null : h('a', { href, style }, 'Book');
 }
 
-/** Returns the URL of a page or section, such as `README.adoc#stays`, or null if it is unknown. */
+/** Returns the URL of a page or section, such as `README.adoc#algorithm`, or null if unknown. */
 function bookUrlOf(section: string): string | null {
   const { book } = document.body.dataset;
   if (book === undefined) return null;
-  return book === SAME_DIRECTORY_BOOK_URL
-    ? section.replace(/^[^#]+/, sitePathOf)
-    : `${book}/${section}`;
+  if (book !== SAME_DIRECTORY_BOOK_URL) return `${book}/${section}`;
+  // Replace the file name with its path in the site, and keep the fragment.
+  return section.replace(/^[^#]+/, sitePathOf);
 }

@@ -1,9 +1,7 @@
 /// <reference lib="dom" />
 /**
- * Renders a server's card: its status, its view of the chain, and the votes it has collected.
- *
- * A card is one server's box in the picture of the cluster, and a `Scene` is the data of that
- * picture. `h` and `svgElement` create HTML and SVG elements.
+ * Renders a server's card, which is its box in the picture of the cluster: its status, its view of
+ * the chain, and the votes it has collected. `h` creates an HTML element.
  */
 import type { Instance, Scene, SceneServer, Votes } from '../scene.ts';
 import type { SceneLayout } from '../scene-layout.ts';
@@ -14,21 +12,31 @@ import { positionStyle } from './lengths.ts';
 
 /** The number of instances that fit on a card of each size class. */
 const MAX_INSTANCES_BY_SIZE = { wide: 2, large: 2, medium: 2, small: 2, narrow: 1 };
-/** A lower card would show only the upper half of its notes. */
+/** A shorter card would show only the upper half of its notes. */
 const MIN_HEIGHT_FOR_NOTES_PX = 64;
 
 /**
- * Renders a card. `isShared` highlights a server that is in both groups of voters that the scene
- * shows. With `handlers`, the card is a button.
+ * Renders a card. `isInBothQuorums` highlights a server in the intersection of the two sets of
+ * voters that the scene outlines. With `handlers`, the card is a button.
  */
 export function cardView(
   scene: Scene,
   server: SceneServer,
   { cards, form: sizeClass }: SceneLayout,
-  isShared: boolean,
+  isInBothQuorums: boolean,
   handlers: Props | undefined,
 ): HTMLElement | null {
-  const { uid, condition, role, membership, headline, chain, votes, notes, leaseLeft } = server;
+  const {
+    uid,
+    condition,
+    role,
+    membership,
+    headline,
+    chain,
+    votes,
+    notes,
+    leaseLeft: leaseFractionLeft,
+  } = server;
   const box = cards.get(uid);
   if (box === undefined) return null;
   const groupProps: Props =
@@ -36,7 +44,7 @@ export function cardView(
   return buttonOrDiv(
     handlers,
     {
-      class: `server ${condition} ${role} ${membership}${isShared ? ' shared' : ''}`,
+      class: `server ${condition} ${role} ${membership}${isInBothQuorums ? ' shared' : ''}`,
       'data-server': uid,
       ...groupProps,
       style: `${positionStyle(box)};${hueVariables(scene.servers, uid)}`,
@@ -45,7 +53,7 @@ export function cardView(
       'span.headline',
       h('span.tag', uid),
       h('b', headline),
-      leaseLeft > 0 ? leaseRing(leaseLeft) : null,
+      leaseFractionLeft > 0 ? leaseRing(leaseFractionLeft) : null,
     ),
     chain.length === 0
       ? null
@@ -66,7 +74,7 @@ function visibleInstances(
   sizeClass: SceneLayout['form'],
 ): readonly Instance[] {
   const latest = chain.slice(-MAX_INSTANCES_BY_SIZE[sizeClass]);
-  // On a small card, two instances truncate each other. An empty one is not worth that.
+  // A small card would have to truncate two instances, so omit an instance that has no value.
   const withValue = latest.filter(({ value }) => value !== '');
   return sizeClass === 'small' && withValue.length > 0 ? withValue : latest;
 }
@@ -93,10 +101,10 @@ function instanceView(scene: Scene, { number, isChosen, value, id }: Instance): 
 
 /** Renders one slot per server, filled with the servers that have voted. */
 function votesView(
-  { servers, enough: quorumTerm }: Scene,
-  { label, by: voters, servers: count, missing }: Votes,
+  { servers, enough: quorumLabel }: Scene,
+  { label, by: voters, servers: serverCount, missing }: Votes,
 ): HTMLElement {
-  const slots = Array.from({ length: count }, (_, index) => {
+  const slots = Array.from({ length: serverCount }, (_, index) => {
     const uid = voters[index];
     const isNeeded = uid === undefined && index < voters.length + missing;
     const emptyClass = isNeeded ? 'slot needed' : 'slot';
@@ -108,21 +116,21 @@ function votesView(
     );
   });
   const missingText = missing === 1 ? 'one' : missing;
-  const title = missing === 0 ? quorumTerm : `needs ${missingText} more`;
+  const title = missing === 0 ? quorumLabel : `needs ${missingText} more`;
   return h('span.votes', h('small', label), h('span.slots', { title }, ...slots));
 }
 
 function leaseRing(remainingFraction: number): SVGElement {
   const circumference = 2 * Math.PI * 7;
   const circle = { cx: 9, cy: 9, r: 7 };
-  const label = `${Math.round(100 * remainingFraction)} % of its lease are left`;
+  const label = `${Math.round(100 * remainingFraction)} % of its lease is left`;
   return svgElement(
     'svg.lease',
     { viewBox: '0 0 18 18', role: 'img', 'aria-label': label },
-    svgElement('circle', { ...circle, class: 'whole' }),
+    svgElement('circle', { ...circle, class: 'full-circle' }),
     svgElement('circle', {
       ...circle,
-      class: 'left',
+      class: 'remaining',
       'stroke-dasharray': `${remainingFraction * circumference} ${circumference}`,
     }),
   );

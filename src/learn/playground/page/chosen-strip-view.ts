@@ -1,11 +1,11 @@
 /// <reference lib="dom" />
 /**
- * Renders the strip of chosen values. Its states differ in shape, and not only in text and colour:
- * an open slot is dashed, a chosen value has a check mark, and two values crash into each other on
- * a striped background.
+ * Renders the strip of chosen values: the row above the picture of the cluster, with one slot per
+ * instance. `h` creates an HTML element.
  *
- * The strip is the row above the picture of the cluster, with one slot per instance. `h` and `svgElement`
- * create HTML and SVG elements.
+ * The states of a slot differ in shape, and not only in text and colour. An open slot is dashed,
+ * and a chosen value has a check mark. Two values chosen in one instance, which violates agreement,
+ * are drawn on a striped background with an explosion between them.
  */
 import { fitSlots, isCollision } from '../chosen-strip.ts';
 import type { Size } from '../geometry.ts';
@@ -17,7 +17,7 @@ import { rem } from './lengths.ts';
 const MIN_FONT_PX = 12;
 const FONT_PX_PER_HEIGHT_PX = 0.29;
 /** The outline of an explosion, in a box of 24 × 24. */
-const BURST_PATH =
+const EXPLOSION_PATH =
   'M12 0l2.4 6L20 2l-1.5 6.3L24 9l-4.5 3.6L23 18l-6-.7L16.5 24 12 19l-4.5 5' +
   'L7 17.3 1 18l3.5-5.4L0 9l5.5-.7L4 2l5.6 4z';
 
@@ -43,7 +43,7 @@ function slotView(scene: Scene, slot: ChosenSlot): HTMLElement {
     return h('li.empty-slot', number, scene.chosen.length === 1 ? 'nothing yet' : 'open');
   }
   if (later.length === 0) return h('li', number, first, checkMark());
-  return h('li.collision', number, first, ...later.flatMap((value) => [burst(), value]));
+  return h('li.collision', number, first, ...later.flatMap((value) => [explosion(), value]));
 }
 
 function checkMark(): SVGElement {
@@ -51,15 +51,15 @@ function checkMark(): SVGElement {
     'svg',
     { viewBox: '0 0 24 24', 'aria-hidden': 'true' },
     svgElement('circle.badge', { cx: 12, cy: 12, r: 12 }),
-    svgElement('path.sign', { d: 'M6.5 12.5l4 4 7-8' }),
+    svgElement('path.glyph', { d: 'M6.5 12.5l4 4 7-8' }),
   );
 }
 
-function burst(): SVGElement {
+function explosion(): SVGElement {
   return svgElement(
     'svg',
     { viewBox: '0 0 24 24', role: 'img', 'aria-label': 'conflicts with' },
-    svgElement('path.badge', { d: BURST_PATH }),
-    svgElement('path.sign', { d: 'M9.5 9.5l5 5m0-5l-5 5', style: 'stroke-width:2' }),
+    svgElement('path.badge', { d: EXPLOSION_PATH }),
+    svgElement('path.glyph', { d: 'M9.5 9.5l5 5m0-5l-5 5', style: 'stroke-width:2' }),
   );
 }

@@ -4,7 +4,7 @@ import type { Scene } from '../scene.ts';
 import { h } from './dom.ts';
 import { hueOf } from './hues.ts';
 
-/** The parts of a scene that decide the colour of a value. */
+/** The parts of a scene (the data for the picture of the cluster) that decide a value's colour. */
 type ValueColours = Pick<Scene, 'owners' | 'servers'>;
 
 const QUOTED_OR_EMPHASIZED = /(["“][^"“”]*["”]|\*[^*]+\*)/;
@@ -21,14 +21,14 @@ export function colouredTextView(scene: ValueColours, text: string): HTMLElement
   return h('span', ...parts);
 }
 
-/** Renders a value in the colour of its owner, the server that it was submitted to. */
+/** Renders a value in the colour of the server that it was submitted to. */
 export function valueView(
-  { owners, servers }: ValueColours,
+  { owners: submittedToByValue, servers }: ValueColours,
   value: string,
   [before, after]: readonly [string, string] = ['', ''],
 ): Node {
-  const owner = owners.get(value);
+  const submittedTo = submittedToByValue.get(value);
   const text = `${before}${value}${after}`;
-  if (owner === undefined) return h('span', text);
-  return h('b.wanted', { style: `--hue:${hueOf(servers, owner)}` }, text);
+  if (submittedTo === undefined) return h('span', text);
+  return h('b.client-value', { style: `--hue:${hueOf(servers, submittedTo)}` }, text);
 }

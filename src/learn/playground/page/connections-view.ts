@@ -1,10 +1,8 @@
 /// <reference lib="dom" />
 /**
- * Renders the SVG layer behind the cards: groups of servers, connections, and message arrows.
- *
- * A card is the box of one server. A group is the set of servers that promised or accepted one
- * proposal. The next message to arrive gets an arrow, and each other one a small triangle (a mark).
- * `svgElement` creates an SVG element.
+ * Renders the SVG layer behind the servers' cards: the shapes around the servers that promised or
+ * accepted one proposal, the network connections, and the messages on them. The next message to
+ * arrive gets an arrow, and each other message a small triangle (a marker).
  */
 import type { Uid } from '../../../composable-paxos.ts';
 import type { Box, Point, Size } from '../geometry.ts';
@@ -13,7 +11,7 @@ import type { MessageMarker, SceneLayout } from '../scene-layout.ts';
 import { type Props, svgElement } from './dom.ts';
 import { hueOf } from './hues.ts';
 
-/** `cut`: cut in both directions. `half`: cut in one direction. `whole`: intact. */
+/** A connection is `whole` if it works, `half` if one direction is cut, and `cut` if both are. */
 export type ConnectionState = 'cut' | 'half' | 'whole';
 
 /** Returns the attributes and listeners that make a connection interactive. */
@@ -24,6 +22,8 @@ export type ConnectionHandlers = (a: Uid, b: Uid, state: ConnectionState) => Pro
  */
 const GROUP_PADDING_PX = 13;
 const GROUP_BRIDGE_PX = 84;
+/** The distance from the middle of a label's text down to its baseline. */
+const BASELINE_OFFSET_PX = 4;
 
 export function connectionsView(
   scene: Scene,
@@ -32,6 +32,7 @@ export function connectionsView(
   handlers: ConnectionHandlers | undefined,
 ) {
   const { servers, cuts } = scene;
+  const { cuts: cutLabelPositions, marks: markers, letter: nextMessageBox } = layout;
   const uids = servers.map(({ uid }) => uid);
   const pairs = uids.flatMap((a, index) => uids.slice(index + 1).map((b) => [a, b] as const));
   const isCut = (a: string, b: string) => cuts.some(([from, to]) => from === a && to === b);
@@ -42,24 +43,34 @@ export function connectionsView(
     const line = { x1: from?.x ?? 0, y1: from?.y ?? 0, x2: to?.x ?? 0, y2: to?.y ?? 0 };
     const cutDirection = isCut(a, b) ? `${a} → ${b}` : `${b} → ${a}`;
     const label = { cut: '✗ cut', half: `✗ ${cutDirection}`, whole: '' }[state];
-    const labelPosition = layout.cuts.get([a, b].toSorted().join(''));
+    const labelPosition = cutLabelPositions.get([a, b].toSorted().join(''));
     const connection = svgElement(
       'g',
-      { class: `link ${state}`, ...handlers?.(a, b, state) },
-      svgElement('line', { ...line, class: 'target' }),
-      svgElement('line', { ...line, class: 'shown' }),
+      { class: `connection ${state}`, ...handlers?.(a, b, state) },
+      svgElement('line', { ...line, class: 'hit-area' }),
+      svgElement('line', { ...line, class: 'visible-line' }),
       labelPosition === undefined
         ? null
-        : svgElement('text', { x: labelPosition.x, y: labelPosition.y + 4, class: 'said' }, label),
+        : svgElement(
+            'text',
+            { x: labelPosition.x, y: labelPosition.y + BASELINE_OFFSET_PX, class: 'cut-label' },
+            label,
+          ),
     );
     return handlers === undefined ? connection : asButton(connection);
   });
-  const shapes = scene.groups.map((group) => shapeView(scene, group, layout));
-  const marks = layout.marks.map((mark) => markView(scene, mark));
-  const { letter: nextMessage } = layout;
-  const arrow = nextMessage === null ? [] : arrowView(scene, nextMessage, layout);
+  const shapes = scene.groups.map((group) => groupShapeView(scene, group, layout));
+  const markerViews = markers.map((marker) => markerView(scene, marker));
+  const arrow = nextMessageBox === null ? [] : arrowView(scene, nextMessageBox, layout);
   const viewBox = `0 0 ${width} ${height}`;
-  return svgElement('svg.links', { viewBox }, ...shapes, ...connections, ...arrow, ...marks);
+  return svgElement(
+    'svg.connections',
+    { viewBox },
+    ...shapes,
+    ...connections,
+    ...arrow,
+    ...markerViews,
+  );
 }
 
 function connectionState(isForwardCut: boolean, isBackwardCut: boolean): ConnectionState {
@@ -80,12 +91,16 @@ function asButton(element: SVGElement): SVGElement {
 }
 
 /** Renders a translucent shape around the cards of a group. */
-function shapeView({ servers }: Scene, { uids, owner, kind }: VoteGroup, { cards }: SceneLayout) {
+function groupShapeView(
+  { servers }: Scene,
+  { uids, owner: colourUid, kind }: VoteGroup,
+  { cards }: SceneLayout,
+) {
   // Visit the cards in clockwise order, so that the outline never crosses itself.
   const boxes = servers.flatMap(({ uid }) => (uids.includes(uid) ? [cards.get(uid)] : []));
   const cardBoxes = boxes.filter((box) => box !== undefined);
   const path = `M${cardBoxes.map(({ x, y }) => `${x} ${y}`).join('L')}Z`;
-  const hue = hueOf(servers, owner);
+  const hue = hueOf(servers, colourUid);
   return svgElement(
     'g',
     { class: `group ${kind}`, style: `--hue:${hue}` },
@@ -103,29 +118,29 @@ function shapeView({ servers }: Scene, { uids, owner, kind }: VoteGroup, { cards
 }
 
 /** Returns the style that colours a message like the server whose proposal it is about. */
-export function proposerHueStyle({ servers }: Scene, { owner }: SceneMessage): string {
-  return `--hue:${owner === null ? 'var(--quiet)' : hueOf(servers, owner)}`;
+export function proposerHueStyle({ servers }: Scene, { owner: proposer }: SceneMessage): string {
+  return `--hue:${proposer === null ? 'var(--quiet)' : hueOf(servers, proposer)}`;
 }
 
 /** Renders an arrow from the sender, behind the message, to the edge of the receiver's card. */
 function arrowView(
   scene: Scene,
-  nextMessage: NonNullable<SceneLayout['letter']>,
+  messageBox: Box & { readonly message: SceneMessage },
   { cards }: SceneLayout,
 ) {
-  const { message } = nextMessage;
+  const { message } = messageBox;
   const from = cards.get(message.from ?? '');
   const to = cards.get(message.to);
   if (from === undefined || to === undefined) return [];
-  const { x, y } = edgePoint(to, nextMessage);
-  const degrees = (Math.atan2(to.y - nextMessage.y, to.x - nextMessage.x) * 180) / Math.PI;
+  const { x, y } = edgePoint(to, messageBox);
+  const degrees = (Math.atan2(to.y - messageBox.y, to.x - messageBox.x) * 180) / Math.PI;
   const style = proposerHueStyle(scene, message);
   return [
-    svgElement('path.way', {
+    svgElement('path.arrow-shaft', {
       style,
-      d: `M${from.x} ${from.y}L${nextMessage.x} ${nextMessage.y}L${x} ${y}`,
+      d: `M${from.x} ${from.y}L${messageBox.x} ${messageBox.y}L${x} ${y}`,
     }),
-    svgElement('path.tip', {
+    svgElement('path.arrowhead', {
       style,
       d: 'M-13-7L0 0L-13 7Z',
       transform: `translate(${x} ${y}) rotate(${degrees})`,
@@ -145,10 +160,10 @@ function edgePoint(box: Box, from: Point): Point {
   return { x: box.x + dx * fraction, y: box.y + dy * fraction };
 }
 
-function markView(scene: Scene, { x, y, degrees, message }: MessageMarker): SVGElement {
+function markerView(scene: Scene, { x, y, degrees, message }: MessageMarker): SVGElement {
   const transform = `translate(${x} ${y}) rotate(${degrees})`;
   const props = {
-    class: `mark ${message.type}`,
+    class: `message-marker ${message.type}`,
     style: proposerHueStyle(scene, message),
     transform,
   };

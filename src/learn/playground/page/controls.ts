@@ -51,8 +51,8 @@ export function stepsView(current: number, last: number): HTMLElement {
 const CONTROLS = 'a, button, select, input, [role=button]';
 
 /**
- * Maps a key to a direction: forwards (`on`) or `back`. Returns null for other keys, and for Enter
- * or Space on a control.
+ * Returns whether a key means to go `on` to the next step, or `back`. Returns null for other keys,
+ * and for Enter or Space on a control.
  */
 export function navigationDirection({ key, target }: KeyboardEvent): 'on' | 'back' | null {
   if (key === 'ArrowRight' || key === 'PageDown') return 'on';

@@ -1,9 +1,7 @@
 /// <reference lib="dom" />
 /**
- * Drag and drop, by mouse or touch: dropping a message on its receiver delivers it.
- *
- * The stage is the picture of the cluster. A chip is the element of one message in flight, and its
- * `data-flight` attribute is that message's name.
+ * Drag and drop, by mouse or touch, on the stage (the picture of the cluster): dropping a message
+ * on its receiver delivers it. Each message in flight is an element with the class `chip`.
  */
 
 /** A pointer movement below this distance is a click, not a drag. */
@@ -19,7 +17,7 @@ interface Drag {
 /** Enables dragging. Calls `onDeliver` for a drop on the receiver, and `onMiss` for any other. */
 export function makeDraggable(
   stage: HTMLElement,
-  onDeliver: (flight: string) => void,
+  onDeliver: (messageName: string) => void,
   onMiss: () => void,
 ): void {
   let drag: Drag | null = null;
@@ -49,8 +47,8 @@ export function makeDraggable(
     const server = elementsUnderPointer
       .find((element) => element.matches('.server'))
       ?.getAttribute('data-server');
-    const { flight = '', to } = finishedDrag.chip.dataset;
-    if (event.type === 'pointerup' && server === to) onDeliver(flight);
+    const { message: messageName = '', to } = finishedDrag.chip.dataset;
+    if (event.type === 'pointerup' && server === to) onDeliver(messageName);
     else onMiss();
   };
   stage.addEventListener('pointerup', endDrag);

@@ -1,9 +1,7 @@
 /// <reference lib="dom" />
 /**
- * The page of an exercise, or of free play without a goal, on the stage of the lessons.
- *
- * The stage is the picture of the cluster. A `calm` stage shows only the next message in full, and
- * a `full` one shows all. The main button always offers a next move.
+ * The page for an exercise, or for free play without a goal. It reuses the layout of the lessons: a
+ * text, a picture of the cluster (the stage), and a main button that always offers a next move.
  */
 
 import { Exercise } from '../exercise.ts';
@@ -14,7 +12,8 @@ import { runToLesson } from '../run-to-lesson.ts';
 import type { Scene } from '../scene.ts';
 import { isSmall } from '../scene-layout.ts';
 import { parseScript, type ScriptItem } from '../script.ts';
-import { compressText, encodeStoryFragment } from '../share.ts';
+import { encodeStoryFragment, encodeViolationFragment } from '../share.ts';
+import type { ConnectionHandlers } from './connections-view.ts';
 import { navigationDirection } from './controls.ts';
 import { elementById, type Props, replaceContent } from './dom.ts';
 import { exerciseStepsView, exerciseTextView } from './exercise-view.ts';
@@ -28,12 +27,13 @@ import { drawStage, messageListView, type StageHandlers } from './stage-view.ts'
 
 const DELIVERY_ANIMATION_MS = 220;
 
-/** With more servers, the large cards of a calm stage do not fit on a phone. */
-const MAX_CALM_SERVERS = 3;
+/** With more servers, the simplified picture does not fit on a phone: its cards are too large. */
+const MAX_SERVERS_IF_SIMPLIFIED = 3;
 
 /** Returns the index of the lesson that leads to this goal, directly or not, or -1. */
 function lessonIndexForGoal(goal: string): number {
-  const [previous] = Object.entries(NEXT_GOAL_BY_GOAL).find(([, next]) => next === goal) ?? [];
+  const [previous] =
+    Object.entries(NEXT_GOAL_BY_GOAL).find(([, nextGoal]) => nextGoal === goal) ?? [];
   if (previous !== undefined) return lessonIndexForGoal(previous);
   return Object.values(LESSON_FOLLOW_UPS).findIndex((followUp) => followUp.goal === goal);
 }
@@ -43,7 +43,7 @@ export class ExercisePage {
   exercise = new Exercise(null, []);
   readonly #openExpert: () => void;
   readonly #stage = elementById('lesson-stage');
-  readonly #motion = new MessageAnimator(this.#stage);
+  readonly #animator = new MessageAnimator(this.#stage);
   #isAnimating = false;
 
   constructor(lessons: LessonsState, openExpert: () => void) {
@@ -55,7 +55,7 @@ export class ExercisePage {
   openGoal(name: string): void {
     const goal = GOALS.find((candidate) => candidate.name === name);
     if (goal === undefined) throw new Error(`there is no exercise named "${name}"`);
-    // Makes the exercise's lesson the current one, so that "Next lesson" continues from there.
+    // Select the exercise's lesson, so that "Next lesson" continues from there.
     this.lessons.selectAtEnd(lessonIndexForGoal(goal.name));
     this.#show(Exercise.of(goal));
   }
@@ -67,13 +67,12 @@ export class ExercisePage {
 
   /** Restores a saved run, keeping the current goal. */
   resume(story: string): void {
-    // `given` is the number of script items that set up the exercise.
-    const { goal, setupItemCount: given } = this.exercise;
-    this.#show(new Exercise(goal, parseScript(story), given));
+    const { goal, setupItemCount } = this.exercise;
+    this.#show(new Exercise(goal, parseScript(story), setupItemCount));
   }
 
   render(): void {
-    const { session, scene, nextMessage: next } = this.exercise;
+    const { session, scene, nextMessage } = this.exercise;
     document.body.dataset['mode'] = 'lessons';
     const navigation = { label: 'Expert view', act: this.#openExpert };
     const header = lessonHeaderView(this.lessons, navigation, () => void this.share());
@@ -83,18 +82,19 @@ export class ExercisePage {
     const messageList = scene === null ? null : this.#renderStage(scene);
     replaceContent(elementById('lesson-text'), messageList, ...exerciseTextView(this));
     const diagram = elementById('lesson-time');
-    replaceContent(diagram, ...lessonDiagramView(session, next, sizeOf(diagram)));
-    this.#motion.animateSend();
+    replaceContent(diagram, ...lessonDiagramView(session, nextMessage, sizeOf(diagram)));
+    this.#animator.animateSend();
   }
 
   /** Draws the stage. Returns a list of all messages if the stage cannot show each of them. */
   #renderStage(scene: Scene): HTMLElement | null {
     const handlers = this.#stageHandlers;
-    const isCalm = isSmall(sizeOf(this.#stage)) && scene.servers.length <= MAX_CALM_SERVERS;
-    drawStage(this.#stage, scene, isCalm ? 'calm' : 'full', handlers);
-    // A chip is the element of one message.
-    const shown = this.#stage.querySelectorAll('.chip').length;
-    if (shown === scene.messages.length || this.exercise.progress === 'reached') return null;
+    // On a phone, the simplified (`calm`) picture shows the text of only the next message.
+    const isSimplified =
+      isSmall(sizeOf(this.#stage)) && scene.servers.length <= MAX_SERVERS_IF_SIMPLIFIED;
+    drawStage(this.#stage, scene, isSimplified ? 'calm' : 'full', handlers);
+    const shownCount = this.#stage.querySelectorAll('[data-message]').length;
+    if (shownCount === scene.messages.length || this.exercise.progress === 'reached') return null;
     return messageListView(scene, {
       message: (message) => ({
         ...handlers.message?.(message),
@@ -119,13 +119,13 @@ export class ExercisePage {
 
   /** Handles the main button. A message is animated before it is delivered. */
   press(): void {
-    if (this.#isAnimating) return this.#motion.finishAnimation();
+    if (this.#isAnimating) return this.#animator.finishAnimation();
     const { exercise } = this;
     if (exercise.progress === 'reached') return this.openNextPage();
     if (exercise.mainAction.kind === 'expert') return this.#openExpert();
     if (exercise.nextMessage === null) return this.act((exercise) => exercise.performMainAction());
     this.#isAnimating = true;
-    this.#motion.animateDelivery(DELIVERY_ANIMATION_MS, () => {
+    this.#animator.animateDelivery(DELIVERY_ANIMATION_MS, () => {
       this.#isAnimating = false;
       if (this.exercise === exercise) this.act((exercise) => exercise.performMainAction());
     });
@@ -147,10 +147,11 @@ export class ExercisePage {
 
   /** Shows a URL: of a run that violates an invariant, of the exercise, or of free play so far. */
   async share(): Promise<void> {
-    const { session, setupItemCount: setupLength, moveStarts, goal, story } = this.exercise;
+    const { session, setupItemCount, moveStarts, goal, story } = this.exercise;
     if (session.violations.length > 0 && moveStarts.length > 0) {
-      // A `lie=` URL replays a run with a violation as a lesson.
-      const fragment = `lie=${await compressText(runToLesson(session, setupLength, moveStarts))}`;
+      const fragment = await encodeViolationFragment(
+        runToLesson(session, setupItemCount, moveStarts),
+      );
       openShareDialog(urlWithFragment(fragment), 'This URL replays your moves.');
     } else if (goal !== null) {
       openShareDialog(urlWithFragment(`exercise=${goal.name}`), 'This URL opens the exercise.');
@@ -163,16 +164,16 @@ export class ExercisePage {
   /** Handles a key press. Returns false if the key has no function here. */
   handleKey(event: KeyboardEvent): boolean {
     const direction = navigationDirection(event);
-    if (direction === 'on') this.press();
+    const isForward = direction === 'on';
+    if (isForward) this.press();
     else if (direction === 'back') this.act((exercise) => exercise.undo());
-    // `dropNextMessage` drops the next message.
     else if (event.key === 'x') this.act((exercise) => exercise.dropNextMessage());
     else return false;
     return true;
   }
 
   #show(exercise: Exercise): void {
-    this.lessons.cancelAnimation(); // cancels any animation of a lesson's step
+    this.lessons.cancelAnimation();
     this.#isAnimating = false;
     this.act(() => {
       this.exercise = exercise;
@@ -191,31 +192,28 @@ export class ExercisePage {
       title,
       onclick: () => this.act(action),
     });
-    return {
-      server: ({ uid }) => {
-        const title = formatStepLabel([this.exercise.serverCommand(uid)]);
-        return clickProps(`server ${uid}`, title, (exercise) => exercise.toggleServer(uid));
-      },
-      message: ({ name }) => {
-        const key = `flight ${name}`;
-        return clickProps(key, 'Select it, and then deliver or drop it', (exercise) =>
-          exercise.selectMessage(name),
-        );
-      },
-      more: (messages, route, key) => ({
-        ...clickProps(key, 'Select the next one', (exercise) =>
-          exercise.selectMessage(messages[0]?.name ?? ''),
-        ),
-        'aria-label': `${messages.length} more messages ${route}: select the next one`,
-      }),
-      link: (a, b, state) => {
-        const verb = state === 'whole' ? 'Cut' : 'Restore';
-        const label = `${verb} the connection between ${a} and ${b}`;
-        const act = clickProps(`link ${a}${b}`, label, (exercise) =>
-          exercise.toggleConnection(a, b),
-        );
-        return { ...act, 'aria-label': label };
-      },
+    const server: StageHandlers['server'] = ({ uid }) => {
+      const title = formatStepLabel([this.exercise.serverCommand(uid)]);
+      return clickProps(`server ${uid}`, title, (exercise) => exercise.toggleServer(uid));
     };
+    const message: StageHandlers['message'] = ({ name }) =>
+      clickProps(`message ${name}`, 'Select it, and then deliver or drop it', (exercise) =>
+        exercise.selectMessage(name),
+      );
+    const overflowCounter: StageHandlers['more'] = (messages, route, key) => ({
+      ...clickProps(key, 'Select the next one', (exercise) =>
+        exercise.selectMessage(messages[0]?.name ?? ''),
+      ),
+      'aria-label': `${messages.length} more messages ${route}: select the next one`,
+    });
+    const connection: ConnectionHandlers = (a, b, state) => {
+      const isConnected = state === 'whole';
+      const label = `${isConnected ? 'Cut' : 'Restore'} the connection between ${a} and ${b}`;
+      const props = clickProps(`connection ${a}${b}`, label, (exercise) =>
+        exercise.toggleConnection(a, b),
+      );
+      return { ...props, 'aria-label': label };
+    };
+    return { server, message, more: overflowCounter, link: connection };
   }
 }

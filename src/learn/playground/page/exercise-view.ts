@@ -8,6 +8,7 @@
 
 import type { Exercise } from '../exercise.ts';
 import type { Goal } from '../goal.ts';
+import { runningServers } from '../next-move.ts';
 import { EMPTY_SCENE } from '../scene.ts';
 import { colouredTextView } from './coloured.ts';
 import { button } from './controls.ts';
@@ -26,8 +27,8 @@ interface ExercisePageApi {
 }
 
 const SOLUTION_NOTE = 'The big button now plays a solution, one move at a time.';
-const CARD_NOTE =
-  'A server that “asks to accept” has enough answers, and has sent its value to the others. ' +
+const SERVER_STATUS_NOTE =
+  'A server that “asks to accept” has answers from a quorum, and has sent out its value. ' +
   'A “waiting” value came from a client, and is not chosen yet.';
 
 export function exerciseTextView(page: ExercisePageApi): (Node | null)[] {
@@ -53,35 +54,39 @@ export function exerciseTextView(page: ExercisePageApi): (Node | null)[] {
       'Click a message to select it, and then deliver or drop it. ',
       '“Wait” lets time pass until a timer fires, for example to resend a message.',
     ),
-    h('p.quiet', CARD_NOTE),
+    h('p.quiet', SERVER_STATUS_NOTE),
   ];
 }
 
 function categoryLabel(goal: Goal | null): string {
   if (goal === null) return 'Free play';
-  return goal.story.includes('\nbreak ') ? 'Exercise: one rule is disabled' : 'Exercise';
+  // The story command `break` disables a rule of the protocol.
+  const hasDisabledRule = goal.story.includes('\nbreak ');
+  return hasDisabledRule ? 'Exercise: one rule is disabled' : 'Exercise';
 }
 
 /** Renders why the goal can no longer be reached. */
 function unreachableView({ exercise }: ExercisePageApi): HTMLElement {
-  const text = `✗ ${exercise.unreachableReason ?? ''} The goal cannot be reached from here: go back.`;
+  const reason = exercise.unreachableReason ?? '';
+  const text = `✗ ${reason} The goal cannot be reached from here: go back.`;
   return h('p.verdict.wrong', { role: 'status' }, text);
 }
 
 function reachedView(page: ExercisePageApi): HTMLElement {
   const { exercise } = page;
   const hasViolation = exercise.session.violations.length > 0;
+  const { lesson: takeaway = '' } = exercise.goal ?? {};
   const solver = exercise.hasPlayedSolution ? 'This solution' : 'You';
   const shareLabel = exercise.hasPlayedSolution ? 'Share these moves' : 'Share your moves';
-  const shareButton = button(shareLabel, 'share-lie', () => void page.share());
+  const shareButton = button(shareLabel, 'share-violation', () => void page.share());
   return h(
     'div.verdict.right',
     { role: 'status' },
     h(
       'b',
-      hasViolation ? `✓ ${solver} made Paxos lie in ${exercise.moveCount} moves. ` : '✓ Solved. ',
+      hasViolation ? `✓ ${solver} broke Paxos in ${exercise.moveCount} moves. ` : '✓ Solved. ',
     ),
-    exercise.goal?.lesson ?? '',
+    takeaway,
     hasViolation ? h('div', shareButton) : null,
   );
 }
@@ -104,27 +109,34 @@ function hintsView(page: ExercisePageApi): HTMLElement | null {
 /** Renders the buttons: undo, the main button, drop the next message, wait, and submit a value. */
 export function exerciseStepsView(page: ExercisePageApi): (Node | null)[] {
   const { exercise } = page;
-  const { progress, nextMessage: next, moveCount: moves, nextValue: value, session } = exercise;
+  const { progress, nextMessage, moveCount, nextValue, session } = exercise;
   const isOver = progress === 'reached';
   const label = isOver ? page.nextPage.label : exercise.mainButtonLabel;
-  const running = (session.stage?.cards ?? []).filter(({ condition }) => condition === 'running');
+  const { stage: cluster } = session;
+  const running = cluster === null ? [] : runningServers(cluster);
   const back = () => page.act((current) => current.undo());
   return [
-    button('◀ Back', 'lesson-back', back, { disabled: moves === 0, title: 'left arrow' }),
-    button(`${label} ▶`, 'press', () => page.press(), { class: 'strong', title: 'right arrow' }),
-    next === null
+    button('◀ Back', 'lesson-back', back, {
+      disabled: moveCount === 0,
+      title: 'shortcut: left arrow',
+    }),
+    button(`${label} ▶`, 'press', () => page.press(), {
+      class: 'strong',
+      title: 'shortcut: right arrow',
+    }),
+    nextMessage === null
       ? null
-      : button('Drop it', 'lose', () => page.act((current) => current.dropNextMessage()), {
-          title: 'x',
+      : button('Drop it', 'drop', () => page.act((current) => current.dropNextMessage()), {
+          title: 'shortcut: x',
         }),
     button('Wait', 'wait', () => page.act((current) => current.wait()), { title: 'let time pass' }),
     h(
-      'span.asks',
+      'span.submit-buttons',
       { role: 'group', 'aria-label': 'client' },
-      h('span', { 'aria-hidden': 'true' }, `Give “${value}” to`),
+      h('span', { 'aria-hidden': 'true' }, `Give “${nextValue}” to`),
       ...running.map(({ uid }) =>
-        button(uid, `ask ${uid}`, () => page.act((current) => current.submitValue(uid)), {
-          'aria-label': `give “${value}” to ${uid}`,
+        button(uid, `submit ${uid}`, () => page.act((current) => current.submitValue(uid)), {
+          'aria-label': `give “${nextValue}” to ${uid}`,
         }),
       ),
     ),

@@ -1,13 +1,11 @@
 /// <reference lib="dom" />
 /**
- * The page of the expert view: composes its views and handles its keyboard shortcuts.
- *
- * The expert view is the playground's page with all controls. Its stage is the picture of the
- * cluster, with one card per server and one chip per message. `app` is the page's state. `app.act`
- * executes a simulator command, and `app.changed` requests a render.
+ * The page of the expert view, which is the playground with all controls: composes its views and
+ * handles its keyboard shortcuts. `app` is the page's state, and `app.changed` requests a render.
  */
 
 import { formatServerStatus } from '../labels.ts';
+import { runningServers } from '../next-move.ts';
 import { buildScene } from '../scene-of-run.ts';
 import { button } from './controls.ts';
 import { closeDialog, closeMenu, dialogView, menuView } from './dialogs.ts';
@@ -65,6 +63,9 @@ export function createExpertPage(stories: readonly NamedStory[]): ExpertPage {
   return page;
 }
 
+/** The diagram is this much narrower than its container, to avoid a horizontal scroll bar. */
+const DIAGRAM_SLACK_PX = 2;
+
 /** Matches text inputs, which need every key. Drop-down lists and sliders need only arrow keys. */
 const TEXT_INPUTS = 'textarea, input:not([type=checkbox], [type=range])';
 
@@ -77,67 +78,89 @@ function isKeyHandledBy(target: EventTarget | null, key: string): boolean {
 
 export class ExpertPage {
   readonly app: ExpertState;
+  /** The picture of the cluster. */
   readonly #stage = elementById('stage');
+  readonly #playbackButtons = elementById('time');
+  readonly #speedControls = elementById('pace');
+  readonly #pageButtons = elementById('whole');
+  readonly #clusterSettings = elementById('choices');
+  readonly #stopConditions = elementById('stops');
+  readonly #scenarioPicker = elementById('pick');
+  readonly #sidebar = elementById('told');
+  readonly #submitButtons = elementById('askers');
+  readonly #diagramOptions = elementById('options');
+  readonly #terminalTabs = elementById('tabs');
   readonly #diagram = elementById('diagram');
-  readonly #log = elementById('log');
-  readonly #value = elementById('value') as HTMLInputElement;
+  readonly #terminal = elementById('log');
+  readonly #input = elementById('value') as HTMLInputElement;
   readonly #timeline: TimelineView;
-  #menuOwner: string | null = null;
+  /** The key of the element whose menu is open, or null. */
+  #menuAnchorKey: string | null = null;
   #dialog: string | null = null;
 
   constructor(app: ExpertState) {
     this.app = app;
-    this.#timeline = new TimelineView(app, elementById('tape'));
+    const timelineContainer = elementById('tape');
+    this.#timeline = new TimelineView(app, timelineContainer);
   }
 
   render(): void {
     const app = this.app;
     const {
       choice: settings,
-      stopConditions: stops,
+      stopConditions,
       story,
       goal,
       isPlaying,
       speed,
-      terminalServerFilter: linesFilter,
+      terminalServerFilter,
     } = app;
     // Rebuild controls only when their content changes, so that an open drop-down list stays open.
-    replaceContentIfChanged(elementById('time'), [isPlaying], () => playbackButtonsView(app));
-    const step = elementById('time').querySelector<HTMLElement>('[data-key=step]');
-    if (step !== null) step.title = `${app.nextStep.words} (right arrow)`;
-    replaceContentIfChanged(elementById('pace'), [speed], () => speedControlsView(app));
-    replaceContentIfChanged(elementById('whole'), [], () => pageButtonsView(app));
-    replaceContentIfChanged(elementById('choices'), [settings], () => clusterSettingsView(app));
-    replaceContentIfChanged(elementById('stops'), [...stops], () => stopConditionsView(app));
-    replaceContentIfChanged(elementById('pick'), [story?.name, goal?.name], () =>
+    replaceContentIfChanged(this.#playbackButtons, [isPlaying], () => playbackButtonsView(app));
+    const step = this.#playbackButtons.querySelector<HTMLElement>('[data-key=step]');
+    const { words: description } = app.nextStep;
+    if (step !== null) step.title = `${description} (right arrow)`;
+    replaceContentIfChanged(this.#speedControls, [speed], () => speedControlsView(app));
+    replaceContentIfChanged(this.#pageButtons, [], () => pageButtonsView(app));
+    replaceContentIfChanged(this.#clusterSettings, [settings], () => clusterSettingsView(app));
+    replaceContentIfChanged(this.#stopConditions, [...stopConditions], () =>
+      stopConditionsView(app),
+    );
+    replaceContentIfChanged(this.#scenarioPicker, [story?.name, goal?.name], () =>
       scenarioPickerView(app),
     );
     this.#timeline.render();
-    replaceContent(elementById('told'), ...sideView(app));
+    replaceContent(this.#sidebar, ...sideView(app));
     this.#renderSubmitBar(); // first, because its height decides the size of the stage
     this.#renderStage();
-    const uids = app.stage?.uids ?? [];
-    replaceContentIfChanged(elementById('options'), [uids.join(), app.diagramFilter], () =>
+    const { stage: cluster } = app;
+    const uids = cluster?.uids ?? [];
+    replaceContentIfChanged(this.#diagramOptions, [uids.join(), app.diagramFilter], () =>
       optionsView(app),
     );
     this.#renderRun();
-    replaceContentIfChanged(elementById('tabs'), [uids.join(), linesFilter], () => tabsView(app));
+    replaceContentIfChanged(this.#terminalTabs, [uids.join(), terminalServerFilter], () =>
+      tabsView(app),
+    );
     this.#renderDialog();
   }
 
   listen(): void {
     const app = this.app;
-    this.#value.addEventListener('input', () => {
-      app.inputText = this.#value.value;
+    this.#input.addEventListener('input', () => {
+      app.inputText = this.#input.value;
     });
     document.addEventListener('click', ({ target }) => this.#closeMenuOnOutsideClick(target));
+    // Highlight everything that belongs to the same turn: a server's handling of one message.
     for (const type of ['mouseover', 'focusin'] as const) {
       document.addEventListener(type, ({ target }) => highlightTurn(document, target));
     }
-    this.#log.addEventListener('keydown', (event) => handleListKey(app, this.#log, event));
+    this.#terminal.addEventListener('keydown', (event) =>
+      handleListKey(app, this.#terminal, event),
+    );
     makeDraggable(
       this.#stage,
-      (flight) => app.runCommand(`deliver ${flight}`),
+      (messageName) => app.runCommand(`deliver ${messageName}`),
       () => app.changed(),
     );
     addEventListener('resize', () => app.changed());
@@ -152,9 +175,10 @@ export class ExpertPage {
     if (menu !== null) {
       const view = menuView(app, menu, stage);
       stage.append(view);
-      if (this.#menuOwner !== menu.owner) view.querySelector('button')?.focus();
+      const isNewMenu = this.#menuAnchorKey !== menu.owner;
+      if (isNewMenu) view.querySelector('button')?.focus();
     }
-    this.#menuOwner = menu?.owner ?? null;
+    this.#menuAnchorKey = menu?.owner ?? null;
     // The focused element may be gone, such as a delivered message. Focus the next message then.
     if (!hadFocus || stage.contains(document.activeElement)) return;
     (stage.querySelector<HTMLElement>('.chip') ?? stage).focus({ preventScroll: true });
@@ -162,42 +186,48 @@ export class ExpertPage {
 
   #drawStage(container: HTMLElement): void {
     const app = this.app;
-    const { stage, session } = app;
-    const scene = buildScene(session, app.nextStep.flight);
-    if (stage === null || scene === null) {
-      const suggestion = session.hasNext ? 'go on with the story' : 'choose one above, or a story';
+    const { stage: cluster, session } = app;
+    const { flight: nextMessage } = app.nextStep;
+    const scene = buildScene(session, nextMessage);
+    if (cluster === null || scene === null) {
+      const suggestion = session.hasNext
+        ? 'go on with the story'
+        : 'choose a cluster or a story above';
       return replaceContent(container, h('p.empty', `No cluster yet: ${suggestion}.`));
     }
-    const voters = stage.cards.filter(({ membership }) => membership === 'voting').length;
+    const { cards: snapshots } = cluster;
+    const voterCount = snapshots.filter(({ membership }) => membership === 'voting').length;
     const servers = scene.servers.map((server, index) => {
-      const card = stage.cards[index];
-      return card === undefined
+      const snapshot = snapshots[index];
+      return snapshot === undefined
         ? server
-        : { ...server, headline: formatServerStatus(card, voters) };
+        : { ...server, headline: formatServerStatus(snapshot, voterCount) };
     });
-    drawStage(container, { ...scene, servers, alarm: null }, 'full', stageMenuHandlers(app, stage));
+    // The sidebar reports violations, so the picture needs no banner for them.
+    const sceneWithoutBanner = { ...scene, servers, alarm: null };
+    const density = 'full'; // show every message
+    drawStage(container, sceneWithoutBanner, density, stageMenuHandlers(app, cluster));
   }
 
   #renderSubmitBar(): void {
     const app = this.app;
-    if (this.#value.value !== app.inputText) this.#value.value = app.inputText;
-    const running = (app.stage?.cards ?? []).filter(({ condition }) => condition === 'running');
-    const heldBack = app.stage?.kept ?? [];
-    // `app.wanted` is the value to submit. `runInputAsCommand` executes the input as a command instead.
+    if (this.#input.value !== app.inputText) this.#input.value = app.inputText;
+    const { stage: cluster } = app;
+    const running = cluster === null ? [] : runningServers(cluster);
+    const { kept: heldBack = [] } = cluster ?? {};
+    const bringBack = (name: string) => app.runCommand(`bring back ${name}`);
     replaceContent(
-      elementById('askers'),
+      this.#submitButtons,
       ...(running.length === 0 ? [] : [h('span', { 'aria-hidden': 'true' }, 'give the value to')]),
       ...running.map(({ uid }) =>
-        button(uid, `ask ${uid}`, () => app.runCommand(`submit ${uid} ${app.valueToSubmit}`), {
+        button(uid, `submit ${uid}`, () => app.runCommand(`submit ${uid} ${app.valueToSubmit}`), {
           class: 'asker',
           'aria-label': `Give the value to ${uid}`,
         }),
       ),
       button('as a command', 'command', () => app.runInputAsCommand()),
       ...heldBack.map(({ name }) =>
-        button(`Bring back ${name}`, `kept ${name}`, () => app.runCommand(`bring back ${name}`), {
-          class: 'kept',
-        }),
+        button(`Bring back ${name}`, `held back ${name}`, () => bringBack(name), { class: 'kept' }),
       ),
     );
     for (const notice of document.querySelectorAll('.notice')) {
@@ -208,10 +238,8 @@ export class ExpertPage {
   #renderRun(): void {
     const app = this.app;
     const { events } = app.session;
-    const widthPx = Math.floor(sizeOf(this.#diagram).width) - 2;
+    const widthPx = Math.floor(sizeOf(this.#diagram).width) - DIAGRAM_SLACK_PX;
     const latest = events.at(-1) ?? null;
-    // The diagram also depends on its filter (`hidden`), on the events of the latest violation
-    // (`violationEvents`), and on whether the user has asked for more rows (`showsMoreDiagramRows`).
     replaceContentIfChanged(
       this.#diagram,
       [
@@ -225,14 +253,20 @@ export class ExpertPage {
       () => diagramView(app, widthPx),
       () => scrollToCurrentRow(this.#diagram),
     );
-    const { item, moment } = app.session.place;
-    const lines = [item, moment, app.terminalServerFilter, latest, app.violationEvents];
+    const { place: position } = app.session;
+    const terminalDependencies = [
+      position.item,
+      position.moment,
+      app.terminalServerFilter,
+      latest,
+      app.violationEvents,
+    ];
     replaceContentIfChanged(
-      this.#log,
-      lines,
+      this.#terminal,
+      terminalDependencies,
       () => linesView(app),
       () => {
-        this.#log.scrollTop = this.#log.scrollHeight;
+        this.#terminal.scrollTop = this.#terminal.scrollHeight;
       },
     );
   }

@@ -1,11 +1,10 @@
 /// <reference lib="dom" />
 /**
- * The state of the expert view, and all actions that the user can take in it.
+ * The state of the expert view (the playground's page with all controls), and all actions that the
+ * user can take in it.
  *
- * The expert view is the playground's page with all controls. Every action is a command in a story
- * (a script for the simulator), which a `StorySession` plays. A moment is a snapshot of the run,
- * and a place is its position. A branch is a run that the user has left. A goal is an exercise that
- * the page checks.
+ * Every action is a command in a story, which a `StorySession` plays. If the user goes back and
+ * acts differently, the abandoned run is kept as a branch.
  */
 
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
@@ -33,7 +32,13 @@ import {
   showNextMoment,
   waitForTimer,
 } from '../steps.ts';
-import { type Branch, type Position, StorySession } from '../story-session.ts';
+import {
+  type Branch,
+  builtInSession,
+  endOfItems,
+  type Position,
+  StorySession,
+} from '../story-session.ts';
 import { ReplayScheduler } from './replays.ts';
 import { ViolationSearch } from './search.ts';
 
@@ -44,11 +49,11 @@ export interface NamedStory {
   readonly text: string;
 }
 
-/** A menu entry. */
 export interface MenuEntry {
   readonly label: string;
-  /** A keyboard shortcut, active while the menu or its owner has the focus. */
+  /** A keyboard shortcut, active while the menu or the element that it belongs to has the focus. */
   readonly key?: string;
+  /** Called when the user selects the entry. */
   readonly act: () => void;
 }
 
@@ -64,21 +69,23 @@ export interface Menu {
 export const SPEEDS = [0.5, 1, 2, 5] as const;
 /** Real milliseconds per simulated millisecond, at speed 1. */
 const REAL_MS_PER_SIMULATED_MS = 8;
-/** The longest real pause between two steps, at speed 1. */
+/** The shortest and the longest real pause between two steps, at speed 1. */
+const MIN_WAIT_MS = 120;
 const MAX_WAIT_MS = 900;
-/** A moment index that stands for the end of a paragraph or command. */
-const END = Number.POSITIVE_INFINITY;
-/** The default input for plain servers and for stores. */
+/** The default input: a value for the basic server, and a command for the key-value store. */
 const DEFAULT_VALUE = 'hello';
 const DEFAULT_COMMAND = 'set color blue';
 /** The seed for message delays if the story sets none. */
 const DEFAULT_SEED = 'play';
+/** Matches the story commands that set up a cluster. */
+const SETUP_COMMAND = /^(?:cluster|break|start) |^deliver all$/;
 
 export class ExpertState {
   readonly stories: readonly NamedStory[];
   session = new StorySession();
   /** The project's story that is loaded, or null for a run of the user's own. */
   story: NamedStory | null = null;
+  /** The exercise that is loaded, or null. */
   goal: Goal | null = null;
   hintsShown = 0;
   /** The settings of the current cluster. */
@@ -116,7 +123,7 @@ export class ExpertState {
       this.notice = notice;
       this.changed();
     },
-    attempt: (action) => this.#attempt(action),
+    attempt: (action) => this.#runShowingErrors(action),
   });
   #timer: ReturnType<typeof setTimeout> | undefined;
   readonly #onChange: () => void;
@@ -127,6 +134,7 @@ export class ExpertState {
     this.startCluster(this.choice);
   }
 
+  /** The current state of the cluster, or null if there is no cluster yet. */
   get stage(): ClusterSnapshot | null {
     return this.session.stage;
   }
@@ -142,27 +150,29 @@ export class ExpertState {
   }
 
   /** Starts a fresh cluster. */
-  startCluster(choice: ClusterSettings): void {
+  startCluster(settings: ClusterSettings): void {
     this.#load(
-      clusterSetupCommands(choice).map((text): ScriptItem => ({ kind: 'command', text })),
-      true,
+      clusterSetupCommands(settings).map((text): ScriptItem => ({ kind: 'command', text })),
+      'end',
     );
     this.changed();
   }
 
-  /** Opens a story at its first paragraph, or after `item` items. */
-  openStory(story: NamedStory, item: number | null = null): void {
-    this.#attempt(() => {
-      this.#load(parseScript(story.text), false);
+  /**
+   * Opens a story at its first paragraph, or after its first `itemCount` paragraphs and commands.
+   */
+  openStory(story: NamedStory, itemCount: number | null = null): void {
+    this.#runShowingErrors(() => {
+      this.#load(parseScript(story.text), 'start');
       this.story = story;
-      if (item === null) this.#beginStory();
-      else this.session.goTo({ item, moment: END });
+      if (itemCount === null) this.#beginStory();
+      else this.session.goTo(endOfItems(itemCount));
     });
   }
 
   /**
-   * Plays a story to its end and shows it. Resolves to false if the story is invalid, or if
-   * something else was loaded in the meantime.
+   * Plays a pasted or shared story to its end and shows it. Resolves to false if the story is
+   * invalid, or if something else was loaded in the meantime.
    */
   async paste(text: string): Promise<boolean> {
     const loadId = ++this.#loadCount;
@@ -184,7 +194,7 @@ export class ExpertState {
 
   /** Loads the starting position of a goal. */
   loadGoal(goal: Goal): void {
-    this.#load(parseScript(goal.story), true);
+    this.#load(parseScript(goal.story), 'end');
     this.goal = goal;
     this.hintsShown = 0;
     this.changed();
@@ -192,22 +202,22 @@ export class ExpertState {
 
   /** The value to submit, quoted for a story command: the user's input, or a default. */
   get valueToSubmit(): string {
-    const defaultValue = this.stage?.isStore === true ? DEFAULT_COMMAND : DEFAULT_VALUE;
+    const { stage: cluster } = this;
+    const defaultValue = cluster?.isStore === true ? DEFAULT_COMMAND : DEFAULT_VALUE;
     return this.inputText.trim() === '' ? defaultValue : escapeStoryValue(this.inputText.trim());
   }
 
   /** Executes a command. If it fails, shows the error and changes nothing. */
-  runCommand(command: string, whenDone = () => {}): void {
+  runCommand(command: string, onSuccess = () => {}): void {
     this.menu = null;
-    // After going back in time, the earlier commands must be replayed first.
-    this.#replays.afterReplay(this.session, null, () => {
-      const eventsBefore = this.session.moment.events;
+    this.#afterReplayToHere(() => {
+      const eventsBefore = this.#eventCount;
       this.session.execute(command);
-      whenDone();
+      onSuccess();
       // A command can change the configuration too, for example by breaking a rule.
-      const choice = parseClusterSettings(this.session.script);
-      if (choice !== null && !isSameCluster(choice, this.choice)) this.choice = choice;
-      this.#checkStops(eventsBefore);
+      const settings = parseClusterSettings(this.session.script);
+      if (settings !== null && !isSameCluster(settings, this.choice)) this.choice = settings;
+      this.#pauseIfStopConditionMet(eventsBefore);
     });
   }
 
@@ -228,14 +238,15 @@ export class ExpertState {
   }
 
   /**
-   * Takes one step: the story's next moment, or else the oldest message, or else the next timer.
+   * Takes one step: continues the story, or else delivers the oldest message, or else waits for the
+   * next timer.
    */
   step(): void {
     this.menu = null;
-    this.#attempt(() => {
-      const eventsBefore = this.session.moment.events;
+    this.#runShowingErrors(() => {
+      const eventsBefore = this.#eventCount;
       if (!showNextMoment(this.session)) deliverOldest(this.session);
-      this.#checkStops(eventsBefore);
+      this.#pauseIfStopConditionMet(eventsBefore);
     });
   }
 
@@ -244,72 +255,68 @@ export class ExpertState {
     return describeNextStep(this.session);
   }
 
-  /** Goes back by one moment. */
+  /** Goes back to the previous snapshot of the run. */
   back(): void {
-    this.#replays.cancel(); // cancels a replay in progress
+    this.#replays.cancel();
     this.menu = null;
     this.pause();
-    const { item, moment } = this.session.place;
-    if (moment > 0) this.session.goTo({ item, moment: moment - 1 });
-    else this.session.goTo({ item: item - 1, moment: END });
+    const { item: itemCount, moment: momentIndex } = this.session.place;
+    if (momentIndex > 0) this.session.goTo({ item: itemCount, moment: momentIndex - 1 });
+    else this.session.goTo(endOfItems(itemCount - 1));
     this.changed();
   }
 
   /** Advances time to the next timer that has a visible effect. */
   waitForTimer(): void {
-    this.#replays.afterReplay(this.session, null, () => {
-      const eventsBefore = this.session.moment.events;
+    this.#afterReplayToHere(() => {
+      const eventsBefore = this.#eventCount;
       waitForTimer(this.session);
-      this.#checkStops(eventsBefore);
+      this.#pauseIfStopConditionMet(eventsBefore);
     });
   }
 
   undo(): void {
     this.menu = null;
     this.pause();
-    // `undoTarget` is the branch to which the undo returns, if any.
     this.#replays.afterReplay(this.session, this.session.undoTarget, () => {
       if (!this.session.undo()) this.notice = 'there is nothing to undo';
     });
   }
 
   redo(): void {
-    this.#attempt(() => {
+    this.#runShowingErrors(() => {
       if (this.session.redo() === null) this.notice = 'there is nothing to redo';
     });
   }
 
   /** Plays the story up to its next paragraph. */
   nextParagraph(): void {
-    this.#attempt(() => {
+    this.#runShowingErrors(() => {
       const { session } = this;
-      const eventsBefore = session.moment.events;
-      const isAtParagraph = () => session.script[session.place.item]?.kind === 'paragraph';
+      const eventsBefore = this.#eventCount;
+      const isAtParagraph = () => this.#nextItem?.kind === 'paragraph';
       while (session.hasNext && !isAtParagraph()) session.next();
       while (session.hasNext && isAtParagraph()) session.next();
-      this.#checkStops(eventsBefore);
+      this.#pauseIfStopConditionMet(eventsBefore);
     });
   }
 
-  /** Plays the first paragraph and the cluster's setup, so that the stage does not start empty. */
+  /** Plays the first paragraph and the cluster's setup, so that the page shows the servers. */
   #beginStory(): void {
     this.nextParagraph();
     const { session } = this;
-    const next = () => session.script[session.place.item];
-    // Matches the commands that set up a cluster.
-    while (/^(?:cluster|break|start) |^deliver all$/.test(next()?.text ?? '')) session.next();
+    while (SETUP_COMMAND.test(this.#nextItem?.text ?? '')) session.next();
   }
 
-  /** Returns to the place at which the user diverged from the story. */
+  /** Returns to the position at which the user diverged from the story. */
   backToStory(): void {
     const { story } = this;
     if (story === null) return;
     const script = parseScript(story.text);
     const commonLength = commonPrefixLength(script, this.session.script);
-    this.switchTo({ script, place: { item: commonLength, moment: END } });
+    this.switchTo({ script, place: endOfItems(commonLength) });
   }
 
-  /** Switches to a branch. */
   switchTo(branch: Branch): void {
     this.menu = null;
     this.pause();
@@ -331,17 +338,17 @@ export class ExpertState {
     return length !== script.length || commonPrefixLength(script, this.session.script) < length;
   }
 
-  goTo(place: Position): void {
+  goTo(position: Position): void {
     this.#replays.cancel();
     this.menu = null;
     this.pause();
-    this.#attempt(() => this.session.goTo(place));
+    this.#runShowingErrors(() => this.session.goTo(position));
   }
 
   /** Jumps to the next chosen value, instance or violation, wrapping around at the end. */
   jump(landmark: Landmark): void {
-    const place = landmarkAfter(this.session, landmark);
-    if (place !== null) return this.goTo(place);
+    const position = landmarkAfter(this.session, landmark);
+    if (position !== null) return this.goTo(position);
     this.say(`no ${landmark === 'chosen' ? 'chosen value' : landmark} to go to`);
   }
 
@@ -351,8 +358,8 @@ export class ExpertState {
    */
   goToTurn(turn: string): void {
     const last = this.session.allEvents.findLastIndex((event) => turnKey(event) === turn);
-    const place = last < 0 ? null : this.session.positionOfEvent(last);
-    if (place !== null) this.goTo(place);
+    const position = last < 0 ? null : this.session.positionOfEvent(last);
+    if (position !== null) this.goTo(position);
   }
 
   togglePlay(): void {
@@ -381,7 +388,7 @@ export class ExpertState {
 
   /** Opens the dialog that shows a URL for this run. */
   async share(): Promise<void> {
-    const story = formatScript(this.session.executedItems()); // `done`: the items executed so far
+    const story = formatScript(this.session.executedItems());
     parseScript(story); // throws if the story could not be opened again
     const fragment = await encodeStoryFragment(story);
     this.dialog = 'share';
@@ -391,7 +398,7 @@ export class ExpertState {
 
   /** Opens the dialog that shows the run as a story. */
   showRunAsStory(): void {
-    this.#attempt(() => {
+    this.#runShowingErrors(() => {
       this.dialogText = this.session.toStory();
       this.dialog = 'copy';
     });
@@ -418,21 +425,24 @@ export class ExpertState {
       void this.paste(route.text);
       return;
     }
-    if (route.kind === 'free') return this.startCluster(this.choice);
+    // The `kind` of a route is the keyword of its URL fragment: see `share.ts`.
+    const isNewCluster = route.kind === 'free';
+    if (isNewCluster) return this.startCluster(this.choice);
     const { kind, name } = route;
     const goal = GOALS.find((candidate) => candidate.name === name);
-    const broken = findBug(name);
+    const bug = findBug(name);
     const story = this.stories.find((candidate) => candidate.name === name);
+    const isNamedStory = kind === 'at';
     if (kind === 'goal' && goal !== undefined) this.loadGoal(goal);
-    else if (kind === 'break' && broken !== null) this.startCluster({ ...this.choice, broken });
-    else if (kind === 'at' && story !== undefined) this.openStory(story, route.item);
-    else throw new Error(`there is no ${kind === 'at' ? 'story' : kind} named "${name}"`);
+    else if (kind === 'break' && bug !== null) this.startCluster({ ...this.choice, broken: bug });
+    else if (isNamedStory && story !== undefined) this.openStory(story, route.item);
+    else throw new Error(`there is no ${isNamedStory ? 'story' : kind} named "${name}"`);
   }
 
-  #load(items: readonly ScriptItem[], playToEnd: boolean): void {
+  #load(items: readonly ScriptItem[], showAt: 'start' | 'end'): void {
     this.#loadCount += 1;
-    const session = new StorySession(items, true);
-    if (playToEnd) session.goTo({ item: items.length, moment: END });
+    const session = builtInSession(items);
+    if (showAt === 'end') session.goTo(endOfItems(items.length));
     this.#setSession(session);
   }
 
@@ -463,48 +473,68 @@ export class ExpertState {
 
   #playNext(): void {
     if (!this.isPlaying) return;
-    const { stage } = this;
-    const eventsBefore = this.session.moment.events;
-    const fromMs = stage?.nowMs ?? 0;
-    const hasSucceeded = this.#attempt(() => {
-      if (!showNextMoment(this.session) && stage !== null) this.#runAutopilot(stage);
+    const { stage: cluster } = this;
+    const eventsBefore = this.#eventCount;
+    const fromMs = cluster?.nowMs ?? 0;
+    const hasSucceeded = this.#runShowingErrors(() => {
+      if (!showNextMoment(this.session) && cluster !== null) this.#runAutopilot(cluster);
     });
     if (!hasSucceeded) return this.pause();
-    this.#checkStops(eventsBefore);
-    const elapsedMs = (this.stage?.nowMs ?? 0) - fromMs;
-    const waitMs = Math.min(MAX_WAIT_MS, 120 + elapsedMs * REAL_MS_PER_SIMULATED_MS) / this.speed;
+    this.#pauseIfStopConditionMet(eventsBefore);
+    const { stage: clusterAfter } = this;
+    const elapsedMs = (clusterAfter?.nowMs ?? 0) - fromMs;
+    const waitMs =
+      Math.min(MAX_WAIT_MS, MIN_WAIT_MS + elapsedMs * REAL_MS_PER_SIMULATED_MS) / this.speed;
     if (this.isPlaying) this.#timer = setTimeout(() => this.#playNext(), waitMs);
   }
 
-  #runAutopilot(stage: ClusterSnapshot): void {
-    const commands = this.#autopilot.next(stage);
+  #runAutopilot(cluster: ClusterSnapshot): void {
+    const commands = this.#autopilot.next(cluster);
     if (commands.length === 0) this.pause();
     for (const command of commands) this.session.execute(command);
   }
 
   /**
-   * Pauses automatic play if an event after the first `eventsBefore` matches one of `stopConditions`. On a
-   * violation, also goes back to the moment at which it happened.
+   * Pauses automatic play if an event after the first `eventsBefore` matches one of
+   * `stopConditions`. On a violation, also goes back to the point at which it happened.
    */
-  #checkStops(eventsBefore: number): void {
+  #pauseIfStopConditionMet(eventsBefore: number): void {
     const { session } = this;
     const stopped = findStopEvent(session.events.slice(eventsBefore), this.stopConditions);
     if (stopped !== null && this.isPlaying) {
       this.pause();
       this.notice = `stopped: ${stopped.stop} at ${stopped.server}`;
     }
-    const violationPlace = this.stopConditions.has('violation')
+    const violationPosition = this.stopConditions.has('violation')
       ? firstViolation(session, eventsBefore)
       : null;
-    if (violationPlace !== null) {
+    if (violationPosition !== null) {
       this.pause();
-      session.goTo(violationPlace);
-      this.notice = `stopped: a violation, see the invariants`;
+      session.goTo(violationPosition);
+      this.notice = 'stopped: a violation, see the invariants';
     }
     this.changed();
   }
 
-  #attempt(action: () => void): boolean {
+  /** The paragraph or command that the session would execute next, if any. */
+  get #nextItem(): ScriptItem | undefined {
+    const { script, place: position } = this.session;
+    return script[position.item];
+  }
+
+  /** The number of trace events up to the position that is shown. */
+  get #eventCount(): number {
+    return this.session.moment.events;
+  }
+
+  /** Calls `action`. If the user has gone back in time, first replays the earlier commands. */
+  #afterReplayToHere(action: () => void): void {
+    const otherBranch = null;
+    this.#replays.afterReplay(this.session, otherBranch, action);
+  }
+
+  /** Runs an action and renders the page. If it throws, shows the error and returns false. */
+  #runShowingErrors(action: () => void): boolean {
     try {
       this.notice = '';
       action();

@@ -18,7 +18,9 @@ export function sizeOf({ clientWidth, clientHeight }: HTMLElement): Size {
   return { width: clientWidth / factor, height: clientHeight / factor };
 }
 
-/** Returns the box of `element` relative to `outer`, in layout pixels. */
+/**
+ * Returns the box of `element` relative to `outer`, in layout pixels. `x` and `y` are its centre.
+ */
 export function relativeBox(outer: HTMLElement, element: Element): Box {
   const { left, top } = outer.getBoundingClientRect();
   const inner = element.getBoundingClientRect();

@@ -1,10 +1,8 @@
 /// <reference lib="dom" />
 /**
- * Renders the simplified space-time diagram beside the stage of a lesson. Time runs downwards.
- *
- * The stage is the picture of the cluster. In the diagram, each server has a vertical lane. A row
- * is one thing that a server did, and its `words` are its caption. `h` and `svgElement` create HTML and SVG
- * elements.
+ * Renders the sketch of a lesson: a simplified space-time diagram in which time runs downwards.
+ * Each server has a vertical lane, and each row is one thing that a server did. `h` creates an HTML
+ * element.
  */
 import { measureText } from '../../diagram/text.ts';
 import type { ClusterSnapshot, InFlightMessage } from '../cluster-snapshot.ts';
@@ -14,64 +12,85 @@ import type { StorySession } from '../story-session.ts';
 import { h, svgElement } from './dom.ts';
 import { hueOf, PALETTE } from './hues.ts';
 
-const ROW_PX = 30;
-const HEAD_PX = 44;
+const ROW_HEIGHT_PX = 30;
+const HEADER_HEIGHT_PX = 44;
 /** The left margin. */
 const MARGIN_PX = 16;
 /** Beyond this fraction of the way to the last lane, a message's label goes on its left. */
 const LABEL_FLIP_FRACTION = 0.6;
 /** The fraction of its path over which the next message is drawn. */
 const IN_FLIGHT_FRACTION = 0.7;
+/** The distance from the left margin to the first lane. */
+const FIRST_LANE_OFFSET_PX = 22;
+/** The circle with a server's name, above its lane. */
+const LANE_HEADER = { centreY: 18, radius: 13, baselineY: 23 };
+/** The distance between a lane and a caption beside it. */
+const CAPTION_GAP_PX = { left: 12, right: 14 };
 const FIRST_PHASE_TYPES = ['prepare', 'promise', 'nack', 'pre_accept', 'pre_accepted'];
 
 /** Renders as many of the latest rows as fit. */
 export function lessonDiagramView(
-  { stage, events }: Pick<StorySession, 'stage' | 'events'>,
-  next: InFlightMessage | null,
+  { stage: cluster, events }: Pick<StorySession, 'stage' | 'events'>,
+  nextMessage: InFlightMessage | null,
   { width, height }: Size,
 ): Node[] {
-  if (stage === null) return [];
-  const { rows, lines } = buildSketch(events, next);
-  const firstRow = Math.max(0, rows.length - Math.floor((height - HEAD_PX - 2 * ROW_PX) / ROW_PX));
-  const laneWidth = (width - MARGIN_PX) / stage.uids.length;
-  const xOf = (uid: string) => MARGIN_PX + 22 + laneWidth * Math.max(0, stage.uids.indexOf(uid));
-  const yOf = (row: number) => HEAD_PX + (row - firstRow + 0.5) * ROW_PX;
+  if (cluster === null) return [];
+  const { rows, lines: arrows } = buildSketch(events, nextMessage);
+  const firstRow = Math.max(
+    0,
+    rows.length - Math.floor((height - HEADER_HEIGHT_PX - 2 * ROW_HEIGHT_PX) / ROW_HEIGHT_PX),
+  );
+  const laneWidth = (width - MARGIN_PX) / cluster.uids.length;
+  const xOf = (uid: string) =>
+    MARGIN_PX + FIRST_LANE_OFFSET_PX + laneWidth * Math.max(0, cluster.uids.indexOf(uid));
+  const yOf = (row: number) => HEADER_HEIGHT_PX + (row - firstRow + 0.5) * ROW_HEIGHT_PX;
   const bottomY = yOf(rows.length);
-  const heads = stage.uids.flatMap((uid, index) => {
+  const laneHeaders = cluster.uids.flatMap((uid, index) => {
     const x = xOf(uid);
+    const textColour = PALETTE.onHue(index);
     return [
       svgElement('line', {
         x1: x,
         x2: x,
-        y1: HEAD_PX - 10,
-        y2: bottomY + ROW_PX / 2,
+        y1: HEADER_HEIGHT_PX - 10,
+        y2: bottomY + ROW_HEIGHT_PX / 2,
         class: 'lane',
       }),
-      svgElement('circle', { cx: x, cy: 18, r: 13, fill: hueOf(stage.cards, uid) }),
-      svgElement('text', { x, y: 23, class: 'head', fill: PALETTE.onHue(index) }, uid),
+      svgElement('circle', {
+        cx: x,
+        cy: LANE_HEADER.centreY,
+        r: LANE_HEADER.radius,
+        fill: colourOf(cluster, uid),
+      }),
+      svgElement(
+        'text',
+        { x, y: LANE_HEADER.baselineY, class: 'lane-header', fill: textColour },
+        uid,
+      ),
     ];
   });
   const earlierLabelProps = {
     x: width - 10,
-    y: HEAD_PX + 2,
+    y: HEADER_HEIGHT_PX + 2,
     class: 'earlier',
     'text-anchor': 'end',
   };
   const elements = [
-    ...heads,
+    ...laneHeaders,
     firstRow === 0 ? null : svgElement('text', earlierLabelProps, `↑ ${firstRow} earlier`),
-    ...lines
+    ...arrows
       .filter(({ fromRow }) => fromRow >= firstRow)
-      .flatMap((line) => arrowView(stage, line, xOf, yOf, bottomY)),
+      .flatMap((line) => arrowView(cluster, line, xOf, yOf, bottomY)),
     ...rows
       .slice(firstRow)
       .flatMap((row, index) =>
-        rowView(stage, row, { x: xOf(row.uid), y: yOf(firstRow + index) }, width),
+        rowView(cluster, row, { x: xOf(row.uid), y: yOf(firstRow + index) }, width),
       ),
   ];
-  const captionedRows = rows.filter(({ words }) => words !== '');
+  const captionedRows = rows.filter(({ words: caption }) => caption !== '');
   const label =
-    captionedRows.map(({ uid, words }) => `${uid} ${words}`).join(', ') || 'nothing decided';
+    captionedRows.map(({ uid, words: caption }) => `${uid} ${caption}`).join(', ') ||
+    'nothing decided';
   const viewBox = `0 0 ${width} ${height}`;
   return [
     h('h3', 'Time runs downwards'),
@@ -79,9 +98,13 @@ export function lessonDiagramView(
   ];
 }
 
+function colourOf({ cards: servers }: ClusterSnapshot, uid: string): string {
+  return hueOf(servers, uid);
+}
+
 function arrowView(
-  stage: ClusterSnapshot,
-  { type, from, to, owner, fromRow, toRow }: SketchArrow,
+  cluster: ClusterSnapshot,
+  { type, from, to, owner: proposer, fromRow, toRow }: SketchArrow,
   xOf: (uid: string) => number,
   yOf: (row: number) => number,
   bottomY: number,
@@ -93,11 +116,11 @@ function arrowView(
   const [x2, y2] = isNext
     ? [x1 + IN_FLIGHT_FRACTION * (xOf(to) - x1), bottomY]
     : [xOf(to), yOf(toRow)];
-  const hue = owner === null ? 'var(--quiet)' : hueOf(stage.cards, owner);
-  // The class `asks` makes the arrows of the first phase dashed.
-  const kind = FIRST_PHASE_TYPES.includes(type) ? 'arrow asks' : 'arrow';
+  const hue = proposer === null ? 'var(--quiet)' : colourOf(cluster, proposer);
+  // The arrows of the first phase are dashed.
+  const kind = FIRST_PHASE_TYPES.includes(type) ? 'arrow first-phase' : 'arrow';
   // Curve an arrow that crosses a lane, so that it does not seem to end there.
-  const crossesLane = Math.abs(stage.uids.indexOf(from) - stage.uids.indexOf(to)) > 1;
+  const crossesLane = Math.abs(cluster.uids.indexOf(from) - cluster.uids.indexOf(to)) > 1;
   const pathCommand = crossesLane ? `Q${x1 + (x2 - x1) * 0.7} ${y1 + (y2 - y1) * 0.3} ` : 'L';
   const line = svgElement('path', {
     d: `M${x1} ${y1}${pathCommand}${x2} ${y2}`,
@@ -105,11 +128,11 @@ function arrowView(
     stroke: hue,
   });
   if (!isNext) return [line];
-  const isRight = x2 > xOf(stage.uids.at(-1) ?? '') * LABEL_FLIP_FRACTION;
-  const here = { x: isRight ? x2 - 10 : x2 + 10, y: y2 };
+  const isNearRightEdge = x2 > xOf(cluster.uids.at(-1) ?? '') * LABEL_FLIP_FRACTION;
+  const here = { x: isNearRightEdge ? x2 - 10 : x2 + 10, y: y2 };
   return [
     line,
-    ...labelView('you are here', here, isRight, 'here'),
+    ...labelView('you are here', here, isNearRightEdge, { className: 'here', isBold: true }),
     svgElement('circle', { cx: x2, cy: y2, r: 5, fill: hue }),
   ];
 }
@@ -120,25 +143,32 @@ function estimateTextWidth(text: string, isBold: boolean): number {
 }
 
 /** Renders a label on an opaque background, so that no arrow runs through it. */
-function labelView(text: string, { x, y }: Point, isOnLeft: boolean, kind: string): Node[] {
+function labelView(
+  text: string,
+  { x, y }: Point,
+  isOnLeft: boolean,
+  { className, isBold }: { readonly className: string; readonly isBold: boolean },
+): Node[] {
   if (text === '') return [];
-  const width = estimateTextWidth(text, /here|chosen/.test(kind)) + 4;
+  const width = estimateTextWidth(text, isBold) + 4;
   const left = isOnLeft ? x - width + 2 : x - 2;
   const anchor = isOnLeft ? 'end' : 'start';
   return [
-    svgElement('rect', { x: left, y: y - 7, width, height: 14, class: 'ground' }),
-    svgElement('text', { x, y: y + 4, 'text-anchor': anchor, class: kind }, text),
+    svgElement('rect', { x: left, y: y - 7, width, height: 14, class: 'label-background' }),
+    svgElement('text', { x, y: y + 4, 'text-anchor': anchor, class: className }, text),
   ];
 }
 
 function rowView(
-  stage: ClusterSnapshot,
-  { uid, words, kind }: SketchRow,
+  cluster: ClusterSnapshot,
+  { uid, words: caption, kind }: SketchRow,
   { x, y }: Point,
   width: number,
 ): Node[] {
-  const hue = hueOf(stage.cards, uid);
-  const mark =
+  const hue = colourOf(cluster, uid);
+  const lightShade = PALETTE.pale(cluster.uids.indexOf(uid));
+  const isFailure = kind === 'trouble';
+  const symbol =
     kind === 'accepts'
       ? svgElement('rect', {
           x: x - 6,
@@ -146,18 +176,25 @@ function rowView(
           width: 12,
           height: 12,
           rx: 2,
-          fill: PALETTE.pale(stage.uids.indexOf(uid)),
+          fill: lightShade,
           stroke: hue,
         })
       : svgElement('circle', {
           cx: x,
           cy: y,
           r: 4,
-          fill: kind === 'trouble' ? 'var(--trouble)' : hue,
+          fill: isFailure ? 'var(--trouble)' : hue,
         });
+  const isBold = kind === 'chosen';
+  const textWidth = estimateTextWidth(caption, isBold);
   // If the label does not fit to the right of the lane, put it on the left if it fits there.
-  const textWidth = estimateTextWidth(words, kind === 'chosen');
-  const isOnLeft = x + 14 + textWidth > width && x - 12 - textWidth >= 0;
-  const labelX = isOnLeft ? x - 12 : Math.min(x + 14, width - textWidth - 4);
-  return [mark, ...labelView(words, { x: labelX, y }, isOnLeft, `did ${kind}`)];
+  const isOnLeft =
+    x + CAPTION_GAP_PX.right + textWidth > width && x - CAPTION_GAP_PX.left - textWidth >= 0;
+  const labelX = isOnLeft
+    ? x - CAPTION_GAP_PX.left
+    : Math.min(x + CAPTION_GAP_PX.right, width - textWidth - 4);
+  return [
+    symbol,
+    ...labelView(caption, { x: labelX, y }, isOnLeft, { className: `event-label ${kind}`, isBold }),
+  ];
 }

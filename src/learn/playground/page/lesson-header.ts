@@ -8,47 +8,47 @@ import type { LessonsState } from './lessons.ts';
 /** A button that leads to another view. */
 export interface NavigationButton {
   readonly label: string;
+  /** Called when the user presses the button. */
   readonly act: () => void;
 }
 
 export function lessonHeaderView(
-  app: LessonsState,
+  lessons: LessonsState,
   navigation: NavigationButton,
   share: () => void,
 ): Node[] {
-  const progressDots = app.stories.map((_, index) => {
-    if (index === app.index) return h('i', { class: 'here' });
-    return h('i', { class: app.isCompleted(index) ? 'done' : '' });
+  const progressDots = lessons.stories.map((_, index) => {
+    if (index === lessons.index) return h('i', { class: 'here' });
+    return h('i', { class: lessons.isCompleted(index) ? 'done' : '' });
   });
-  const options = app.stories.map(({ text }, index) => {
-    const title = `Lesson ${index + 1} of ${app.stories.length}: ${parseTitle(text)}`;
-    return h('option', { value: index, selected: index === app.index }, title);
+  const options = lessons.stories.map(({ text }, index) => {
+    const title = `Lesson ${index + 1} of ${lessons.stories.length}: ${parseTitle(text)}`;
+    return h('option', { value: index, selected: index === lessons.index }, title);
   });
   const onSelect = (event: Event) => {
     const { value } = event.target as HTMLSelectElement;
     if (value === 'invent') location.hash = value;
-    else app.open(Number(value));
+    else lessons.open(Number(value));
   };
   // "Invent it" is the page on which the user designs a protocol step by step.
   const inventOption = h('option', { value: 'invent' }, 'Invent it');
   return [
     h('h1', 'Paxos playground'),
     h(
-      'div.where',
+      'div.lesson-nav',
       h(
         'select',
         { 'data-key': 'lesson', 'aria-label': 'lesson', onchange: onSelect },
         inventOption,
         ...options,
-        // `isBuiltIn` is false if the page shows a run that a user has shared.
-        app.isBuiltIn ? null : h('option', { selected: true, disabled: true }, 'A shared run'),
+        lessons.isBuiltIn ? null : h('option', { selected: true, disabled: true }, 'A shared run'),
       ),
-      h('span.pips', { 'aria-hidden': 'true' }, ...progressDots),
+      h('span.lesson-dots', { 'aria-hidden': 'true' }, ...progressDots),
     ),
     h(
       'div.buttons',
       button('Share', 'share-lesson', share),
-      button(navigation.label, 'free', navigation.act),
+      button(navigation.label, 'other-view', navigation.act),
       bookLinkView(),
       button('◐', 'lesson-theme', toggleTheme, { 'aria-label': 'light or dark' }),
     ),

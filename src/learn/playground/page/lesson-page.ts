@@ -1,10 +1,8 @@
 /// <reference lib="dom" />
 /**
- * The page of the lessons: a text, a stage, and a main button that names the next step.
- *
- * The stage is the picture of the cluster. `app` is the state of the lessons. It shows one of the
- * project's lessons (`isBuiltIn`), or a run that a user has shared. Its `stepId` names the lesson and
- * the step, such as `orphan:3`.
+ * The page of the lessons: a text, a picture of the cluster (the stage), and a main button that
+ * names the next step. The page shows one of the project's lessons, or a run that a user has
+ * shared.
  */
 
 import { formatStepLabel } from '../lesson-commands.ts';
@@ -23,9 +21,12 @@ import { drawStage } from './stage-view.ts';
 
 /** The number of the servers' latest terminal lines that are shown. */
 const MAX_LINES = 200;
+/** Matches the URL fragments of an exercise, of a shared run (`#lie=`), and of free play. */
+const OTHER_VIEW_FRAGMENT = /^#(?:exer|lie|play)/;
 
 /** The callbacks from a lesson to the rest of the page. */
 export interface LessonPageCallbacks {
+  /** Opens the exercise with this name. */
   readonly tryGoal: (name: string) => void;
   readonly playFreely: () => void;
   /** Called whenever a lesson is rendered on the stage. */
@@ -36,7 +37,7 @@ export class LessonPage {
   readonly app: LessonsState;
   readonly #callbacks: LessonPageCallbacks;
   readonly #stage: HTMLElement;
-  readonly #motion: MessageAnimator;
+  readonly #animator: MessageAnimator;
   /** The lesson and step whose text was shown last. */
   #shownStep = '';
   /** The URL fragment of the lesson that was shown last. */
@@ -45,24 +46,25 @@ export class LessonPage {
   constructor(stories: readonly NamedStory[], callbacks: LessonPageCallbacks) {
     this.#callbacks = callbacks;
     this.#stage = elementById('lesson-stage');
-    this.#motion = new MessageAnimator(this.#stage);
-    this.app = new LessonsState(stories, this.#motion, () => this.render());
+    this.#animator = new MessageAnimator(this.#stage);
+    this.app = new LessonsState(stories, this.#animator, () => this.render());
   }
 
   render(): void {
-    const { app } = this;
+    const { app: lessons } = this;
     // Keep the text unchanged while a series of messages is animated.
-    if (app.isAnimatingSeries) return this.#renderStage();
-    const { shown } = this.#callbacks;
+    if (lessons.isAnimatingSeries) return this.#renderStage();
+    const { shown: onRendered } = this.#callbacks;
     document.body.dataset['mode'] = 'lessons';
-    shown();
+    onRendered();
     const navigation = { label: 'Free play', act: this.#callbacks.playFreely };
-    const description = `This URL opens ${app.isBuiltIn ? 'this step of the lesson' : 'this run'}.`;
+    const sharedItem = lessons.isBuiltIn ? 'this step of the lesson' : 'this run';
+    const description = `This URL opens ${sharedItem}.`;
     replaceContent(
       elementById('lesson-top'),
-      ...lessonHeaderView(app, navigation, () => openShareDialog(location.href, description)),
+      ...lessonHeaderView(lessons, navigation, () => openShareDialog(location.href, description)),
     );
-    replaceContent(elementById('lesson-text'), ...lessonTextView(app));
+    replaceContent(elementById('lesson-text'), ...lessonTextView(lessons));
     replaceContent(elementById('lesson-steps'), ...this.#stepsView());
     this.#renderLines();
     this.#renderStage();
@@ -71,21 +73,21 @@ export class LessonPage {
   }
 
   #renderStage(): void {
-    const { app } = this;
-    const { scene } = app;
+    const { app: lessons } = this;
+    const { scene } = lessons;
     if (scene !== null) {
-      const buttonProps = { 'data-key': 'letter', tabindex: -1, title: 'deliver it' };
-      // A `calm` stage shows only the next message in full. A click on it delivers it.
-      drawStage(this.#stage, scene, 'calm', {
-        message: () => ({ ...buttonProps, onclick: () => app.advance() }),
+      const buttonProps = { 'data-key': 'next-message', tabindex: -1, title: 'deliver it' };
+      const density = 'calm'; // show the text of only the next message
+      drawStage(this.#stage, scene, density, {
+        message: () => ({ ...buttonProps, onclick: () => lessons.advance() }),
       });
     }
     const diagram = elementById('lesson-time');
     replaceContent(
       diagram,
-      ...lessonDiagramView(app.lesson.session, app.nextMessage, sizeOf(diagram)),
+      ...lessonDiagramView(lessons.lesson.session, lessons.nextMessage, sizeOf(diagram)),
     );
-    this.#motion.animateSend();
+    this.#animator.animateSend();
   }
 
   /** Updates the URL. The browser's history gets one entry per lesson, not one per step. */
@@ -94,9 +96,8 @@ export class LessonPage {
     const fragment = `#lesson=${this.app.stepId}`;
     const withoutStep = (hash: string) => hash.split(':')[0];
     // Replace a URL that the user opened directly, or the Back button would lead to it again.
-    // The pattern matches the URLs of an exercise, of a shared run, and of free play.
     const wasNavigatedInPage =
-      location.hash === this.#fragment || /^#(?:exer|lie|play)/.test(location.hash);
+      location.hash === this.#fragment || OTHER_VIEW_FRAGMENT.test(location.hash);
     const isNewLesson = wasNavigatedInPage && withoutStep(location.hash) !== withoutStep(fragment);
     this.#fragment = fragment;
     if (location.hash !== fragment) {
@@ -106,43 +107,53 @@ export class LessonPage {
 
   /** Handles a key press. Returns false if the key has no function here. */
   handleKey(event: KeyboardEvent): boolean {
-    const { app } = this;
+    const { app: lessons } = this;
     const direction = navigationDirection(event);
-    const answer = Number(event.key) - 1;
-    if (direction === 'on') this.#advance();
-    else if (direction === 'back') app.back();
-    else if (app.lesson.page.asked?.answers[answer] !== undefined) app.selectAnswer(answer);
+    const isForward = direction === 'on';
+    const { asked: question } = lessons.lesson.page;
+    const answerIndex = Number(event.key) - 1;
+    if (isForward) this.#advance();
+    else if (direction === 'back') lessons.back();
+    else if (question?.answers[answerIndex] !== undefined) lessons.selectAnswer(answerIndex);
     else return false;
     return true;
   }
 
   /** Handles the main button. After a lesson it opens the exercise, which leads to the next one. */
   #advance(): void {
-    const { app } = this;
-    const followUp = LESSON_FOLLOW_UPS[lessonSlug(app.name)];
-    if (app.lesson.isOver && followUp !== undefined) this.#callbacks.tryGoal(followUp.goal);
-    else app.advance();
+    const { app: lessons } = this;
+    const followUp = LESSON_FOLLOW_UPS[lessonSlug(lessons.name)];
+    if (lessons.lesson.isOver && followUp !== undefined) this.#callbacks.tryGoal(followUp.goal);
+    else lessons.advance();
   }
 
   #stepsView(): Node[] {
-    const { app } = this;
-    const { lesson } = app;
-    const next = app.isBuiltIn ? 'Try the exercise' : 'Learn how it works';
-    // `asked` is the question on this page.
-    const isSkipped = lesson.page.asked !== null && lesson.answer === null;
-    const step = isSkipped ? 'Show me' : formatStepLabel(lesson.nextCommands);
-    const label = lesson.isOver ? next : step;
+    const { app: lessons } = this;
+    const { lesson } = lessons;
+    const labelAtEnd = lessons.isBuiltIn ? 'Try the exercise' : 'Learn how it works';
+    const { asked: question } = lesson.page;
+    const isUnanswered = question !== null && lesson.answer === null;
+    const step = isUnanswered ? 'Show me' : formatStepLabel(lesson.nextCommands);
+    const label = lesson.isOver ? labelAtEnd : step;
     const isFirst = lesson.stepIndex === 0;
     return [
-      button('◀ Back', 'lesson-back', () => app.back(), { disabled: isFirst, title: 'left arrow' }),
+      button('◀ Back', 'lesson-back', () => lessons.back(), {
+        disabled: isFirst,
+        title: 'shortcut: left arrow',
+      }),
       button(`${label} ▶`, 'press', () => this.#advance(), {
         class: 'strong',
-        title: 'right arrow',
+        title: 'shortcut: right arrow',
       }),
       stepsView(lesson.stepIndex, lesson.stepCount),
-      button(`Terminal lines ${app.areLinesShown ? '▾' : '▴'}`, 'lines', () => app.toggleLines(), {
-        'aria-expanded': app.areLinesShown ? 'true' : 'false',
-      }),
+      button(
+        `Terminal lines ${lessons.areLinesShown ? '▾' : '▴'}`,
+        'lines',
+        () => lessons.toggleLines(),
+        {
+          'aria-expanded': lessons.areLinesShown ? 'true' : 'false',
+        },
+      ),
     ];
   }
 

@@ -1,8 +1,7 @@
 /// <reference lib="dom" />
 /**
- * Renders the text of a lesson: its paragraphs, its question, and the follow-up exercise.
- *
- * `app` is the state of the lessons, and `h` creates an HTML element.
+ * Renders the text of a lesson: its paragraphs, its question, and the follow-up exercise. `h`
+ * creates an HTML element.
  */
 
 import { GOALS } from '../goals.ts';
@@ -11,33 +10,33 @@ import { LESSON_FOLLOW_UPS, lessonSlug } from '../lesson-follow-ups.ts';
 import { quorumAttempts } from '../quorum-attempts.ts';
 import { EMPTY_SCENE } from '../scene.ts';
 import { bookReferenceView } from './book.ts';
-import { colouredTextView as colouredIn } from './coloured.ts';
+import { colouredTextView } from './coloured.ts';
 import { button } from './controls.ts';
 import { h, type Props } from './dom.ts';
 import type { LessonsState } from './lessons.ts';
 
 /** Renders text with each value in its colour. */
-function coloured(app: LessonsState, text: string): HTMLElement {
-  return colouredIn(app.scene ?? EMPTY_SCENE, text);
+function coloured(lessons: LessonsState, text: string): HTMLElement {
+  return colouredTextView(lessons.scene ?? EMPTY_SCENE, text);
 }
 
-export function lessonTextView(app: LessonsState): (Node | null)[] {
-  const { lesson } = app;
+export function lessonTextView(lessons: LessonsState): (Node | null)[] {
+  const { lesson } = lessons;
   const { heading, paragraphs, asked: question } = lesson.page;
   return [
-    app.notice === '' ? null : h('p.notice', { role: 'status' }, app.notice),
+    lessons.notice === '' ? null : h('p.notice', { role: 'status' }, lessons.notice),
     h('p.kicker', lesson.title),
-    verdictView(app, lesson.verdict),
-    h('h2', coloured(app, heading)),
-    ...paragraphs.map((text) => h('p', coloured(app, text))),
-    question === null ? null : questionView(app, question),
-    LESSON_FOLLOW_UPS[lessonSlug(app.name)]?.hasQuorums === true ? quorumsView(app) : null,
-    lesson.isOver ? followUpView(app) : null,
+    verdictView(lessons, lesson.verdict),
+    h('h2', coloured(lessons, heading)),
+    ...paragraphs.map((text) => h('p', coloured(lessons, text))),
+    question === null ? null : questionView(lessons, question),
+    LESSON_FOLLOW_UPS[lessonSlug(lessons.name)]?.hasQuorums === true ? quorumsView(lessons) : null,
+    lesson.isOver ? followUpView(lessons) : null,
   ];
 }
 
-function questionView(app: LessonsState, { text, answers }: PageQuestion): HTMLElement {
-  const chosen = app.lesson.answer;
+function questionView(lessons: LessonsState, { text, answers }: PageQuestion): HTMLElement {
+  const chosen = lessons.lesson.answer;
   return h(
     'div',
     {
@@ -45,7 +44,7 @@ function questionView(app: LessonsState, { text, answers }: PageQuestion): HTMLE
       role: 'group',
       'aria-label': text,
     },
-    h('p', coloured(app, text)),
+    h('p', coloured(lessons, text)),
     ...answers.map((answer, index) =>
       h(
         'button',
@@ -53,9 +52,9 @@ function questionView(app: LessonsState, { text, answers }: PageQuestion): HTMLE
           type: 'button',
           'data-key': `answer ${index + 1}`,
           'aria-pressed': chosen === index ? 'true' : 'false',
-          onclick: () => app.selectAnswer(index),
+          onclick: () => lessons.selectAnswer(index),
         },
-        coloured(app, answer.text),
+        coloured(lessons, answer.text),
       ),
     ),
     chosen === null ? null : h('p.quiet', 'Press the big button to see the answer.'),
@@ -63,53 +62,52 @@ function questionView(app: LessonsState, { text, answers }: PageQuestion): HTMLE
 }
 
 /** Renders all quorums side by side, to show that each has a server that reports the value. */
-function quorumsView(app: LessonsState): HTMLElement | null {
-  const quorums = quorumAttempts(app.scene ?? EMPTY_SCENE, app.lesson.session.events);
+function quorumsView(lessons: LessonsState): HTMLElement | null {
+  const quorums = quorumAttempts(lessons.scene ?? EMPTY_SCENE, lessons.lesson.session.events);
   if (quorums.length === 0) return null;
-  // `isNow` marks the quorum that has promised in the current round.
   return h(
     'ul.quorums',
     { 'aria-label': 'every quorum' },
-    ...quorums.map(({ uids, isNow, result }) => {
-      const props: Props = isNow ? { class: 'now', 'aria-current': 'true' } : {};
-      return h('li', props, h('b', uids.join(' and ')), ' ', coloured(app, result));
+    ...quorums.map(({ uids, isNow: isCurrentQuorum, result }) => {
+      const props: Props = isCurrentQuorum ? { class: 'now', 'aria-current': 'true' } : {};
+      return h('li', props, h('b', uids.join(' and ')), ' ', coloured(lessons, result));
     }),
   );
 }
 
 /** Renders whether the user's answer was right, with the explanation. */
-function verdictView(app: LessonsState, verdict: Verdict | null): HTMLElement | null {
+function verdictView(lessons: LessonsState, verdict: Verdict | null): HTMLElement | null {
   if (verdict === null) return null;
-  const { chosen, right } = verdict;
+  const { chosen, right: rightAnswer } = verdict;
   if (chosen?.isRight === true) {
     return h(
       'div.verdict.right',
       { role: 'status' },
       h('b', '✓ You were right. '),
-      coloured(app, right.why),
+      coloured(lessons, rightAnswer.why),
     );
   }
   const correction =
-    chosen === null ? [] : [h('b', '✗ Not quite. '), coloured(app, chosen.why), h('br')];
+    chosen === null ? [] : [h('b', '✗ Not quite. '), coloured(lessons, chosen.why), h('br')];
   return h(
     'div',
     { class: chosen === null ? 'verdict' : 'verdict wrong', role: 'status' },
     ...correction,
-    h('b', coloured(app, `${right.text}. `)),
-    coloured(app, right.why),
+    h('b', coloured(lessons, `${rightAnswer.text}. `)),
+    coloured(lessons, rightAnswer.why),
   );
 }
 
-function followUpView(app: LessonsState): HTMLElement | null {
-  const followUp = LESSON_FOLLOW_UPS[lessonSlug(app.name)];
+function followUpView(lessons: LessonsState): HTMLElement | null {
+  const followUp = LESSON_FOLLOW_UPS[lessonSlug(lessons.name)];
   const goal = GOALS.find(({ name }) => name === followUp?.goal);
   if (followUp === undefined || goal === undefined) return null;
   return h(
-    'div.question.after',
+    'div.question.follow-up',
     h('p', 'Now try it yourself'),
-    h('p.task', coloured(app, goal.task)),
-    app.hasNextLesson
-      ? button('Skip to the next lesson', 'skip-exercise', () => app.open(app.index + 1))
+    h('p.task', coloured(lessons, goal.task)),
+    lessons.hasNextLesson
+      ? button('Skip to the next lesson', 'skip-exercise', () => lessons.open(lessons.index + 1))
       : null,
     bookReferenceView(followUp),
   );

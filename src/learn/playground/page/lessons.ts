@@ -1,14 +1,11 @@
 /// <reference lib="dom" />
 /**
- * The state of the lessons, and all actions that the user can take in them.
- *
- * A lesson is a story (a script for the simulator) that advances by one step with each press of the
- * main button. The stage is the picture of the cluster, a `Scene` is its data, and a `InFlightMessage` is a
- * message in flight.
+ * The state of the lessons, and all actions that the user can take in them. A lesson is a story
+ * that advances by one step with each press of the main button.
  */
 
 import type { InFlightMessage } from '../cluster-snapshot.ts';
-import { type Delivery, Lesson } from '../lesson.ts';
+import { Lesson } from '../lesson.ts';
 import { firstDeliveredMessage } from '../lesson-commands.ts';
 import { lessonSlug } from '../lesson-follow-ups.ts';
 import type { Scene } from '../scene.ts';
@@ -37,21 +34,21 @@ export class LessonsState {
   areLinesShown = false;
   notice = '';
   readonly #onChange: () => void;
-  readonly #motion: MessageAnimator;
+  readonly #animator: MessageAnimator;
   readonly #completed: Set<string>;
   /** A token for the press that is being animated, or null. */
   #animationToken: symbol | null = null;
   /** The number of presses that arrived during the animation. */
   #queuedPresses = 0;
   #hasBegun = false;
-  /** The delivery that is being animated, or null. */
-  #arriving: Delivery | null = null;
-  #isStreaming = false;
+  /** The message that is being animated, or null. */
+  #animatedMessage: InFlightMessage | null = null;
+  #isAnimatingSeries = false;
 
-  constructor(stories: readonly NamedStory[], motion: MessageAnimator, onChange: () => void) {
+  constructor(stories: readonly NamedStory[], animator: MessageAnimator, onChange: () => void) {
     this.stories = stories;
     this.#onChange = onChange;
-    this.#motion = motion;
+    this.#animator = animator;
     this.#completed = new Set(readCompleted());
     this.lesson = new Lesson(stories[0]?.text ?? '');
   }
@@ -67,13 +64,14 @@ export class LessonsState {
   /** The message that arrives next, or null if the next step is not a delivery. */
   get nextMessage(): InFlightMessage | null {
     const { session, nextCommands } = this.lesson;
-    return this.#arriving?.flight ?? firstDeliveredMessage(nextCommands, session.stage);
+    const { stage: cluster } = session;
+    return this.#animatedMessage ?? firstDeliveredMessage(nextCommands, cluster);
   }
 
-  /** The scene on the stage, or null if there is no cluster yet. */
+  /** The data for the picture of the cluster, or null if there is no cluster yet. */
   get scene(): Scene | null {
     const scene = buildScene(this.lesson.session, this.nextMessage);
-    // Hide the word "quorum" (the scene's field `enough`) until the first lesson has introduced it.
+    // Hide the label for enough votes ("a quorum") until the first lesson has introduced the word.
     const hidesQuorum = this.index === 0 && !this.lesson.hasMentioned('quorum');
     return hidesQuorum && scene !== null ? { ...scene, enough: '' } : scene;
   }
@@ -82,18 +80,18 @@ export class LessonsState {
     return this.#completed.has(lessonSlug(this.stories[index]?.name ?? ''));
   }
 
-  /** Opens a lesson after `pressed` presses. */
-  open(index: number, pressed = 0): void {
+  /** Opens a lesson at this step. */
+  open(index: number, stepIndex = 0): void {
     const story = this.stories[index];
     if (story === undefined) return;
     this.#hasBegun = true;
     this.cancelAnimation();
     this.index = index;
     this.lesson = new Lesson(story.text);
-    this.goTo(pressed);
+    this.goTo(stepIndex);
   }
 
-  /** Selects the lesson that an exercise belongs to, at its end, unless it is already open. */
+  /** Makes a lesson the current one, at its end, without rendering. Does nothing if it is open. */
   selectAtEnd(index: number): void {
     const story = this.stories[index];
     if (story === undefined || index === this.index) return;
@@ -111,9 +109,9 @@ export class LessonsState {
   }
 
   /** Opens a lesson by its name in URLs. For an unknown name, opens the first with a notice. */
-  openNamed(name: string, pressed: number): void {
+  openNamed(name: string, stepIndex: number): void {
     const index = this.stories.findIndex((story) => lessonSlug(story.name) === name);
-    if (index >= 0) return this.open(index, pressed);
+    if (index >= 0) return this.open(index, stepIndex);
     this.open(0);
     this.notice = `There is no lesson "${name}": this is the first one.`;
     this.#onChange();
@@ -123,28 +121,30 @@ export class LessonsState {
   advance(): void {
     if (this.#animationToken !== null) {
       this.#queuedPresses += 1;
-      return this.#motion.finishAnimation();
+      return this.#animator.finishAnimation();
     }
     if (this.lesson.isOver) return this.open(this.index + 1);
     const token = Symbol('moving');
     this.#animationToken = token;
-    const { nextDeliveries: arrivals } = this.lesson;
+    const deliveries = this.lesson.nextDeliveries;
     const durationMs = Math.max(
       MIN_ANIMATION_MS,
-      Math.min(MAX_ANIMATION_MS, STEP_MS / arrivals.length),
+      Math.min(MAX_ANIMATION_MS, STEP_MS / deliveries.length),
     );
     const animateFrom = (index: number) => {
       if (this.#animationToken !== token) return;
-      const arrival = arrivals[index];
+      const delivery = deliveries[index];
       // A second press skips the remaining animations.
-      if (arrival === undefined || this.#queuedPresses > 0)
-        return this.#finishStep(arrivals.length > 1);
-      const isShown = this.nextMessage?.name === arrival.flight.name && index === 0;
-      this.#arriving = arrival;
-      this.lesson.showBeforeDelivery(arrival);
-      this.#isStreaming = !isShown;
-      if (!isShown) this.#onChange();
-      this.#motion.animateDelivery(durationMs, () => animateFrom(index + 1));
+      if (delivery === undefined || this.#queuedPresses > 0)
+        return this.#finishStep(deliveries.length > 1);
+      const { flight: message } = delivery;
+      // The first message may be drawn already. Any other needs a render before its animation.
+      const isAlreadyDrawn = this.nextMessage?.name === message.name && index === 0;
+      this.#animatedMessage = message;
+      this.lesson.showBeforeDelivery(delivery);
+      this.#isAnimatingSeries = !isAlreadyDrawn;
+      if (!isAlreadyDrawn) this.#onChange();
+      this.#animator.animateDelivery(durationMs, () => animateFrom(index + 1));
     };
     animateFrom(0);
   }
@@ -152,11 +152,11 @@ export class LessonsState {
   #finishStep(isSeries: boolean): void {
     // A press during a series of messages only skips the animation. A press during a single message
     // also plays the next step.
-    const pressed = Math.max(0, this.#queuedPresses - (isSeries ? 1 : 0));
+    const extraPresses = Math.max(0, this.#queuedPresses - (isSeries ? 1 : 0));
     this.cancelAnimation();
     this.goTo(this.lesson.stepIndex + 1);
-    this.#queuedPresses = Math.max(0, pressed - 1);
-    if (pressed > 0) this.advance();
+    this.#queuedPresses = Math.max(0, extraPresses - 1);
+    if (extraPresses > 0) this.advance();
   }
 
   /** Undoes one press, even while it is still being animated. */
@@ -169,15 +169,15 @@ export class LessonsState {
   /** Cancels the step that is being animated. */
   cancelAnimation(): void {
     this.#animationToken = null;
-    this.#isStreaming = false;
-    this.#arriving = null;
+    this.#isAnimatingSeries = false;
+    this.#animatedMessage = null;
     this.#queuedPresses = 0;
   }
 
-  /** Shows the open lesson after `pressed` presses, and stores that position. */
-  goTo(pressed: number): void {
+  /** Shows this step of the open lesson, and stores that position. */
+  goTo(stepIndex: number): void {
     this.notice = '';
-    this.lesson.goTo(pressed);
+    this.lesson.goTo(stepIndex);
     if (this.index !== SHARED_RUN_INDEX) {
       if (this.lesson.isOver) this.#saveCompleted();
       writeStorage(OPEN_LESSON_STORAGE_KEY, this.stepId);
@@ -209,9 +209,9 @@ export class LessonsState {
   /** Returns to the open lesson, or to the one that was open on the user's last visit. */
   resume(): void {
     if (this.#hasBegun && this.isBuiltIn) return this.#onChange();
-    const [name = '', pressed] = readStorage(OPEN_LESSON_STORAGE_KEY).split(':');
+    const [name = '', stepIndex] = readStorage(OPEN_LESSON_STORAGE_KEY).split(':');
     const index = this.stories.findIndex((story) => lessonSlug(story.name) === name);
-    if (index >= 0) return this.open(index, Number(pressed) || 0);
+    if (index >= 0) return this.open(index, Number(stepIndex) || 0);
     const next = this.stories.findIndex((_, position) => !this.isCompleted(position));
     if (this.#completed.size > 0 && next >= 0) this.open(next);
     else this.#onChange();
@@ -219,7 +219,7 @@ export class LessonsState {
 
   /** Whether a series of messages is being animated. The step's text appears after the last one. */
   get isAnimatingSeries(): boolean {
-    return this.#isStreaming;
+    return this.#isAnimatingSeries;
   }
 
   /** Whether the open lesson is one of the project's, and not a shared run. */
@@ -227,7 +227,7 @@ export class LessonsState {
     return this.index !== SHARED_RUN_INDEX;
   }
 
-  /** The lesson and step as written in URLs and in `localStorage`, such as `orphan:3`. */
+  /** The lesson and step as written in URLs and in `localStorage`, such as `first-round:3`. */
   get stepId(): string {
     return `${lessonSlug(this.name)}:${this.lesson.stepIndex}`;
   }

@@ -1,8 +1,7 @@
 /// <reference lib="dom" />
 /**
- * Animates messages on the stage: out of their sender, and into their receiver.
- *
- * The stage is the picture of the cluster.
+ * Animates messages on the stage (the picture of the cluster): out of their sender, and into their
+ * receiver.
  */
 
 const APPEARANCE_MS = 180;
@@ -59,8 +58,8 @@ export class MessageAnimator {
   }
 
   get #nextMessage(): HTMLElement | null {
-    // The next message is drawn either large (`.letter`), or as one small chip among others.
-    return this.#stage.querySelector<HTMLElement>('.letter, .chip.next');
+    // The next message is drawn either large, or as one small chip among others.
+    return this.#stage.querySelector<HTMLElement>('.next-message, .chip.next');
   }
 
   #serverRect(uid: string | undefined): DOMRect | null {

@@ -19,12 +19,14 @@ interface Page {
 }
 
 export class ReplayScheduler {
-  readonly #page: Page;
+  readonly #showProgress: Page['tell'];
+  readonly #runShowingErrors: Page['attempt'];
   /** A token for the latest replay. Any earlier replay stops at its next slice. */
   #latestToken = Symbol('replay');
 
   constructor(page: Page) {
-    this.#page = page;
+    this.#showProgress = (notice) => page.tell(notice);
+    this.#runShowingErrors = (action) => page.attempt(action);
   }
 
   /** Cancels the pending `afterReplay` call, if any. */
@@ -33,8 +35,8 @@ export class ReplayScheduler {
   }
 
   /**
-   * Replays the commands that `action` depends on, and then calls it. This happens synchronously
-   * unless the replay takes more than one slice.
+   * Replays the commands that lead to `branch`, or to the session's current position if it is null,
+   * and then calls `action`. The call is synchronous if the replay fits into one slice.
    */
   afterReplay(session: StorySession, branch: Branch | null, action: () => void): void {
     this.cancel();
@@ -42,12 +44,12 @@ export class ReplayScheduler {
     const replay = session.replayInAdvance(branch);
     const runSlice = () => {
       if (this.#latestToken !== token) return;
-      this.#page.attempt(() => {
+      this.#runShowingErrors(() => {
         const deadlineMs = performance.now() + SLICE_MS;
         let progress = replay.next();
         while (progress.done !== true && performance.now() < deadlineMs) progress = replay.next();
         if (progress.done === true) return action();
-        this.#page.tell(`replaying: ${progress.value} of ${session.script.length}`);
+        this.#showProgress(`replaying: ${progress.value} of ${session.script.length}`);
         setTimeout(runSlice);
       });
     };
@@ -60,7 +62,8 @@ export class ReplayScheduler {
       const deadlineMs = performance.now() + SLICE_MS;
       while (session.hasNext && performance.now() < deadlineMs) session.next();
       if (!session.hasNext) return;
-      this.#page.tell(`playing: ${session.place.item} of ${session.script.length}`);
+      const { item: executedCount } = session.place;
+      this.#showProgress(`playing: ${executedCount} of ${session.script.length}`);
       await new Promise((resolve) => setTimeout(resolve));
     }
   }

@@ -1,10 +1,10 @@
 /// <reference lib="dom" />
 /**
- * Renders the run so far: the space-time diagram and the servers' terminal lines.
+ * Renders the run so far in the expert view (the playground's page with all controls): the
+ * space-time diagram and the servers' terminal lines. `h` creates an HTML element.
  *
  * A turn is a server's handling of one message or timer. It has one row in the diagram, and
- * elements with the same `data-turn` are highlighted together. `app` is the page's state, and
- * `app.violated` has the events of the latest violation. `h` and `svgElement` create HTML and SVG elements.
+ * elements with the same `data-turn` are highlighted together.
  */
 
 import { buildDiagram } from '../../diagram/diagram.ts';
@@ -25,6 +25,15 @@ const MAX_ROWS = 300;
 /** The row limit until the user asks for more. Drawing takes most of the time of a step. */
 const DEFAULT_MAX_ROWS = 60;
 const MAX_EVENTS = 4_000;
+/** The maximum length of each caption in a row's label for screen readers. */
+const MAX_CAPTION_COLUMNS = 40;
+
+/** The CSS class of highlighted elements. */
+const HIGHLIGHT_CLASS = 'lit';
+
+function serverNames({ stage: cluster }: ExpertState): readonly string[] {
+  return cluster?.uids ?? [];
+}
 
 /** Renders the checkboxes that filter the diagram. */
 export function optionsView(app: ExpertState): Node[] {
@@ -33,7 +42,7 @@ export function optionsView(app: ExpertState): Node[] {
     const others = [...set].filter((other) => other !== item);
     return new Set(set.has(item) ? others : [...others, item]);
   };
-  const uids = app.stage?.uids ?? [];
+  const uids = serverNames(app);
   return [
     h('span', 'show'),
     ...ARROW_KINDS.map((kind) =>
@@ -51,31 +60,27 @@ export function optionsView(app: ExpertState): Node[] {
 
 /** Renders the diagram for an available width of `availableWidthPx`. */
 export function diagramView(app: ExpertState, availableWidthPx: number): Node[] {
-  const { events: allEvents, stage, violations, wasMasterAfterEvent: beliefs } = app.session;
-  if (stage === null || allEvents.length === 0) return [];
+  const { events: allEvents, stage: cluster, violations, wasMasterAfterEvent } = app.session;
+  if (cluster === null || allEvents.length === 0) return [];
   const events = allEvents.slice(-MAX_EVENTS);
   const visibleViolations = violations.filter(
     ({ event }) => event !== null && events.includes(event),
   );
-  const { uids } = stage;
+  const { uids } = cluster;
   const options = {
     uids,
-    // The servers whose events are available.
-    traced: uids,
+    traced: uids, // the simulator has the trace of every server
     violations: visibleViolations,
-    // Whether each server considered itself master after each turn.
-    beliefs,
-    // The servers that get a colour of their own.
-    hued: colouredServers(stage.uids),
+    beliefs: wasMasterAfterEvent,
+    hued: colouredServers(uids),
   };
   const unfiltered = buildDiagram(events, options);
   const diagram = filterDiagram(unfiltered, app.diagramFilter);
   const to = diagram.rows.length;
-  // `showsMoreDiagramRows`: the user has asked for more rows.
   const maxRows = app.showsMoreDiagramRows ? MAX_ROWS : DEFAULT_MAX_ROWS;
   const layout = layOut(diagram, { from: Math.max(1, to - maxRows + 1), to }, availableWidthPx);
   const width = Math.ceil(layout.width);
-  const head = drawLaneHeaders(layout, PALETTE);
+  const laneHeaders = drawLaneHeaders(layout, PALETTE);
   const rows = drawRows(layout, PALETTE);
   const legend = drawLegend(layout, PALETTE);
   const svg = svgFromMarkup('rows', width, Math.ceil(rows.height), rows.svg);
@@ -87,7 +92,7 @@ export function diagramView(app: ExpertState, availableWidthPx: number): Node[] 
     : button('Draw more of it', 'draw-more', () => app.update({ showsMoreDiagramRows: true }));
   return [
     ...(isTruncated ? [h('p.quiet', 'Only the end of this long run is drawn. ', moreButton)] : []),
-    svgFromMarkup('heads', width, Math.ceil(head.height), `${patterns}${head.svg}`),
+    svgFromMarkup('heads', width, Math.ceil(laneHeaders.height), `${patterns}${laneHeaders.svg}`),
     svg,
     svgFromMarkup('legend', width, Math.ceil(legend.height), legend.svg),
   ];
@@ -98,14 +103,14 @@ function rowTargetsView(app: ExpertState, { rows }: Layout, width: number): SVGE
   const latest = app.session.events.at(-1);
   const violatingTurns = app.violationEvents.map(turnKey);
   const rowTurns = rows.map(({ row }) => (row.turn === null ? '' : `${row.uid} ${row.turn}`));
-  // The latest turn may have no row: it has nothing to show, or is merged into a series.
+  // The latest turn may have no row: it has nothing to show, or is collapsed with similar rows.
   const latestHasRow = latest !== undefined && rowTurns.includes(turnKey(latest));
   const currentTurn = latestHasRow ? turnKey(latest) : rowTurns.at(-1);
   const targets = rows.map(({ row, top, bottom }, index) => {
     const turn = rowTurns[index] ?? '';
     const isCurrent = turn === currentTurn;
-    // `late` describes a message that arrived too late to matter.
-    const tooltip = row.late === null ? null : svgElement('title', row.late);
+    const { late: lateMessageNote } = row;
+    const tooltip = lateMessageNote === null ? null : svgElement('title', lateMessageNote);
     return svgElement(
       'rect',
       {
@@ -113,9 +118,10 @@ function rowTargetsView(app: ExpertState, { rows }: Layout, width: number): SVGE
         class: `row${isCurrent ? ' now' : ''}${violatingTurns.includes(turn) ? ' violated' : ''}`,
         role: 'option',
         'aria-selected': isCurrent ? 'true' : 'false',
-        'aria-label': [row.uid, ...row.phrases.map(({ words }) => formatLabel(words, 40))].join(
-          ' ',
-        ),
+        'aria-label': [
+          row.uid,
+          ...row.phrases.map(({ words: caption }) => formatLabel(caption, MAX_CAPTION_COLUMNS)),
+        ].join(' '),
         x: 0,
         y: top,
         width,
@@ -147,22 +153,21 @@ export function scrollToCurrentRow(diagram: HTMLElement): void {
 function scrollToRow(diagram: Element, element: Element): void {
   const row = element.getBoundingClientRect();
   const { top, bottom } = diagram.getBoundingClientRect();
-  const heads = diagram.querySelector('#heads')?.clientHeight ?? 0;
+  const headerHeight = diagram.querySelector('#heads')?.clientHeight ?? 0;
   const legend = diagram.querySelector('#legend')?.clientHeight ?? 0;
   const below = row.bottom - (bottom - legend);
-  const above = row.top - (top + heads);
+  const above = row.top - (top + headerHeight);
   if (below > 0) diagram.scrollTop += below;
   else if (above < 0) diagram.scrollTop += above;
 }
 
 /** Renders the tabs that filter the terminal lines by server. */
 export function tabsView(app: ExpertState): Node[] {
-  // `terminalServerFilter` is the server whose lines are shown, or null for all.
   const tab = (label: string, uid: string | null) =>
     button(label, `lines ${label}`, () => app.update({ terminalServerFilter: uid }), {
       'aria-pressed': app.terminalServerFilter === uid ? 'true' : 'false',
     });
-  return [tab('all servers', null), ...(app.stage?.uids ?? []).map((uid) => tab(uid, uid))];
+  return [tab('all servers', null), ...serverNames(app).map((uid) => tab(uid, uid))];
 }
 
 /** Renders the terminal lines, as the servers print them. */
@@ -173,15 +178,16 @@ export function linesView(app: ExpertState): Node[] {
     app.terminalServerFilter === null ||
     server === undefined ||
     server === app.terminalServerFilter;
-  // A line's `stamp` names the server and the turn that printed it.
-  const lines = app.session.lines.filter(({ stamp }) => isShown(stamp?.server)).slice(-MAX_LINES);
-  return lines.map(({ text, stamp }, index) => {
-    const turn = stamp === null ? '' : turnKey(stamp);
+  const lines = app.session.lines
+    .filter(({ stamp: origin }) => isShown(origin?.server))
+    .slice(-MAX_LINES);
+  return lines.map(({ text, stamp: origin }, index) => {
+    const turn = origin === null ? '' : turnKey(origin);
     const isCurrent = last !== undefined && turn === turnKey(last);
-    const isTrouble = /✗|VIOLATES|violates/.test(text);
+    const reportsFailure = /✗|VIOLATES|violates/.test(text);
     const classes = ['line'];
     if (isCurrent) classes.push('now');
-    if (isTrouble) classes.push('trouble');
+    if (reportsFailure) classes.push('trouble');
     if (violatingTurns.includes(turn)) classes.push('violated');
     return h(
       'div',
@@ -222,13 +228,14 @@ export function handleListKey(app: ExpertState, list: Element, event: KeyboardEv
 
 /** Highlights all lines, rows, messages and servers that belong to the same turn as `target`. */
 export function highlightTurn(root: ParentNode, target: EventTarget | null): void {
-  for (const element of root.querySelectorAll('.lit')) element.classList.remove('lit');
+  for (const element of root.querySelectorAll(`.${HIGHLIGHT_CLASS}`))
+    element.classList.remove(HIGHLIGHT_CLASS);
   const turn =
     target instanceof Element ? target.closest('[data-turn]')?.getAttribute('data-turn') : null;
   if (turn == null || turn === '') return;
   for (const element of root.querySelectorAll(`[data-turn="${CSS.escape(turn)}"]`)) {
-    element.classList.add('lit');
+    element.classList.add(HIGHLIGHT_CLASS);
   }
   const server = root.querySelector(`[data-server="${CSS.escape(turn.split(' ')[0] ?? '')}"]`);
-  server?.classList.add('lit');
+  server?.classList.add(HIGHLIGHT_CLASS);
 }

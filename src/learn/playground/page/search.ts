@@ -9,7 +9,7 @@
 import type { ClusterSettings } from '../cluster-settings.ts';
 import { firstViolation } from '../steps.ts';
 import type { StorySession } from '../story-session.ts';
-import { type SearchProgress, startViolationSearch } from './search-worker.ts';
+import { MINIMISING, type SearchProgress, startViolationSearch } from './search-worker.ts';
 
 /** What the search needs from the page. */
 interface Page {
@@ -20,17 +20,18 @@ interface Page {
   readonly say: (error: unknown) => void;
   /** Requests a render. */
   readonly changed: () => void;
-  /** Plays a story to its end. Resolves to true on success. */
+  /** Plays a story to its end, as if the user had pasted it. Resolves to true on success. */
   readonly paste: (story: string) => Promise<boolean>;
 }
 
 export class ViolationSearch {
   readonly #app: Page;
-  /**
-   * The progress, or null if no search is running. `hasFallen`: this seed has failed, and its
-   * schedule is being minimised.
-   */
-  progress: { readonly seed: number; readonly hasFallen: boolean } | null = null;
+  /** The progress, or null if no search is running. */
+  progress: {
+    readonly seed: number;
+    /** Whether this seed has violated an invariant, and its schedule is being minimised. */
+    readonly hasFallen: boolean;
+  } | null = null;
   #cancel = () => {};
 
   constructor(app: Page) {
@@ -38,46 +39,62 @@ export class ViolationSearch {
   }
 
   start(): void {
-    const { broken } = this.#app.choice;
-    if (broken === null) return;
+    const { choice: settings } = this.#app;
+    const { broken: bug } = settings;
+    if (bug === null) return;
     this.stop();
     try {
-      this.#cancel = startViolationSearch(broken.name, (progress) => this.#onProgress(progress));
+      this.#cancel = startViolationSearch(bug.name, (progress) => this.#onProgress(progress));
       this.progress = { seed: 1, hasFallen: false };
     } catch (error) {
-      this.#app.say(error);
+      this.#showNotice(error);
     }
-    this.#app.changed();
+    this.#requestRender();
   }
 
   stop(): void {
     this.#cancel();
     this.#cancel = () => {};
     this.progress = null;
+    this.#requestRender();
+  }
+
+  #showNotice(messageOrError: unknown): void {
+    this.#app.say(messageOrError);
+  }
+
+  #requestRender(): void {
     this.#app.changed();
   }
 
   #onProgress(progress: SearchProgress): void {
     if ('seed' in progress) {
-      // `fell`: the seed has violated an invariant.
-      this.progress = { seed: progress.seed, hasFallen: progress.kind === 'fell' };
-      return this.#app.changed();
+      const isMinimising = progress.kind === MINIMISING;
+      this.progress = { seed: progress.seed, hasFallen: isMinimising };
+      return this.#requestRender();
     }
     this.stop();
-    if (progress.kind === 'failed') return this.#app.say(`the search has failed: ${progress.why}`);
+    if (progress.kind === 'failed')
+      return this.#showNotice(`the search has failed: ${progress.why}`);
     void this.#play(progress);
   }
 
-  async #play({ found, seeds }: Extract<SearchProgress, { kind: 'found' }>): Promise<void> {
+  async #play({
+    found: violation,
+    seeds: seedCount,
+  }: Extract<SearchProgress, { kind: 'found' }>): Promise<void> {
     const app = this.#app;
-    if (found === null) return app.say(`none of ${seeds} seeds violates an invariant`);
-    const { seed, invariant, why, story } = found;
-    const summary = `seed ${seed} violates ${invariant}: ${why}`;
-    if (story === null) return app.say(`${summary}; no story can reproduce this run`);
-    if (!(await app.paste(story))) return;
-    const violationPlace = firstViolation(app.session, 0);
-    if (violationPlace !== null) app.session.goTo(violationPlace);
+    if (violation === null)
+      return this.#showNotice(`none of ${seedCount} seeds violates an invariant`);
+    const { seed, invariant, why, story } = violation;
+    const headline = `seed ${seed} violates invariant ${invariant}`;
+    if (story === null)
+      return this.#showNotice(`${headline}: ${why}; no story can reproduce this run`);
+    const hasPlayed = await app.paste(story);
+    if (!hasPlayed) return;
+    const violationPosition = firstViolation(app.session, 0);
+    if (violationPosition !== null) app.session.goTo(violationPosition);
     const { length } = app.session.script;
-    app.say(`seed ${seed} violates it: here as a story of ${length} commands`);
+    this.#showNotice(`${headline}; this story of ${length} commands reproduces it`);
   }
 }

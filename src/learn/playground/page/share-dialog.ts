@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-/** The dialog behind the button "Share". It needs no container, so any page can open it. */
+/** The dialog that the Share button opens. It needs no container, so any page can open it. */
 import { shareWarnings } from '../share-warnings.ts';
 import { button } from './controls.ts';
 import { h } from './dom.ts';

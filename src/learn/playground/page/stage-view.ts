@@ -1,15 +1,12 @@
 /// <reference lib="dom" />
 /**
- * Renders a scene (see `scene.ts`) on the stage. The caller makes servers, connections and messages
- * interactive by supplying attributes and listeners for their elements.
- *
- * The stage is the picture of the cluster, and a scene is its data. Each server is a card. A `calm`
- * stage shows the next message large (the layout's `letter`), and the others as marks. A `full`
- * stage shows each message as a small chip, in one pile per sender and receiver. The alarm is a
- * banner that reports a violation. `h` creates an HTML element.
+ * Draws a scene (see `scene.ts`), which is the picture of the cluster, into an element called the
+ * stage. The caller makes servers, connections and messages interactive by supplying attributes and
+ * listeners for their elements. `h` creates an HTML element.
  */
 import type { Uid } from '../../../composable-paxos.ts';
-import type { Size } from '../geometry.ts';
+import type { Box, Size } from '../geometry.ts';
+import type { MessageStack } from '../message-stacks.ts';
 import {
   formatMessageRoute,
   formatSceneMessage,
@@ -37,12 +34,17 @@ import { positionStyle, rem, sizeOf } from './lengths.ts';
 export interface StageHandlers {
   readonly server?: (server: SceneServer) => Props;
   readonly message?: (message: SceneMessage) => Props;
+  /** For the network connection between two servers. */
   readonly link?: ConnectionHandlers;
   /** For the counter of hidden messages. `route` describes their route; `key` is its `data-key`. */
   readonly more?: (messages: readonly SceneMessage[], route: string, key: string) => Props;
 }
 
-/** Renders a scene into `container`, sized to fill it. */
+/**
+ * Renders a scene into `container`, sized to fill it. With the density `calm`, only the next
+ * message is shown with its text. With `full`, each message is a small chip that the user can
+ * select.
+ */
 export function drawStage(
   container: HTMLElement,
   scene: Scene,
@@ -60,44 +62,60 @@ function stageView(
 ): (Node | null)[] {
   const area = sceneArea(scene, size, density);
   const layout = layOutScene(scene, area, density);
-  const shared = serversInBothGroups(scene);
+  const { form: sizeClass, letter: nextMessageBox, piles: stacks, marks: markers } = layout;
+  const { link: connectionHandlers } = handlers;
+  const { isBelow: bannerReplacesLegend } = area;
+  // A scene can outline two groups of voters, such as the quorums of two rounds.
+  const inBothGroups = serversInBothGroups(scene);
   const style = `top:${rem(area.top)};height:${rem(area.height)}`;
   return [
     chosenStripView(scene, { width: size.width, height: area.stripHeight }),
-    alarmView(scene, area),
+    violationBannerView(scene, area),
     h(
       'div',
-      { class: `scene ${layout.form}`, style },
-      connectionsView(scene, layout, area, handlers.link),
+      { class: `scene ${sizeClass}`, style },
+      connectionsView(scene, layout, area, connectionHandlers),
       ...scene.servers.map((server) =>
-        cardView(scene, server, layout, shared.includes(server.uid), handlers.server?.(server)),
+        cardView(
+          scene,
+          server,
+          layout,
+          inBothGroups.includes(server.uid),
+          handlers.server?.(server),
+        ),
       ),
-      layout.letter === null ? null : nextMessageView(scene, layout.letter, handlers),
-      ...layout.piles.map((pile) => pileView(scene, pile, layout.isBrief, handlers)),
+      nextMessageBox === null ? null : nextMessageView(scene, nextMessageBox, handlers),
+      ...stacks.map((stack) => stackView(scene, stack, layout.isBrief, handlers)),
       overflowCounterView(layout, handlers),
     ),
-    // `isBelow`: on a small stage, the alarm takes the place of the legend.
-    area.isBelow ? null : legendView(scene, shared, layout.marks.length > 0),
+    bannerReplacesLegend ? null : legendView(scene, inBothGroups, markers.length > 0),
   ];
 }
 
-function alarmView({ alarm }: Scene, { isBelow, stripHeight }: SceneArea): HTMLElement | null {
-  if (alarm === null) return null;
-  const style = isBelow ? null : `top:${rem(stripHeight)}`;
-  return h('p', { class: isBelow ? 'alarm below' : 'alarm', role: 'alert', style }, alarm);
+function violationBannerView(
+  { alarm: violationText }: Scene,
+  { isBelow: isBelowScene, stripHeight }: SceneArea,
+): HTMLElement | null {
+  if (violationText === null) return null;
+  const style = isBelowScene ? null : `top:${rem(stripHeight)}`;
+  return h(
+    'p',
+    { class: isBelowScene ? 'violation-banner below' : 'violation-banner', role: 'alert', style },
+    violationText,
+  );
 }
 
 /** Renders the message that arrives next. */
 function nextMessageView(
   scene: Scene,
-  { message, ...box }: NonNullable<SceneLayout['letter']>,
+  { message, ...box }: Box & { readonly message: SceneMessage },
   handlers: StageHandlers,
 ): HTMLElement {
   const { type, id, instance, says: text, from, to } = message;
   return buttonOrDiv(
     handlers.message?.(message),
     {
-      class: `letter ${type}`,
+      class: `next-message ${type}`,
       'data-from': from,
       'data-to': to,
       style: `${positionStyle(box)};${proposerHueStyle(scene, message)}`,
@@ -107,20 +125,21 @@ function nextMessageView(
   );
 }
 
-function pileView(
+/** Renders the messages from one sender to one receiver, and a counter of those that are hidden. */
+function stackView(
   scene: Scene,
-  { shown, rest, from, to, ...box }: SceneLayout['piles'][number],
+  { shown, rest: hidden, from, to, ...box }: MessageStack,
   isBrief: boolean,
   handlers: StageHandlers,
 ): HTMLElement {
   const route = `from ${from ?? 'a client'} to ${to}`;
   const key = `more ${from ?? ''}${to}`;
   const counter =
-    rest.length === 0
+    hidden.length === 0
       ? null
-      : buttonOrDiv(handlers.more?.(rest, route, key), { class: 'more' }, `+${rest.length}`);
+      : buttonOrDiv(handlers.more?.(hidden, route, key), { class: 'more' }, `+${hidden.length}`);
   return h(
-    'div.pile',
+    'div.message-stack',
     { style: positionStyle(box) },
     ...shown.map((message, index) => {
       const chip = chipView(scene, message, isBrief, handlers);
@@ -131,7 +150,8 @@ function pileView(
 
 /** Renders all messages in flight as a list, for a stage that has no room to show them all. */
 export function messageListView(scene: Scene, handlers: StageHandlers): HTMLElement {
-  const chips = scene.messages.map((message) => chipView(scene, message, true, handlers));
+  const isBrief = true;
+  const chips = scene.messages.map((message) => chipView(scene, message, isBrief, handlers));
   return h('div.in-flight', { role: 'group', 'aria-label': 'messages in flight' }, ...chips);
 }
 
@@ -142,7 +162,7 @@ function chipView(scene: Scene, message: SceneMessage, isBrief: boolean, handler
     handlers.message?.(message),
     {
       class: `chip ${type.replaceAll(/[ -]/g, '_')}${isNext ? ' next' : ''}`,
-      'data-flight': name,
+      'data-message': name,
       'data-to': to,
       style: proposerHueStyle(scene, message),
       title: formatSceneMessage(message),
@@ -155,13 +175,16 @@ function chipView(scene: Scene, message: SceneMessage, isBrief: boolean, handler
 }
 
 /** Renders the counter of the messages that do not fit beside their connection. */
-function overflowCounterView({ others }: SceneLayout, handlers: StageHandlers): HTMLElement | null {
-  if (others === null) return null;
-  const { messages, at } = others;
+function overflowCounterView(
+  { others: overflow }: SceneLayout,
+  handlers: StageHandlers,
+): HTMLElement | null {
+  if (overflow === null) return null;
+  const { messages, at } = overflow;
   const props = handlers.more?.(messages, 'on other connections', 'more');
   return buttonOrDiv(
     props,
-    { class: 'more apart', style: positionStyle(at) },
+    { class: 'more standalone', style: positionStyle(at) },
     `+${messages.length} more`,
   );
 }
@@ -170,23 +193,23 @@ function overflowCounterView({ others }: SceneLayout, handlers: StageHandlers): 
  * Renders the legend: what the shape around each group of voters means, and which servers are in
  * both groups.
  */
-function legendView(scene: Scene, shared: readonly Uid[], hasMarks: boolean): HTMLElement {
-  const { groups, servers, enough: quorumTerm } = scene;
-  const items = groups.map(({ uids, owner, label, isQuorum, kind }) =>
+function legendView(scene: Scene, inBothGroups: readonly Uid[], hasMarkers: boolean): HTMLElement {
+  const { groups, servers, enough: quorumLabel } = scene;
+  const items = groups.map(({ uids, owner: colourUid, label, isQuorum, kind }) =>
     h(
       'span',
-      { class: `group ${kind}`, style: `--hue:${hueOf(servers, owner)}` },
+      { class: `group ${kind}`, style: `--hue:${hueOf(servers, colourUid)}` },
       h('i'),
       colouredTextView(scene, label),
-      `: ${uids.toSorted().join(' ')}${isQuorum && quorumTerm !== '' ? `, ${quorumTerm}` : ''}`,
+      `: ${uids.toSorted().join(' ')}${isQuorum && quorumLabel !== '' ? `, ${quorumLabel}` : ''}`,
     ),
   );
-  const both = shared.toSorted().join(' and ');
-  const inBoth = `${both} ${shared.length === 1 ? 'is' : 'are'} in both`;
+  const both = inBothGroups.toSorted().join(' and ');
+  const inBoth = `${both} ${inBothGroups.length === 1 ? 'is' : 'are'} in both`;
   return h(
     'p.legend',
     ...items,
-    shared.length === 0 ? null : h('b.shared', inBoth),
-    hasMarks ? h('span.marks', '▸ other messages') : null,
+    inBothGroups.length === 0 ? null : h('b.shared', inBoth),
+    hasMarkers ? h('span.marks', '▸ other messages') : null,
   );
 }

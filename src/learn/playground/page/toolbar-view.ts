@@ -1,10 +1,7 @@
 /// <reference lib="dom" />
 /**
- * Renders the expert view's toolbar: the playback controls and the cluster settings.
- *
- * The expert view is the playground's page with all controls, and `app` is its state. `app.choice`
- * has the settings of the current cluster, and `app.begin` starts a fresh one. A "break" is a rule
- * of the protocol that is disabled on purpose.
+ * Renders the toolbar of the expert view (the playground's page with all controls): the playback
+ * controls and the cluster settings. `app` is the page's state, and `h` creates an HTML element.
  */
 
 import { ALL_BUGS, findBug } from '../../simulation/broken/all.ts';
@@ -14,15 +11,19 @@ import { button, checkbox, select, toggleTheme } from './controls.ts';
 import { h } from './dom.ts';
 import { type ExpertState, SPEEDS } from './expert-state.ts';
 
+const MAX_SERVERS = 9;
+
 /** Renders the main playback buttons. */
 export function playbackButtonsView(app: ExpertState): Node[] {
   const play = app.isPlaying ? '❚❚ Pause' : '▶ Play';
   return [
-    button('◀ Back', 'back', () => app.back(), { title: 'left arrow' }),
+    button('◀ Back', 'back', () => app.back(), { title: 'shortcut: left arrow' }),
     button('Step ▶', 'step', () => app.step(), { class: 'strong' }),
-    button(play, 'play', () => app.togglePlay(), { title: 'p' }),
-    button('Deliver all', 'deliver-all', () => app.runCommand('deliver all'), { title: 'a' }),
-    button('Undo', 'undo', () => app.undo(), { title: 'u' }),
+    button(play, 'play', () => app.togglePlay(), { title: 'shortcut: p' }),
+    button('Deliver all', 'deliver-all', () => app.runCommand('deliver all'), {
+      title: 'shortcut: a',
+    }),
+    button('Undo', 'undo', () => app.undo(), { title: 'shortcut: u' }),
   ];
 }
 
@@ -30,8 +31,8 @@ export function playbackButtonsView(app: ExpertState): Node[] {
 export function speedControlsView(app: ExpertState): Node[] {
   const speeds = SPEEDS.map((speed) => [`${speed}`, `${speed}×`] as const);
   return [
-    button('Redo', 'redo', () => app.redo(), { title: 'y' }),
-    button('Next timer', 'next-timer', () => app.waitForTimer(), { title: 't' }),
+    button('Redo', 'redo', () => app.redo(), { title: 'shortcut: y' }),
+    button('Next timer', 'next-timer', () => app.waitForTimer(), { title: 'shortcut: t' }),
     rerenderingSelect(app, 'speed', 'speed', speeds, `${app.speed}`, (value) => {
       app.speed = Number(value);
     }),
@@ -46,7 +47,7 @@ export function pageButtonsView(app: ExpertState): Node[] {
   return [
     button('Lessons', 'lessons', backToLessons),
     button('Share', 'share', () => void app.share().catch((error: unknown) => app.say(error))),
-    button('Keys', 'keys', () => app.update({ dialog: 'keys' }), { title: '?' }),
+    button('Keys', 'keys', () => app.update({ dialog: 'keys' }), { title: 'shortcut: ?' }),
     bookLinkView(),
     button('◐', 'theme', toggleTheme, { 'aria-label': 'light or dark' }),
   ].filter((node) => node !== null);
@@ -67,38 +68,38 @@ function rerenderingSelect(
   });
 }
 
-/** Renders the cluster settings: size, layers, broken rule and seed. */
+/** Renders the cluster settings: size, features, broken rule and seed. */
 export function clusterSettingsView(app: ExpertState): HTMLElement[] {
-  const { choice } = app;
+  const { choice: settings } = app;
   const counts = Array.from(
-    { length: 9 },
+    { length: MAX_SERVERS },
     (_, index) => [`${index + 1}`, `${index + 1} server${index === 0 ? '' : 's'}`] as const,
   );
   const kinds = [
     ['plain', 'without master'],
     ['leases', 'with master'],
-    ['store', 'stores without master'],
-    ['store leases', 'stores with master'],
-    ['members', 'members change'],
-    ['leases members', 'members change, with master'],
-    ['store members', 'stores, members change'],
-    ['store leases members', 'stores with master, members change'],
-    ['store leaderless', 'stores without a leader (EPaxos)'],
+    ['store', 'key-value store, no master'],
+    ['store leases', 'key-value store with master'],
+    ['members', 'dynamic membership'],
+    ['leases members', 'dynamic membership, with master'],
+    ['store members', 'key-value store, dynamic membership'],
+    ['store leases members', 'key-value store, dynamic membership, master'],
+    ['store leaderless', 'leaderless key-value store (EPaxos)'],
   ] as const;
-  const layerNames = ['store', 'leaderless', 'leases', 'members'] as const;
-  const layers = layerNames.filter((name) => choice[name]).join(' ');
-  const kind = layers === '' ? 'plain' : layers;
+  const featureNames = ['store', 'leaderless', 'leases', 'members'] as const;
+  const features = featureNames.filter((name) => settings[name]).join(' ');
+  const kind = features === '' ? 'plain' : features;
   const rules = [
     ['', 'all rules on'],
     ...ALL_BUGS.map(({ name }) => [name, `broken: ${name}`] as const),
   ] as const;
   return [
-    rerenderingSelect(app, 'servers', 'how many servers', counts, `${choice.servers}`, (value) =>
-      app.startCluster({ ...choice, broken: null, servers: Number(value) }),
+    rerenderingSelect(app, 'servers', 'how many servers', counts, `${settings.servers}`, (value) =>
+      app.startCluster({ ...settings, broken: null, servers: Number(value) }),
     ),
     rerenderingSelect(app, 'leases', 'with or without a master', kinds, kind, (value) => {
       app.startCluster({
-        ...choice,
+        ...settings,
         store: value.includes('store'),
         leaderless: value.includes('leaderless'),
         leases: value.includes('leases'),
@@ -111,8 +112,8 @@ export function clusterSettingsView(app: ExpertState): HTMLElement[] {
       'rules',
       'which rule is broken',
       rules,
-      choice.broken?.name ?? '',
-      (value) => app.startCluster({ ...choice, broken: findBug(value) }),
+      settings.broken?.name ?? '',
+      (value) => app.startCluster({ ...settings, broken: findBug(value) }),
     ),
     seedView(app),
   ];
@@ -120,13 +121,13 @@ export function clusterSettingsView(app: ExpertState): HTMLElement[] {
 
 /** Renders the input for the random seed. The same seed gives the same run. */
 function seedView(app: ExpertState): HTMLElement {
-  const { choice } = app;
+  const { choice: settings } = app;
   const onSeedChange = (event: Event) => {
     const input = event.target as HTMLInputElement;
     const typed = input.value.trim();
     if (/^[0-9]*$/.test(typed))
-      return app.startCluster({ ...choice, seed: typed === '' ? null : typed });
-    input.value = choice.seed ?? '';
+      return app.startCluster({ ...settings, seed: typed === '' ? null : typed });
+    input.value = settings.seed ?? '';
     app.say(`the seed must be a number, not "${typed}"`);
   };
   return h('input.seed', {
@@ -136,7 +137,7 @@ function seedView(app: ExpertState): HTMLElement {
     placeholder: 'seed',
     inputmode: 'numeric',
     maxlength: 9,
-    value: choice.seed ?? '',
+    value: settings.seed ?? '',
     onchange: onSeedChange,
   });
 }
