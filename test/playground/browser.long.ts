@@ -74,7 +74,7 @@ suite('The playground in a browser', { skip }, () => {
 
   test('can get a value chosen with the keyboard alone', async (t) => {
     const { page } = await openPlayground(t);
-    await page.focus(key('ask A'));
+    await page.focus(key('submit A'));
     await page.keyboard.press('Enter');
     for (const type of ['prepare', 'promise', 'accept', 'accepted']) await deliverWave(page, type);
     const values = await page.locator('#stage .instance.chosen').allInnerTexts();
@@ -107,7 +107,7 @@ suite('The playground in a browser', { skip }, () => {
     const { page } = await openPlayground(t);
     const lineCount = () => page.locator('#log .line').count();
     const before = await lineCount();
-    await page.click(key('ask A'));
+    await page.click(key('submit A'));
     await page.keyboard.press('ArrowRight');
     assert.ok((await lineCount()) > before);
     await page.keyboard.press('a');
@@ -131,32 +131,32 @@ suite('The playground in a browser', { skip }, () => {
   test('opens the menus of messages, connections and servers with the mouse', async (t) => {
     const { page } = await openPlayground(t);
     const choose = async (owner: string, entry: string) => {
-      await page.click(key(owner), { force: owner.startsWith('link') });
+      await page.click(key(owner), { force: owner.startsWith('connection') });
       await page.click(`.menu button >> text=${entry}`);
     };
-    await page.click(key('ask A'));
-    await choose('flight A->B prepare 1st', 'Duplicate');
+    await page.click(key('submit A'));
+    await choose('message A->B prepare 1st', 'Duplicate');
     assert.equal(await count(page, '.chip'), 3);
-    await choose('flight A->B prepare 1st', 'Delay');
-    await choose('flight A->B prepare 1st', 'Drop');
+    await choose('message A->B prepare 1st', 'Delay');
+    await choose('message A->B prepare 1st', 'Drop');
     assert.equal(await count(page, '.chip'), 1);
-    await page.click(key('kept A->B prepare 1st'));
+    await page.click(key('held back A->B prepare 1st'));
     assert.equal(await count(page, '.chip'), 2);
-    await choose('flight A->B prepare 1st', 'Deliver');
+    await choose('message A->B prepare 1st', 'Deliver');
     await choose('server C', 'Crash now');
     assert.match(await page.innerText(key('server C')), /down/);
     await choose('server C', 'Start');
     await choose('server B', 'Pause');
     assert.match(await page.innerText(key('server B')), /paused/);
-    await page.focus(key('link AC'));
+    await page.focus(key('connection AC'));
     await page.keyboard.press('Enter');
     await page.click('.menu button >> text=Cut both ways');
-    assert.equal(await count(page, '.link.cut'), 1);
-    await page.focus(key('link AC'));
+    assert.equal(await count(page, '.connection.cut'), 1);
+    await page.focus(key('connection AC'));
     await page.keyboard.press('m');
-    assert.equal(await count(page, '.link.cut, .link.half'), 0);
+    assert.equal(await count(page, '.connection.cut, .connection.half'), 0);
     await page.keyboard.press('u');
-    assert.equal(await count(page, '.link.cut'), 1, 'both directions were one command');
+    assert.equal(await count(page, '.connection.cut'), 1, 'both directions were one command');
     await page.keyboard.press('y');
     const story = await copyStoryFromPage(page);
     for (const command of ['repeat A->B', 'hold back A->B', 'drop A->B', 'crash C', 'pause B']) {
@@ -167,14 +167,14 @@ suite('The playground in a browser', { skip }, () => {
 
   test('delivers a message that is dragged to its server, and only there', async (t) => {
     const { page } = await openPlayground(t);
-    await page.click(key('ask A'));
+    await page.click(key('submit A'));
     const centreOf = async (name: string) => {
       const box = await page.locator(key(name)).boundingBox();
       assert.ok(box);
       return { x: box.x + box.width / 2, y: box.y + box.height / 2 };
     };
     const drag = async (to: string) => {
-      const from = await centreOf('flight A->B prepare 1st');
+      const from = await centreOf('message A->B prepare 1st');
       const target = await centreOf(to);
       await page.mouse.move(from.x, from.y);
       await page.mouse.down();
@@ -191,8 +191,8 @@ suite('The playground in a browser', { skip }, () => {
 
   test('works by touch on a phone, and fits its width', async (t) => {
     const { page } = await openPlayground(t, { viewport: PHONE, hasTouch: true });
-    await page.tap(key('ask A'));
-    await page.tap(key('flight A->B prepare 1st'));
+    await page.tap(key('submit A'));
+    await page.tap(key('message A->B prepare 1st'));
     await page.tap('.menu button >> nth=0');
     assert.equal(await count(page, '.chip.promise'), 1);
     assert.ok(Number(await page.evaluate('document.documentElement.scrollWidth')) <= PHONE.width);
@@ -200,7 +200,7 @@ suite('The playground in a browser', { skip }, () => {
 
   test('highlights the log line, diagram row and server of an event on hover', async (t) => {
     const { page } = await openPlayground(t);
-    await page.click(key('ask A'));
+    await page.click(key('submit A'));
     await page.hover('.line.now >> nth=-1');
     assert.equal(await count(page, '.row.lit'), 1);
     assert.equal(await count(page, '.server.lit'), 1);
@@ -264,7 +264,7 @@ suite('The playground in a browser', { skip }, () => {
 
   test('leaves the arrow keys to a focused timeline slider or drop-down list', async (t) => {
     const { page } = await openPlayground(t, { hash: '#at=02-duel:30' });
-    await page.focus(key('tape'));
+    await page.focus(key('timeline'));
     const position = await page.innerText('output');
     await page.keyboard.press('ArrowLeft');
     await page.keyboard.press('ArrowRight');
@@ -285,7 +285,7 @@ suite('The playground in a browser', { skip }, () => {
       const { page } = await openPlayground(t, { viewport: { width, height } });
       for (const servers of ['3', '5', '7', '9']) {
         await page.selectOption(key('servers'), servers);
-        for (const uid of 'AB') await page.click(key(`ask ${uid}`));
+        for (const uid of 'AB') await page.click(key(`submit ${uid}`));
         for (let step = 0; step < 18; step += 1) {
           await page.keyboard.press('ArrowRight');
           if (step % 3 > 0) continue;
@@ -301,7 +301,7 @@ suite('The playground in a browser', { skip }, () => {
   test('lists the messages behind a "+N more" counter in a menu', async (t) => {
     const { page } = await openPlayground(t, { viewport: { width: 1_280, height: 720 } });
     await page.selectOption(key('servers'), '9');
-    for (const uid of 'ABCDEFGHI') await page.click(key(`ask ${uid}`));
+    for (const uid of 'ABCDEFGHI') await page.click(key(`submit ${uid}`));
     assert.match(await page.innerText(key('more')), /^\+[0-9]+ more$/);
     assert.deepEqual(await findOverlaps(page), []);
     await page.click(key('more'));
@@ -320,12 +320,12 @@ suite('The playground in a browser', { skip }, () => {
       'cluster A B C D with members A B C\n\nstart A B C D\n\ndeliver all\n',
     );
     await page.waitForSelector(key('server D'));
-    assert.match(await page.innerText(key('server D')), /no member/);
+    assert.match(await page.innerText(key('server D')), /non-member/);
     const choose = async (entry: string) => {
       await page.click(key('server D'));
       await page.click(`.menu button >> text=${entry}`);
       await page.click(key('deliver-all'));
-      await page.click(key('ask A'));
+      await page.click(key('submit A'));
       await page.click(key('deliver-all'));
     };
     await choose('Let it join');
@@ -339,7 +339,7 @@ suite('The playground in a browser', { skip }, () => {
 
   test('seeks with the timeline slider, and filters the diagram', async (t) => {
     const { page } = await openPlayground(t, { hash: '#at=02-duel:30' });
-    const tape = page.locator(key('tape'));
+    const tape = page.locator(key('timeline'));
     await tape.fill('4');
     assert.match(await page.innerText('output'), /^moment 5 of /);
     await tape.focus();
@@ -356,7 +356,7 @@ suite('The playground in a browser', { skip }, () => {
     const story = readFileSync(projectUrl('test/stories/03-orphan.txt'), 'utf8');
     assert.match(await page.innerText('.narration'), /paragraph 1 of 4/);
     await page.click(key('next-paragraph'));
-    await page.click(key('ask C'));
+    await page.click(key('submit C'));
     assert.match(await page.innerText('.narration'), /left the story/);
     await page.click(key('back-to-story'));
     assert.doesNotMatch(await page.innerText('.narration'), /left the story/);
@@ -368,7 +368,7 @@ suite('The playground in a browser', { skip }, () => {
 
   test('keeps the current run as a branch when another scenario is selected', async (t) => {
     const { page } = await openPlayground(t);
-    await page.click(key('ask B'));
+    await page.click(key('submit B'));
     await page.click(key('deliver-all'));
     const story = await copyStoryFromPage(page);
     await page.selectOption(key('stories'), '02-duel');
@@ -383,7 +383,7 @@ suite('The playground in a browser', { skip }, () => {
 
   test('shares a story as a URL, and plays shared or pasted stories', async (t) => {
     const { page } = await openPlayground(t);
-    await page.click(key('ask B'));
+    await page.click(key('submit B'));
     await page.click(key('deliver-all'));
     const story = await copyStoryFromPage(page);
     await page.click(key('share'));
@@ -400,7 +400,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.match(await page.innerText('#notice'), /cut off or damaged/);
     await page.evaluate("location.hash = '#at=99-nothing'");
     await page.waitForSelector('#notice >> text=/99-nothing/');
-    await page.click(key('ask A'));
+    await page.click(key('submit A'));
     const story = await copyStoryFromPage(page);
     const invalidStories = ['', 'no story', 'cluster A B C\n\ndance', 'wait 1\n\n'.repeat(10_001)];
     for (const text of invalidStories) {
@@ -438,7 +438,7 @@ suite('The playground in a browser', { skip }, () => {
     const { page } = await openPlayground(t);
     const hostile = '<img src=x onerror="document.title=1"><script>document.title=2</script>&amp;';
     await page.fill('#value', hostile);
-    await page.click(key('ask A'));
+    await page.click(key('submit A'));
     await page.click(key('deliver-all'));
     await page.click(key('server A'));
     assert.equal(await count(page, 'img, #stage script, #run script, #lines script'), 0);
@@ -450,18 +450,18 @@ suite('The playground in a browser', { skip }, () => {
     const { page } = await openPlayground(t, { hash: '#goal=forgotten-promise' });
     await page.click(key('hint'));
     assert.equal(await count(page, '.hint'), 1);
-    await page.click(key('ask A'));
+    await page.click(key('submit A'));
     assert.match(await page.innerText('.goal .reached'), /^✓ Reached\. A rename survives/);
   });
 
   test('names the violated invariant, and the events that contradict each other', async (t) => {
     const { page } = await openPlayground(t, { hash: '#break=quorum-of-one' });
     await page.fill('#value', 'mine');
-    await page.click(key('ask A'));
+    await page.click(key('submit A'));
     await page.fill('#value', 'yours');
-    await page.click(key('ask B'));
+    await page.click(key('submit B'));
     for (const name of ['A->C accept 1st', 'B->C accept 1st']) {
-      await page.focus(key(`flight ${name}`));
+      await page.focus(key(`message ${name}`));
       await page.keyboard.press('d');
     }
     const panel = await page.innerText('.violation');
@@ -477,7 +477,10 @@ suite('The playground in a browser', { skip }, () => {
     const { page } = await openPlayground(t, { hash: '#break=forgotten-promise' });
     await page.click(key('find'));
     await page.waitForSelector('.violation');
-    assert.match(await page.innerText('#notice'), /^seed [0-9]+ violates it: here as a story/);
+    assert.match(
+      await page.innerText('#notice'),
+      /^seed [0-9]+ violates invariant [0-9]+; this story/,
+    );
     const story = await copyStoryFromPage(page);
     assert.match(story, /^break forgotten-promise$/m);
     assert.equal(executeStory(story).violations[0]?.invariant, 5);
@@ -494,8 +497,8 @@ suite('The playground in a browser', { skip }, () => {
   test('passes the accessibility checks in both themes and several views', async (t) => {
     for (const colorScheme of ['light', 'dark'] as const) {
       const { page } = await openPlayground(t, { colorScheme, hash: '#break=quorum-of-one' });
-      await page.click(key('ask A'));
-      await page.click(key('ask B'));
+      await page.click(key('submit A'));
+      await page.click(key('submit B'));
       assert.deepEqual(await findAccessibilityViolations(page), [], colorScheme);
       await page.click(key('server C'));
       assert.deepEqual(await findAccessibilityViolations(page), [], `${colorScheme}, menu`);
@@ -521,7 +524,7 @@ suite('The playground in a browser', { skip }, () => {
     const { page } = await openPlayground(t);
     await page.selectOption(key('speed'), '5');
     await page.check(key('stop chosen'));
-    await page.click(key('ask A'));
+    await page.click(key('submit A'));
     await page.click(key('play'));
     await page.waitForSelector('#notice >> text=/^stopped: chosen/');
     assert.match(await page.innerText(key('play')), /Play/);
@@ -532,7 +535,7 @@ suite('The playground in a browser', { skip }, () => {
     const commands = ['cluster A B C', 'start A B C', 'submit A v', 'deliver all', 'submit B w'];
     await pasteAndPlayStory(page, commands.join('\n\n'));
     await page.waitForSelector('dialog', { state: 'detached' });
-    await page.locator(key('tape')).fill('3');
+    await page.locator(key('timeline')).fill('3');
     await page.selectOption(key('speed'), '5');
     await page.check(key('stop chosen'));
     await page.click(key('play'));

@@ -249,7 +249,7 @@ test('an exercise that ends in a violation replays as a lesson, one move per ste
   const story = runToLesson(exercise.session, exercise.setupItemCount, exercise.moveStarts);
   checkLesson(story);
   const lesson = new Lesson(story);
-  assert.equal(lesson.page.heading, `I made Paxos lie in ${exercise.moveCount} moves`);
+  assert.equal(lesson.page.heading, `I broke Paxos in ${exercise.moveCount} moves`);
   assert.equal(lesson.stepCount, exercise.moveCount);
   assert.equal(lesson.session.violations.length, 0);
   lesson.goTo(lesson.stepCount);

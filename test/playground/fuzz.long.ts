@@ -20,7 +20,7 @@ const EXCLUDED_CONTROLS =
 
 async function clickRandomControl(page: Page, random: Random): Promise<void> {
   const script = `[...document.querySelectorAll('[data-key]')]
-    .filter((element) => element.matches('button:not(:disabled), .link'))
+    .filter((element) => element.matches('button:not(:disabled), .connection'))
     .map((element) => element.dataset.key)`;
   const names = ((await page.evaluate(script)) as string[]).filter(
     (control) => !EXCLUDED_CONTROLS.test(control),

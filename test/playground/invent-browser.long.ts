@@ -212,10 +212,10 @@ suite('Invent it in a browser', { skip }, () => {
       const viewport = { width, height };
       const hash = '#invent=yes,always,majority,accepted';
       const { page } = await openPlayground(t, { ...PHONE, ...REDUCED_MOTION, viewport, hash });
-      await page.waitForSelector('#invent-stage .letter');
+      await page.waitForSelector('#invent-stage .next-message');
       const findClippedElements = () =>
         page.evaluate(`[...document.querySelectorAll(
-        '#invent-stage :is(.server, .server .headline b, .server .instance > span, .letter)',
+        '#invent-stage :is(.server, .server .headline b, .server .instance > span, .next-message)',
       )].filter((element) => {
         const { top, bottom } = element.getBoundingClientRect();
         const stage = document.querySelector('#invent-stage').getBoundingClientRect();

@@ -51,8 +51,11 @@ suite('The lessons in a browser', { skip }, () => {
     const lessons = new Set([...seen].map((url) => url.split(':')[0]));
     assert.equal(lessons.size, LESSON_COUNT);
     await page.click(key('press'));
-    await page.waitForSelector(key('ask A'));
-    assert.equal(await page.locator('.pips .done, .pips .here').count(), LESSON_COUNT);
+    await page.waitForSelector(key('submit A'));
+    assert.equal(
+      await page.locator('.lesson-dots .done, .lesson-dots .here').count(),
+      LESSON_COUNT,
+    );
   });
 
   test('accept a quiz answer from the keyboard, and then show the solution', async (t) => {
@@ -147,7 +150,7 @@ suite('The lessons in a browser', { skip }, () => {
       });
       for (let press = 0; press < 60; press += 1) {
         const overlaps = await page.evaluate(`(() => {
-          const things = '#lesson-stage :is(.server, .letter, .alarm)';
+          const things = '#lesson-stage :is(.server, .next-message, .violation-banner)';
           const boxes = [...document.querySelectorAll(things)].map((element) => {
             return { element, box: element.getBoundingClientRect() };
           });
@@ -174,9 +177,9 @@ suite('The lessons in a browser', { skip }, () => {
 
   test('switch to free play and the expert view at the current step', async (t) => {
     const { page } = await openPlayground(t, { hash: '#lesson=orphan:4' });
-    await page.click(key('free'));
+    await page.click(key('other-view'));
     await page.waitForSelector('.chip.promise.next');
-    await page.click(key('free'));
+    await page.click(key('other-view'));
     await page.waitForSelector('#stage .chip.promise');
     assert.match(
       await copyStoryFromPage(page),
@@ -244,41 +247,44 @@ suite('The exercises in a browser', { skip }, () => {
     const hash = '#exercise=broken-word';
     const { page } = await openPlayground(t, { hash, reducedMotion: 'reduce' });
     const deliver = async (name: string) => {
-      await page.click(key(`flight ${name} 1st`));
+      await page.click(key(`message ${name} 1st`));
       await page.click(key('press'));
     };
-    await page.click(key('ask A'));
+    await page.click(key('submit A'));
     await deliver('A->C prepare');
     await deliver('C->A promise');
-    await page.click(key('ask B'));
+    await page.click(key('submit B'));
     await deliver('B->C prepare');
     assert.match(await page.innerText('.verdict'), /^C promises B to ignore all ids below 2\.B/);
     await page.reload();
-    await page.waitForSelector(key('flight C->B promise 1st'));
+    await page.waitForSelector(key('message C->B promise 1st'));
     await page.click(key('server C'));
     await page.click(key('server C'));
     await deliver('A->C accept');
     await deliver('C->B promise');
     await deliver('B->C accept');
-    assert.match(await page.innerText('.verdict.right'), /You made Paxos lie in 10 moves/);
+    assert.match(await page.innerText('.verdict.right'), /You broke Paxos in 10 moves/);
     assert.deepEqual(await findAccessibilityViolations(page), []);
 
-    await page.click(key('share-lie'));
+    await page.click(key('share-violation'));
     const url = await page.inputValue(key('address'));
     const fragment = url.slice(url.indexOf('#'));
     const { page: other } = await openPlayground(t, { hash: fragment, reducedMotion: 'reduce' });
-    assert.equal(await readHeading(other), 'I made Paxos lie in 10 moves');
+    assert.equal(await readHeading(other), 'I broke Paxos in 10 moves');
     for (let press = 0; press < 10; press += 1) await other.keyboard.press('ArrowRight');
-    assert.match(await other.innerText('.alarm'), /^✗ “Agreement” is violated: .*“apple”.*“pear”/);
+    assert.match(
+      await other.innerText('.violation-banner'),
+      /^✗ “Agreement” is violated: .*“apple”.*“pear”/,
+    );
   });
 
   test('let the user select every message on a phone', async (t) => {
     const hash = '#exercise=broken-word';
     const { page } = await openPlayground(t, { ...PHONE, hash, reducedMotion: 'reduce' });
-    for (const name of ['ask A', 'press', 'press', 'ask B']) await page.tap(key(name));
+    for (const name of ['submit A', 'press', 'press', 'submit B']) await page.tap(key(name));
     assert.equal(await page.locator('.in-flight .chip').count(), 7);
     await page.tap(key('list B->C prepare 1st'));
-    assert.match(await page.innerText('.letter'), /^B → C +prepare/);
+    assert.match(await page.innerText('.next-message'), /^B → C +prepare/);
     assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);
     assert.deepEqual(await findAccessibilityViolations(page), []);
   });
@@ -305,7 +311,7 @@ suite('The exercises in a browser', { skip }, () => {
 
   test('keep the run of the expert view across a reload', async (t) => {
     const { page } = await openPlayground(t, { hash: '#goal=refused' });
-    await page.click(key('ask A'));
+    await page.click(key('submit A'));
     const story = await copyStoryFromPage(page);
     await page.reload();
     await page.waitForSelector('#stage .chip.prepare');
@@ -317,24 +323,24 @@ suite('The exercises in a browser', { skip }, () => {
     const { page } = await openPlayground(t, { ...PHONE, hash: '#exercise=orphan' });
     assert.ok(await page.isVisible('text="Give “apple” to"'));
     const before = await page.locator(key('press')).boundingBox();
-    await page.tap(key('ask A'));
-    await page.waitForSelector(key('lose'));
+    await page.tap(key('submit A'));
+    await page.waitForSelector(key('drop'));
     assert.ok(await page.isVisible('text="Give “pear” to"'));
     assert.deepEqual(await page.locator(key('press')).boundingBox(), before);
   });
 
   test('work with the keyboard, and report when the goal is unreachable', async (t) => {
     const { page } = await openPlayground(t, { hash: '#exercise=without-one' });
-    await page.focus(key('ask A'));
+    await page.focus(key('submit A'));
     await page.keyboard.press('Enter');
-    await page.focus(key('flight A->E prepare 1st'));
+    await page.focus(key('message A->E prepare 1st'));
     await page.keyboard.press('Enter');
     await page.keyboard.press('ArrowRight');
     await page.waitForSelector('text=/^✗ E has received a message/');
     await page.keyboard.press('ArrowLeft');
     await page.waitForSelector('.verdict.wrong', { state: 'detached' });
-    await page.focus(key('link AB'));
+    await page.focus(key('connection AB'));
     await page.keyboard.press('Enter');
-    assert.equal(await page.locator('.link.cut').count(), 1);
+    assert.equal(await page.locator('.connection.cut').count(), 1);
   });
 });

@@ -145,7 +145,7 @@ suite('The lesson "orphan"', () => {
     const scene = currentScene(lesson);
     const [a, b, c] = scene.servers;
     assert.deepEqual(scene.servers.map(formatChain), ['#1 orphan 2.A', '#1 orphan 2.A', '#1']);
-    assert.deepEqual([a?.headline, a?.notes], ['crashed', ['this is on its disk']]);
+    assert.deepEqual([a?.headline, a?.notes], ['crashed', ['as saved on its disk']]);
     assert.deepEqual([b?.headline, b?.notes], ['has promised', ['promised 2.C']]);
     assert.deepEqual([c?.votes?.by, c?.votes?.missing], [['C'], 1]);
     const { rows, lines } = buildSketch(events, next);
@@ -353,7 +353,7 @@ suite('The lesson "nobody-leads"', () => {
     const [, laterB] = serversAt(9);
     const votes = { label: '#5 accepted after #4 by', by: ['B'], servers: 3, missing: 1 };
     assert.deepEqual(laterB?.votes, votes);
-    assert.deepEqual([b.headline, laterB?.headline], ['wants answers', 'asks to accept']);
+    assert.deepEqual([b.headline, laterB?.headline], ['pre-accepting', 'asks to accept']);
   });
 
   test('ends with the same command order on every server', () => {

@@ -101,7 +101,7 @@ suite('Playground performance', { skip }, () => {
     const playMs = performance.now() - start;
     await page.keyboard.press('u');
     const actMs = await measureBlockedMs(page, async () => {
-      await page.click(key('ask B'));
+      await page.click(key('submit B'));
       await page.waitForSelector('.branch');
     });
     const before = await page.innerText('output');

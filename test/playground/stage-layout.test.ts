@@ -263,9 +263,9 @@ suite('Membership in the cluster view of the playground', () => {
       formatServerStatus({ ...card, membership, condition }, 3);
     assert.equal(status('voting', 'running'), 'idle');
     assert.equal(status('passive', 'running'), 'no vote');
-    assert.equal(status('unknown', 'running'), 'no member');
+    assert.equal(status('unknown', 'running'), 'non-member');
     assert.equal(status('removed', 'down'), 'down, removed');
-    assert.equal(status('unknown', 'absent'), 'not started, no member');
+    assert.equal(status('unknown', 'absent'), 'not started, non-member');
   });
 
   test('membership changes are sent to the master, if there is one', () => {
