@@ -1,6 +1,6 @@
 /**
  * Checks that all servers have the same log and the same state. It compares what their traces
- * report: the links by which they advanced, and the digests of their state.
+ * report: the links that they decided, and the digests of their state.
  *
  * A *link* is one entry of the log (the chain). Each is chosen in one numbered *instance* of Paxos.
  */
@@ -31,9 +31,10 @@ export class TracedLog {
   observe(event: ReplicaEvent | TraceEvent): void {
     if (event.event === 'apply') return this.#recordDigest(event.instanceNumber + 1, event.digest);
     if (event.event === 'snapshot') {
-      const { what, instanceNumber, digest } = event;
+      const { instanceNumber, digest } = event;
       // A snapshot that is still being downloaded says nothing about this server's state.
-      if (what === 'reading') return;
+      const isDownloading = event.what === 'reading';
+      if (isDownloading) return;
       this.end = Math.max(this.end, instanceNumber);
       if (digest !== null) this.#recordDigest(instanceNumber, digest);
     }
@@ -47,10 +48,10 @@ export class TracedLog {
    * without commands, which change nothing. A killed server may not have traced its last digests.
    */
   digestBefore(instanceNumber: number): string | null {
-    for (let before = instanceNumber; before > 0; before -= 1) {
-      const digest = this.digests.get(before);
+    for (let candidate = instanceNumber; candidate > 0; candidate -= 1) {
+      const digest = this.digests.get(candidate);
       if (digest !== undefined) return digest;
-      const link = this.links.get(before - 1);
+      const link = this.links.get(candidate - 1);
       if (link === undefined || 'update' in link || 'batch' in link) return null;
     }
     return null;

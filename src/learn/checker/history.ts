@@ -2,7 +2,8 @@
  * Records the history of client operations (calls and results) for a linearizability check. The
  * checkers are in `register-history.ts` and `store-history.ts`.
  */
-import type {} from '../../beyond/store/messages.ts'; // declares the messages that it handles
+// The first import adds the key-value store's message types to `SessionRequest`.
+import type {} from '../../beyond/store/messages.ts';
 import type { Outcome, SessionRequest } from '../../client/session.ts';
 import { parseLockLine } from './lock-history.ts';
 import { findContradiction, type Operation } from './register-history.ts';
@@ -21,28 +22,28 @@ export interface History {
  * search is too large.
  */
 export function findHistoryContradiction({
-  operations,
+  operations: registerOperations,
   ofStore: storeOperations,
 }: History): string | null {
-  return findContradiction(operations) ?? findStoreContradiction(storeOperations);
+  return findContradiction(registerOperations) ?? findStoreContradiction(storeOperations);
 }
 
 /** A request in flight. */
 interface PendingRequest {
   readonly client: string;
   /** The message that the client sent. */
-  readonly inquiry: SessionRequest;
-  /** The time at which it was sent, in milliseconds. */
-  readonly call: number;
+  readonly message: SessionRequest;
+  /** The time at which the client sent the message. */
+  readonly callMs: number;
 }
 
-/** Completes a request. Returns the recorded operation, or null if none is recorded. */
+/** Records how a request ended. Returns the recorded operation, or null if none is recorded. */
 export type RecordOutcome = (endMs: number, result: Outcome) => Operation | StoreOperation | null;
 
 /** Collects the operations of clients as they are called and completed. */
 export class HistoryRecorder implements History {
   readonly #isStore: boolean;
-  readonly #operations: Operation[] = [];
+  readonly #registerOperations: Operation[] = [];
   readonly #storeOperations: StoreOperation[] = [];
   /** The requests in flight. */
   readonly #pending = new Set<PendingRequest>();
@@ -55,7 +56,7 @@ export class HistoryRecorder implements History {
   get operations(): readonly Operation[] {
     return this.#isStore
       ? []
-      : [...this.#operations, ...this.#pendingOperations(toRegisterOperation)];
+      : [...this.#registerOperations, ...this.#pendingOperations(toRegisterOperation)];
   }
 
   /** The store operations. Those still in flight are included with an unknown outcome. */
@@ -71,21 +72,22 @@ export class HistoryRecorder implements History {
   recordFireAndForget(
     client: string,
     text: string,
-    call: number,
+    callMs: number,
   ): Operation | StoreOperation | null {
-    const inquiry = { type: 'request', value: text } as const;
-    return this.recordCall(client, inquiry, call)(call, UNKNOWN_OUTCOME);
+    const message = { type: 'request', value: text } as const;
+    const recordOutcome = this.recordCall(client, message, callMs);
+    return recordOutcome(callMs, UNKNOWN_OUTCOME);
   }
 
-  /** Records the call of a request. Call the returned function when the request ends. */
-  recordCall(client: string, inquiry: SessionRequest, call: number): RecordOutcome {
-    const request = { client, inquiry, call };
+  /** Records that a client has sent a request. Call the returned function when the request ends. */
+  recordCall(client: string, message: SessionRequest, callMs: number): RecordOutcome {
+    const request = { client, message, callMs };
     this.#pending.add(request);
     return (endMs, result) => {
       if (!this.#pending.delete(request)) return null;
       return this.#isStore
         ? appendIfPresent(this.#storeOperations, toStoreOperation(request, endMs, result))
-        : appendIfPresent(this.#operations, toRegisterOperation(request, endMs, result));
+        : appendIfPresent(this.#registerOperations, toRegisterOperation(request, endMs, result));
     };
   }
 
@@ -93,13 +95,13 @@ export class HistoryRecorder implements History {
     convert: (request: PendingRequest, endMs: number, result: Outcome) => T | null,
   ): T[] {
     const operations = [...this.#pending].map((request) =>
-      convert(request, request.call, UNKNOWN_OUTCOME),
+      convert(request, request.callMs, UNKNOWN_OUTCOME),
     );
     return operations.filter((operation) => operation !== null);
   }
 }
 
-/** The outcome of an unanswered request. `lastWord`, the latest error text, is unused here. */
+/** The outcome of an unanswered request, with an empty error text. */
 const UNKNOWN_OUTCOME = { outcome: 'unknown', lastWord: '' } as const;
 
 function appendIfPresent<T>(operations: T[], operation: T | null): T | null {
@@ -113,11 +115,11 @@ function toRegisterOperation(
   endMs: number,
   result: Outcome,
 ): Operation | null {
-  const { client, inquiry, call } = request;
-  const isWrite = inquiry.type === 'request';
-  if (!isWrite && (inquiry.type !== 'read' || inquiry.isLocal)) return null;
-  const writtenValue = isWrite ? inquiry.value : null;
-  const common = { client, op: isWrite ? 'write' : 'read', call } as const;
+  const { client, message, callMs } = request;
+  const isWrite = message.type === 'request';
+  if (!isWrite && (message.type !== 'read' || message.isLocal)) return null;
+  const writtenValue = isWrite ? message.value : null;
+  const common = { client, op: isWrite ? 'write' : 'read', call: callMs } as const;
   if (result.outcome !== 'answered') {
     return { ...common, value: writtenValue, return: null, outcome: 'unknown' };
   }
@@ -132,25 +134,26 @@ function toStoreOperation(
   endMs: number,
   result: Outcome,
 ): StoreOperation | null {
-  const { client, inquiry, call } = request;
-  const line = extractCommand(inquiry);
-  if (line === null || !isSingleKeyLine(line)) return null;
+  const { client, message, callMs } = request;
+  const command = extractCommand(message);
+  if (command === null || !isSingleKeyLine(command)) return null;
+  const common = { client, line: command, call: callMs };
   if (result.outcome !== 'answered') {
     const outcome = result.outcome === 'refused' ? 'refused' : 'unknown';
-    return { client, line, call, answer: null, return: null, outcome };
+    return { ...common, answer: null, return: null, outcome };
   }
   const { reply } = result;
   // A query's result arrives in a `found` reply, and a command's in an `answered` reply.
-  const found = reply.type === 'found' ? reply.found : null;
-  const answer = reply.type === 'answered' ? reply.answer : found;
-  const operation = { client, line, call, answer, return: endMs, outcome: 'ok' } as const;
-  const isLockOperation = reply.type === 'answered' && parseLockLine(line) !== null;
+  const queryResult = reply.type === 'found' ? reply.found : null;
+  const answer = reply.type === 'answered' ? reply.answer : queryResult;
+  const operation = { ...common, answer, return: endMs, outcome: 'ok' } as const;
+  const isLockOperation = reply.type === 'answered' && parseLockLine(command) !== null;
   return isLockOperation ? { ...operation, instanceNumber: reply.instanceNumber } : operation;
 }
 
-function extractCommand(inquiry: SessionRequest): string | null {
-  if (inquiry.type === 'request') return inquiry.value;
+function extractCommand(message: SessionRequest): string | null {
+  if (message.type === 'request') return message.value;
   const isLinearizableRead =
-    inquiry.type === 'quorum_query' || (inquiry.type === 'query' && !inquiry.isLocal);
-  return isLinearizableRead ? inquiry.query : null;
+    message.type === 'quorum_query' || (message.type === 'query' && !message.isLocal);
+  return isLinearizableRead ? message.query : null;
 }

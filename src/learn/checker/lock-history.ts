@@ -32,20 +32,20 @@ interface LockState {
   /** The fencing token; null if the client that took the lock got no answer. */
   readonly token: number | null;
   /** The instance of the latest grant or renewal, which an expiry must name; null if unknown. */
-  readonly since: number | null;
+  readonly grantInstance: number | null;
   /** An upper bound on the tokens of all earlier holders. */
-  readonly last: number;
+  readonly maxEarlierToken: number;
 }
 
-const FREE: LockState = { owner: null, token: null, since: null, last: 0 };
+const FREE: LockState = { owner: null, token: null, grantInstance: null, maxEarlierToken: 0 };
 
 /** Parses a command or query about a lock. Returns null for any other line. */
 export function parseLockLine(line: string) {
   const words = splitWords(line) ?? [];
   const [verb = '', name = '', argument = ''] = words;
   const number = parseSafeInteger(argument) ?? 0;
-  // The verb and the number of words: `lock 2` is `lock NAME`, and `lock 4` is `lock NAME OWNER
-  // MS`.
+  // The verb and the number of words: `lock 2` is the query `lock NAME`, and `lock 4` is the
+  // command `lock NAME OWNER MS`.
   const shape = `${verb} ${words.length}`;
   if (shape === 'lock 2') return { name, verb: 'find', owner: '', number: 0 } as const;
   if (shape === 'lock 4') return { name, verb: 'lock', owner: argument, number: 0 } as const;
@@ -63,13 +63,13 @@ export const LOCK_MODEL: Model<LockOperation> = {
   initial: JSON.stringify(FREE),
 
   // The transition function. A state is a `LockState` as JSON; undefined rejects the operation.
-  after(text, operation) {
-    const state = JSON.parse(text ?? '') as LockState;
-    const after =
+  after(stateJson, operation) {
+    const state = JSON.parse(stateJson ?? '') as LockState;
+    const nextState =
       operation.outcome === 'ok'
         ? applyAnswered(state, operation)
         : applyUnanswered(state, operation);
-    return after === null ? undefined : JSON.stringify(after);
+    return nextState === null ? undefined : JSON.stringify(nextState);
   },
 
   mayChange({ verb, answer, outcome }) {
@@ -77,6 +77,7 @@ export const LOCK_MODEL: Model<LockOperation> = {
     return outcome !== 'ok' || answer === 'ok' || parseLockToken(answer ?? '') !== null;
   },
 
+  // No lock operation is a blind write: every result depends on the previous state.
   overwrites: () => false,
 
   nameOf({ line, answer, outcome }) {
@@ -84,16 +85,16 @@ export const LOCK_MODEL: Model<LockOperation> = {
     return isAnswered ? `the answer ${JSON.stringify(answer)} to ${JSON.stringify(line)}` : line;
   },
 
-  nameOfState(text) {
-    const { owner, token, last } = JSON.parse(text ?? '') as LockState;
-    if (owner === null) return `no holder after token ${last}`;
+  nameOfState(stateJson) {
+    const { owner, token, maxEarlierToken } = JSON.parse(stateJson ?? '') as LockState;
+    if (owner === null) return `no holder after token ${maxEarlierToken}`;
     return `the holder ${owner}, token ${token ?? 'unknown'}`;
   },
 };
 
 /** Returns the state after an answered operation, or null if the answer is impossible. */
 function applyAnswered(state: LockState, operation: LockOperation): LockState | null {
-  const { verb, owner, number } = operation;
+  const { verb, owner, number: givenToken } = operation;
   const answer = operation.answer ?? '';
   const instance = operation.instanceNumber ?? null;
   const holder = parseLockHolder(answer);
@@ -103,42 +104,49 @@ function applyAnswered(state: LockState, operation: LockOperation): LockState | 
   if (verb === 'find' || answer === 'the lock is not held') {
     return state.owner === null && verb !== 'lock' ? state : null;
   }
-  if (verb === 'fenced') return isHeldWith(state, number) ? state : null;
+  if (verb === 'fenced') return isHeldWith(state, givenToken) ? state : null;
   if (verb !== 'lock') {
-    if (answer !== 'ok' || !isHeldWith(state, number)) return null;
-    return verb === 'renew' ? { ...state, token: number, since: instance } : release(state, number);
+    if (answer !== 'ok' || !isHeldWith(state, givenToken)) return null;
+    if (verb === 'renew') return { ...state, token: givenToken, grantInstance: instance };
+    return release(state, givenToken);
   }
   const token = parseLockToken(answer);
   if (token === null) return null;
   if (state.owner === null) {
-    const isNew = token > state.last && (instance === null || token === instance);
-    return isNew ? { owner, token, since: instance, last: state.last } : null;
+    const isNew = token > state.maxEarlierToken && (instance === null || token === instance);
+    return isNew
+      ? { owner, token, grantInstance: instance, maxEarlierToken: state.maxEarlierToken }
+      : null;
   }
   const isReacquired = state.owner === owner && isHeldWith(state, token);
-  return isReacquired ? { ...state, token, since: instance } : null;
+  return isReacquired ? { ...state, token, grantInstance: instance } : null;
 }
 
 /** Returns the state after an operation with an unknown outcome, if it took effect. */
 function applyUnanswered(state: LockState, { verb, owner, number }: LockOperation): LockState {
   const isHeld = state.owner !== null;
-  if (verb === 'lock' && !isHeld) return { ...FREE, owner, last: state.last };
-  if (verb === 'lock') return state.owner === owner ? { ...state, since: null } : state;
+  if (verb === 'lock' && !isHeld) return { ...FREE, owner, maxEarlierToken: state.maxEarlierToken };
+  if (verb === 'lock') return state.owner === owner ? { ...state, grantInstance: null } : state;
   if (verb === 'expire') {
-    const matchesGrant = state.since === null ? number > state.last : state.since === number;
+    // An expiry names the instance of the grant that it ends. The other commands name a token.
+    const matchesGrant =
+      state.grantInstance === null
+        ? number > state.maxEarlierToken
+        : state.grantInstance === number;
     return isHeld && matchesGrant ? release(state, state.token ?? number) : state;
   }
   if (!isHeldWith(state, number)) return state;
-  if (verb === 'renew') return { ...state, since: null };
+  if (verb === 'renew') return { ...state, grantInstance: null };
   return verb === 'unlock' ? release(state, number) : state;
 }
 
 function release(state: LockState, token: number): LockState {
-  return { ...FREE, last: Math.max(state.last, token) };
+  return { ...FREE, maxEarlierToken: Math.max(state.maxEarlierToken, token) };
 }
 
 /** Returns whether the lock may be held with this token. An unknown token matches any new one. */
-function isHeldWith({ owner, token, last }: LockState, number: number): boolean {
-  return owner !== null && (token === null ? number > last : token === number);
+function isHeldWith({ owner, token, maxEarlierToken }: LockState, candidate: number): boolean {
+  return owner !== null && (token === null ? candidate > maxEarlierToken : token === candidate);
 }
 
 function isHeldBy(state: LockState, holder: { readonly owner: string; readonly token: number }) {

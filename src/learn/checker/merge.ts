@@ -9,6 +9,8 @@ import { RecentMap } from '../../trace/recent.ts';
 const MAX_READ_AHEAD = 10_000;
 /** How many sent datagrams are remembered. */
 const MAX_REMEMBERED_SENDS = 20_000;
+/** Emitted events leave a buffer in batches of this size, to avoid copying it for each event. */
+const DISCARD_BATCH_SIZE = 1_000;
 
 /**
  * Merges traces by timestamp (`at`), with two constraints that take priority: each trace keeps its
@@ -57,10 +59,10 @@ class Source {
     return value;
   }
 
+  /** Consumes the next event. */
   take(): void {
     this.#consumed += 1;
-    // Emitted events are removed in batches, to avoid copying the buffer for each one.
-    if (this.#consumed < 1_000 && this.#consumed < this.#buffer.length) return;
+    if (this.#consumed < DISCARD_BATCH_SIZE && this.#consumed < this.#buffer.length) return;
     this.#buffer = this.#buffer.slice(this.#consumed);
     this.#consumed = 0;
   }
@@ -68,8 +70,8 @@ class Source {
 
 /**
  * An incremental merge that also handles growing traces, whose iterators may continue after `done`.
- * An event that another trace could still precede is held until `isSettled` returns true for it.
- * Pass null as `isSettled` if the traces are complete.
+ * An event that another trace could still precede is held until `isSafeToEmit` returns true for
+ * it. Pass null as `isSafeToEmit` if the traces are complete.
  */
 export class Merge {
   /**
@@ -78,7 +80,7 @@ export class Merge {
    * causes are missing from the traces.
    */
   firstReceiveWithoutSend: TraceEvent | null = null;
-  readonly #isSettled: ((event: TraceEvent) => boolean) | null;
+  readonly #isSafeToEmit: ((event: TraceEvent) => boolean) | null;
   readonly #sources: readonly Source[];
   readonly #sourceByServer = new Map<Uid, Source>();
   /** The datagrams whose send event is read but not yet emitted. */
@@ -87,9 +89,9 @@ export class Merge {
 
   constructor(
     traces: readonly Iterator<TraceEvent>[],
-    isSettled: ((event: TraceEvent) => boolean) | null = null,
+    isSafeToEmit: ((event: TraceEvent) => boolean) | null = null,
   ) {
-    this.#isSettled = isSettled;
+    this.#isSafeToEmit = isSafeToEmit;
     this.#sources = traces.map((trace) => new Source(trace));
   }
 
@@ -108,7 +110,7 @@ export class Merge {
     const event = source?.next;
     if (source === null || event === undefined) return undefined;
     const mayWait = isAnyExhausted || ready === null;
-    if (mayWait && this.#isSettled?.(event) === false) return undefined;
+    if (mayWait && this.#isSafeToEmit?.(event) === false) return undefined;
     // The sender's trace was cut off before it sent this datagram.
     if (this.#findTruncatedSender(event) !== null) this.firstReceiveWithoutSend ??= event;
     source.take();
@@ -144,8 +146,9 @@ export class Merge {
   }
 
   /**
-   * Returns whether this is a receive that must wait for its send. Sequence numbers restart with
-   * each run of a server, so the first matching send is enough.
+   * Returns whether this is a receive that must wait for its send. A key can repeat, because
+   * sequence numbers restart with the server. A receive then waits only for the first send with its
+   * key.
    */
   #mustWaitForSend(event: TraceEvent): boolean {
     if (event.event !== 'receive' || event.from === null) return false;
@@ -156,20 +159,25 @@ export class Merge {
     while (source.readAhead < MAX_READ_AHEAD && this.#read(source)) {
       if (this.#bufferedSends.has(key)) return true;
     }
-    if (this.#isSettled !== null) return !this.#isSettled(event);
+    if (this.#isSafeToEmit !== null) return !this.#isSafeToEmit(event);
+    // The send is in no trace. If the sender's trace was cut off, emit its remaining events first.
     return this.#findTruncatedSender(event)?.next !== undefined;
   }
 
   /** Returns the sender's trace if it ends before the send of this datagram, or else null. */
   #findTruncatedSender(event: TraceEvent): Source | null {
-    if (this.#isSettled !== null || event.event !== 'receive' || event.from === null) return null;
+    if (this.#isSafeToEmit !== null || event.event !== 'receive' || event.from === null)
+      return null;
     const key = datagramKey(event.from, event.seq, event.message);
     if (this.#bufferedSends.has(key) || this.#emittedSends.has(key)) return null;
     const source = this.#sourceByServer.get(event.from);
     if (source?.isAtEnd !== true) return null;
     if (event.seq > source.latestSeq) return source;
-    // The server may have started again, and count from the beginning.
-    return source.next === undefined && !this.#emittedSends.hasEvicted ? source : null;
+    // A lower sequence number proves nothing, because the sender may have restarted after its trace
+    // ends. The send is then certainly missing only if all of the sender's events are emitted and
+    // no remembered send was evicted.
+    const isSendMissing = source.next === undefined && !this.#emittedSends.hasEvicted;
+    return isSendMissing ? source : null;
   }
 }
 

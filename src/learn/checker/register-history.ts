@@ -1,39 +1,52 @@
 /**
  * A linearizability checker specialized for one read/write register.
  *
- * A history is linearizable if every operation can be given one *moment* (its linearization point)
- * between its call and its return, so that in the order of these moments each read sees the latest
- * write (Herlihy and Wing, 1990). A write with an unknown outcome has its moment at any time after
- * its call, or never. A read without an answer is ignored.
+ * A history is linearizable if every operation can be given a *linearization point* between its
+ * call and its return, so that in the order of these points each read sees the latest write
+ * (Herlihy and Wing, 1990). A write with an unknown outcome may be linearized at any time after its
+ * call, or never. A read without an answer is ignored.
  *
- * The check goes through the history by time and puts everything off as long as it can (after
- * Lowe, "Testing for linearizability", 2017). A read of the present value has its moment at its
- * call; that can do no harm. Any other operation waits until it returns, and then has two ways:
+ * The check sweeps through the history in time order and linearizes as late as it can (after Lowe,
+ * "Testing for linearizability", 2017). A read of the current value is linearized at its call,
+ * which never rules out a valid order. Any other operation stays *pending* until it returns. Then
+ * it can be linearized in two places:
  *
- *   - *Shown*: its moment is now. The register is replaced, and keeps the new value.
- *   - *Hidden*: its moment was right before the register was replaced for the last time, if it had
- *     been called by then. Its value was there for no time at all, so nothing else changes.
+ *   - Now. The register is overwritten, and keeps the operation's value.
+ *   - Just before the last overwrite, if the operation had been called by then. Its value was
+ *     overwritten at once, so the register does not change.
  *
- * Either way, the reads that wait for this value then have their moment, too. No right history is
- * missed: in its order, put off each change of the register until an operation that needs it
- * returns (it is shown), or until the next change (it is hidden). And a hidden operation can as
- * well be hidden at the *last* replacement: what waits now was waiting then, or was not yet called.
+ * In both cases, the pending reads of the same value are linearized with it.
  *
- * A read needs a write. Of those that wait it takes the one that must return first, because the
- * other one can stand in for it later, but not the other way round. If none waits it takes one of
- * unknown outcome: these can be put off without end, and differ only in their calls. So there is no
- * need to choose one; it is enough to *count* how many were taken, the earliest calls first. What
- * no read needs is never taken, and never happened.
+ * These two places are enough. Take any valid linearization, and delay each write until one of two
+ * things happens: an operation that needs the write returns (the first place), or the next write
+ * takes effect (the second place). The result is still valid. For the second place, the last
+ * overwrite is as good as any earlier one: every operation that is pending now was either pending
+ * at the earlier overwrite, or had not been called yet.
  *
- * Shown or hidden? If no read still needs the value, hidden is as good. If no read still needs the
- * value that it would replace, shown is as good. And a way that leaves a read without any write
- * leads nowhere. If no value is written twice one of these always holds, and hundreds of
- * operations with dozens in flight at a time take no time. Otherwise both ways are followed, but
- * none to which another one is as good in every respect: it has the same value (unless no read
- * needs that), replaced no earlier; the same writes wait, and no more reads; and it has taken no
- * more of the writes of unknown outcome, or has enough left for all reads to come.
+ * A returning read needs a write of its value. It is matched with the pending write that returns
+ * first, because the others remain usable for longer. If there is none, the read uses a write with
+ * an unknown outcome. Those writes can be delayed for ever and differ only in their call times, so
+ * the check uses them in the order of their calls and only counts how many are used. If no read
+ * needs such a write, the write is treated as not executed.
  *
- * The number of possibilities can still explode: the problem is NP-complete if values may be
+ * Often only one of the two places must be tried:
+ *
+ *   - If no remaining read needs the operation's value, the second place is at least as good.
+ *   - If no remaining read needs the register's current value, the first place is at least as good.
+ *   - A place that leaves some read without any write is a dead end.
+ *
+ * If no value is written twice, one of these cases always applies, and the check is fast even with
+ * dozens of operations in flight. Otherwise the search branches, and tracks a set of
+ * *configurations*. It prunes each configuration B that another one, A, dominates. A dominates B if
+ * all of the following hold:
+ *
+ *   - A holds the same value as B, and its last overwrite is no earlier. This is not required if no
+ *     future read needs B's value.
+ *   - The same writes are pending in both, and every read that is pending in A is pending in B.
+ *   - For each value, A has used no more writes with unknown outcomes than B, or has enough of them
+ *     left for all remaining reads.
+ *
+ * The number of configurations can still explode: the problem is NP-complete if values may be
  * written twice (Gibbons and Korach, "Testing shared memories", 1997). So only a limited number is
  * tracked at once. One that reaches the end proves the history linearizable. If none does and some
  * were dropped, the check throws `UndecidedError`.
@@ -50,7 +63,7 @@ import {
 /** One operation of a history; in a file, one line of JSON. */
 export interface Operation extends TimedOperation {
   readonly op: 'write' | 'read';
-  /** What was written or read; null: nothing had been written yet, or the read has no answer. */
+  /** The value written or read. Null if the register was still empty, or the read has no answer. */
   readonly value: string | null;
 }
 
@@ -65,10 +78,10 @@ export function validateRegisterOperation(value: unknown): string | null {
   return validateOperationTimes(value);
 }
 
-/** The maximum number of possibilities that are tracked at once. */
-const MAX_POSSIBILITIES = 500;
-/** The lower limit that applies once the comparisons have taken a few seconds. */
-const REDUCED_POSSIBILITIES = 20;
+/** The maximum number of configurations that are tracked at once. */
+const MAX_CONFIGURATIONS = 500;
+/** The lower limit that applies after `MAX_COMPARISONS` dominance tests (a few seconds). */
+const REDUCED_MAX_CONFIGURATIONS = 20;
 const MAX_COMPARISONS = 10_000_000;
 
 /**
@@ -87,14 +100,14 @@ interface RegisterChange {
   readonly previous: RegisterChange | null;
 }
 
-/** One configuration that the register may be in. */
-interface Possibility {
+/** One way in which the history so far can be linearized. */
+interface Configuration {
   readonly value: string | null;
-  /** When it was replaced for the last time. */
-  readonly replacedMs: number;
+  /** When the register was last overwritten. */
+  readonly overwrittenMs: number;
   /** The operations in flight that are already linearized. */
   readonly linearized: Set<Operation>;
-  /** How many writes of unknown outcome were taken, for values that are still to be read. */
+  /** How many writes with unknown outcomes are used, for each value that is still to be read. */
   readonly unknownUsed: Map<string | null, number>;
   readonly latest: RegisterChange;
   /** Whether a later read needs a value that no remaining write can provide. */
@@ -103,11 +116,11 @@ interface Possibility {
 
 /** Counts of the operations with one value that the sweep has not passed yet. */
 interface ValueStats {
-  readsToCall: number;
-  readsToReturn: number;
-  writesToCall: number;
-  /** When the writes with unknown outcomes were called, in this order. */
-  readonly unknownCalls: number[];
+  readsNotYetCalled: number;
+  readsNotYetReturned: number;
+  writesNotYetCalled: number;
+  /** The call times of the writes with unknown outcomes that the sweep has passed, ascending. */
+  readonly unknownWriteCallsMs: number[];
 }
 
 class Sweep {
@@ -117,10 +130,10 @@ class Sweep {
   readonly #statsByValue = new Map<string | null, ValueStats>();
   /** The operations in flight. */
   readonly #inFlight = new Set<Operation>();
-  #possibilities: readonly Possibility[] = [
+  #configurations: readonly Configuration[] = [
     {
       value: null,
-      replacedMs: Number.NEGATIVE_INFINITY,
+      overwrittenMs: Number.NEGATIVE_INFINITY,
       linearized: new Set(),
       unknownUsed: new Map(),
       latest: { value: null, forcedBy: null, previous: null },
@@ -141,22 +154,22 @@ class Sweep {
         (outcome === 'ok' || (outcome === 'unknown' && valuesRead.has(value))),
     );
     for (const { value } of reads) {
-      this.#statsFor(value).readsToCall += 1;
-      this.#statsFor(value).readsToReturn += 1;
+      this.#statsFor(value).readsNotYetCalled += 1;
+      this.#statsFor(value).readsNotYetReturned += 1;
     }
-    for (const { value } of writes) this.#statsFor(value).writesToCall += 1;
+    for (const { value } of writes) this.#statsFor(value).writesNotYetCalled += 1;
     this.#operations = [...reads, ...writes];
   }
 
   run(): string | null {
     for (const { operation, isCall } of sortCallsAndReturns(this.#operations)) {
       if (isCall) {
-        this.#call(operation);
+        this.#onCall(operation);
         continue;
       }
-      const [first] = this.#possibilities;
-      this.#return(operation);
-      if (this.#possibilities.length > 0) continue;
+      const [first] = this.#configurations;
+      this.#onReturn(operation);
+      if (this.#configurations.length > 0) continue;
       if (!this.#isExhaustive) throw new UndecidedError();
       return this.#explain(operation, first?.latest ?? null);
     }
@@ -166,85 +179,90 @@ class Sweep {
   #statsFor(value: string | null): ValueStats {
     const existing = this.#statsByValue.get(value);
     if (existing !== undefined) return existing;
-    const empty = { readsToCall: 0, readsToReturn: 0, writesToCall: 0, unknownCalls: [] };
+    const empty = {
+      readsNotYetCalled: 0,
+      readsNotYetReturned: 0,
+      writesNotYetCalled: 0,
+      unknownWriteCallsMs: [],
+    };
     this.#statsByValue.set(value, empty);
     return empty;
   }
 
-  #call(operation: Operation): void {
+  #onCall(operation: Operation): void {
     const { op, value, outcome, call } = operation;
     const stats = this.#statsFor(value);
-    if (op === 'write') stats.writesToCall -= 1;
+    if (op === 'write') stats.writesNotYetCalled -= 1;
     if (outcome === 'unknown') {
-      stats.unknownCalls.push(call);
+      stats.unknownWriteCallsMs.push(call);
       return;
     }
     this.#inFlight.add(operation);
     if (op === 'write') return;
-    stats.readsToCall -= 1;
-    for (const possibility of this.#possibilities) {
-      if (possibility.value === value) possibility.linearized.add(operation);
+    stats.readsNotYetCalled -= 1;
+    for (const configuration of this.#configurations) {
+      if (configuration.value === value) configuration.linearized.add(operation);
     }
   }
 
-  #return(operation: Operation): void {
-    const successors = this.#possibilities.flatMap((possibility) =>
-      possibility.linearized.has(operation)
-        ? [possibility]
-        : this.#linearizeReturning(operation, possibility),
+  #onReturn(operation: Operation): void {
+    const successors = this.#configurations.flatMap((configuration) =>
+      configuration.linearized.has(operation)
+        ? [configuration]
+        : this.#linearizeReturning(operation, configuration),
     );
     this.#retire(operation, successors);
     const viable = successors.filter(({ isDeadEnd }) => !isDeadEnd);
-    // If all are bound to fail, keep one to find the read that fails.
-    this.#possibilities = viable.length > 0 ? this.#prune(viable) : successors.slice(0, 1);
+    // If all successors are dead ends, keep one of them to find the read that fails.
+    this.#configurations = viable.length > 0 ? this.#prune(viable) : successors.slice(0, 1);
   }
 
-  #retire(operation: Operation, possibilities: readonly Possibility[]): void {
+  /** Removes a returned operation from the bookkeeping. */
+  #retire(operation: Operation, configurations: readonly Configuration[]): void {
     const { op, value } = operation;
     this.#inFlight.delete(operation);
-    for (const { linearized } of possibilities) linearized.delete(operation);
+    for (const { linearized } of configurations) linearized.delete(operation);
     if (op === 'write') return;
     const stats = this.#statsFor(value);
-    stats.readsToReturn -= 1;
-    if (stats.readsToReturn > 0) return;
-    for (const { unknownUsed } of possibilities) unknownUsed.delete(value);
+    stats.readsNotYetReturned -= 1;
+    if (stats.readsNotYetReturned > 0) return;
+    for (const { unknownUsed } of configurations) unknownUsed.delete(value);
   }
 
-  /** Returns the possibilities after `returning`, which returns now, is linearized. */
-  #linearizeReturning(returning: Operation, from: Possibility): Possibility[] {
-    const hidden = this.#hide(returning, from);
-    if (hidden !== null && !this.#isNeeded(returning.value, hidden)) return [hidden];
-    const shown = this.#show(returning, from);
-    if (shown !== null && !this.#isNeeded(from.value, from)) return [shown];
-    return [shown, hidden].filter((possibility) => possibility !== null);
+  /** Returns the configurations after `returning`, which returns now, is linearized. */
+  #linearizeReturning(returning: Operation, from: Configuration): Configuration[] {
+    const earlier = this.#linearizeBeforeLastOverwrite(returning, from);
+    if (earlier !== null && !this.#isNeeded(returning.value, earlier)) return [earlier];
+    const now = this.#linearizeNow(returning, from);
+    if (now !== null && !this.#isNeeded(from.value, from)) return [now];
+    return [now, earlier].filter((configuration) => configuration !== null);
   }
 
-  /**
-   * Linearizes `returning` just before the last replacement of the register. Null if impossible.
-   */
-  #hide(returning: Operation, from: Possibility): Possibility | null {
-    if (returning.call > from.replacedMs) return null;
-    const to = this.#write(returning, from, from.replacedMs);
+  /** Linearizes `returning` just before the last overwrite. Returns null if that is impossible. */
+  #linearizeBeforeLastOverwrite(returning: Operation, from: Configuration): Configuration | null {
+    if (returning.call > from.overwrittenMs) return null;
+    const to = this.#linearizeWrite(returning, from, from.overwrittenMs);
     if (to === null) return null;
-    return { ...to, isDeadEnd: from.isDeadEnd || this.#isLost(returning.value, to) };
+    return { ...to, isDeadEnd: from.isDeadEnd || this.#isUnobtainable(returning.value, to) };
   }
 
-  /** Linearizes `returning` now. This counts as a replacement even if the value stays the same. */
-  #show(returning: Operation, from: Possibility): Possibility | null {
+  /** Linearizes `returning` now. This counts as an overwrite even if the value stays the same. */
+  #linearizeNow(returning: Operation, from: Configuration): Configuration | null {
     const atMs = deadlineMs(returning);
-    const to = this.#write(returning, from, atMs);
+    const to = this.#linearizeWrite(returning, from, atMs);
     if (to === null) return null;
     const { value } = returning;
-    const isDeadEnd = from.isDeadEnd || (value !== from.value && this.#isLost(from.value, to));
+    const isDeadEnd =
+      from.isDeadEnd || (value !== from.value && this.#isUnobtainable(from.value, to));
     const latest = { value, forcedBy: returning, previous: from.latest };
-    return { ...to, value, replacedMs: atMs, latest, isDeadEnd };
+    return { ...to, value, overwrittenMs: atMs, latest, isDeadEnd };
   }
 
   /**
-   * Linearizes a write of `returning.value` at `atMs`, and the reads that wait for it. Null if no
-   * write fits.
+   * Linearizes a write of `returning.value` at `atMs`, and the pending reads of that value. Returns
+   * null if no write fits.
    */
-  #write(returning: Operation, from: Possibility, atMs: number): Possibility | null {
+  #linearizeWrite(returning: Operation, from: Configuration, atMs: number): Configuration | null {
     const { value } = returning;
     const pending = this.#pendingWithValue(value, from).filter(({ call }) => call <= atMs);
     const reads = pending.filter(({ op }) => op === 'read');
@@ -254,71 +272,83 @@ class Sweep {
       return { ...from, linearized: new Set([...from.linearized, ...reads, writer]) };
 
     const count = from.unknownUsed.get(value) ?? 0;
-    const unknownCall = this.#statsFor(value).unknownCalls[count];
+    const unknownCall = this.#statsFor(value).unknownWriteCallsMs[count];
     if (unknownCall === undefined || unknownCall > atMs) return null;
     const unknownUsed = new Map(from.unknownUsed).set(value, count + 1);
     return { ...from, linearized: new Set([...from.linearized, ...reads]), unknownUsed };
   }
 
   /** Returns the operations in flight with this value that are not linearized yet. */
-  #pendingWithValue(value: string | null, { linearized }: Possibility): Operation[] {
+  #pendingWithValue(value: string | null, { linearized }: Configuration): Operation[] {
     return [...this.#inFlight].filter(
       (operation) => operation.value === value && !linearized.has(operation),
     );
   }
 
   /** Whether a read still needs this value. */
-  #isNeeded(value: string | null, possibility: Possibility): boolean {
-    if (this.#statsFor(value).readsToCall > 0) return true;
-    return this.#pendingWithValue(value, possibility).some(({ op }) => op === 'read');
+  #isNeeded(value: string | null, configuration: Configuration): boolean {
+    if (this.#statsFor(value).readsNotYetCalled > 0) return true;
+    return this.#pendingWithValue(value, configuration).some(({ op }) => op === 'read');
   }
 
   /** Whether a read still needs this value, although no remaining write can provide it. */
-  #isLost(value: string | null, possibility: Possibility): boolean {
-    const { writesToCall, unknownCalls } = this.#statsFor(value);
-    if (writesToCall > 0 || unknownCalls.length > (possibility.unknownUsed.get(value) ?? 0))
+  #isUnobtainable(value: string | null, configuration: Configuration): boolean {
+    const { writesNotYetCalled, unknownWriteCallsMs } = this.#statsFor(value);
+    if (
+      writesNotYetCalled > 0 ||
+      unknownWriteCallsMs.length > (configuration.unknownUsed.get(value) ?? 0)
+    )
       return false;
-    if (this.#pendingWithValue(value, possibility).some(({ op }) => op === 'write')) return false;
-    return this.#isNeeded(value, possibility);
+    if (this.#pendingWithValue(value, configuration).some(({ op }) => op === 'write')) return false;
+    return this.#isNeeded(value, configuration);
   }
 
-  /** Drops the possibilities that another one dominates, and limits the number of the rest. */
-  #prune(possibilities: readonly Possibility[]): readonly Possibility[] {
-    if (possibilities.length === 1) return possibilities;
-    let best: Possibility[] = [];
-    for (const candidate of possibilities) {
+  /** Drops the configurations that another one dominates, and limits the number of the rest. */
+  #prune(configurations: readonly Configuration[]): readonly Configuration[] {
+    if (configurations.length === 1) return configurations;
+    let best: Configuration[] = [];
+    for (const candidate of configurations) {
       if (best.some((other) => this.#dominates(other, candidate))) continue;
       best = best.filter((other) => !this.#dominates(candidate, other));
       best.push(candidate);
     }
-    const limit = this.#comparisons < MAX_COMPARISONS ? MAX_POSSIBILITIES : REDUCED_POSSIBILITIES;
+    const limit =
+      this.#comparisons < MAX_COMPARISONS ? MAX_CONFIGURATIONS : REDUCED_MAX_CONFIGURATIONS;
     if (best.length <= limit) return best;
     this.#isExhaustive = false;
     return best.slice(0, limit);
   }
 
   /** Whether every continuation that fits `other` also fits `candidate`. */
-  #dominates(candidate: Possibility, other: Possibility): boolean {
+  #dominates(candidate: Configuration, other: Configuration): boolean {
     this.#comparisons += 1;
-    const isNeeded = this.#statsFor(other.value).readsToCall > 0;
-    if (isNeeded && (candidate.value !== other.value || candidate.replacedMs < other.replacedMs))
+    const isNeeded = this.#statsFor(other.value).readsNotYetCalled > 0;
+    if (
+      isNeeded &&
+      (candidate.value !== other.value || candidate.overwrittenMs < other.overwrittenMs)
+    )
       return false;
     for (const operation of this.#inFlight) {
       const isLinearized = candidate.linearized.has(operation);
       if (isLinearized === other.linearized.has(operation)) continue;
-      // A pending write may help or hinder, so neither possibility dominates.
+      // A pending write may help or hinder, so neither configuration dominates.
       if (operation.op === 'write' || !isLinearized) return false;
     }
     return this.#hasEnoughUnknownWrites(candidate, other);
   }
 
-  /** Whether `candidate` has as many unknown writes left as `other`, or one per remaining read. */
-  #hasEnoughUnknownWrites(candidate: Possibility, other: Possibility): boolean {
+  /**
+   * Whether, for each value, `candidate` has as many writes with unknown outcomes left as `other`,
+   * or one for each remaining read. In the second case those writes must all have been called
+   * before the last overwrite, so that a read can use them in either place.
+   */
+  #hasEnoughUnknownWrites(candidate: Configuration, other: Configuration): boolean {
     for (const [value, count] of candidate.unknownUsed) {
       if (count <= (other.unknownUsed.get(value) ?? 0)) continue;
-      const { unknownCalls, readsToReturn } = this.#statsFor(value);
-      const last = unknownCalls[count + readsToReturn - 1];
-      if (last === undefined || last > candidate.replacedMs) return false;
+      const { unknownWriteCallsMs, readsNotYetReturned } = this.#statsFor(value);
+      const lastNeededCallMs = unknownWriteCallsMs[count + readsNotYetReturned - 1];
+      if (lastNeededCallMs === undefined || lastNeededCallMs > candidate.overwrittenMs)
+        return false;
     }
     return true;
   }
@@ -328,15 +358,17 @@ class Sweep {
    */
   #explain(read: Operation, latest: RegisterChange | null): string {
     const value = quote(read.value);
-    let replaced: RegisterChange | null = null;
+    let overwrite: RegisterChange | null = null;
     let step = latest;
     while (step !== null && step.value !== read.value) {
-      replaced = step;
+      overwrite = step;
       step = step.previous;
     }
-    if (step !== null && replaced !== null) return this.#explainStale(read, step, replaced);
+    if (step !== null && overwrite !== null) return this.#explainStale(read, step, overwrite);
 
-    const writes = this.#history.filter(({ op, value: v }) => op === 'write' && v === read.value);
+    const writes = this.#history.filter(
+      (operation) => operation.op === 'write' && operation.value === read.value,
+    );
     const [first] = writes.filter(({ outcome }) => outcome !== 'refused').sort(byCall);
     if (writes.length === 0) return `${formatOperation(read)} is impossible: nobody wrote ${value}`;
     if (first === undefined)
@@ -348,31 +380,32 @@ class Sweep {
     return `${formatOperation(read)} is impossible: ${reason}`;
   }
 
-  #explainStale(read: Operation, original: RegisterChange, replaced: RegisterChange): string {
+  /** Explains a read of a value that `original` wrote and that `overwrite` had replaced. */
+  #explainStale(read: Operation, original: RegisterChange, overwrite: RegisterChange): string {
     const value = quote(read.value);
-    const since =
+    const when =
       original.forcedBy === null
         ? 'at first'
-        : `at the latest with ${formatOperation(original.forcedBy)}`;
-    const heldText = `the register held ${value} ${since}`;
-    const later = replaced.forcedBy === null ? '' : formatOperation(replaced.forcedBy);
-    const why = this.#explainOrder(original, replaced);
+        : `by the time ${formatOperation(original.forcedBy)} returned`;
+    const heldText = `the register held ${value} ${when}`;
+    const later = overwrite.forcedBy === null ? '' : formatOperation(overwrite.forcedBy);
+    const why = this.#explainOrder(original, overwrite);
     return `${formatOperation(read)} cannot come after ${later}: ${heldText}${why}`;
   }
 
   /**
-   * Explains why the later value cannot have come first, unless `replaced.forcedBy` already shows
-   * it.
+   * Names an operation which proves that the overwriting value came after the original one. Returns
+   * '' if `overwrite.forcedBy` proves that already, or if there is no such operation.
    */
-  #explainOrder(original: RegisterChange, replaced: RegisterChange): string {
+  #explainOrder(original: RegisterChange, overwrite: RegisterChange): string {
     const originalMs = original.forcedBy?.return ?? Number.NEGATIVE_INFINITY;
-    if (replaced.forcedBy === null || replaced.forcedBy.call > originalMs) return '';
+    if (overwrite.forcedBy === null || overwrite.forcedBy.call > originalMs) return '';
     const witness = this.#operations.find(
-      ({ value, call }) => value === replaced.value && call > originalMs,
+      ({ value, call }) => value === overwrite.value && call > originalMs,
     );
     return witness === undefined
       ? ''
-      : `, and ${quote(replaced.value)} with ${formatOperation(witness)}`;
+      : `, and ${quote(overwrite.value)} during ${formatOperation(witness)}`;
   }
 }
 

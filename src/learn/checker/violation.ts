@@ -12,9 +12,9 @@ import type { Violation } from './invariants/checker.ts';
 
 /** Formats the number, name and statement of a violated invariant. */
 export function formatViolationHeadline(invariant: number): string {
-  const { name, sentence } = INVARIANTS[invariant - 1] ?? FAIL_STOP;
-  const number = invariant > 0 ? `invariant ${invariant}` : 'a basic assumption';
-  return `${number} is violated. ${name}: ${sentence}`;
+  const { name, sentence: statement } = INVARIANTS[invariant - 1] ?? FAIL_STOP;
+  const subject = invariant > 0 ? `invariant ${invariant}` : 'a basic assumption';
+  return `${subject} is violated. ${name}: ${statement}`;
 }
 
 /** The rule that the simulator reports as invariant 0. */

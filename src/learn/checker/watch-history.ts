@@ -2,10 +2,11 @@
  * Checks a watcher's notifications against the log. The watcher must receive every change after its
  * starting point exactly once and in order, even if it switches servers.
  *
+ * A *watcher* is a client that subscribes to the changes of all keys with some prefix. A *link* is
+ * the log entry that one Paxos instance chose.
+ *
  * The expected changes come from replaying all links on one state machine, each request once. None
  * of the servers' watch code is used.
- *
- * A *watcher* is a client that subscribes to the changes of all keys with some prefix.
  */
 
 import { ClientTable, MAX_CLIENT_TABLE_SIZE } from '../../beyond/store/client-table.ts';
@@ -14,11 +15,9 @@ import { unbatchLink } from '../../beyond/store/links.ts';
 import type { Change } from '../../beyond/store/state-machine.ts';
 import { isUpdate, type Link } from '../../chain.ts';
 
-/** One change of the log, and the id of its event. */
+/** One change of the log, and the id of its notification. */
 export interface LoggedChange extends Change {
-  /**
-   * The event id: `17` for the last change of instance 17, `17:2` for its second if more follow.
-   */
+  /** `17` for the last change of instance 17, and `17:2` for its second change if more follow. */
   readonly id: string;
   readonly instanceNumber: number;
 }
@@ -35,7 +34,7 @@ export type WatchEntry =
   /** The watcher read all its keys as of instance `upTo`, and watches from there. */
   | { readonly note: 'read'; readonly upTo: number; readonly keys: readonly StoredKey[] }
   | { readonly note: 'change'; readonly change: LoggedChange }
-  /** The server reported that all changes up to instance `upTo` are delivered. */
+  /** A progress notification: the server has delivered all changes up to instance `upTo`. */
   | { readonly note: 'all told'; readonly upTo: number };
 
 /** A watcher's record. It starts from the empty store. */
@@ -58,7 +57,7 @@ export function replayChanges(links: ReadonlyMap<number, Link>): LoggedChange[] 
     const changes: Change[] = [];
     for (const single of unbatchLink(link).filter(isUpdate)) {
       const request = 'request' in single ? single.request : null;
-      // Skip a request whose status in the deduplication table shows that it is a repeat.
+      // Skip a request that has already been applied.
       if (request !== null && clientTable.statusOf(request) !== 'new') continue;
       const answer = machine.apply(single.update, instanceNumber);
       changes.push(...machine.changes);
@@ -100,21 +99,25 @@ interface ComparisonResult {
 }
 
 function compareWithLog(
-  { name, prefix, notes }: WatcherRecord,
+  { name, prefix, notes: entries }: WatcherRecord,
   changes: readonly LoggedChange[],
 ): ComparisonResult {
   const expected = filterByPrefix(prefix, changes);
-  let deliveredCount = 0; // the number of changes delivered so far
-  for (const note of notes) {
-    const problem = checkEntry(note, expected, deliveredCount);
+  let deliveredCount = 0;
+  for (const entry of entries) {
+    const problem = checkEntry(entry, expected, deliveredCount);
     if (problem !== null) return { problem: `${name} ${problem}`, next: null };
-    if (note.note === 'change') deliveredCount += 1;
-    if (note.note === 'read') deliveredCount = countUpTo(expected, note.upTo);
+    const { note: kind } = entry;
+    if (kind === 'change') deliveredCount += 1;
+    if (kind === 'read') deliveredCount = countUpTo(expected, entry.upTo);
   }
   return { problem: null, next: expected[deliveredCount] ?? null };
 }
 
-/** The changes of these keys. The last of them in an instance has the id of the whole instance. */
+/**
+ * Returns the changes to keys with this prefix. The last such change in an instance gets the plain
+ * instance number as its id.
+ */
 function filterByPrefix(prefix: string, changes: readonly LoggedChange[]): readonly LoggedChange[] {
   const expected = changes.filter(({ key }) => key.startsWith(prefix));
   return expected.map((change, index) => {
@@ -124,33 +127,36 @@ function filterByPrefix(prefix: string, changes: readonly LoggedChange[]): reado
   });
 }
 
+/** Checks one entry against the expected changes. Returns the problem, or null. */
 function checkEntry(
-  note: WatchEntry,
+  entry: WatchEntry,
   expected: readonly LoggedChange[],
   deliveredCount: number,
 ): string | null {
   const next = expected[deliveredCount];
-  if (note.note === 'change') {
-    const { change } = note;
+  const { note: kind } = entry;
+  if (kind === 'change') {
+    const { change } = entry;
     if (next !== undefined && isSameChange(change, next)) return null;
     const index = expected.findIndex((candidate) => isSameChange(candidate, change));
     if (index < 0) return `was told ${formatChange(change)}, which is not in the log`;
     if (index < deliveredCount) return `was told ${formatChange(change)} twice, or too late`;
     return `was told ${formatChange(change)} before ${formatChange(next as LoggedChange)}`;
   }
-  const { upTo } = note;
-  // A progress notification: no change up to `upTo` may still be outstanding.
-  if (note.note === 'all told') {
+  const { upTo } = entry;
+  const isProgressNotification = kind === 'all told';
+  if (isProgressNotification) {
     const isMissing = next !== undefined && next.instanceNumber <= upTo;
     return isMissing
-      ? `was never told ${formatChange(next)}, despite progress up to ${upTo}`
+      ? `was never told ${formatChange(next)}, despite progress up to instance ${upTo}`
       : null;
   }
   const lastDelivered = expected[deliveredCount - 1];
   if (lastDelivered !== undefined && lastDelivered.instanceNumber > upTo) {
-    return `read the keys of ${upTo} after it was told ${formatChange(lastDelivered)}`;
+    const laterChange = formatChange(lastDelivered);
+    return `read the keys as of instance ${upTo} after it was told ${laterChange}`;
   }
-  return checkKeys(note.keys, expected.slice(0, countUpTo(expected, upTo)), upTo);
+  return checkKeys(entry.keys, expected.slice(0, countUpTo(expected, upTo)), upTo);
 }
 
 function checkKeys(
@@ -162,17 +168,20 @@ function checkKeys(
   for (const { key, value, version } of keys) {
     const latest = latestByKey.get(key);
     if (latest?.value !== value || latest.version !== version) {
-      return `read that ${key} is ${JSON.stringify(value)} after ${upTo}, but the log disagrees`;
+      const claim = `${key} is ${JSON.stringify(value)} as of instance ${upTo}`;
+      return `read that ${claim}, but the log disagrees`;
     }
     latestByKey.delete(key);
   }
   const unread = [...latestByKey.values()].find(({ value }) => value !== null);
-  return unread === undefined ? null : `did not find ${unread.key} after ${upTo}, but it exists`;
+  if (unread === undefined) return null;
+  return `did not find ${unread.key} as of instance ${upTo}, but it exists`;
 }
 
+/** Counts the changes in the instances up to and including `upTo`. */
 function countUpTo(expected: readonly LoggedChange[], upTo: number): number {
-  const after = expected.findIndex(({ instanceNumber }) => instanceNumber > upTo);
-  return after < 0 ? expected.length : after;
+  const firstLater = expected.findIndex(({ instanceNumber }) => instanceNumber > upTo);
+  return firstLater < 0 ? expected.length : firstLater;
 }
 
 function isSameChange(a: LoggedChange, b: LoggedChange): boolean {
@@ -186,6 +195,6 @@ function isSameChange(a: LoggedChange, b: LoggedChange): boolean {
 }
 
 function formatChange({ id, key, value, version }: LoggedChange): string {
-  const what = value === null ? `delete ${key}` : `set ${key} ${JSON.stringify(value)}`;
-  return `"${what}" (${id}, version ${version})`;
+  const command = value === null ? `delete ${key}` : `set ${key} ${JSON.stringify(value)}`;
+  return `"${command}" (${id}, version ${version})`;
 }

@@ -1,13 +1,13 @@
 /**
- * Invariant 12: a proposer proposes only the value that its promises allow (P2c).
+ * Invariant 12: a proposer proposes only the value that the promises it received allow.
  *
- * P2c: if any promise reports an accepted value, the proposer is *bound* to the one with the
- * highest proposal id. The *reserved number* is proposal number 1, with which the lease holder (the
- * master) skips phase 1.
+ * If any promise reports an accepted value, the proposer is *bound* to the one with the highest
+ * proposal id: it must adopt that value. The *reserved number* is proposal number 1, with which the
+ * lease holder (the master) skips phase 1. A value is a *link*, an entry of the replicated log.
  */
 
 import type { EventOf } from '../../../beyond/trace/events.ts';
-import { askerOf, type Link, type LinkId } from '../../../chain.ts';
+import { askerOf as creatorOf, type Link, type LinkId } from '../../../chain.ts';
 import {
   compareProposalIds,
   type ProposalId,
@@ -17,39 +17,49 @@ import {
 import type { Promised } from '../../../messages.ts';
 import type { Invariant } from './invariant.ts';
 import { describeLink, formatOptionalId, isSameLink } from './links.ts';
+import { INVARIANT } from './numbers.ts';
 import { countSetBits, type ObservedRun, perServer, type Server } from './observed-run.ts';
 
 export const ADOPTS_ACCEPTED_VALUE: Invariant = {
-  number: 12,
+  number: INVARIANT.adoptsAcceptedValue,
   name: 'Bound',
   sentence:
     'a proposer has promises from a quorum, and proposes the value to which they bind it; ' +
     'only the holder of the lease uses the reserved number',
   paper: '"Paxos Made Simple", §2.2: P2c',
-  watch(evidence) {
-    const proposerOf = perServer(evidence, () => new Proposer(evidence));
+  // Creates one check per kind of event. A check returns a description of the violation, or null.
+  // In a description, "it" is the server at which the event happened.
+  // `run` holds the facts that the checker has derived from the traces so far.
+  watch(run) {
+    const proposerOf = perServer(run, () => new ProposerChecker(run));
     return {
-      start: (_, server) => proposerOf(server).start(),
-      // If events are missing before a resumed trace, the current round is unknown.
-      resume: (_, server) => (server.lastStartKind === 'gap' ? proposerOf(server).start() : null),
+      start: (_, server) => proposerOf(server).reset(),
+      // The trace continues in a new file. If events are missing, the current round is unknown.
+      resume: (_, server) => (server.lastStartKind === 'gap' ? proposerOf(server).reset() : null),
+      // A server begins a round by promising to itself.
       promise: ({ to, instanceNumber, proposalId }, server) =>
-        to === server.uid ? proposerOf(server).begin(server, instanceNumber, proposalId) : null,
+        to === server.uid
+          ? proposerOf(server).beginRound(server, instanceNumber, proposalId)
+          : null,
       receive: ({ from, message }, server) =>
         from !== null && message.type === 'promise'
-          ? proposerOf(server).receivePromise(from, message)
+          ? proposerOf(server).recordPromise(from, message)
           : null,
+      // The server has won or skipped phase 1.
       lead: (event, server) =>
-        event.proposalId.number === RESERVED_NUMBER ? proposerOf(server).lead(server, event) : null,
+        event.proposalId.number === RESERVED_NUMBER
+          ? proposerOf(server).checkReservedRound(server, event)
+          : null,
       send: ({ message }, server) => {
         if (message.type !== 'accept') return null;
         const { instanceNumber, proposalId, proposalValue } = message;
-        return proposerOf(server).propose(server, instanceNumber, proposalId, proposalValue);
+        return proposerOf(server).checkProposal(server, instanceNumber, proposalId, proposalValue);
       },
       /** A single server sends no accept message, so its own acceptance is its proposal. */
       accept: ({ from, instanceNumber, proposalId, value }, server) => {
-        const isAlone = evidence.votersIn(instanceNumber).listeners === 1;
-        if (from !== server.uid || !isAlone) return null;
-        return proposerOf(server).propose(server, instanceNumber, proposalId, value);
+        const { listeners: clusterSize } = run.votersIn(instanceNumber);
+        if (from !== server.uid || clusterSize !== 1) return null;
+        return proposerOf(server).checkProposal(server, instanceNumber, proposalId, value);
       },
     };
   },
@@ -60,114 +70,121 @@ interface Round {
   readonly instanceNumber: number;
   readonly id: ProposalId;
   /** One bit for each server that has promised, including the proposer itself. */
-  promisedBy: number;
-  highestId: ProposalId | null;
-  highestLink: Link | null;
+  promiserMask: number;
+  highestAcceptedId: ProposalId | null;
+  highestAcceptedLink: Link | null;
   hasProposed: boolean;
 }
 
-/** A proposer: its round, and what it may propose in it. */
-class Proposer {
-  readonly #evidence: ObservedRun;
+/** Follows one server's current round, and checks the server's proposals against that round. */
+class ProposerChecker {
+  readonly #run: ObservedRun;
   #round: Round | null = null;
-  /** The common part of all link ids that it has made since its start; null if there are none. */
+  /** The prefix of the link ids that the server has created since its start; null if none. */
   #linkIdPrefix: string | null = null;
 
-  constructor(evidence: ObservedRun) {
-    this.#evidence = evidence;
+  constructor(run: ObservedRun) {
+    this.#run = run;
   }
 
-  start(): null {
+  reset(): null {
     this.#round = null;
     this.#linkIdPrefix = null;
     return null;
   }
 
   /** Starts a round. The proposer's own promise is the first, and counts like the others. */
-  begin({ disk, serverBit: bit }: Server, instanceNumber: number, id: ProposalId): null {
+  beginRound({ disk, serverBit }: Server, instanceNumber: number, id: ProposalId): null {
     const isSameInstance = disk.instanceNumber === instanceNumber;
-    const highestId = isSameInstance ? disk.acceptedId : null;
-    const highestLink = isSameInstance ? disk.acceptedValue : null;
+    const highestAcceptedId = isSameInstance ? disk.acceptedId : null;
+    const highestAcceptedLink = isSameInstance ? disk.acceptedValue : null;
     this.#round = {
       instanceNumber,
       id,
-      promisedBy: bit,
-      highestId,
-      highestLink,
+      promiserMask: serverBit,
+      highestAcceptedId,
+      highestAcceptedLink,
       hasProposed: false,
     };
     return null;
   }
 
-  receivePromise(from: Uid, promise: Promised): null {
+  recordPromise(from: Uid, promise: Promised): null {
     const round = this.#round;
     if (round === null || round.hasProposed) return null;
     if (round.instanceNumber !== promise.instanceNumber) return null;
     if (compareProposalIds(round.id, promise.proposalId) !== 0) return null;
-    round.promisedBy |= this.#evidence.servers.get(from)?.serverBit ?? 0;
-    if (compareProposalIds(promise.lastAcceptedId, round.highestId) <= 0) return null;
-    round.highestId = promise.lastAcceptedId;
-    round.highestLink = promise.lastAcceptedValue;
+    round.promiserMask |= this.#run.servers.get(from)?.serverBit ?? 0;
+    if (compareProposalIds(promise.lastAcceptedId, round.highestAcceptedId) <= 0) return null;
+    round.highestAcceptedId = promise.lastAcceptedId;
+    round.highestAcceptedLink = promise.lastAcceptedValue;
     return null;
   }
 
-  /** The reserved number needs no promises, but the chain must name the server as lease holder. */
-  lead(server: Server, { instanceNumber, proposalId: id }: EventOf<'lead'>): string | null {
+  /** Checks a round with the reserved number. It needs no promises, but it needs the lease. */
+  checkReservedRound(
+    server: Server,
+    { instanceNumber, proposalId: id }: EventOf<'lead'>,
+  ): string | null {
     this.#round = {
       instanceNumber,
       id,
-      promisedBy: 0,
-      highestId: null,
-      highestLink: null,
+      promiserMask: 0,
+      highestAcceptedId: null,
+      highestAcceptedLink: null,
       hasProposed: false,
     };
-    const { uid, disk, instanceAfterTraceGap: resumedIn } = server;
-    const { before } = this.#evidence.instances.at(instanceNumber);
+    const { uid, disk, instanceAfterTraceGap } = server;
+    const { before: chainBefore } = this.#run.instances.at(instanceNumber);
     if (disk.instanceNumber === instanceNumber && disk.promisedId !== null) {
       const promised = `has promised ${formatOptionalId(disk.promisedId)} in this instance`;
       return `it uses the reserved number, but ${promised}`;
     }
-    if (before === null) return null;
-    const { lease } = before;
+    if (chainBefore === null) return null;
+    const { lease } = chainBefore;
     if (lease?.holder !== uid) {
       return `it uses the reserved number, but ${lease?.holder ?? 'nobody'} holds the lease`;
     }
     // The server must have requested the lease since its last start. That cannot be checked if its
-    // trace begins in the middle of a run (`instanceAfterTraceGap` is above 0).
-    if (resumedIn > 0 || linkIdPrefix(lease.id) === this.#linkIdPrefix) return null;
+    // trace begins in the middle of a run.
+    const hasTraceGap = instanceAfterTraceGap > 0;
+    if (hasTraceGap || linkIdPrefix(lease.id) === this.#linkIdPrefix) return null;
     const staleLease = `the lease ${lease.id}, which it did not ask for in this run`;
     return `it uses the reserved number for ${staleLease}`;
   }
 
-  /** The first proposal of a round must be the value that the promises of this round demand. */
-  propose(server: Server, instanceNumber: number, id: ProposalId, link: Link): string | null {
+  /** Checks that the first proposal of a round has the value that the round's promises demand. */
+  checkProposal(server: Server, instanceNumber: number, id: ProposalId, link: Link): string | null {
     const round = this.#round;
     const isCurrentRound =
       round?.instanceNumber === instanceNumber && compareProposalIds(round.id, id) === 0;
     if (!isCurrentRound) {
       // The round may have begun before the server's trace did.
       if (instanceNumber <= server.instanceAfterTraceGap) return null;
-      return `it proposes under ${formatOptionalId(id)}, which is not its present round`;
+      return `it proposes under ${formatOptionalId(id)}, which is not its current round`;
     }
-    if (round.hasProposed) return null; // repeated; a different value violates invariant 4
+    // This is a retransmission. `one-value.ts` checks that its value is the same.
+    if (round.hasProposed) return null;
 
     round.hasProposed = true;
-    const { highestLink, highestId, promisedBy } = round;
+    const { highestAcceptedLink, highestAcceptedId, promiserMask } = round;
     // The server proposes a link that it has created itself.
-    if (highestLink === null && askerOf(link) === server.uid)
+    if (highestAcceptedLink === null && creatorOf(link) === server.uid)
       this.#linkIdPrefix = linkIdPrefix(link.id);
     if (id.number === RESERVED_NUMBER) return null;
-    const { bits, count, quorum } = this.#evidence.votersIn(instanceNumber);
-    const promises = countSetBits(promisedBy & bits);
-    if (promises < quorum) return `it proposes with the promises of ${promises} of ${count}`;
-    if (highestLink === null || isSameLink(highestLink, link)) return null;
-    const acceptedUnder = formatOptionalId(highestId);
-    const bound = `bound to ${describeLink(highestLink)}, accepted under ${acceptedUnder}`;
-    return `it proposes ${describeLink(link)} and is ${bound}`;
+    const { bits: voterMask, count: voterCount, quorum } = this.#run.votersIn(instanceNumber);
+    const promiseCount = countSetBits(promiserMask & voterMask);
+    if (promiseCount < quorum) {
+      return `it proposes with promises from only ${promiseCount} of ${voterCount} voters`;
+    }
+    if (highestAcceptedLink === null || isSameLink(highestAcceptedLink, link)) return null;
+    const acceptedUnder = formatOptionalId(highestAcceptedId);
+    const bound = `bound to ${describeLink(highestAcceptedLink)}, accepted under ${acceptedUnder}`;
+    return `it proposes ${describeLink(link)}, but is ${bound}`;
   }
 }
 
-/** The part that all link ids of a server have in common until it restarts. */
+/** Returns the part that all link ids of a server have in common until the server restarts. */
 function linkIdPrefix(id: LinkId): string {
   return id.slice(0, id.lastIndexOf('-'));
 }

@@ -1,28 +1,30 @@
 /**
  * Invariant 1: at most one value is chosen in each instance.
  *
- * A value is a *link*, an entry of the replicated log. `evidence` holds what the checker has
- * derived from the trace so far: see `observed-run.ts`.
+ * A value is a *link*, an entry of the replicated log.
  */
 import type { Link } from '../../../chain.ts';
 import type { ProposalId } from '../../../composable-paxos.ts';
 import { findProposalById } from './instances.ts';
 import type { Invariant } from './invariant.ts';
 import { describeLink, isSameLink } from './links.ts';
+import { INVARIANT } from './numbers.ts';
 
 export const AGREEMENT: Invariant = {
-  number: 1,
+  number: INVARIANT.agreement,
   name: 'Agreement',
   sentence:
     'for an instance at most one value is ever chosen (a quorum accepted the same proposal id)',
   paper: '"Paxos Made Simple", §2.1: only a single value is chosen',
-  watch(evidence) {
+  // Creates one check per kind of event. A check returns a description of the violation, or null.
+  // `run` holds the facts that the checker has derived from the traces so far.
+  watch(run) {
     const check = (instanceNumber: number, id: ProposalId | null, link: Link | null) => {
-      const instance = evidence.instances.at(instanceNumber);
+      const instance = run.instances.at(instanceNumber);
       const { chosen } = instance;
       if (id === null || link === null || chosen === null || isSameLink(chosen, link)) return null;
       const proposal = findProposalById(instance, id);
-      if (proposal === null || !evidence.isAcceptedByQuorum(proposal, instanceNumber)) return null;
+      if (proposal === null || !run.isAcceptedByQuorum(proposal, instanceNumber)) return null;
       const values = `${describeLink(chosen)} and now ${describeLink(link)}`;
       return `in instance ${instanceNumber} a quorum accepted ${values}`;
     };

@@ -6,21 +6,25 @@
  */
 
 import type { Invariant } from './invariant.ts';
+import { INVARIANT } from './numbers.ts';
 import { perServer } from './observed-run.ts';
 
 export const CHAIN_ONLY_GROWS: Invariant = {
-  number: 7,
+  number: INVARIANT.chainOnlyGrows,
   name: 'The chain only grows',
   sentence:
     "a server's instance number never goes back, neither on its disk nor while it runs; " +
     'no link is skipped except by catch-up',
   paper: '"Paxos Made Simple", §3: the commands are executed in the order of their instances',
-  watch(evidence) {
+  // Creates one check per kind of event. A check returns a description of the violation, or null.
+  // In a description, "it" is the server at which the event happened.
+  // `run` holds the facts that the checker has derived from the traces so far.
+  watch(run) {
     /** The instance of the latest catch-up that the server received. */
-    const lastCatchUpOf = perServer(evidence, () => ({ instanceNumber: 0 }));
+    const lastCatchUpOf = perServer(run, () => ({ instanceNumber: 0 }));
     return {
-      start: (_, { previousDisk: lastDisk, disk }) =>
-        checkDiskInstance(lastDisk.instanceNumber, disk.instanceNumber),
+      start: (_, { previousDisk, disk }) =>
+        checkDiskInstance(previousDisk.instanceNumber, disk.instanceNumber),
       save: ({ instanceNumber }, server) => {
         if (instanceNumber === server.instanceNumber) {
           return checkDiskInstance(server.previousDisk.instanceNumber, instanceNumber);
@@ -34,11 +38,11 @@ export const CHAIN_ONLY_GROWS: Invariant = {
         return null;
       },
       advance: ({ instanceNumber, link }, server) => {
-        const { previousInstanceNumber: previousInstance } = server;
-        const step = `from instance ${previousInstance} to ${instanceNumber}`;
-        if (instanceNumber <= previousInstance) return `it goes back ${step}`;
+        const { previousInstanceNumber } = server;
+        const step = `from instance ${previousInstanceNumber} to ${instanceNumber}`;
+        if (instanceNumber <= previousInstanceNumber) return `it goes back ${step}`;
         if (link !== null)
-          return instanceNumber === previousInstance + 1 ? null : `it skips ${step}`;
+          return instanceNumber === previousInstanceNumber + 1 ? null : `it skips ${step}`;
         if (instanceNumber === lastCatchUpOf(server).instanceNumber) return null;
         return `it goes ${step} without a catch-up`;
       },

@@ -11,26 +11,41 @@ import type { ServerState } from '../../../state.ts';
 import { instanceOf } from '../../../trace/fold.ts';
 import { INVARIANTS } from './all.ts';
 import type { Invariant } from './invariant.ts';
+import { INVARIANT } from './numbers.ts';
 import { type ChosenLink, type Clocks, ObservedRun, type Server } from './observed-run.ts';
 import { LeaderlessInvariants, type LeaderlessViolation } from './one-order.ts';
 
-/** An event that violates an invariant. `event` is null if the end of the run does. */
+/** A violation of an invariant. */
 export interface Violation {
+  /** The number of the invariant. */
   readonly invariant: number;
-  /** The sentence of the invariant. */
+  /** What the invariant requires. */
   readonly sentence: string;
+  /** The violating event; null if an end-of-run check failed. */
   readonly event: TraceEvent | null;
-  /** The instance of the server that the event happened to. */
+  /** The Paxos instance that the event belongs to, or else the one that its server was in. */
   readonly instanceNumber?: number;
-  /** What happened instead, in one sentence. */
+  /** How the invariant was violated, in one sentence. */
   readonly why: string;
 }
 
 /**
- * An event may violate several invariants. Then the cause is reported, not its effects: a chain
- * that skips a link (7) also has a wrong state (11). Invariants that are not listed here come last.
+ * An event may violate several invariants. Then the cause is reported, not its effects: for
+ * example, a log that skips an entry also has a wrong state. Invariants that are not listed here
+ * come last.
  */
-const CAUSES_FIRST = [7, 5, 4, 2, 1, 11, 9, 3, 12, 8];
+const CAUSES_FIRST: readonly number[] = [
+  INVARIANT.chainOnlyGrows,
+  INVARIANT.promisesOnlyGrow,
+  INVARIANT.oneValuePerId,
+  INVARIANT.stability,
+  INVARIANT.agreement,
+  INVARIANT.sameState,
+  INVARIANT.correctReplies,
+  INVARIANT.validity,
+  INVARIANT.adoptsAcceptedValue,
+  INVARIANT.oneMaster,
+];
 
 interface Check {
   readonly invariant: Invariant;
@@ -43,18 +58,20 @@ interface Failure {
 }
 
 export class Invariants {
-  readonly #evidence: ObservedRun;
+  readonly #run: ObservedRun;
   readonly #uids: readonly Uid[];
-  /** Checks servers without a leader, which have no chain; null for all others. */
+  /** The separate checker for EPaxos, which has no single log. Null in a Multi-Paxos run. */
   #leaderless: LeaderlessInvariants | null = null;
   /** The checks for each kind of event, causes first. */
   readonly #checks: ReadonlyMap<string, readonly Check[]>;
 
   /**
-   * `uids` are all servers of the cluster, and `traced` those whose events will be given. If events
-   * of a server are missing, the checks that would need them are left out: that a quorum accepted a
-   * value, that a client asked for it, that an answer is in the chain. The traces of `resumed`
-   * begin in the middle of a run, so what happened earlier is not checked either.
+   * `uids` are all servers of the cluster, and `traced` those whose events will be observed. If a
+   * server is not traced, the checks that need its events are skipped: that a quorum accepted a
+   * value, that a client requested it, and that a reply agrees with the log.
+   *
+   * `resumed` holds the initial states of traces that begin in the middle of a run. What happened
+   * before these states is not checked.
    */
   constructor(
     uids: readonly Uid[],
@@ -63,36 +80,39 @@ export class Invariants {
     clocks?: Clocks,
   ) {
     this.#uids = uids;
-    this.#evidence = new ObservedRun(uids, traced, resumed, clocks);
+    this.#run = new ObservedRun(uids, traced, resumed, clocks);
     const checks = new Map<string, Check[]>();
     for (const invariant of INVARIANTS.toSorted((a, b) => priorityOf(a) - priorityOf(b))) {
-      for (const [name, check] of Object.entries(invariant.watch(this.#evidence))) {
+      for (const [name, check] of Object.entries(invariant.watch(this.#run))) {
         checks.set(name, [...(checks.get(name) ?? []), { invariant, check }]);
       }
     }
     this.#checks = checks;
   }
 
-  /** Remarks about things that are no violation but should not happen. */
+  /** Warnings about things that violate no invariant but should not happen. */
   get warnings(): readonly string[] {
-    return this.#evidence.warnings;
+    return this.#run.warnings;
   }
 
   /** Reads the next event. Returns the violation, or null. */
   observe(event: TraceEvent): Violation | null {
     const isStart = event.event === 'start' || event.event === 'resume';
     if (isStart && event.layers.includes('Leaderless')) {
-      const { areAllServersTraced: isComplete, hasTraceGap: hasGap } = this.#evidence;
-      this.#leaderless ??= new LeaderlessInvariants(this.#uids, isComplete && !hasGap);
+      const { areAllServersTraced, hasTraceGap } = this.#run;
+      this.#leaderless ??= new LeaderlessInvariants(
+        this.#uids,
+        areAllServersTraced && !hasTraceGap,
+      );
     }
     if (this.#leaderless !== null)
       return fromLeaderlessFailure(this.#leaderless.observe(event), event);
     // Record the event first: the checks see the state after it.
-    const server = this.#evidence.record(event);
+    const server = this.#run.record(event);
     let failure = this.#runChecks(event.event, event, server);
     // If the event completed a quorum, check each link (log entry) that is now chosen.
-    for (const choice of this.#evidence.newlyChosen) {
-      const other = this.#runChecks('choose', choice, server);
+    for (const chosenLink of this.#run.newlyChosen) {
+      const other = this.#runChecks('choose', chosenLink, server);
       if (
         failure === null ||
         (other !== null && priorityOf(other.invariant) < priorityOf(failure.invariant))
@@ -106,12 +126,12 @@ export class Invariants {
   }
 
   /**
-   * Runs the end-of-run checks if `healed` is true, which means that the last fault is so long ago
-   * that all running servers must have caught up.
+   * Runs the end-of-run checks on the running servers, or on those among `uids`. Checks nothing
+   * unless the last fault is so long ago that all running servers must have caught up.
    */
-  checkAtEnd(healed: boolean, uids?: readonly Uid[]): Violation | null {
-    if (!healed || this.#leaderless !== null) return null;
-    const servers = [...this.#evidence.servers.values()];
+  checkAtEnd(isLongAfterFaults: boolean, uids?: readonly Uid[]): Violation | null {
+    if (!isLongAfterFaults || this.#leaderless !== null) return null;
+    const servers = [...this.#run.servers.values()];
     const running = servers.filter(
       (server) => server.isRunning && (uids?.includes(server.uid) ?? true),
     );
@@ -146,8 +166,8 @@ function fromLeaderlessFailure(
   failure: LeaderlessViolation | null,
   event: TraceEvent,
 ): Violation | null {
-  const invariant = INVARIANTS.find(({ number }) => number === failure?.[0]);
-  return failure === null || invariant === undefined
-    ? null
-    : toViolation({ invariant, why: failure[1] }, event);
+  if (failure === null) return null;
+  const [invariantNumber, why] = failure;
+  const invariant = INVARIANTS.find(({ number }) => number === invariantNumber);
+  return invariant === undefined ? null : toViolation({ invariant, why }, event);
 }

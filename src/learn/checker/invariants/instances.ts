@@ -1,31 +1,33 @@
 /**
- * What is known about each instance: accepted and chosen links, and the chain before it.
+ * Stores what the checker knows about each Paxos instance: the accepted and chosen links, and the
+ * state of the chain before the instance.
  *
  * A *link* is an entry of the chain (the replicated log). Each instance of Paxos chooses one.
  */
 import { type ChainState, EMPTY_CHAIN, type Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId } from '../../../composable-paxos.ts';
 
-/** Maximum number of instances to remember, for servers that were away. */
+/** The maximum number of instances to remember, even if a lagging server still needs older ones. */
 const MAX_INSTANCES = 5_000;
 
-/** A link that servers were asked to accept. `acceptedBy` has one bit for each server. */
+/** A link that servers were asked to accept. */
 export interface Proposal {
   readonly id: ProposalId;
   readonly link: Link;
+  /** A bit mask with one bit for each server that has accepted the proposal. */
   acceptedBy: number;
 }
 
 export interface Instance {
   readonly number: number;
-  /** Some of its events are unknown or forgotten. */
+  /** Whether some events of this instance are missing from the traces, or were evicted. */
   readonly isForgotten: boolean;
   readonly proposals: Proposal[];
   /** The first link that a quorum has accepted under one id. */
   chosen: Link | null;
   /** The chain before this instance, computed from the chosen links; null if unknown. */
   before: ChainState | null;
-  /** Its digest, once a server has reached this instance. */
+  /** The hash of that chain; null until a server has reached this instance. */
   digest: string | null;
 }
 
@@ -33,38 +35,38 @@ export class Instances {
   readonly #byNumber = new Map<number, Instance>();
   /** Nothing is known about instances below this one. */
   #knownFrom = 1;
-  /** The instance of the last call. It is usually that of the next one, too. */
-  #latest: Instance = { ...createInstance(1, false), before: EMPTY_CHAIN };
+  /** Caches the result of the last `at()`, because consecutive events usually share an instance. */
+  #lastLookedUp: Instance = { ...createInstance(1, { isForgotten: false }), before: EMPTY_CHAIN };
 
   constructor() {
-    this.#byNumber.set(1, this.#latest);
+    this.#byNumber.set(1, this.#lastLookedUp);
   }
 
   /** Returns the record of an instance, and creates it if needed. */
   at(number: number): Instance {
-    if (this.#latest.number === number) return this.#latest;
+    if (this.#lastLookedUp.number === number) return this.#lastLookedUp;
     let instance = this.#byNumber.get(number);
     if (instance === undefined) {
-      instance = createInstance(number, number < this.#knownFrom);
-      if (number < this.#knownFrom) return instance;
+      instance = createInstance(number, { isForgotten: number < this.#knownFrom });
+      if (instance.isForgotten) return instance;
       this.#byNumber.set(number, instance);
     }
-    this.#latest = instance;
+    this.#lastLookedUp = instance;
     return instance;
   }
 
-  /** The chain before this instance; null if unknown. */
+  /** Returns the chain before this instance, or null if it is unknown. */
   chainBefore(number: number): ChainState | null {
     return this.#byNumber.get(number)?.before ?? null;
   }
 
-  /** Starts at this instance: earlier ones are unknown, except for the resulting chain. */
+  /** Starts in the middle of a run. Of the earlier instances, only the resulting chain is known. */
   beginAt(number: number, chain: ChainState): void {
     if (number < this.#knownFrom) return;
     this.#knownFrom = number + 1;
     for (const known of this.#byNumber.keys()) if (known <= number) this.#byNumber.delete(known);
-    this.#latest = { ...createInstance(number, true), before: chain };
-    this.#byNumber.set(number, this.#latest);
+    this.#lastLookedUp = { ...createInstance(number, { isForgotten: true }), before: chain };
+    this.#byNumber.set(number, this.#lastLookedUp);
   }
 
   /** Forgets instances before `oldest`, since no server returns to them. */
@@ -77,11 +79,11 @@ export class Instances {
   }
 }
 
-function createInstance(number: number, isForgotten: boolean): Instance {
+function createInstance(number: number, { isForgotten }: Pick<Instance, 'isForgotten'>): Instance {
   return { number, isForgotten, proposals: [], chosen: null, before: null, digest: null };
 }
 
-/** The proposal with this id, or null. */
+/** Returns the instance's proposal with this id, or null. */
 export function findProposalById({ proposals }: Instance, id: ProposalId): Proposal | null {
   for (let index = proposals.length - 1; index >= 0; index -= 1) {
     const proposal = proposals[index];

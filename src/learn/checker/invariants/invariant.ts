@@ -1,30 +1,27 @@
-/**
- * An invariant: a sentence that must hold in every run, and the events at which to check it.
- *
- * `ObservedRun` is the shared record of what has really happened in the run: see `observed-run.ts`.
- */
+/** Defines an invariant: a rule that must hold in every run, and the checks that enforce it. */
 import type { EventOf, TraceEvent } from '../../../beyond/trace/events.ts';
 import type { ChosenLink, ObservedRun, Server } from './observed-run.ts';
 
 /**
- * The checks of an invariant, by kind of event. Each runs after `ObservedRun` has recorded the event,
- * and returns a description of the violation, or null.
+ * The checks of an invariant, by kind of event. A check runs after the event has been recorded in
+ * the shared `ObservedRun`, and returns a description of the violation, or null.
  */
 export type InvariantChecks = {
   readonly [Name in TraceEvent['event']]?: (event: EventOf<Name>, server: Server) => string | null;
 } & {
-  /** A link was chosen. That is not an event of one server: a quorum has accepted the link. */
-  readonly choose?: (choice: ChosenLink) => string | null;
-  /** The run is over, all faults ended long ago, and these servers are running. */
+  /** Runs when a quorum has accepted a link (a log entry). No single server traces that moment. */
+  readonly choose?: (chosenLink: ChosenLink) => string | null;
+  /** Runs at the end of the run, long after the last fault, with the servers that are running. */
   readonly end?: (running: readonly Server[]) => string | null;
 };
 
 export interface Invariant {
   readonly number: number;
   readonly name: string;
+  /** What the invariant requires. */
   readonly sentence: string;
-  /** The paper that describes it. */
+  /** The paper and section that describe the invariant. */
   readonly paper: string;
   /** Creates the checks for one run. */
-  readonly watch: (evidence: ObservedRun) => InvariantChecks;
+  readonly watch: (run: ObservedRun) => InvariantChecks;
 }

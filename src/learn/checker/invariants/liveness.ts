@@ -1,24 +1,29 @@
 /**
  * Invariant 10 (liveness): after the last fault, all running servers converge.
  *
- * It also runs the check of `new-members.ts`, because a change to members that are down would
- * prevent convergence.
+ * The invariant also checks that no reconfiguration installs a membership whose quorum is down,
+ * because such a cluster could never converge.
  */
 import type { Invariant } from './invariant.ts';
 import { NewMembersChecker } from './new-members.ts';
+import { INVARIANT } from './numbers.ts';
 
 export const LIVENESS: Invariant = {
-  number: 10,
+  number: INVARIANT.liveness,
   name: 'Healing',
   sentence:
-    'once faults stop and a quorum is up, all running servers agree and go quiet in bounded time',
+    'once faults stop and a quorum is up, all running servers agree ' +
+    'and stop sending messages in bounded time',
   paper: '"Paxos Made Simple", §2.4: progress',
-  watch(evidence) {
-    const members = new NewMembersChecker(evidence);
+  // Creates one check per kind of event. A check returns a description of the violation, or null.
+  // `run` holds the facts that the checker has derived from the traces so far.
+  watch(run) {
+    const newMembers = new NewMembersChecker(run);
     return {
-      start: (event, server) => members.onStart(event, server),
-      receive: (event, server) => members.onReceive(event, server),
-      send: (event, server) => members.checkSend(event, server),
+      start: (event, server) => newMembers.onStart(event, server),
+      receive: (event, server) => newMembers.onReceive(event, server),
+      send: (event, server) => newMembers.checkSend(event, server),
+      // At the end of the run, compare the running servers. A digest is a hash of a server's log.
       end: ([first, ...others]) => {
         for (const other of others) {
           if (first === undefined) return null;

@@ -1,8 +1,8 @@
 /**
- * Checks membership changes: compares the replies to clients with what the chain did.
+ * Checks membership changes: compares the replies to clients with the changes that took effect.
  *
- * A change is a *link* (an entry of the chain, the replicated log). A membership is identified by
- * `since`, the instance that chose it; 0 stands for the initial one.
+ * A change is a *link*, an entry of the replicated log (the chain). A membership is identified by
+ * the Paxos instance that chose it, and the initial membership by 0.
  */
 
 import { isMembersLink, type MembersLink } from '../../../beyond/store/members-link.ts';
@@ -19,18 +19,19 @@ import {
 } from './observed-run.ts';
 
 export class MembershipChangeChecker {
-  readonly #evidence: ObservedRun;
-  /** The new members, by the instance that chose them. */
+  readonly #run: ObservedRun;
+  /** The changes that took effect, by the instance that chose them. */
   readonly #applied = new RecentMap<number, MembersLink>(MAX_REMEMBERED_ENTRIES);
-  /** The requested changes, by request. */
+  /** The requested changes, by request id. */
   readonly #requested = new RecentMap<RequestId, ChangeMessage>(MAX_REMEMBERED_ENTRIES);
 
-  /** The instance of the latest acknowledged change: now, and when each request arrived. */
+  /** The instance of the latest change that was acknowledged to a client. */
   #lastAcknowledged = 0;
+  /** The value of `#lastAcknowledged` when each request first arrived. */
   readonly #acknowledgedAtArrival = new RecentMap<RequestId, number>(MAX_REMEMBERED_ENTRIES);
 
-  constructor(evidence: ObservedRun) {
-    this.#evidence = evidence;
+  constructor(run: ObservedRun) {
+    this.#run = run;
   }
 
   /** Records that a client has requested this change. */
@@ -42,13 +43,17 @@ export class MembershipChangeChecker {
   }
 
   /** Records a chosen change, unless it is based on an outdated membership. */
-  recordChosen({ instanceNumber, link, before, isAgain }: ChosenLink): void {
-    if (isAgain || !isMembersLink(link) || before === null) return;
-    // `link.of` identifies the membership that the change was based on.
-    if (link.of === (before.membership?.since ?? 0)) this.#applied.set(instanceNumber, link);
+  recordChosen(chosenLink: ChosenLink): void {
+    const { instanceNumber, link, before: chainBefore, isAgain: isDuplicate } = chosenLink;
+    if (isDuplicate || !isMembersLink(link) || chainBefore === null) return;
+    const baseMembership = link.of;
+    const currentMembership = chainBefore.membership?.since ?? 0;
+    if (baseMembership === currentMembership) this.#applied.set(instanceNumber, link);
   }
 
-  /** Checks the reply that this change was made in this instance. Returns the problem, or null. */
+  /**
+   * Checks a reply that says the change was made in this instance. Returns the problem, or null.
+   */
   checkSuccessReply(request: RequestId, instanceNumber: number): string | null {
     this.#lastAcknowledged = Math.max(this.#lastAcknowledged, instanceNumber);
     if (this.#wasApplied(request, instanceNumber))
@@ -68,30 +73,35 @@ export class MembershipChangeChecker {
   }
 
   /**
-   * Checks that a quorum of the new members has saved the change of instance `since`, so that
-   * removed servers may leave. Returns the problem, or null.
+   * Checks that a quorum of the new members has saved the change, so that removed servers may
+   * leave. Returns the problem, or null.
    */
-  checkSavedByNewQuorum(since: number): string | null {
-    const { instances, servers, areAllServersTraced: isComplete } = this.#evidence;
-    if (!isComplete || instances.chainBefore(since + 1) === null) return null;
-    const { bits, quorum } = this.#evidence.votersIn(since + 1);
-    let advancedBits = 0;
-    for (const { serverBit: bit, disk } of servers.values())
-      if (disk.instanceNumber > since) advancedBits |= bit;
-    const count = countSetBits(advancedBits & bits);
+  checkSavedByNewQuorum(changeInstance: number): string | null {
+    const { instances, servers, areAllServersTraced } = this.#run;
+    if (!areAllServersTraced || instances.chainBefore(changeInstance + 1) === null) return null;
+    const { bits: voterMask, quorum } = this.#run.votersIn(changeInstance + 1);
+    // A bit mask of the servers that have saved the change.
+    let savedMask = 0;
+    for (const { serverBit, disk } of servers.values()) {
+      if (disk.instanceNumber > changeInstance) savedMask |= serverBit;
+    }
+    const count = countSetBits(savedMask & voterMask);
     if (count >= quorum) return null;
-    const members = `${count} of the new members are past instance ${since}`;
+    const members = `${count} of the new members are past instance ${changeInstance}`;
     return `it reports the change as done, but only ${members}`;
   }
 
-  /** Whether the members after this instance are the requested ones. */
+  /**
+   * Returns whether the members after this instance are the requested ones. If the checker lacks
+   * the information to tell, it assumes that they are.
+   */
   #wasApplied(request: RequestId, instanceNumber: number): boolean {
     const requested = this.#requested.get(request);
     const applied = this.#applied.get(instanceNumber);
-    if (applied === undefined) return this.#evidence.hasTraceGap || this.#applied.hasEvicted;
-    // `by` is the id of the request that caused the change. Another request may have had the same
-    // effect.
-    if (applied.by === request) return true;
+    if (applied === undefined) return this.#run.hasTraceGap || this.#applied.hasEvicted;
+    const { by: causingRequest } = applied;
+    if (causingRequest === request) return true;
+    // Another request may have had the same effect.
     return requested === undefined
       ? this.#requested.hasEvicted
       : isChangeInEffect(applied, requested);

@@ -2,25 +2,31 @@
  * The ground truth of a run, derived independently of the servers' claims: what is chosen follows
  * from what the acceptors did, and the correct chain follows from what was chosen.
  *
- * A simulation checks every event, so an event must cost very little here: no copies, and no text.
- * A trace may have any length: an instance is forgotten when all servers have left it, and what
- * must be remembered for longer has a limit. What is forgotten is not checked.
- *
  * The *chain* is the replicated log. A *link* is one of its entries, and each is chosen in one
  * numbered *instance* of Paxos.
+ *
+ * A simulation checks every event, so this code avoids copying and string building. Memory is
+ * bounded for traces of any length: an instance is forgotten when all servers have left it, and all
+ * other tables have a size limit. Forgotten facts are not checked.
  */
 
 import { applyLink, chainOf, digestOf, unbatchLink } from '../../../beyond/store/links.ts';
 import { type Membership, splitByVotingRight } from '../../../beyond/store/members-link.ts';
 import type { EventOf, TraceEvent } from '../../../beyond/trace/events.ts';
-import { askerOf, type ChainState, EMPTY_CHAIN, type Link, type LinkId } from '../../../chain.ts';
+import {
+  type ChainState,
+  askerOf as creatorOf,
+  EMPTY_CHAIN,
+  type Link,
+  type LinkId,
+} from '../../../chain.ts';
 import {
   type AcceptorState,
   compareProposalIds,
+  UNTOUCHED as INITIAL_ACCEPTOR_STATE,
   type ProposalId,
   quorumOf,
   type Uid,
-  UNTOUCHED,
 } from '../../../composable-paxos.ts';
 import type { ServerState } from '../../../state.ts';
 import { chainAfter } from '../../../trace/fold.ts';
@@ -42,12 +48,12 @@ export interface Clocks {
 
 const ACCURATE_CLOCKS: Clocks = { rates: {}, overstayers: new Set() };
 
-/** The contents of a disk that must be compared. */
+/** The part of a server's saved state that the invariants check. */
 export interface DiskState extends AcceptorState<Link> {
   readonly instanceNumber: number;
-  /** The server votes from this instance on; null if it does not know yet. */
+  /** The first instance in which the server may vote; null while it rejoins after a disk loss. */
   readonly votesFrom: number | null;
-  /** The digest of the chain. */
+  /** A hash of the chain. */
   readonly digest: string;
 }
 
@@ -56,54 +62,63 @@ const NEW_DISK: DiskState = {
   instanceNumber: 1,
   votesFrom: 1,
   digest: DIGEST_OF_EMPTY,
-  ...UNTOUCHED,
+  ...INITIAL_ACCEPTOR_STATE,
 };
 
 /** What the events say about one server. */
 export class Server {
   readonly uid: Uid;
-  /** This server's bit in a bit set of servers. */
+  /** This server's bit in a bit mask of servers. */
   readonly serverBit: number;
   readonly isTraced: boolean;
   isRunning = false;
+  /** Whether the server runs with master leases. */
   hasLeases = false;
   /**
-   * How its trace last began: with the `first` start, another `start`, or in the middle of a run,
-   * `seamless` or after a `gap`.
+   * How the server's trace most recently began:
+   *
+   * - `first`: with the server's first start
+   * - `start`: with a restart
+   * - `seamless`: in a new file that continues the previous file, with no event missing
+   * - `gap`: in the middle of a run, with earlier events missing
+   * - `not yet`: the trace has not begun
    */
   lastStartKind: 'first' | 'start' | 'seamless' | 'gap' | 'not yet' = 'not yet';
-  /** Its rounds up to this instance may have begun before its trace. */
+  /**
+   * The server's instance when its trace resumed after missing events; 0 if none are missing.
+   * Rounds up to this instance may have started before the trace did.
+   */
   instanceAfterTraceGap = 0;
-  /** The position of its latest start in the sequence of all events. */
+  /** The index of the server's latest start in the sequence of all events. */
   startEventIndex = 0;
-  /** The position of its latest event in the same sequence. */
+  /** The index of the server's latest event in the same sequence. */
   lastEventIndex = 0;
-  /** The contents of its disk. */
   disk = NEW_DISK;
-  /** The contents of its disk before the latest start or save. */
+  /** The contents of the disk before the latest start or save. */
   previousDisk = NEW_DISK;
-  /** Its open instance in memory. The disk may lag behind. */
+  /** The first undecided instance, as held in memory. The disk may lag behind. */
   instanceNumber = 1;
-  /** Its open instance before the latest `advance` event. */
+  /** The value of `instanceNumber` before the latest `advance` event. */
   previousInstanceNumber = 1;
   chain: ChainState = EMPTY_CHAIN;
   digest = DIGEST_OF_EMPTY;
   /** Counts how often each value was requested at this server, chosen and answered. */
   readonly requestCounts = new RequestCounter();
 
-  constructor(uid: Uid, bit: number, isTraced: boolean) {
+  constructor(uid: Uid, serverBit: number, isTraced: boolean) {
     this.uid = uid;
-    this.serverBit = bit;
+    this.serverBit = serverBit;
     this.isTraced = isTraced;
   }
 }
 
-/** The servers that vote in an instance: one bit for each, and how many of them are a quorum. */
+/** The servers that vote in an instance. */
 export interface Voters {
+  /** A bit mask with the `serverBit` of each voter. */
   readonly bits: number;
   readonly count: number;
   readonly quorum: number;
-  /** The number of servers that receive messages, including the voters. */
+  /** The size of the cluster: the voters plus the members without a vote. */
   readonly listeners: number;
 }
 
@@ -111,36 +126,37 @@ export interface Voters {
 export interface ChosenLink {
   readonly instanceNumber: number;
   readonly link: Link;
-  /** The chain before it; null if unknown. */
+  /** The state of the chain before this link; null if unknown. */
   readonly before: ChainState | null;
-  /** A link with this id was chosen before. */
+  /** Whether this is a duplicate: a link with the same id was chosen earlier. */
   readonly isAgain: boolean;
 }
 
-const NO_CHOICES: readonly ChosenLink[] = [];
+const NO_LINKS: readonly ChosenLink[] = [];
 
 /** Everything that the checker has derived from the events so far. */
 export class ObservedRun {
   readonly servers: ReadonlyMap<Uid, Server>;
-  /** There are traces of all servers. */
   readonly areAllServersTraced: boolean;
   readonly clocks: Clocks;
   readonly instances = new Instances();
-  /** Remarks about things that are no violation but should not happen. */
+  /** Warnings about things that violate no invariant but should not happen. */
   readonly warnings: string[] = [];
-  /** A trace began in the middle of a run, so earlier requests, links and answers are unknown. */
+  /** Whether a trace began in the middle of a run, so that earlier events are unknown. */
   hasTraceGap = false;
-  /** The servers are stores, which report which commands take effect. */
+  /** Whether the servers replicate a key-value store, rather than a single value. */
   isKeyValueStore = false;
-  /** The initial members of the cluster. */
   initialMembers: readonly Uid[];
   /** The links that are chosen because of the latest event. */
-  newlyChosen = NO_CHOICES;
+  newlyChosen = NO_LINKS;
   readonly #votersByMembership = new Map<Membership | undefined, Voters>();
   readonly #linkIds = new RecentMap<LinkId, true>(MAX_REMEMBERED_ENTRIES);
   #eventsSeen = 0;
 
-  /** See `Invariants`. */
+  /**
+   * `uids` are all servers of the cluster, and `traced` those whose events will be recorded.
+   * `resumed` holds the initial states of traces that begin in the middle of a run.
+   */
   constructor(
     uids: readonly Uid[],
     traced: readonly Uid[],
@@ -161,13 +177,13 @@ export class ObservedRun {
     if (server === undefined) throw new Error(`there is no server ${event.server} in this cluster`);
     this.#eventsSeen += 1;
     server.lastEventIndex = this.#eventsSeen;
-    this.newlyChosen = NO_CHOICES;
+    this.newlyChosen = NO_LINKS;
     switch (event.event) {
       case 'start':
-        this.#start(server, event);
+        this.#onStart(server, event);
         break;
       case 'resume':
-        this.#resume(server, event);
+        this.#onResume(server, event);
         break;
       case 'stop':
       case 'fail':
@@ -175,7 +191,7 @@ export class ObservedRun {
         server.isRunning = false;
         break;
       case 'save':
-        this.#save(server, event);
+        this.#onSave(server, event);
         break;
       case 'send': {
         const { message } = event;
@@ -184,16 +200,16 @@ export class ObservedRun {
         break;
       }
       case 'accept':
-        this.#accept(server, event.instanceNumber, event.proposalId, event.value);
+        this.#recordAcceptance(server, event.instanceNumber, event.proposalId, event.value);
         break;
       case 'chosen':
         this.#trustAnnouncement(event.instanceNumber, event.value);
         break;
-      case 'advance':
-        this.#advance(server, event);
+      case 'advance': // the server has moved on to a later instance
+        this.#onAdvance(server, event);
         break;
       case 'receive':
-      case 'update':
+      case 'update': // the server's queue of client values has changed
       case 'forward':
       case 'lease':
         this.#countRequest(server, event);
@@ -202,9 +218,10 @@ export class ObservedRun {
     return server;
   }
 
-  /** The servers that vote in this instance, according to the chain before it. */
+  /** Returns the servers that vote in this instance, according to the chain before it. */
   votersIn(instanceNumber: number): Voters {
-    const membership = this.instances.at(instanceNumber).before?.membership;
+    const { before: chainBefore } = this.instances.at(instanceNumber);
+    const membership = chainBefore?.membership;
     let cached = this.#votersByMembership.get(membership);
     if (cached === undefined) {
       const { voters, others } = splitByVotingRight(membership, this.initialMembers);
@@ -216,13 +233,12 @@ export class ObservedRun {
     return cached;
   }
 
-  /** Whether a quorum has accepted this. */
   isAcceptedByQuorum({ acceptedBy }: Proposal, instanceNumber: number): boolean {
-    const { bits, quorum } = this.votersIn(instanceNumber);
-    return countSetBits(acceptedBy & bits) >= quorum;
+    const { bits: voterMask, quorum } = this.votersIn(instanceNumber);
+    return countSetBits(acceptedBy & voterMask) >= quorum;
   }
 
-  /** Whether a link with this id was chosen; null if that may be forgotten. */
+  /** Returns whether a link with this id was chosen, or null if the checker cannot know. */
   wasChosen(id: LinkId): boolean | null {
     if (this.#linkIds.has(id)) return true;
     return this.hasTraceGap || this.#linkIds.hasEvicted ? null : false;
@@ -230,23 +246,24 @@ export class ObservedRun {
 
   // Starts, saves and advances.
 
-  #start(server: Server, event: EventOf<'start'>): void {
+  #onStart(server: Server, event: EventOf<'start'>): void {
     const { state } = event;
     const isFirst = server.lastStartKind === 'not yet';
-    if (isFirst) this.#adopt(event);
-    // A server that has lost its disk may start over, since it has no vote.
-    const isLost = state.votesFrom === null && state.instanceNumber === 1;
-    const { disk } = server;
+    if (isFirst) this.#trustInitialState(event);
+    // A server that has lost its disk has no vote, so it may start over without a violation.
+    const hasLostDisk = state.votesFrom === null && state.instanceNumber === 1;
+    const { disk: diskBeforeStart } = server;
     this.#loadState(server, event);
     server.lastStartKind = isFirst ? 'first' : 'start';
-    server.previousDisk = isLost ? server.disk : disk;
+    server.previousDisk = hasLostDisk ? server.disk : diskBeforeStart;
     this.#recordArrival(state.instanceNumber, server.digest, state);
     // A value on the disk is accepted, even if the server crashed before it could say so.
     if (state.acceptedId === null || state.acceptedValue === null) return;
-    this.#accept(server, state.instanceNumber, state.acceptedId, state.acceptedValue);
+    this.#recordAcceptance(server, state.instanceNumber, state.acceptedId, state.acceptedValue);
   }
 
   #loadState(server: Server, { state, layers }: EventOf<'start' | 'resume'>): void {
+    // `layers` names the mixins that the server is composed of. `Members` allows reconfiguration.
     if (layers.includes('Members') && this.initialMembers.length !== state.members.length) {
       this.initialMembers = state.members;
       this.#votersByMembership.clear();
@@ -271,9 +288,10 @@ export class ObservedRun {
   }
 
   /**
-   * Its trace continues in another file. If that is the first one here, earlier events are unknown.
+   * Handles the first event of a new trace file, which restates the server's state. If the previous
+   * file was not read, the earlier events are unknown.
    */
-  #resume(server: Server, event: EventOf<'resume'>): void {
+  #onResume(server: Server, event: EventOf<'resume'>): void {
     const { state } = event;
     const { instanceNumber } = state;
     const isSeamless =
@@ -283,7 +301,7 @@ export class ObservedRun {
     server.lastStartKind = isSeamless ? 'seamless' : 'gap';
     if (isSeamless) return this.#recordArrival(instanceNumber, digestOf(state), null);
     this.#beginAfterGap(state);
-    this.#adopt(event);
+    this.#trustInitialState(event);
     this.#loadState(server, event);
     server.instanceAfterTraceGap = instanceNumber;
   }
@@ -294,7 +312,7 @@ export class ObservedRun {
   }
 
   /** Trusts the state of a server that was not traced from its beginning. */
-  #adopt({ state, layers }: EventOf<'start' | 'resume'>): void {
+  #trustInitialState({ state, layers }: EventOf<'start' | 'resume'>): void {
     this.isKeyValueStore ||= layers.includes('Store');
     const instance = this.instances.at(state.instanceNumber);
     if (instance.before === null) {
@@ -304,34 +322,34 @@ export class ObservedRun {
     const { acceptedValue: link } = state;
     if (link === null) return;
     // The server that created the link must have received a request for it.
-    const origin = this.servers.get(askerOf(link));
-    for (const single of unbatchLink(link)) origin?.requestCounts.countUntracedRequest(single);
+    const creator = this.servers.get(creatorOf(link));
+    for (const single of unbatchLink(link)) creator?.requestCounts.countUntracedRequest(single);
   }
 
-  #save(server: Server, event: EventOf<'save'>): void {
+  #onSave(server: Server, event: EventOf<'save'>): void {
     const { instanceNumber, votesFrom, promisedId, acceptedId, acceptedValue, digest } = event;
     server.previousDisk = server.disk;
     server.disk = { instanceNumber, votesFrom, digest, promisedId, acceptedId, acceptedValue };
     if (instanceNumber === server.instanceNumber) this.#recordArrival(instanceNumber, digest, null);
   }
 
-  #advance(server: Server, event: EventOf<'advance'>): void {
+  #onAdvance(server: Server, event: EventOf<'advance'>): void {
     const { instanceNumber, link, chain, digest } = event;
     const from = server.instanceNumber;
-    const { before } = this.instances.at(instanceNumber);
+    const { before: chainBefore } = this.instances.at(instanceNumber);
     server.previousInstanceNumber = from;
     server.instanceNumber = instanceNumber;
-    server.chain = chain ?? before ?? chainAfter(server.chain, event);
+    server.chain = chain ?? chainBefore ?? chainAfter(server.chain, event);
     server.digest = digest;
     if (link !== null && instanceNumber === from + 1) this.#trustAnnouncement(from, link);
     this.#recordArrival(instanceNumber, digest, server.chain);
     this.#forgetOldInstances();
   }
 
-  /** A server has reached this instance, with this digest, and this chain if it is known. */
+  /** Records that a server has reached this instance. `chain` is null if the event omits it. */
   #recordArrival(instanceNumber: number, digest: string, chain: ChainState | null): void {
     const instance = this.instances.at(instanceNumber);
-    // no chosen link leads to this instance, which invariant 2 reports
+    // No chosen link leads to this instance. That is a violation, which `stability.ts` reports.
     if (instance.before === null && this.areAllServersTraced && !instance.isForgotten) return;
     instance.before ??= chain;
     instance.digest ??= instance.before === null ? digest : digestOf(instance.before);
@@ -347,6 +365,10 @@ export class ObservedRun {
     this.instances.forgetBefore(oldest);
   }
 
+  /**
+   * Counts the requests that a server receives. Each request allows the server to get its value
+   * chosen once, and the invariants compare the counts.
+   */
   #countRequest(
     { requestCounts }: Server,
     event: EventOf<'receive' | 'update' | 'forward' | 'lease'>,
@@ -354,8 +376,9 @@ export class ObservedRun {
     if (event.event === 'forward') {
       // A server that has become master repeats its request to itself, without a datagram.
       if (event.to === event.server) requestCounts.countRequest(event.value);
-      // When forwarding ends, the client's datagram no longer entitles this server to propose.
-      if (event.what !== 'held' && event.what !== 'sent') requestCounts.cancelRequest(event.value);
+      // Once forwarding to the master has ended, the request no longer counts at this server.
+      const hasForwardingEnded = event.what !== 'held' && event.what !== 'sent';
+      if (hasForwardingEnded) requestCounts.cancelRequest(event.value);
       return;
     }
     if (event.event === 'receive') {
@@ -366,17 +389,19 @@ export class ObservedRun {
       if (message.type === 'change') requestCounts.countChangeRequest(message.requestId);
       return;
     }
-    const { what } = event;
+    const { what: step } = event;
     if (event.event === 'lease') {
-      if (what === 'wanted' || what === 'handing back') requestCounts.leases.asked += 1;
+      // Both acquiring and giving up a lease need a link in the chain.
+      const proposesLeaseLink = step === 'wanted' || step === 'handing back';
+      if (proposesLeaseLink) requestCounts.leases.asked += 1;
       return;
     }
     // Servers propose the expiry of a lock themselves, so it counts as requested.
-    if (what === 'queued' && this.isKeyValueStore && event.value.startsWith('expire ')) {
+    if (step === 'queued' && this.isKeyValueStore && event.value.startsWith('expire ')) {
       requestCounts.countRequest(event.value);
     }
-    if (what === 'refused') requestCounts.cancelRequest(event.value);
-    if (what === 'chosen') requestCounts.countReply(event.value);
+    if (step === 'refused') requestCounts.cancelRequest(event.value);
+    if (step === 'chosen') requestCounts.countReply(event.value);
   }
 
   // Accepted and chosen links.
@@ -391,42 +416,43 @@ export class ObservedRun {
     return proposal;
   }
 
-  /** One more server has accepted this link, so it may be chosen. */
-  #accept(server: Server, instanceNumber: number, id: ProposalId, link: Link): void {
+  /** Records that a server has accepted this link. If that completes a quorum, it is chosen. */
+  #recordAcceptance(server: Server, instanceNumber: number, id: ProposalId, link: Link): void {
     const proposal = this.#recordProposal(instanceNumber, id, link);
     if (!isSameLink(proposal.link, link)) return;
     proposal.acceptedBy |= server.serverBit;
     const instance = this.instances.at(instanceNumber);
     if (instance.chosen !== null || !this.isAcceptedByQuorum(proposal, instanceNumber)) return;
-    this.#choose(instance, link);
+    this.#recordChosen(instance, link);
   }
 
   /** Accepts a server's claim that a link is chosen, but only if events are missing. */
   #trustAnnouncement(instanceNumber: number, link: Link): void {
     const instance = this.instances.at(instanceNumber);
     if (instance.chosen !== null || (this.areAllServersTraced && !instance.isForgotten)) return;
-    this.#choose(instance, link);
+    this.#recordChosen(instance, link);
   }
 
-  #choose(instance: Instance, link: Link): void {
+  #recordChosen(instance: Instance, link: Link): void {
     const { number: instanceNumber, isForgotten } = instance;
-    let { before } = instance;
+    let { before: chainBefore } = instance;
     instance.chosen = link;
     const next = this.instances.at(instanceNumber + 1);
-    if (before !== null) next.before ??= applyLink(before, link, instanceNumber);
+    if (chainBefore !== null) next.before ??= applyLink(chainBefore, link, instanceNumber);
     if (isForgotten) return;
     // The links of a batch count one by one.
     this.newlyChosen = unbatchLink(link).map((single) => {
-      const choice = {
+      const isDuplicate = this.#linkIds.has(single.id);
+      const chosenLink = {
         instanceNumber,
         link: single,
-        before,
-        isAgain: this.#linkIds.has(single.id),
+        before: chainBefore,
+        isAgain: isDuplicate,
       };
       this.#linkIds.set(single.id, true);
-      if (!choice.isAgain) this.servers.get(askerOf(single))?.requestCounts.countChosen(single);
-      before = before === null ? null : applyLink(before, single, instanceNumber);
-      return choice;
+      if (!isDuplicate) this.servers.get(creatorOf(single))?.requestCounts.countChosen(single);
+      if (chainBefore !== null) chainBefore = applyLink(chainBefore, single, instanceNumber);
+      return chosenLink;
     });
   }
 }

@@ -1,46 +1,51 @@
 /**
  * Invariant 8: no two servers act as master at the same time.
  *
- * A server is master while it holds a *lease*, which it acquires by getting a lease link chosen in
- * the chain (the replicated log).
+ * A server is master while it holds a *lease*, which it acquires by getting a lease *link* (a log
+ * entry) chosen in the chain (the replicated log).
  */
 
 import type { EventOf } from '../../../beyond/trace/events.ts';
-import { askerOf, isLease, type Link } from '../../../chain.ts';
+import { askerOf as creatorOf, isLease, type Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId } from '../../../composable-paxos.ts';
 import { HOLDER_WINDOW_MS } from '../../../master-strategy.ts';
 import type { Invariant } from './invariant.ts';
 import { describeLink } from './links.ts';
+import { INVARIANT } from './numbers.ts';
 import { type ObservedRun, perServer, type Server } from './observed-run.ts';
 
 export const ONE_MASTER: Invariant = {
-  number: 8,
+  number: INVARIANT.oneMaster,
   name: 'One master',
   sentence:
     'at no moment do two servers believe themselves master; ' +
     'application values enter the chain only through the master',
   paper: '"Paxos Made Live", §5.2: master leases',
-  watch(evidence) {
-    const masters = new MasterTracker(evidence);
+  // Creates one check per kind of event. A check returns a description of the violation, or null.
+  // `run` holds the facts that the checker has derived from the traces so far.
+  watch(run) {
+    const masters = new MasterTracker(run);
     return {
-      start: (_, server) => masters.begin(server),
-      resume: (event, server) => masters.resume(server, event),
+      start: (_, server) => masters.reset(server),
+      resume: (event, server) => masters.onTraceResumed(server, event),
       stop: (_, server) => masters.endTerm(server),
       fail: (_, server) => masters.endTerm(server),
       crash: (_, server) => masters.endTerm(server),
-      lease: (event, server) => masters.lease(server, event),
-      lead: (event, server) => masters.lead(server, event),
+      lease: (event, server) => masters.checkLease(server, event),
+      lead: (event, server) => masters.onPhase1Won(server, event),
       send: ({ message }, server) =>
         message.type === 'accept'
-          ? masters.propose(server, message.proposalId, message.proposalValue)
+          ? masters.checkProposal(server, message.proposalId, message.proposalValue)
           : null,
       accept: ({ from, proposalId, value }, server) =>
-        from === server.uid ? masters.propose(server, proposalId, value) : null,
+        from === server.uid ? masters.checkProposal(server, proposalId, value) : null,
       advance: (_, server) => masters.warnAboutMixedModes(server),
     };
   },
 };
 
+/** How long a master relies on one lease, by its own clock. */
+const MAX_TERM_MS = HOLDER_WINDOW_MS;
 /** The slowest clock with which leases still work, in local seconds per second. */
 const MIN_CLOCK_RATE = 0.95;
 const NEVER = Number.NEGATIVE_INFINITY;
@@ -51,31 +56,36 @@ interface MasterTerm {
   untilMs: number;
   /** A slow or changed clock may extend the term, but not beyond this time. */
   maxUntilMs: number;
-  /** A round in which it may propose any value although it is not master. */
+  /**
+   * A round whose phase 1 the server won while it was not master, with no accepted value to adopt.
+   * Proposing a client's value in this round is a violation.
+   */
   unauthorizedRound: ProposalId | null;
 }
 
 class MasterTracker {
-  readonly #evidence: ObservedRun;
+  readonly #run: ObservedRun;
   readonly #termOf: (server: Server) => MasterTerm;
-  #isMixed = false;
+  #hasWarned = false;
 
-  constructor(evidence: ObservedRun) {
-    this.#evidence = evidence;
+  constructor(run: ObservedRun) {
+    this.#run = run;
     const noTerm = { fromMs: NEVER, untilMs: NEVER, maxUntilMs: NEVER, unauthorizedRound: null };
-    this.#termOf = perServer(evidence, () => ({ ...noTerm }));
+    this.#termOf = perServer(run, () => ({ ...noTerm }));
   }
 
-  begin(server: Server): null {
+  reset(server: Server): null {
     this.#termOf(server).unauthorizedRound = null;
     return this.endTerm(server);
   }
 
-  resume(server: Server, { at }: EventOf<'resume'>): null {
-    // The trace continues from its previous file, so the term is already known.
+  /** Handles the start of a new trace file in the middle of a run. */
+  onTraceResumed(server: Server, { at }: EventOf<'resume'>): null {
+    // If no event is missing since the previous file, the term is already known.
     if (server.lastStartKind === 'seamless') return null;
-    this.begin(server);
-    this.#termOf(server).maxUntilMs = at + HOLDER_WINDOW_MS / MIN_CLOCK_RATE;
+    // Otherwise the server may have acquired a lease just before the trace begins.
+    this.reset(server);
+    this.#termOf(server).maxUntilMs = at + MAX_TERM_MS / MIN_CLOCK_RATE;
     return null;
   }
 
@@ -86,22 +96,23 @@ class MasterTracker {
     return null;
   }
 
-  /**
-   * Handles a lease event: `wanted` is a request, `ours` begins a term, and all others end it.
-   * Returns the violation, or null.
-   */
-  lease(server: Server, { what, at, lastsMs }: EventOf<'lease'>): string | null {
-    if (what === 'wanted') return null;
+  /** Begins or ends a server's term, and checks that no other server's term overlaps a new one. */
+  checkLease(server: Server, event: EventOf<'lease'>): string | null {
+    const { at, lastsMs: durationMs } = event;
+    const isOnlyRequested = event.what === 'wanted';
+    if (isOnlyRequested) return null;
     this.endTerm(server);
-    if (what !== 'ours') return null;
-    const { rates, overstayers: uidsWithBadClocks } = this.#evidence.clocks;
+    const isAcquired = event.what === 'ours';
+    if (!isAcquired) return null;
+    // A server whose clock is too wrong for leases to work is exempt from the check.
+    const { rates, overstayers: uidsWithBadClocks } = this.#run.clocks;
     const rate = rates[server.uid] ?? 1;
     const term = this.#termOf(server);
     term.fromMs = at;
-    term.untilMs = at + lastsMs / rate;
-    term.maxUntilMs = at + HOLDER_WINDOW_MS / Math.min(MIN_CLOCK_RATE, rate);
+    term.untilMs = at + durationMs / rate;
+    term.maxUntilMs = at + MAX_TERM_MS / Math.min(MIN_CLOCK_RATE, rate);
     if (uidsWithBadClocks.has(server.uid)) return null;
-    for (const other of this.#evidence.servers.values()) {
+    for (const other of this.#run.servers.values()) {
       const { fromMs, untilMs } = this.#termOf(other);
       if (other === server || untilMs <= at || uidsWithBadClocks.has(other.uid)) continue;
       if (fromMs >= term.untilMs) continue;
@@ -110,55 +121,56 @@ class MasterTracker {
     return null;
   }
 
-  /** Notes whether a server that has won phase 1 may propose a client's value. */
-  lead(server: Server, { proposalId, bound: adoptedValue, at }: EventOf<'lead'>): null {
-    // Servers with and without leases refuse each other. Those without may go on if none is master.
+  /** Records whether a server that has won phase 1 may propose a client's value. */
+  onPhase1Won(server: Server, { proposalId, bound: adoptedValue, at }: EventOf<'lead'>): null {
+    const { overstayers: uidsWithBadClocks } = this.#run.clocks;
+    // In a mixed cluster, a server without leases may propose only while no server is master.
     const hasOtherMaster = this.#findPeerWithLeases(server) !== null && this.#hasMaster(at);
     const term = this.#termOf(server);
     const isAuthorized =
       !(server.hasLeases || hasOtherMaster) ||
       adoptedValue !== null ||
       at <= term.maxUntilMs ||
-      this.#evidence.clocks.overstayers.has(server.uid);
+      uidsWithBadClocks.has(server.uid);
     term.unauthorizedRound = isAuthorized ? null : proposalId;
     return null;
   }
 
   /**
-   * A server with leases that is not master may only propose a lease for itself, or what its
-   * promises demand. The beginning of its round counts: the server reads its clocks then, and may
-   * repeat the same proposal when it is no longer master.
+   * Checks that a server which is not master proposes only a lease, or a value adopted in phase 1.
+   * What counts is whether the server was master when it won phase 1: it reads its clocks then, and
+   * may retransmit the same proposal after its lease has ended.
    */
-  propose(server: Server, id: ProposalId, link: Link): string | null {
+  checkProposal(server: Server, id: ProposalId, link: Link): string | null {
     if (isLease(link)) {
-      // From now on the others may learn that the holder has resigned.
-      if (link.lease === null && askerOf(link) === server.uid) this.endTerm(server);
+      // A lease link without a holder is a resignation. Other servers may act on it from now on.
+      if (link.lease === null && creatorOf(link) === server.uid) this.endTerm(server);
       return null;
     }
     const { unauthorizedRound } = this.#termOf(server);
     if (unauthorizedRound === null || compareProposalIds(unauthorizedRound, id) !== 0) return null;
     const proposer = server.hasLeases ? server.uid : `${server.uid}, which runs without leases,`;
-    return `${proposer} proposes ${describeLink(link)} and is not master`;
+    return `${proposer} proposes ${describeLink(link)}, but is not master`;
   }
 
-  /** Adds a remark if servers with and without leases run at the same time. */
+  /** Adds a warning if servers with and without leases run at the same time. */
   warnAboutMixedModes(server: Server): null {
-    if (this.#isMixed || server.hasLeases) return null;
+    if (this.#hasWarned || server.hasLeases) return null;
     const master = this.#findPeerWithLeases(server);
     if (master === null) return null;
-    this.#isMixed = true;
+    this.#hasWarned = true;
     const modes = `server ${master.uid} runs with master leases and server ${server.uid} without`;
-    const remark = `${modes}: guarantees about masters and reads need one mode on all servers`;
-    this.#evidence.warnings.push(remark);
+    const warning = `${modes}: guarantees about masters and reads need one mode on all servers`;
+    this.#run.warnings.push(warning);
     return null;
   }
 
   /**
-   * Finds a server with leases that runs concurrently with this one. A killed server cannot
-   * report its end, so it counts as running only after its next event.
+   * Finds a server with leases that runs concurrently with this one. A killed server cannot trace
+   * its end, so a peer counts only if it has traced an event since this server's start.
    */
   #findPeerWithLeases(server: Server): Server | null {
-    for (const other of this.#evidence.servers.values()) {
+    for (const other of this.#run.servers.values()) {
       if (other.isRunning && other.hasLeases && other.lastEventIndex > server.startEventIndex)
         return other;
     }
@@ -166,7 +178,7 @@ class MasterTracker {
   }
 
   #hasMaster(atMs: number): boolean {
-    const servers = [...this.#evidence.servers.values()];
+    const servers = [...this.#run.servers.values()];
     return servers.some((server) => server.isRunning && this.#termOf(server).untilMs > atMs);
   }
 }

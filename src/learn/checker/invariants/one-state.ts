@@ -5,15 +5,18 @@
  */
 import { digestOf } from '../../../beyond/store/links.ts';
 import type { Invariant } from './invariant.ts';
+import { INVARIANT } from './numbers.ts';
 import { StoreStateChecker } from './store-states.ts';
 
 export const SAME_STATE: Invariant = {
-  number: 11,
+  number: INVARIANT.sameState,
   name: 'One state',
   sentence:
-    'two servers that have come to the same instance have the same chain, by its digest, ' +
-    'and the same state, if they are stores',
+    'two servers at the same instance have the same chain, by its digest, ' +
+    'and the same state, if they are key-value stores',
   paper: '"Paxos Made Simple", §3: the same commands in the same order make the same state',
+  // Creates one check per kind of event. A check returns a description of the violation, or null.
+  // In a description, "it" is the server at which the event happened.
   watch({ instances }) {
     const states = new StoreStateChecker();
     /** Checks that the chain at an instance is the result of all links chosen before it. */

@@ -9,23 +9,27 @@ import { compareProposalIds, type ProposalId } from '../../../composable-paxos.t
 import { findProposalById } from './instances.ts';
 import type { Invariant } from './invariant.ts';
 import { describeLink, formatOptionalId, isSameLink } from './links.ts';
+import { INVARIANT } from './numbers.ts';
 import { perServer } from './observed-run.ts';
 
 export const ONE_VALUE_PER_ID: Invariant = {
-  number: 4,
+  number: INVARIANT.oneValuePerId,
   name: 'One id, one value',
   sentence: 'no proposal id carries two values in an instance',
   paper: '"Paxos Made Simple", §2.2: different proposals have different numbers',
-  watch(evidence) {
+  // Creates one check per kind of event. A check returns a description of the violation, or null.
+  // In a description, "it" is the server at which the event happened.
+  // `run` holds the facts that the checker has derived from the traces so far.
+  watch(run) {
     /** The latest round that each server has begun, across restarts. */
-    const roundOf = perServer(evidence, () => ({
+    const roundOf = perServer(run, () => ({
       instanceNumber: 0,
       id: null as ProposalId | null,
     }));
 
     const check = (instanceNumber: number, id: ProposalId | null, link: Link | null) => {
       if (id === null || link === null) return null;
-      const proposal = findProposalById(evidence.instances.at(instanceNumber), id);
+      const proposal = findProposalById(run.instances.at(instanceNumber), id);
       if (proposal === null || isSameLink(proposal.link, link)) return null;
       const values = `${describeLink(proposal.link)} and for ${describeLink(link)}`;
       return `in instance ${instanceNumber} ${formatOptionalId(id)} stands for ${values}`;
@@ -43,12 +47,12 @@ export const ONE_VALUE_PER_ID: Invariant = {
         if (to !== server.uid) return null;
         const round = roundOf(server);
         const { id } = round;
-        const isLater = round.instanceNumber !== instanceNumber;
+        const isNewInstance = round.instanceNumber !== instanceNumber;
         round.instanceNumber = instanceNumber;
         round.id = proposalId;
-        if (isLater || compareProposalIds(proposalId, id) > 0) return null;
-        const before = `it has begun a round with ${formatOptionalId(id)} before`;
-        return `${before}, and begins one with ${formatOptionalId(proposalId)}`;
+        if (isNewInstance || compareProposalIds(proposalId, id) > 0) return null;
+        const earlier = `it has begun a round with ${formatOptionalId(id)} before`;
+        return `${earlier}, and begins one with ${formatOptionalId(proposalId)}`;
       },
     };
   },

@@ -1,38 +1,47 @@
 /**
  * Invariant 5: an acceptor's promised and accepted ids never decrease within an instance.
  *
- * It also checks that a server votes only where it may. After losing its disk, that is from the
- * instance `votesFrom` on; null means that it does not know that instance yet.
+ * The invariant also checks that a server votes (promises or accepts) only where it is allowed to.
+ * A server that has lost its disk may vote again from the instance `votesFrom` on, which is null
+ * until the server has learned that instance from the others.
  */
 import { isMembersLink } from '../../../beyond/store/members-link.ts';
 import { compareProposalIds } from '../../../composable-paxos.ts';
 import type { Invariant } from './invariant.ts';
 import { formatOptionalId } from './links.ts';
+import { INVARIANT } from './numbers.ts';
 import { type ChosenLink, type ObservedRun, perServer, type Server } from './observed-run.ts';
 
 export const PROMISES_ONLY_GROW: Invariant = {
-  number: 5,
+  number: INVARIANT.promisesOnlyGrow,
   name: 'Promises only grow',
-  sentence: 'within an instance, across crashes too; accepted ≤ promised on disk',
+  sentence:
+    "an acceptor's promised and accepted ids never decrease within an instance, " +
+    'even across crashes, and accepted ≤ promised on disk',
   paper: '"Paxos Made Simple", §2.2: P1a',
-  watch(evidence) {
+  // Creates one check per kind of event. A check returns a description of the violation, or null.
+  // In a description, "it" is the server at which the event happened.
+  // `run` holds the facts that the checker has derived from the traces so far.
+  watch(run) {
     /** The last instance in which each server promised or accepted, across restarts. */
-    const votesOf = perServer(evidence, () => ({ upTo: 0 }));
+    const lastVoteOf = perServer(run, () => ({ instanceNumber: 0 }));
 
     /** Checks that a rejoining server votes only in instances in which it has never voted. */
     const checkRejoin = (server: Server) => {
       const { votesFrom, instanceNumber, promisedId } = server.disk;
-      const votes = votesOf(server);
-      if (promisedId !== null) votes.upTo = Math.max(votes.upTo, instanceNumber);
-      if (votesFrom === null || votesFrom > votes.upTo) return null;
+      const lastVote = lastVoteOf(server);
+      if (promisedId !== null)
+        lastVote.instanceNumber = Math.max(lastVote.instanceNumber, instanceNumber);
+      if (votesFrom === null || votesFrom > lastVote.instanceNumber) return null;
       if (votesFrom === server.previousDisk.votesFrom) return null;
-      return `it will vote from ${votesFrom} on, but has already voted in instance ${votes.upTo}`;
+      const earlierVote = `has already voted in instance ${lastVote.instanceNumber}`;
+      return `it will vote from ${votesFrom} on, but ${earlierVote}`;
     };
 
     return {
       start: (_, server) => checkDisk(server) ?? checkRejoin(server),
       save: (_, server) => checkDisk(server) ?? checkRejoin(server),
-      accept: ({ instanceNumber }, server) => checkMayVote(evidence, server, instanceNumber),
+      accept: ({ instanceNumber }, server) => checkMayVote(run, server, instanceNumber),
       promise: ({ instanceNumber, proposalId }, server) => {
         const { disk } = server;
         const isBelow =
@@ -41,39 +50,37 @@ export const PROMISES_ONLY_GROW: Invariant = {
         const problem = isBelow
           ? `it has promised ${formatOptionalId(disk.promisedId)} before`
           : null;
-        return checkMayVote(evidence, server, instanceNumber) ?? problem;
+        return checkMayVote(run, server, instanceNumber) ?? problem;
       },
-      choose: (choice) => checkNameReuse(evidence, choice),
+      choose: (chosenLink) => checkNameReuse(run, chosenLink),
     };
   },
 };
 
 /** Checks that the stored ids never decrease, and that accepted is at most promised. */
-function checkDisk({ previousDisk: lastDisk, disk }: Server): string | null {
+function checkDisk({ previousDisk, disk }: Server): string | null {
   const { acceptedId, promisedId } = disk;
   if (compareProposalIds(acceptedId, promisedId) > 0) {
     const accepted = formatOptionalId(acceptedId);
     return `the disk says accepted ${accepted}, but promised ${formatOptionalId(promisedId)}`;
   }
-  if (disk.instanceNumber !== lastDisk.instanceNumber) return null;
-  if (compareProposalIds(promisedId, lastDisk.promisedId) < 0) {
-    const previous = formatOptionalId(lastDisk.promisedId);
+  if (disk.instanceNumber !== previousDisk.instanceNumber) return null;
+  if (compareProposalIds(promisedId, previousDisk.promisedId) < 0) {
+    const previous = formatOptionalId(previousDisk.promisedId);
     return `the disk says promised ${formatOptionalId(promisedId)}, and it said ${previous} before`;
   }
-  if (compareProposalIds(acceptedId, lastDisk.acceptedId) < 0) {
-    const previous = formatOptionalId(lastDisk.acceptedId);
+  if (compareProposalIds(acceptedId, previousDisk.acceptedId) < 0) {
+    const previous = formatOptionalId(previousDisk.acceptedId);
     return `the disk says accepted ${formatOptionalId(acceptedId)}, and it said ${previous} before`;
   }
   return null;
 }
 
 /** Checks that a server promises or accepts only in instances in which it has a vote. */
-function checkMayVote(
-  evidence: ObservedRun,
-  { serverBit: bit, disk }: Server,
-  instanceNumber: number,
-) {
-  if ((evidence.votersIn(instanceNumber).bits & bit) === 0) {
+function checkMayVote(run: ObservedRun, { serverBit, disk }: Server, instanceNumber: number) {
+  // The mask has one bit for each server that may vote.
+  const { bits: voterMask } = run.votersIn(instanceNumber);
+  if ((voterMask & serverBit) === 0) {
     return `it votes in instance ${instanceNumber}, where it is not a member`;
   }
   if (disk.votesFrom !== null && disk.votesFrom <= instanceNumber) return null;
@@ -82,16 +89,23 @@ function checkMayVote(
 
 /** Checks that no server name is reused: the new server would lack the old one's promises. */
 function checkNameReuse(
-  { initialMembers: founders }: ObservedRun,
-  { link, before, isAgain }: ChosenLink,
+  { initialMembers }: ObservedRun,
+  { link, before: chainBefore, isAgain: isDuplicate }: ChosenLink,
 ): string | null {
-  if (isAgain || !isMembersLink(link) || before === null) return null;
-  // `used` lists all names that were ever members. Before the first change, these are the initial
+  // Only a link (log entry) that changes the membership can introduce a name.
+  if (isDuplicate || !isMembersLink(link) || chainBefore === null) return null;
+  // `usedNames` are all names that were ever members. Before the first change, they are the initial
   // members.
-  const { since = 0, used = founders, members } = before.membership ?? {};
+  const {
+    since: membershipVersion = 0,
+    used: usedNames = initialMembers,
+    members,
+  } = chainBefore.membership ?? {};
   // A change that is based on an outdated membership has no effect.
-  if (link.of !== since) return null;
-  const isMember = (uid: string) => (members === undefined ? used.includes(uid) : uid in members);
-  const reused = Object.keys(link.members).find((uid) => used.includes(uid) && !isMember(uid));
+  const { of: baseVersion } = link;
+  if (baseVersion !== membershipVersion) return null;
+  const isMember = (uid: string) =>
+    members === undefined ? usedNames.includes(uid) : uid in members;
+  const reused = Object.keys(link.members).find((uid) => usedNames.includes(uid) && !isMember(uid));
   return reused === undefined ? null : `the name ${reused} is reused for a new server`;
 }

@@ -53,7 +53,8 @@ export class RequestCounter {
   }
 
   /**
-   * Counts a link that the server proposed before its trace began, and that may still be chosen.
+   * Counts the request behind a link that the server proposed before its trace began. The link may
+   * still be chosen.
    */
   countUntracedRequest(link: Link): void {
     if (isLease(link)) this.leases.asked += 1;
@@ -93,8 +94,10 @@ export class RequestCounter {
 }
 
 function linkKey(link: Link): string {
-  // `by` is the id of the client's request.
-  if (isMembersLink(link)) return changeKey(link.by);
+  if (isMembersLink(link)) {
+    const { by: requestId } = link;
+    return changeKey(requestId);
+  }
   return isUpdate(link) ? link.update : '';
 }
 

@@ -3,13 +3,15 @@ import { compareProposalIds } from '../../../composable-paxos.ts';
 import type { Accepted, PeerMessage, Prepare, Promised } from '../../../messages.ts';
 import type { Invariant } from './invariant.ts';
 import { formatOptionalId } from './links.ts';
+import { INVARIANT } from './numbers.ts';
 import type { DiskState } from './observed-run.ts';
 
 export const SAVE_BEFORE_SEND: Invariant = {
-  number: 6,
+  number: INVARIANT.saveBeforeSend,
   name: 'Save it, then say it',
   sentence: 'no promise or accepted message is sent before the state that it reports is durable',
   paper: '"Paxos Made Simple", §2.5: an acceptor writes down its answer before it sends it',
+  // Creates one check per kind of event. A check returns a description of the violation, or null.
   watch: () => ({
     send: ({ message }, { disk }) =>
       reportsSavedState(message) ? checkAgainstDisk(message, disk) : null,

@@ -7,15 +7,18 @@
 import type { Link } from '../../../chain.ts';
 import type { Invariant } from './invariant.ts';
 import { describeLink, isSameLink } from './links.ts';
+import { INVARIANT } from './numbers.ts';
 
 export const STABILITY: Invariant = {
-  number: 2,
+  number: INVARIANT.stability,
   name: 'Stability',
   sentence:
     'what a replica announced as chosen for an instance is what was chosen, and never changes',
   paper: '"Paxos Made Simple", §2.1: nobody learns that a value is chosen unless it is',
-  watch(evidence) {
-    const { instances, areAllServersTraced: isComplete } = evidence;
+  // Creates one check per kind of event. A check returns a description of the violation, or null.
+  // `run` holds the facts that the checker has derived from the traces so far.
+  watch(run) {
+    const { instances, areAllServersTraced } = run;
 
     const checkAnnounced = (instanceNumber: number, link: Link) => {
       const { chosen, isForgotten } = instances.at(instanceNumber);
@@ -27,9 +30,9 @@ export const STABILITY: Invariant = {
 
     /** Checks that a server opens an instance only after the previous one is decided. */
     const checkOpened = (instanceNumber: number) => {
-      // `before` is the log up to this instance. It is null until the previous link is chosen.
-      const { before, isForgotten } = instances.at(instanceNumber);
-      if (before !== null || !isComplete || isForgotten) return null;
+      // The log before this instance is null until the previous link is chosen.
+      const { before: logBefore, isForgotten } = instances.at(instanceNumber);
+      if (logBefore !== null || !areAllServersTraced || isForgotten) return null;
       return `nothing is chosen yet in instance ${instanceNumber - 1}`;
     };
 

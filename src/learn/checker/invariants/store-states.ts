@@ -1,7 +1,6 @@
 /**
- * Checks that stores at the same instance have the same state and give the same answers.
- *
- * A *store* is a key-value server, and a *digest* is a hash of its state.
+ * Checks that key-value servers at the same Paxos instance have the same state and give the same
+ * answers. States are compared by their *digests* (hashes).
  */
 import type { EventOf } from '../../../beyond/trace/events.ts';
 import { RecentMap } from '../../../trace/recent.ts';
@@ -10,11 +9,12 @@ import { RecentMap } from '../../../trace/recent.ts';
 const MAX_INSTANCES = 20_000;
 
 export class StoreStateChecker {
-  /** The digest of the state right before an instance, where a command was applied before it. */
+  /** Maps N + 1 to the digest after the commands of instance N, if that instance has commands. */
   readonly #digests = new RecentMap<number, string>(MAX_INSTANCES);
+  /** The answers to the commands of each instance, as the first server reported them. */
   readonly #answers = new RecentMap<number, string>(MAX_INSTANCES);
 
-  /** Compares a store's answers and state with the others'. Returns the difference, or null. */
+  /** Compares a server's answers and state with the others'. Returns the difference, or null. */
   checkApply({ instanceNumber, digest, answers }: EventOf<'apply'>): string | null {
     const reported = answers.map((answer) => JSON.stringify(answer)).join(' ');
     const expected = this.#answers.get(instanceNumber) ?? reported;
@@ -23,20 +23,22 @@ export class StoreStateChecker {
       const details = `${reported}, but another server reported ${expected}`;
       return `for the commands of instance ${instanceNumber} it reports ${details}`;
     }
-    return this.#compare(instanceNumber + 1, digest);
+    return this.#checkDigest(instanceNumber + 1, digest);
   }
 
-  /** Compares a snapshot with the state after the last command. Other links change nothing. */
-  checkSnapshot({ instanceNumber, digest, what }: EventOf<'snapshot'>): string | null {
-    // A snapshot that is still being downloaded cannot be compared.
-    if (digest === null || what === 'reading') return null;
-    for (let before = instanceNumber; before > 1; before -= 1) {
-      if (this.#digests.has(before)) return this.#compare(before, digest);
+  /** Compares a snapshot with the state after the last command. Returns the difference, or null. */
+  checkSnapshot(event: EventOf<'snapshot'>): string | null {
+    const { instanceNumber, digest } = event;
+    const isDownloading = event.what === 'reading';
+    if (digest === null || isDownloading) return null;
+    // An instance without commands does not change the state, so search back for the last digest.
+    for (let candidate = instanceNumber; candidate > 1; candidate -= 1) {
+      if (this.#digests.has(candidate)) return this.#checkDigest(candidate, digest);
     }
     return null;
   }
 
-  #compare(instanceNumber: number, digest: string): string | null {
+  #checkDigest(instanceNumber: number, digest: string): string | null {
     const expected = this.#digests.get(instanceNumber) ?? digest;
     this.#digests.set(instanceNumber, expected);
     if (expected === digest) return null;
