@@ -12,21 +12,29 @@ import { formatId, type LineText } from '../../trace/event-text.ts';
 import { IMPLAUSIBLE_PREFIX } from '../../trouble/plausibility.ts';
 import type { Turn } from './turns.ts';
 
-/** An icon: the instance number in a square of the proposer's colour, a star, or a tick. */
+/**
+ * An icon. An acceptance is a square with the instance number (`accepted`), in the colour of the
+ * proposer (`owner`). A star marks the first server to learn a chosen value, and a tick the others.
+ */
 export type Icon = { readonly accepted: number; readonly owner: Uid } | 'star' | 'tick';
 
-/**
- * The emphasis of a phrase. `strong`: a milestone. `alarm`: a crash or violation. `quiet`: a
- * detail.
- */
-export type CaptionEmphasis = 'plain' | 'strong' | 'trouble' | 'alarm' | 'quiet';
+/** The emphasis of a caption, which selects its colour and font weight. */
+export type CaptionEmphasis =
+  | 'plain'
+  /** A milestone, in bold. */
+  | 'strong'
+  /** An error, in red. */
+  | 'trouble'
+  /** A crash or a violated invariant, in bold red. */
+  | 'alarm'
+  /** A detail, in grey. */
+  | 'quiet';
 
 /** One caption: an optional icon, its text and its emphasis. */
 export interface Caption {
   readonly icon: Icon | null;
   /** The text: a quoted `value`, with plain text `before` and `after` it. */
   readonly words: LineText;
-  /** The emphasis, which selects the colour and the font weight. */
   readonly mood: CaptionEmphasis;
 }
 
@@ -36,19 +44,20 @@ export class CaptionWriter {
   readonly #chosen = new Set<number>();
   readonly #chosenUpTo: number;
 
-  /** Which servers have started, and which instances are known as chosen, before the first turn. */
+  /** Takes the state before the first turn: the started servers, and the last chosen instance. */
   constructor(started: Iterable<Uid> = [], chosenUpTo = 0) {
     this.#started = new Set(started);
     this.#chosenUpTo = chosenUpTo;
   }
 
   /**
-   * Returns a turn's captions. `isMaster`: the server's own view after the turn; null if unknown.
+   * Returns a turn's captions. `isMaster` says whether the server considers itself master after the
+   * turn, and is null if that is unknown.
    */
   captionsFor(turn: Turn, isMaster: boolean | null = null): readonly Caption[] {
     if (turn.events.length === 0) {
       // A killed server traces nothing, so its turn was inferred from its restart.
-      return [alarm('KILLED by now, without a last word')];
+      return [alarm('KILLED (inferred from its restart)')];
     }
     const captions: Caption[] = [];
     for (const event of turn.events) {
@@ -66,7 +75,7 @@ export class CaptionWriter {
         return this.#captionChosen(event);
       case 'promise':
         return captionPromise(event, turn);
-      case 'refuse':
+      case 'refuse': // the server sends a nack
         return captionRefuse(event);
       case 'accept':
         return captionAccept(event);
@@ -84,43 +93,40 @@ export class CaptionWriter {
     this.#started.add(server);
     if (!restored) return plain(isRestart ? 'RESTART: its disk is empty' : 'starts');
     const { instanceNumber, promisedId, acceptedId } = state;
-    const what = isRestart ? 'RESTART from disk' : 'starts from disk';
+    const action = isRestart ? 'RESTART from disk' : 'starts from disk';
     const promised = promisedId === null ? '' : `, promised ${formatId(promisedId)}`;
     const accepted = acceptedId === null ? '' : `, accepted ${formatId(acceptedId)}`;
-    const words = `${what}: at #${instanceNumber}${promised}${accepted}`;
-    return isRestart ? strong(words) : plain(words);
+    const text = `${action}: at #${instanceNumber}${promised}${accepted}`;
+    return isRestart ? strong(text) : plain(text);
   }
 
   /** Gives a star to the first server that sees a value chosen, and a tick to the others. */
   #captionChosen({ instanceNumber, value }: EventOf<'chosen'>): Caption {
     if (instanceNumber <= this.#chosenUpTo || this.#chosen.has(instanceNumber)) {
-      return {
-        icon: 'tick',
-        words: { before: `learns #${instanceNumber} `, value },
-        mood: 'plain',
-      };
+      return plain({ before: `learns #${instanceNumber} `, value }, 'tick');
     }
     this.#chosen.add(instanceNumber);
-    return { icon: 'star', words: { before: `#${instanceNumber} CHOSEN `, value }, mood: 'strong' };
+    return strong({ before: `#${instanceNumber} CHOSEN `, value }, 'star');
   }
 }
 
 /** Replaces the "lease over" caption if a broken server still acts as master. */
 function flagStaleMaster(caption: Caption, event: TraceEvent, isMaster: boolean | null): Caption {
   if (event.event !== 'lease' || event.what !== 'over' || isMaster !== true) return caption;
-  return alarm('lease over, and it goes on as MASTER');
+  return alarm('lease over, but still acts as MASTER');
 }
 
-const captionWithMood =
-  (mood: CaptionEmphasis) =>
-  (words: LineText | string): Caption => {
-    return { icon: null, words: typeof words === 'string' ? { before: words } : words, mood };
+/** Returns a function that creates captions with this emphasis. */
+function captionFactory(emphasis: CaptionEmphasis) {
+  return (text: LineText | string, icon: Icon | null = null): Caption => {
+    return { icon, words: typeof text === 'string' ? { before: text } : text, mood: emphasis };
   };
-const plain = captionWithMood('plain');
-const quiet = captionWithMood('quiet');
-const strong = captionWithMood('strong');
-const trouble = captionWithMood('trouble');
-const alarm = captionWithMood('alarm');
+}
+const plain = captionFactory('plain');
+const muted = captionFactory('quiet');
+const strong = captionFactory('strong');
+const error = captionFactory('trouble');
+const alarm = captionFactory('alarm');
 
 /** Formats a proposal id and its instance, as in `2.A in #1`. */
 function formatProposal(event: {
@@ -144,10 +150,11 @@ function isPromise(event: TraceEvent): event is EventOf<'send'> {
   return event.event === 'send' && event.message.type === 'promise';
 }
 
+/** Captions an acceptor's refusal of a proposal, which may be the server's own proposal. */
 function captionRefuse(event: EventOf<'refuse'>): Caption {
   const { to, server, promisedId } = event;
   const promised = formatId(promisedId);
-  if (to === server) return plain(`has promised ${promised}: no ${formatProposal(event)}`);
+  if (to === server) return plain(`skips ${formatProposal(event)}, promised ${promised}`);
   return plain(`refuses ${formatProposal(event)}, promised ${promised}`);
 }
 
@@ -155,7 +162,7 @@ function captionRefuse(event: EventOf<'refuse'>): Caption {
 function captionAccept({ server, from, instanceNumber, proposalId, value }: EventOf<'accept'>) {
   if (from === server) return null;
   const icon = { accepted: instanceNumber, owner: proposalId.uid };
-  return { icon, words: { before: `accepts #${instanceNumber} `, value }, mood: 'plain' } as const;
+  return plain({ before: `accepts #${instanceNumber} `, value }, icon);
 }
 
 /** Captions a new proposal. A retransmission is covered by the caption of its timer. */
@@ -173,53 +180,56 @@ function captionSend(
   const leads = turn.some((other) => other.event === 'lead' && isSameInstance(other));
   if (!accepts && !leads) return null;
   const icon = accepts ? { accepted: instanceNumber, owner: proposalId.uid } : null;
-  return { icon, words: { before: `proposes #${instanceNumber} `, value }, mood: 'plain' };
+  return plain({ before: `proposes #${instanceNumber} `, value }, icon);
 }
 
 /** Captions a change in the server's queue of values to propose. */
 function captionUpdate(event: EventOf<'update'>, turn: readonly TraceEvent[]): Caption | null {
-  const { what, value, waiting, why } = event;
-  switch (what) {
+  const { what: change, value, waiting, why } = event;
+  switch (change) {
     case 'queued': {
       const startsRound = turn.some(({ event: name }) => name === 'promise' || name === 'lead');
       if (startsRound) return null;
-      const queuePosition = waiting > 1 ? `, number ${waiting} in line` : '';
-      return quiet({ before: 'keeps ', value, after: ` waiting${queuePosition}` });
+      const queuePosition = waiting > 1 ? `, position ${waiting} in the queue` : '';
+      return muted({ before: 'keeps ', value, after: ` waiting${queuePosition}` });
     }
     case 'refused':
-      return trouble({ before: `no, ${why}: `, value });
+      return error({ before: `refused, ${why}: `, value });
     case 'dropped':
-      return quiet({ before: 'lets go of ', value, after: `: ${why}` });
+      return muted({ before: 'drops ', value, after: `: ${why}` });
     case 'lost':
-      return trouble({ before: 'LOSES ', value, after: `: ${why}` });
+      return error({ before: 'LOSES ', value, after: `: ${why}` });
     default:
       return null;
   }
 }
 
 /** Captions a step in forwarding a client's value to the master. */
-function captionForward({ what, value, to, server, why }: EventOf<'forward'>): Caption | null {
-  switch (what) {
+function captionForward(event: EventOf<'forward'>): Caption | null {
+  const { what: step, value, to, server, why } = event;
+  switch (step) {
     case 'held':
-      return quiet({ before: 'holds ', value, after: `: ${why}` });
+      return muted({ before: 'holds ', value, after: `: ${why}` });
     case 'sent':
-      return to === server ? null : quiet({ before: 'forwards ', value, after: ` to ${to}` });
+      return to === server ? null : muted({ before: 'forwards ', value, after: ` to ${to}` });
     case 'chosen':
       return null;
     default:
-      return trouble({ before: 'gives up ', value, after: `: ${why}` });
+      return error({ before: 'gives up ', value, after: `: ${why}` });
   }
 }
 
 function captionOther(event: TraceEvent, turn: readonly TraceEvent[]): Caption | null {
   switch (event.event) {
+    // The server has won or skipped phase 1.
     case 'lead':
       return captionLead(event);
     // The server has won phase 1, but has no value to propose.
     case 'rest':
-      return quiet(`nothing to propose in #${event.instanceNumber}`);
+      return muted(`nothing to propose in #${event.instanceNumber}`);
     case 'advance':
       return captionAdvance(event);
+    // The server has received a nack, which ends its round.
     case 'refused':
       return event.from === event.server ? null : plain(describeStepDown(turn));
     case 'backoff':
@@ -228,7 +238,7 @@ function captionOther(event: TraceEvent, turn: readonly TraceEvent[]): Caption |
         : plain(`backs off ${formatWait(event.delayMs)}`);
     case 'ignore':
       if (event.why.startsWith(IMPLAUSIBLE_PREFIX)) return alarm(event.why);
-      return isRefusal(event) ? quiet(`no answer: ${event.why}`) : null;
+      return isRefusal(event) ? muted(`no answer: ${event.why}`) : null;
     case 'timer':
       return captionTimer(event, turn);
     case 'forward':
@@ -244,16 +254,17 @@ function captionOther(event: TraceEvent, turn: readonly TraceEvent[]): Caption |
     case 'fail':
       return alarm(`FAILS: ${event.why}`);
     case 'stop':
-      return plain('stops in good order');
+      return plain('shuts down cleanly');
     case 'reply':
       return captionReply(event, turn);
     // Two servers are at the same instance with different states.
     case 'differs':
-      return alarm(`has another state than ${event.from}: one is wrong`);
+      return alarm(`state differs from ${event.from}'s: one is wrong`);
+    // The network address of a peer was resolved or has changed.
     case 'address':
       return plain(event.why);
     case 'reject':
-      return trouble(`rejects: ${event.why}`);
+      return error(`rejects: ${event.why}`);
     default:
       return null;
   }
@@ -262,55 +273,50 @@ function captionOther(event: TraceEvent, turn: readonly TraceEvent[]): Caption |
 function captionReply({ message }: EventOf<'reply'>, turn: readonly TraceEvent[]): Caption | null {
   switch (message.type) {
     case 'chosen':
-      return quiet(`answers: chosen in #${message.instanceNumber}`);
+      return muted(`answers: chosen in #${message.instanceNumber}`);
     case 'value':
       return captionReadResult(message.value, 'no value yet', message.isCurrent);
     case 'answered':
-      return quiet({ before: 'answers ', value: message.answer });
+      return muted({ before: 'answers ', value: message.answer });
     case 'found':
-      return captionReadResult(message.found, 'not there', message.isCurrent);
-    case 'reached':
-      return quiet(`answers: the chain is at #${message.instanceNumber}`);
+      return captionReadResult(message.found, 'not found', message.isCurrent);
+    case 'reached': // the reply to a client that asks for the position of the log (the chain)
+      return muted(`answers: the chain is at #${message.instanceNumber}`);
     case 'refused':
       if (turn.some(({ event }) => event === 'update')) return null; // the update has a caption
-      return trouble(`no, ${message.why}`);
+      return error(`refuses: ${message.why}`);
     default:
       return null;
   }
 }
 
 function captionReadResult(value: string | null, emptyText: string, isCurrent: boolean): Caption {
-  const after = isCurrent ? '' : ', may be old';
-  if (value === null) return quiet(`answers: ${emptyText}${after}`);
-  return quiet({ before: 'answers ', value, after });
+  const after = isCurrent ? '' : ', may be stale';
+  if (value === null) return muted(`answers: ${emptyText}${after}`);
+  return muted({ before: 'answers ', value, after });
 }
 
 /** Captions a timer. A send without a new promise or acceptance is a retransmission. */
 function captionTimer({ why }: EventOf<'timer'>, turn: readonly TraceEvent[]): Caption {
   const sentType = turn.find((other) => other.event === 'send')?.message.type;
   const isNew = turn.some(({ event }) => event === 'promise' || event === 'accept');
-  return quiet(sentType === undefined || isNew ? why : `no quorum yet: ${sentType} again`);
+  return muted(sentType === undefined || isNew ? why : `no quorum yet: ${sentType} again`);
 }
 
-/** Captions a won phase 1. A master skips that phase (`count` is 0) and gets no caption. */
-function captionLead({
-  proposalId,
-  count,
-  servers,
-  bound: adoptedValue,
-}: EventOf<'lead'>): Caption | null {
-  if (count === 0) return null;
-  const end = adoptedValue === null ? '' : ', must finish';
-  return strong(`${count} of ${servers}: LEADS ${formatId(proposalId)}${end}`);
+/** Captions a won phase 1. A master skips that phase, needs no promises, and gets no caption. */
+function captionLead(event: EventOf<'lead'>): Caption | null {
+  const { proposalId, count: promiseCount, servers, bound: adoptedValue } = event;
+  if (promiseCount === 0) return null;
+  const adoption = adoptedValue === null ? '' : ', adopts a value';
+  return strong(`${promiseCount} of ${servers}: LEADS ${formatId(proposalId)}${adoption}`);
 }
 
-/** Captions a catch-up. An advance by one link is covered by the `chosen` caption. */
+/** Captions a catch-up. An advance by one log entry is covered by the `chosen` caption. */
 function captionAdvance({ instanceNumber, chain }: EventOf<'advance'>): Caption | null {
   if (chain === null) return null;
   const { currentValue: value } = chain;
   const before = `jumps to #${instanceNumber}`;
-  const words = value === null ? { before } : { before: `${before}: `, value };
-  return { icon: 'tick', words, mood: 'plain' };
+  return plain(value === null ? { before } : { before: `${before}: `, value }, 'tick');
 }
 
 function describeStepDown(turn: readonly TraceEvent[]): string {
@@ -323,56 +329,58 @@ function formatWait(ms: number): string {
   return `${ms.toFixed(ms < 10 ? 1 : 0)} ms`;
 }
 
-/** Captions a lease event. A server that "stands" is a candidate for master. */
+/** Captions a change of the master lease. */
 function captionLease(event: EventOf<'lease'>): Caption | null {
-  const { server, what, holder, lastsMs } = event;
+  const { server, what: change, holder, lastsMs: durationMs } = event;
   const isHolder = holder === server;
-  switch (what) {
-    case 'wanted':
+  switch (change) {
+    case 'wanted': // the server requests the lease
       if (isHolder) return plain('asks for its lease again');
-      return plain(holder === null ? 'no master: stands' : `lease of ${holder} over: stands`);
+      if (holder === null) return plain('no master: asks for the lease');
+      return plain(`lease of ${holder} over: asks for it`);
     case 'handing back':
       return plain('hands its lease back');
-    case 'ours':
-      return strong(`MASTER for ${(lastsMs / 1_000).toFixed(1)} s`);
-    case 'unknown':
-      return quiet(isHolder ? 'its lease may be over' : `${holder} may be master: waits`);
+    case 'ours': // the server has acquired the lease
+      return strong(`MASTER for ${(durationMs / 1_000).toFixed(1)} s`);
+    case 'unknown': // the server does not know how old the lease is
+      return muted(isHolder ? 'its lease may be over' : `${holder} may be master: waits`);
     case 'over':
-      if (isHolder) return strong('lease over: MASTER NO MORE');
-      return quiet('no master any more');
+      if (isHolder) return strong('lease over: NO LONGER MASTER');
+      return muted('no master any more');
     default:
       return null;
   }
 }
 
 /** Captions a step by which a server that has lost its disk regains its vote. */
-function captionRejoin({ what, votesFrom, answers, quorum }: EventOf<'rejoin'>): Caption {
-  switch (what) {
+function captionRejoin({ what: step, votesFrom, answers, quorum }: EventOf<'rejoin'>): Caption {
+  switch (step) {
     case 'asking':
-      return trouble('LOST ITS VOTES: asks the others');
+      return error('LOST ITS STATE: asks the others');
     case 'counting':
-      return quiet(`${answers} of ${quorum} others have told it`);
+      return muted(`${answers} of ${quorum} peers have answered`);
     case 'waiting':
       return plain(`will vote from #${votesFrom} on`);
     case 'voting':
       return strong('has a VOTE again');
     case 'stuck':
-      return trouble('cannot rejoin: too many have lost their state');
+      return error('cannot rejoin: too many have lost their state');
   }
 }
 
-function captionSnapshot({ what, instanceNumber, from }: EventOf<'snapshot'>): Caption | null {
-  switch (what) {
+function captionSnapshot(event: EventOf<'snapshot'>): Caption | null {
+  const { what: step, instanceNumber, from } = event;
+  switch (step) {
     case 'taken':
       return plain(`takes a snapshot before #${instanceNumber}`);
     case 'reading':
-      return plain(`reads the snapshot of ${from}`);
+      return plain(`downloads the snapshot of ${from}`);
     default:
       return null; // the start or the catch-up has its own caption
   }
 }
 
-/** Returns whether a message was ignored because of a lease or a lost vote, not for being late. */
+/** Returns whether a server ignored a message because of a lease or because it may not vote. */
 export function isRefusal({ why }: EventOf<'ignore'>): boolean {
   return why.includes('lease') || why.includes('vote');
 }
@@ -380,7 +388,7 @@ export function isRefusal({ why }: EventOf<'ignore'>): boolean {
 function describeCrashLoss({ lost }: EventOf<'crash'>): string {
   switch (lost) {
     case 'save':
-      return 'memory lost, and the latest save';
+      return 'memory and the latest save lost';
     case 'file':
       return 'memory lost, and the file is empty';
     case 'disk':

@@ -28,7 +28,7 @@ import { type Datagram, groupIntoTurns, type Turn, type Turns } from './turns.ts
 export interface Diagram {
   /** All servers of the cluster, in order. */
   readonly uids: readonly Uid[];
-  /** The servers that have their own colour: all, or in a large cluster the busiest proposers. */
+  /** The servers with their own hue (colour): all, or the busiest proposers of a large cluster. */
   readonly hued: readonly Uid[];
   /** The servers whose traces are available. */
   readonly traced: readonly Uid[];
@@ -41,8 +41,9 @@ export interface Diagram {
   /** The changes of each server's displayed state, in row order. */
   readonly standings: readonly ServerViewAt[];
   readonly violations: readonly ViolationAt[];
-  /** When the run began, by the servers' clocks. `durationMs` is from the first row to the last. */
+  /** When the run began, by the servers' clocks. */
   readonly startMs: number;
+  /** The time from the first row to the last. */
   readonly durationMs: number;
   /** When the last row happened, in milliseconds since the run began. */
   readonly endMs: number;
@@ -70,21 +71,28 @@ export interface Row {
   readonly asked: LineText | null;
 }
 
-/**
- * `late`: it arrived and changed nothing. `unknown`: no trace says what became of it. `cut`: the
- * sending is not in the trace.
- */
-export type ArrowOutcome = 'arrived' | 'late' | 'lost' | 'unknown' | 'cut';
+/** What became of a message. */
+export type ArrowOutcome =
+  | 'arrived'
+  /** The message arrived too late to change anything. */
+  | 'late'
+  | 'lost'
+  /** No trace shows whether the message arrived. */
+  | 'unknown'
+  /** The message arrived, but its send is in no trace, so the arrow's start is cut off. */
+  | 'cut';
 
 export interface Arrow {
   readonly type: Message['type'];
-  /** Null: a client. */
+  /** The sender, or null for a client. */
   readonly from: Uid | null;
+  /** The receiver, or null for a client. */
   readonly to: Uid | null;
-  /** The owner of the proposal; null if it belongs to none. */
+  /** The server that made the message's proposal; null if the message is about no proposal. */
   readonly owner: Uid | null;
-  /** Rows. A lost datagram ends below its last row. */
+  /** The row in which the arrow starts. */
   readonly fromRow: number;
+  /** The row in which the arrow ends. The arrow of a lost message ends just below this row. */
   readonly toRow: number;
   readonly end: ArrowOutcome;
 }
@@ -92,9 +100,8 @@ export interface Arrow {
 /** A range of rows in which a server keeps one role. `toRow` is exclusive. */
 export interface RoleSpan {
   readonly uid: Uid;
-  /** The server's role. */
   readonly condition: ServerRole;
-  /** The server whose colour is used. */
+  /** The server whose colour the span is drawn in: the master for a follower, otherwise `uid`. */
   readonly owner: Uid;
   readonly fromRow: number;
   readonly toRow: number;
@@ -104,7 +111,6 @@ export interface RoleSpan {
 export interface ServerViewAt {
   readonly row: number;
   readonly uid: Uid;
-  /** The server's state. */
   readonly standing: ServerView;
 }
 
@@ -120,7 +126,7 @@ export interface DiagramOptions {
   readonly violations?: readonly Violation[];
   /** Whether each server considered itself master after each turn, if known. */
   readonly beliefs?: MasterBeliefs;
-  /** Which servers have a hue of their own; undefined: all, or the busiest. */
+  /** The servers that get their own hue. The default is all, or the busiest proposers. */
   readonly hued?: readonly Uid[];
   /** The state before these events, if they start in the middle of a run. */
   readonly past?: EarlierRun;
@@ -139,13 +145,13 @@ export interface EarlierRun {
   readonly chosenUpTo: number;
 }
 
-const NO_PAST = { standings: new Map<Uid, ServerView>(), chosenUpTo: 0 };
+const NO_EARLIER_RUN = { standings: new Map<Uid, ServerView>(), chosenUpTo: 0 };
 
-/** A pause at least this long is drawn as a fold: a zigzag line across the diagram. */
+/** A pause at least this long is marked by a zigzag line across the diagram. */
 const MIN_SILENCE_MS = 100;
 /** A timestamp that goes back by more than this is treated as clock skew. */
 const MIN_CLOCK_SKEW_MS = 1_000;
-/** The minimum number of identical consecutive rows that are folded into one. */
+/** The minimum number of identical consecutive rows that are collapsed into one. */
 const MIN_REPEATED_ROWS = 3;
 
 /** Builds the diagram of these events, which must be in the order in which they happened. */
@@ -154,17 +160,17 @@ export function buildDiagram(events: readonly TraceEvent[], options: DiagramOpti
   const uids = options.uids ?? listServersInEvents(events);
   const violations = options.violations ?? findFirstViolations(events, uids, traced);
   const turns = groupIntoTurns(events);
-  const past = options.past ?? { ...NO_PAST, startMs: turns.turns[0]?.at ?? 0 };
-  const beliefs = options.beliefs ?? new Map<TraceEvent, boolean>();
-  const builder = new RowBuilder(turns, violations, past, beliefs);
+  const earlierRun = options.past ?? { ...NO_EARLIER_RUN, startMs: turns.turns[0]?.at ?? 0 };
+  const masterBeliefs = options.beliefs ?? new Map<TraceEvent, boolean>();
+  const builder = new RowBuilder(turns, violations, earlierRun, masterBeliefs);
   const { rows, rowOf, arrows, clocksDifferMs } = builder;
   const endRow = rows.length + 1;
-  const { stretches: roleSpans, standings: views } = buildTimelines(
+  const { roleSpans, views } = buildTimelines(
     turns.turns,
     rowOf,
     endRow,
-    past,
-    beliefs,
+    earlierRun,
+    masterBeliefs,
   );
   return {
     uids,
@@ -176,7 +182,7 @@ export function buildDiagram(events: readonly TraceEvent[], options: DiagramOpti
     stretches: roleSpans,
     standings: views,
     violations: builder.violations,
-    startMs: past.startMs,
+    startMs: earlierRun.startMs,
     durationMs: (rows.at(-1)?.atMs ?? 0) - (rows[0]?.atMs ?? 0),
     endMs: rows.at(-1)?.atMs ?? 0,
     clocksDifferMs,
@@ -222,10 +228,12 @@ export function findFirstViolations(
 /** A turn that may become a row. */
 interface Candidate {
   readonly turn: Turn;
-  /** The turn's captions. */
-  readonly phrases: Caption[];
+  readonly captions: Caption[];
   hasArrow: boolean;
-  /** A key for its messages, if none of them arrives; null if one arrives or it receives one. */
+  /**
+   * Identifies the messages that the turn sent, if all were lost. Empty if the turn sent none. Null
+   * if one was delivered, or if the turn received a message.
+   */
   undeliveredKey: string | null;
 }
 
@@ -241,63 +249,68 @@ class RowBuilder {
   constructor(
     turns: Turns,
     violations: readonly Violation[],
-    past: EarlierRun,
-    beliefs: MasterBeliefs,
+    earlierRun: EarlierRun,
+    masterBeliefs: MasterBeliefs,
   ) {
-    const captionWriter = new CaptionWriter(past.standings.keys(), past.chosenUpTo);
+    const captionWriter = new CaptionWriter(earlierRun.standings.keys(), earlierRun.chosenUpTo);
     const candidates = new Map<Turn, Candidate>();
     for (const turn of turns.turns) {
-      const captions = [...captionWriter.captionsFor(turn, believesItIsMaster(turn, beliefs))];
-      candidates.set(turn, { turn, phrases: captions, hasArrow: false, undeliveredKey: '' });
+      const captions = [
+        ...captionWriter.captionsFor(turn, believesItIsMaster(turn, masterBeliefs)),
+      ];
+      candidates.set(turn, { turn, captions, hasArrow: false, undeliveredKey: '' });
     }
     const last = turns.turns.at(-1);
-    const violatedTurns = violations.flatMap((violation) => {
+    const violationsByTurn = violations.flatMap((violation) => {
       const turn = (violation.event && turns.turnOf(violation.event)) ?? last;
       if (turn === undefined) return [];
-      candidates.get(turn)?.phrases.push(violationCaption(violation));
+      candidates.get(turn)?.captions.push(violationCaption(violation));
       return [{ turn, violation }];
     });
     const datagrams = turns.datagrams.filter(needsArrow);
-    // `sent` and `ended` are the turns in which a datagram left and arrived. `end` is its fate.
-    for (const { sent, ended, end, message, to } of datagrams) {
-      for (const turn of end === 'arrived' ? [sent, ended] : [sent]) {
+    for (const { sent: sendTurn, ended: arrivalTurn, end: outcome, message, to } of datagrams) {
+      for (const turn of outcome === 'arrived' ? [sendTurn, arrivalTurn] : [sendTurn]) {
         const candidate = turn === null ? undefined : candidates.get(turn);
         if (candidate === undefined) continue;
         candidate.hasArrow = true;
-        const isUndelivered = end !== 'arrived' && candidate.undeliveredKey !== null;
+        const isUndelivered = outcome !== 'arrived' && candidate.undeliveredKey !== null;
         candidate.undeliveredKey = isUndelivered
           ? `${candidate.undeliveredKey} ${message.type} ${to}`
           : null;
       }
     }
-    const folded = findRepeatedTurns([...candidates.values()].filter(isRow));
-    this.rows = this.#buildRows([...candidates.values()], past.startMs, folded);
-    const shown = datagrams.filter(({ sent }) => sent === null || !folded.has(sent));
-    const answers = turns.turns.flatMap((turn) => this.#buildReplyArrows(turn));
-    this.arrows = [...shown.map((datagram) => this.#buildArrow(datagram)), ...answers];
-    this.violations = violatedTurns
+    const collapsed = findRepeatedTurns([...candidates.values()].filter(isRow));
+    this.rows = this.#buildRows([...candidates.values()], earlierRun.startMs, collapsed);
+    const shown = datagrams.filter(({ sent }) => sent === null || !collapsed.has(sent));
+    const replies = turns.turns.flatMap((turn) => this.#buildReplyArrows(turn));
+    this.arrows = [...shown.map((datagram) => this.#buildArrow(datagram)), ...replies];
+    this.violations = violationsByTurn
       .map(({ turn, violation }) => ({ row: this.rowOf(turn), violation }))
       .sort((a, b) => a.row - b.row);
   }
 
-  /** The row of a turn, or of the next one that has a row. */
+  /** Returns the row of a turn, or the next row if the turn has none. */
   readonly rowOf = (turn: Turn): number => this.#rowNumbers.get(turn) ?? 1;
 
-  /** Returns this turn's row, or the previous row: a datagram may be lost in a turn without one. */
+  /** Returns the row of a turn, or the previous row if the turn has none. */
   #lastRowUntil(turn: Turn): number {
     const number = this.rowOf(turn);
     return this.#turnsWithRow.has(turn) ? number : Math.max(1, number - 1);
   }
 
-  #buildRows(candidates: readonly Candidate[], startMs: number, folded: ReadonlySet<Turn>): Row[] {
+  #buildRows(
+    candidates: readonly Candidate[],
+    startMs: number,
+    collapsed: ReadonlySet<Turn>,
+  ): Row[] {
     const rows: Row[] = [];
     let latestMs = candidates[0]?.turn.at ?? 0;
     let repeats = 0;
     for (const candidate of candidates) {
-      const { turn, phrases: captions } = candidate;
+      const { turn, captions } = candidate;
       this.#rowNumbers.set(turn, rows.length + 1);
-      if (folded.has(turn)) repeats += 1;
-      if (!isRow(candidate) || folded.has(turn)) continue;
+      if (collapsed.has(turn)) repeats += 1;
+      if (!isRow(candidate) || collapsed.has(turn)) continue;
       this.#turnsWithRow.add(turn);
       const behindMs = latestMs - turn.at;
       if (behindMs > MIN_CLOCK_SKEW_MS) {
@@ -333,24 +346,26 @@ class RowBuilder {
     });
   }
 
-  #buildArrow({ message, from, to, sent, ended, end }: Datagram): Arrow {
-    const toRow = this.#lastRowUntil(ended);
-    const fromRow = sent === null ? toRow : this.rowOf(sent);
-    const isCut = sent === null && from !== null;
-    const arrival = end === 'arrived' && isLate(ended) ? 'late' : end;
+  #buildArrow(datagram: Datagram): Arrow {
+    const { message, from, to, sent: sendTurn, ended: endTurn } = datagram;
+    const toRow = this.#lastRowUntil(endTurn);
+    const fromRow = sendTurn === null ? toRow : this.rowOf(sendTurn);
+    const isSendUntraced = sendTurn === null && from !== null;
+    const arrival = datagram.end === 'arrived' && isLate(endTurn) ? 'late' : datagram.end;
+    const outcome = isSendUntraced ? 'cut' : arrival;
     const owner = 'proposalId' in message ? message.proposalId.uid : null;
-    return { type: message.type, from, to, owner, fromRow, toRow, end: isCut ? 'cut' : arrival };
+    return { type: message.type, from, to, owner, fromRow, toRow, end: outcome };
   }
 }
 
-function isRow({ phrases: captions, hasArrow }: Candidate): boolean {
+function isRow({ captions, hasArrow }: Candidate): boolean {
   return captions.length > 0 || hasArrow;
 }
 
-/** Returns the turns to fold: the repeats of an identical row whose messages never arrive. */
+/** Returns the turns to collapse: the repeats of an identical row whose messages never arrive. */
 function findRepeatedTurns(rows: readonly Candidate[]): ReadonlySet<Turn> {
-  const folded = new Set<Turn>();
-  const keyOf = ({ turn, phrases: captions, undeliveredKey }: Candidate) =>
+  const collapsed = new Set<Turn>();
+  const keyOf = ({ turn, captions, undeliveredKey }: Candidate) =>
     undeliveredKey === null || undeliveredKey === ''
       ? null
       : `${turn.server} ${undeliveredKey} ${JSON.stringify(captions)}`;
@@ -359,42 +374,44 @@ function findRepeatedTurns(rows: readonly Candidate[]): ReadonlySet<Turn> {
     to = from + 1;
     while (key !== null && to < rows.length && keyOf(rows[to] as Candidate) === key) to += 1;
     if (to - from < MIN_REPEATED_ROWS) continue;
-    for (const { turn } of rows.slice(from + 1, to)) folded.add(turn);
+    for (const { turn } of rows.slice(from + 1, to)) collapsed.add(turn);
   }
-  return folded;
+  return collapsed;
 }
 
 /** Returns whether the server considered itself master after this turn, or null if unknown. */
-function believesItIsMaster({ events }: Turn, beliefs: MasterBeliefs): boolean | null {
+function believesItIsMaster({ events }: Turn, masterBeliefs: MasterBeliefs): boolean | null {
   const last = events.at(-1);
-  return (last && beliefs.get(last)) ?? null;
+  return (last && masterBeliefs.get(last)) ?? null;
 }
 
 function violationCaption({ invariant }: Violation): Caption {
-  const words = { before: `VIOLATES ${invariant}: ${invariantNameOf(invariant)}` };
-  return { icon: null, words, mood: 'alarm' };
+  const text = { before: `VIOLATES ${invariant}: ${invariantNameOf(invariant)}` };
+  return { icon: null, words: text, mood: 'alarm' };
 }
 
-/** Returns the name of an invariant. Number 0 stands for a fail-stop. */
+/** Returns the name of an invariant. Number 0 means that a server stopped with an error. */
 export function invariantNameOf(invariant: number): string {
   return INVARIANTS[invariant - 1]?.name ?? 'fail-stop';
 }
 
-/** Filters out sync polls that get no answer, which would clutter the diagram. */
-function needsArrow({ message, ended, end }: Datagram): boolean {
+/** Returns false for periodic catch-up polls that get no answer, which would only add clutter. */
+function needsArrow({ message, ended: endTurn, end: outcome }: Datagram): boolean {
   if (message.type !== 'sync_request' && message.type !== 'progress') return true;
-  return end === 'arrived' && ended.events.some(({ event }) => event === 'send');
+  return outcome === 'arrived' && endTurn.events.some(({ event }) => event === 'send');
 }
 
 /** Returns whether the message of this turn came too late to have any effect. */
 function isLate({ events }: Turn): boolean {
+  // Such a turn has only two events: the receipt, and the server's reaction.
   const [, decision, thirdEvent] = events;
   if (decision === undefined || thirdEvent !== undefined) return false;
   if (decision.event === 'ignore') return !isRefusal(decision);
   if (decision.event !== 'count') return false;
-  // A `count` event tallies votes. A promise is late if the quorum was complete already.
-  const { of, count, servers } = decision;
-  return of === 'promise' ? count >= quorumOf(servers) : count === 0;
+  // A `count` event tallies votes. A promise is late if the quorum was complete already. A learner
+  // stops counting once a value is chosen, so an acceptance that leaves the count at 0 is late.
+  const { of: voteType, count, servers } = decision;
+  return voteType === 'promise' ? count >= quorumOf(servers) : count === 0;
 }
 
 /** Returns the tooltip for a row whose message came too late, or null. */
@@ -421,8 +438,8 @@ function describeClientRequest({ events }: Turn): LineText | null {
       return { before: '', value: message.query, after: '?' };
     case 'read':
       return { before: message.isLocal ? 'local read?' : 'read?' };
-    case 'reach':
-      return { before: 'how far?' };
+    case 'reach': // the client asks which instance the log has reached
+      return { before: 'log position?' };
     default:
       return null;
   }
@@ -433,12 +450,12 @@ function buildTimelines(
   turns: readonly Turn[],
   rowOf: (turn: Turn) => number,
   endRow: number,
-  past: EarlierRun,
-  beliefs: MasterBeliefs,
-): { readonly stretches: readonly RoleSpan[]; readonly standings: readonly ServerViewAt[] } {
+  earlierRun: EarlierRun,
+  masterBeliefs: MasterBeliefs,
+): { readonly roleSpans: readonly RoleSpan[]; readonly views: readonly ServerViewAt[] } {
   const views: ServerViewAt[] = [];
   const latest = new Map<Uid, ServerViewAt>();
-  for (const [uid, view] of past.standings) {
+  for (const [uid, view] of earlierRun.standings) {
     const entry = { row: 1, uid, standing: view };
     latest.set(uid, entry);
     views.push(entry);
@@ -448,16 +465,16 @@ function buildTimelines(
     const before = latest.get(uid)?.standing ?? NOT_STARTED_VIEW;
     const traced =
       events.length === 0 ? viewAfterCrash(before) : events.reduce(viewAfterEvent, before);
-    const view = viewWithMasterBelief(traced, believesItIsMaster(turn, beliefs));
+    const view = viewWithMasterBelief(traced, believesItIsMaster(turn, masterBeliefs));
     if (view === before) continue;
     const entry = { row: Math.min(rowOf(turn), endRow - 1), uid, standing: view };
     latest.set(uid, entry);
     views.push(entry);
   }
-  return { stretches: buildStretches(views, endRow), standings: views };
+  return { roleSpans: buildRoleSpans(views, endRow), views };
 }
 
-function buildStretches(views: readonly ServerViewAt[], endRow: number): RoleSpan[] {
+function buildRoleSpans(views: readonly ServerViewAt[], endRow: number): RoleSpan[] {
   const roleSpans: RoleSpan[] = [];
   const open = new Map<Uid, Omit<RoleSpan, 'toRow'>>();
   const close = (uid: Uid, toRow: number) => {
@@ -465,8 +482,8 @@ function buildStretches(views: readonly ServerViewAt[], endRow: number): RoleSpa
     if (roleSpan !== undefined && roleSpan.fromRow < toRow) roleSpans.push({ ...roleSpan, toRow });
   };
   for (const { row: fromRow, uid, standing: view } of views) {
-    const { condition: role, holder } = view;
-    const owner = role === 'follows' && holder !== null ? holder : uid;
+    const { condition: role, holder: master } = view;
+    const owner = role === 'follows' && master !== null ? master : uid;
     const before = open.get(uid);
     if (before?.condition === role && before.owner === owner) continue;
     close(uid, fromRow);

@@ -18,12 +18,14 @@ export const ARROW_KINDS = [
 ] as const;
 export type ArrowKind = (typeof ARROW_KINDS)[number];
 
-/** What each message between servers is about. A new one does not compile without its kind. */
+/** The group of each message between servers. The compiler requires an entry for every type. */
 const KINDS: Readonly<Record<PeerMessage['type'], ArrowKind>> = {
   prepare: 'phase 1',
   promise: 'phase 1',
   pre_accept: 'phase 1',
   pre_accepted: 'phase 1',
+  // Before an EPaxos read, a server asks the others which commands write the key (its *writers*).
+  // That collects dependencies, as phase 1 does for a write.
   writers_request: 'phase 1',
   writers: 'phase 1',
   accept: 'phase 2',
@@ -34,15 +36,17 @@ const KINDS: Readonly<Record<PeerMessage['type'], ArrowKind>> = {
   nack: 'refusals',
   sync_request: 'catch-up',
   catchup: 'catch-up',
-  links: 'catch-up',
+  links: 'catch-up', // a range of log entries
   snapshot_request: 'catch-up',
   snapshot_chunk: 'catch-up',
   rejoin_request: 'catch-up',
   rejoin_answer: 'catch-up',
   progress: 'catch-up',
-  // Before a server reads, it asks the others how far they are.
+  // A poll for the first undecided instance (the *level*) of each peer, and its reply.
   level_request: 'reads',
   level: 'reads',
+  // A quorum read's poll for the first instance in which each peer has accepted nothing (the
+  // *extent* of its log), and its reply.
   extent_request: 'reads',
   extent: 'reads',
   // A server that forwards a value acts as a client of the master.
@@ -56,18 +60,21 @@ export function arrowKindOf(type: Arrow['type']): ArrowKind {
   return KIND_BY_TYPE.get(type) ?? 'clients';
 }
 
+/** The kinds of arrows and the servers to hide. */
 export interface DiagramFilter {
   readonly kinds: ReadonlySet<ArrowKind>;
   readonly servers: ReadonlySet<Uid>;
 }
 
 /** Returns the diagram without the hidden lanes and arrows. The rows are unchanged. */
-export function filterDiagram(diagram: Diagram, { kinds, servers }: DiagramFilter): Diagram {
+export function filterDiagram(diagram: Diagram, filter: DiagramFilter): Diagram {
+  const { kinds: hiddenKinds, servers: hiddenServers } = filter;
   const isVisible = ({ type, from, to }: Arrow) =>
-    !kinds.has(arrowKindOf(type)) && ![from, to].some((uid) => uid !== null && servers.has(uid));
+    !hiddenKinds.has(arrowKindOf(type)) &&
+    ![from, to].some((uid) => uid !== null && hiddenServers.has(uid));
   return {
     ...diagram,
-    uids: diagram.uids.filter((uid) => !servers.has(uid)),
+    uids: diagram.uids.filter((uid) => !hiddenServers.has(uid)),
     arrows: diagram.arrows.filter(isVisible),
   };
 }

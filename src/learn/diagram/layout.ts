@@ -3,9 +3,9 @@
  * lane, and rows run from top to bottom. A label stays within its lane and row, and a row is as
  * high as its label needs, so labels never overlap.
  *
- * With two or three servers, the first lane has its labels on the left, and the second lane is
- * close to it. With more, all labels are on the right. The more lanes there are, the narrower they
- * get, and long labels are wrapped.
+ * With two or three servers, the first lane is *mirrored*: its labels are on the left, so the
+ * second lane can be close to it. With more servers, all labels are on the right. The more lanes
+ * there are, the narrower they get, and long labels are wrapped.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Caption, CaptionEmphasis, Icon } from './captions.ts';
@@ -17,11 +17,11 @@ export interface Lane {
   readonly index: number;
   /** The position of the lane's vertical time line. */
   readonly x: number;
-  /** The side of the lane that has the labels.  */
+  /** The side of the lane that has the labels. */
   readonly side: 'left' | 'right';
-  /** The left edge of the label area. */
+  /** The x at which the lane's labels begin. */
   readonly wordsFrom: number;
-  /** The right edge of the label area. */
+  /** The x at which the lane's labels end. */
   readonly wordsTo: number;
 }
 
@@ -47,7 +47,7 @@ export interface PlacedRow {
   /** The height at which arrows leave and arrive. */
   readonly y: number;
   readonly lines: readonly PlacedLine[];
-  /** The centre of the fold above the row, which marks a pause or omitted repeats; null if none. */
+  /** The y of the zigzag line above the row, which marks a pause or omitted rows; null if none. */
   readonly foldY: number | null;
   /** The text in the time column, or null if it would repeat the previous one. */
   readonly time: string | null;
@@ -107,35 +107,43 @@ const CLIENT_AREA_PX = 118;
 /** The gaps between a lane and its labels, and between the labels and the next lane. */
 const LABEL_GAP_PX = 19;
 const GUTTER_PX = 36;
-/** The distance between the first two lanes when their labels are on the outer sides. */
+/** The distance from a mirrored lane to the next lane. */
 const MIRRORED_LANE_GAP_PX = 124;
 const MARGIN_PX = 16;
 const MIN_WIDTH_PX = 760;
 /** The default width limit. Lanes are narrowed if they do not fit. */
 const MAX_WIDTH_PX = 1_400;
-/** The spacing of the narrow layout. */
-const NARROW = { clientsPx: 54, closePx: 72, gutterPx: 24, minLabelPx: 76 };
+/** The spacing that is used if the default spacing does not fit. */
+const NARROW_SPACING = { clientsPx: 54, mirroredLaneGapPx: 72, gutterPx: 24, minLabelPx: 76 };
 
+// Heights. An empty row is one without a label.
 const TOP_PX = 8;
+const BOTTOM_PX = 10;
 const ROW_PX = 21;
 const EMPTY_ROW_PX = 13;
 const LINE_PX = 15;
 const REQUEST_LABEL_PX = 18;
-const FOLD_PX = 26;
+const ZIGZAG_ROW_PX = 26;
 
 /** Distances from a lane: to the tip of an arrow, and to the cross that marks a lost message. */
 const TIP_PX = 8;
 const LOST_PX = 24;
+/** The width of a stub: an arrow of which only the start or only the end is drawn. */
 const STUB_PX = 46;
+/** The distance from an arrow's last bend to its tip. */
 const BEND_PX = 12;
-const BELOW_PX = 2;
-const ABOVE_PX = 1;
+/** How far above the bottom of its row an arrow starts, if it must pass under a label. */
+const ARROW_START_INSET_PX = 2;
+/** How far below the top of its row an arrow runs, if it must pass over a label. */
+const BEND_TOP_INSET_PX = 1;
 /** The clearance between a label and an arrow that bends around it. */
 const CLEARANCE_PX = 6;
 /** The distance from the clients' line to the arrowhead of a reply. */
 const REPLY_TIP_PX = 4;
 
 const ICON_GAP_PX = 4;
+/** A tooltip truncates a value after this many columns. */
+const TOOLTIP_VALUE_COLUMNS = 1_000;
 
 /** Lays out the rows in `window`. Labels are wrapped to fit the width `availablePx` if possible. */
 export function layOut(
@@ -150,13 +158,10 @@ export function layOut(
   // A client's request is labelled above its row, so the text can extend to the first lane.
   const clientLabelRightPx = (lanes[0]?.x ?? timeColumnRightPx + CLIENT_AREA_PX) - LABEL_GAP_PX;
   const sizePx = uids.length > 5 ? 11 : 12;
-  const right = Math.max(
-    ...lanes.map(({ x, wordsTo: labelRightPx }) => Math.max(x, labelRightPx)),
-    0,
-  );
+  const right = Math.max(...lanes.map((lane) => Math.max(lane.x, labelRightOf(lane))), 0);
   const rows = placeRows(diagram, window, lanes, sizePx);
   const last = rows.at(-1);
-  const height = (last?.bottom ?? TOP_PX) + 10;
+  const height = (last?.bottom ?? TOP_PX) + BOTTOM_PX;
   const byNumber = new Map(rows.map((placed) => [placed.row.number, placed]));
   const yOf = (row: number) => {
     if (row < window.from) return 0;
@@ -224,22 +229,21 @@ function placeLanes(
   const fullLabelPx = LABEL_WIDTHS_PX[uids.length] ?? LABEL_WIDTHS_PX.at(-1) ?? 0;
   const gaps = {
     left: timeColumnRightPx + (hasClients ? CLIENT_AREA_PX : 0),
-    closePx: MIRRORED_LANE_GAP_PX,
+    mirroredLaneGapPx: MIRRORED_LANE_GAP_PX,
     gutterPx: GUTTER_PX,
     labelPx: fullLabelPx,
   };
   const lanes = placeLanesWithGaps(uids, gaps);
-  const totalPx = (lanes.at(-1)?.wordsTo ?? 0) + MARGIN_PX;
-  if (totalPx <= availablePx) return lanes;
+  if (totalWidthOf(lanes) <= availablePx) return lanes;
 
-  const { clientsPx, closePx, gutterPx, minLabelPx } = NARROW;
+  const { clientsPx, mirroredLaneGapPx, gutterPx, minLabelPx } = NARROW_SPACING;
   const narrow = {
     left: timeColumnRightPx + (hasClients ? clientsPx : 0),
-    closePx,
+    mirroredLaneGapPx,
     gutterPx,
     labelPx: 0,
   };
-  const withoutLabelsPx = (placeLanesWithGaps(uids, narrow).at(-1)?.wordsTo ?? 0) + MARGIN_PX;
+  const withoutLabelsPx = totalWidthOf(placeLanesWithGaps(uids, narrow));
   const labelPx = Math.min(
     fullLabelPx,
     Math.max(minLabelPx, (availablePx - withoutLabelsPx) / uids.length),
@@ -247,10 +251,20 @@ function placeLanes(
   return placeLanesWithGaps(uids, { ...narrow, labelPx });
 }
 
+/** Returns the width of a picture with these lanes, including the right margin. */
+function totalWidthOf(lanes: readonly Lane[]): number {
+  const lastLane = lanes.at(-1);
+  return (lastLane === undefined ? 0 : labelRightOf(lastLane)) + MARGIN_PX;
+}
+
+function labelRightOf({ wordsTo: labelRightPx }: Lane): number {
+  return labelRightPx;
+}
+
 interface Gaps {
   /** The right edge of the time column and the clients' area. */
   readonly left: number;
-  readonly closePx: number;
+  readonly mirroredLaneGapPx: number;
   readonly gutterPx: number;
   /** The label width of a lane. */
   readonly labelPx: number;
@@ -258,7 +272,7 @@ interface Gaps {
 
 function placeLanesWithGaps(
   uids: readonly Uid[],
-  { left, closePx, gutterPx, labelPx }: Gaps,
+  { left, mirroredLaneGapPx, gutterPx, labelPx }: Gaps,
 ): Lane[] {
   const isMirrored = uids.length === 2 || uids.length === 3;
   const lanes: Lane[] = [];
@@ -274,7 +288,7 @@ function placeLanesWithGaps(
         wordsFrom: labelRightPx - labelPx,
         wordsTo: labelRightPx,
       });
-      x += closePx;
+      x += mirroredLaneGapPx;
       continue;
     }
     const labelLeftPx = x + LABEL_GAP_PX;
@@ -305,14 +319,14 @@ function placeRows(
     if (lane === undefined) continue;
     let foldY: number | null = null;
     if ((row.silenceMs > 0 || row.repeats > 0) && placed.length > 0) {
-      foldY = top + FOLD_PX / 2;
-      top += FOLD_PX;
+      foldY = top + ZIGZAG_ROW_PX / 2;
+      top += ZIGZAG_ROW_PX;
     }
-    // `phrases` are the row's captions, and `asked` is the label of a client's request above them.
-    const hasLabel = row.phrases.length > 0;
+    const { phrases: captions, asked: clientRequestLabel } = row;
+    const hasLabel = captions.length > 0;
     const middle = (hasLabel ? ROW_PX : EMPTY_ROW_PX) / 2;
-    const y = top + (row.asked === null ? 0 : REQUEST_LABEL_PX) + middle;
-    const lines = placeLines(row.phrases, lane, y, sizePx);
+    const y = top + (clientRequestLabel === null ? 0 : REQUEST_LABEL_PX) + middle;
+    const lines = placeLines(captions, lane, y, sizePx);
     const bottom = y + middle + LINE_PX * Math.max(0, lines.length - 1);
     const time = hasLabel ? formatRunTime(diagram, row.atMs) : previousTime;
     placed.push({
@@ -337,16 +351,17 @@ function placeLines(
   y: number,
   sizePx: number,
 ): PlacedLine[] {
+  const { wordsFrom: labelLeftPx, wordsTo: labelRightPx } = lane;
   const lines: PlacedLine[] = [];
   for (const { icon, words: label, mood: emphasis } of captions) {
     const style = { sizePx, isBold: isBold(emphasis) };
-    const availablePx = lane.wordsTo - lane.wordsFrom;
+    const availablePx = labelRightPx - labelLeftPx;
     const iconPx = icon === null ? 0 : iconWidth(icon) + ICON_GAP_PX;
     const fitted = fitLabel(label, availablePx - iconPx, style);
-    const fullText = formatLabel(label, 1_000);
+    const fullText = formatLabel(label, TOOLTIP_VALUE_COLUMNS);
     const isComplete = fitted.join(' ') === fullText;
     const direction = lane.side === 'left' ? -1 : 1;
-    const edge = lane.side === 'left' ? lane.wordsTo : lane.wordsFrom;
+    const edge = lane.side === 'left' ? labelRightPx : labelLeftPx;
     for (const [index, text] of fitted.entries()) {
       lines.push({
         text,
@@ -376,17 +391,18 @@ const INSTANCE_ICON_STYLE: TextStyle = { sizePx: 10, isBold: true };
 export function iconWidth(icon: Icon): number {
   if (icon === 'star') return 14;
   if (icon === 'tick') return 11;
-  return Math.max(14, Math.ceil(measureText(String(icon.accepted), INSTANCE_ICON_STYLE)) + 6);
+  const { accepted: instanceNumber } = icon;
+  return Math.max(14, Math.ceil(measureText(String(instanceNumber), INSTANCE_ICON_STYLE)) + 6);
 }
 
 /** Whether the row has a label on this side of its lane: 1 is right, -1 is left. */
 function hasLabelOnSide({ lines, lane }: PlacedRow, side: number): boolean {
-  return lines.length > 0 && side > 0 === (lane.side === 'right');
+  return lines.length > 0 && lane.side === (side > 0 ? 'right' : 'left');
 }
 
 /** Returns the y where an arrow starts: below the row's label if it would cross it. */
 function arrowStartY(row: PlacedRow, direction: number): number {
-  return hasLabelOnSide(row, direction) ? row.bottom - BELOW_PX : row.y;
+  return hasLabelOnSide(row, direction) ? row.bottom - ARROW_START_INSET_PX : row.y;
 }
 
 /** Returns the bends that lead an arrow over the row's label, if it arrives from that side. */
@@ -398,7 +414,7 @@ function bendsAroundLabel(row: PlacedRow, direction: number, sizePx: number): re
     return Math.abs(line.x - lane.x) + measureText(line.text, textStyleOf(line, sizePx));
   });
   const far = lane.x - direction * (Math.max(...lengths) + CLEARANCE_PX);
-  return [far, near].map((x) => ({ x, y: top + ABOVE_PX }));
+  return [far, near].map((x) => ({ x, y: top + BEND_TOP_INSET_PX }));
 }
 
 function placeArrow(
@@ -413,20 +429,20 @@ function placeArrow(
   const from = lanes.find(({ uid }) => uid === arrow.from);
   const start = rows.get(arrow.fromRow);
   const end = rows.get(arrow.toRow);
-  // A null end of an arrow is a client.
+  // A sender or receiver of null is a client.
   if (arrow.to === null) {
     if (from === undefined || start === undefined) return [];
     const y = start.bottom - 1;
-    const ends = { x1: from.x - TIP_PX + 1, y1: y, x2: clientX + REPLY_TIP_PX, y2: y };
-    return [{ arrow, ...ends, bends: [], isStub: false, arrives: true }];
+    const endpoints = { x1: from.x - TIP_PX + 1, y1: y, x2: clientX + REPLY_TIP_PX, y2: y };
+    return [{ arrow, ...endpoints, bends: [], isStub: false, arrives: true }];
   }
   if (to === undefined) return [];
   if (arrow.from === null) {
     if (end === undefined) return [];
     const y1 = end.y - REQUEST_LABEL_PX + 6;
-    const ends = { x1: clientX, y1, x2: to.x - TIP_PX, y2: end.y };
-    const bends = to.side === 'left' ? [{ x: ends.x2 - BEND_PX, y: y1 }] : [];
-    return [{ arrow, ...ends, bends, isStub: false, arrives: true }];
+    const endpoints = { x1: clientX, y1, x2: to.x - TIP_PX, y2: end.y };
+    const bends = to.side === 'left' ? [{ x: endpoints.x2 - BEND_PX, y: y1 }] : [];
+    return [{ arrow, ...endpoints, bends, isStub: false, arrives: true }];
   }
   if (from === undefined) return [];
 
@@ -434,24 +450,28 @@ function placeArrow(
   const direction = Math.sign(to.x - from.x);
   const x1 = from.x + direction * (TIP_PX - 1);
   const startY = start === undefined ? 0 : arrowStartY(start, direction);
-  // The arrival is unknown or below the window: draw only a stub at the sender. (`cut` means that
-  // the sending is in no trace.)
-  if (arrow.end === 'unknown' || (arrow.end !== 'cut' && arrow.toRow > window.to)) {
+  const { end: outcome } = arrow;
+  const isSendTraced = outcome !== 'cut';
+  // If the arrival is unknown or below the window, draw only a stub at the sender.
+  if (outcome === 'unknown' || (isSendTraced && arrow.toRow > window.to)) {
     if (start === undefined) return [];
-    const ends = { x1, y1: startY, x2: x1 + direction * STUB_PX, y2: startY + EMPTY_ROW_PX };
-    return [{ arrow, ...ends, bends: [], isStub: true, arrives: false }];
+    const endpoints = { x1, y1: startY, x2: x1 + direction * STUB_PX, y2: startY + EMPTY_ROW_PX };
+    return [{ arrow, ...endpoints, bends: [], isStub: true, arrives: false }];
   }
   if (end === undefined) return [];
-  const isLost = arrow.end === 'lost';
+  const isLost = outcome === 'lost';
   const x2 = to.x - direction * (isLost ? LOST_PX : TIP_PX);
   const y2 = isLost ? end.bottom : end.y;
-  if (arrow.end !== 'cut' && start !== undefined) {
+  if (isSendTraced && start !== undefined) {
     const bends = isLost ? [] : bendsAroundLabel(end, direction, sizePx);
-    const ends = { x1, y1: Math.min(startY, bends[0]?.y ?? y2), x2, y2 };
-    return [{ arrow, ...ends, bends, isStub: false, arrives: !isLost }];
+    const endpoints = { x1, y1: Math.min(startY, bends[0]?.y ?? y2), x2, y2 };
+    return [{ arrow, ...endpoints, bends, isStub: false, arrives: !isLost }];
   }
+  // The send is not traced or is above the window, so draw only a stub at the receiver.
   if (isLost) return [];
   const [, bend] = bendsAroundLabel(end, direction, sizePx);
-  const ends = { x1: x2 - direction * STUB_PX, y1: bend?.y ?? y2 - EMPTY_ROW_PX, x2, y2 };
-  return [{ arrow, ...ends, bends: bend === undefined ? [] : [bend], isStub: true, arrives: true }];
+  const endpoints = { x1: x2 - direction * STUB_PX, y1: bend?.y ?? y2 - EMPTY_ROW_PX, x2, y2 };
+  return [
+    { arrow, ...endpoints, bends: bend === undefined ? [] : [bend], isStub: true, arrives: true },
+  ];
 }

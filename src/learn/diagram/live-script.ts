@@ -13,6 +13,8 @@
 import type { DiagramPage } from './page-script.ts';
 
 class LivePage {
+  /** The view counts as scrolled to the bottom if it is within this distance of it. */
+  readonly #bottomMarginPx = 60;
   readonly #page: DiagramPage;
   /** Whether the view is at the bottom and should follow new rows. */
   #isFollowing = true;
@@ -27,8 +29,9 @@ class LivePage {
     this.#page = page;
     addEventListener('scroll', () => {
       const { scrollHeight } = document.documentElement;
-      this.#setFollowing(innerHeight + scrollY >= scrollHeight - 60);
+      this.#setFollowing(innerHeight + scrollY >= scrollHeight - this.#bottomMarginPx);
     });
+    // This link is shown while the view does not follow the newest row.
     page.byId('newest').addEventListener('click', (event) => {
       event.preventDefault();
       this.#goToEnd();
@@ -80,45 +83,41 @@ class LivePage {
 
   /** Returns the first visible row and its position, to restore the scroll after an update. */
   #firstVisibleRow(): { readonly number: number; readonly y: number } | null {
-    // `heads` is the element with the lane headers, which covers the top of the picture.
-    const { picture, laneHeaders: heads, data } = this.#page;
+    const { picture, laneHeaders, data, rowsBefore } = this.#page;
     const { top } = picture.getBoundingClientRect();
-    const y = heads.getBoundingClientRect().bottom - top;
+    // The lane headers cover the top of the picture.
+    const y = laneHeaders.getBoundingClientRect().bottom - top;
     const row = data.rows[this.#page.rowAt(Math.max(0, y))];
-    // `data.before` is the number of rows that have scrolled out of the live window.
-    return row === undefined ? null : { number: row.number + data.before, y: top + row.top };
+    // Count from the start of the run, because an update may drop old rows from the page.
+    return row === undefined ? null : { number: row.number + rowsBefore, y: top + row.top };
   }
 
   /** Applies a new page. The view stays on the same row, or follows the newest one. */
   #applyPage(html: string): void {
     const page = this.#page;
-    const before = page.data;
+    const oldRows = page.data.rows;
     const wasFollowing = this.#isFollowing;
     const anchor = wasFollowing ? null : this.#firstVisibleRow();
-    // `page.current` is the index of the selected row, or -1 before the first update.
-    const isFirst = page.selectedIndex < 0;
-    const wasLast = page.selectedIndex === before.rows.length - 1;
-    const selectedRow = (before.rows[page.selectedIndex]?.number ?? 0) + before.before;
+    // No row is selected before the first update.
+    const isFirstUpdate = page.selectedIndex < 0;
+    const wasLastSelected = page.selectedIndex === oldRows.length - 1;
+    const selectedRow = (oldRows[page.selectedIndex]?.number ?? 0) + page.rowsBefore;
     const next = new DOMParser().parseFromString(html, 'text/html');
     this.#patch(document.head, next.head);
     this.#patch(document.body, next.body);
-    // Reload the row data from the patched document.
     page.reloadData();
-    if (isFirst) page.scrollToLanes();
-    // The index of the row that the URL fragment names, or -1.
-    const { fragmentRowIndex: linkedIndex, data } = page;
-    if (isFirst && linkedIndex >= 0) {
+    if (isFirstUpdate) page.scrollToLanes();
+    const { fragmentRowIndex, rowsBefore, data } = page;
+    // If the URL fragment names a row, go there rather than to the newest row.
+    if (isFirstUpdate && fragmentRowIndex >= 0) {
       this.#setFollowing(false);
-      return page.moveCursorTo(linkedIndex, true);
+      return page.moveCursorAndScrollTo(fragmentRowIndex);
     }
-    const shouldFollow = linkedIndex < 0 && (wasFollowing || wasLast);
-    page.moveCursorTo(
-      shouldFollow ? data.rows.length - 1 : page.indexOf(selectedRow - data.before),
-      false,
-    );
+    const shouldFollow = fragmentRowIndex < 0 && (wasFollowing || wasLastSelected);
+    page.moveCursorTo(shouldFollow ? data.rows.length - 1 : page.indexOf(selectedRow - rowsBefore));
     if (wasFollowing) return this.#goToEnd();
     const anchorRow =
-      anchor === null ? undefined : data.rows[page.indexOf(anchor.number - data.before)];
+      anchor === null ? undefined : data.rows[page.indexOf(anchor.number - rowsBefore)];
     if (anchor !== null && anchorRow !== undefined) {
       scrollBy(0, page.picture.getBoundingClientRect().top + anchorRow.top - anchor.y);
     }
@@ -127,7 +126,8 @@ class LivePage {
 
   /** Patches `current` to match `next` in place, which preserves the state of its controls. */
   #patch(current: Element, next: Element): void {
-    if (current.hasAttribute('data-own') || current.isEqualNode(next)) return;
+    // The page's scripts fill the elements with this attribute, so an update must not reset them.
+    if (current.hasAttribute('data-no-patch') || current.isEqualNode(next)) return;
     for (const { name } of [...current.attributes]) {
       if (!next.hasAttribute(name)) current.removeAttribute(name);
     }

@@ -23,7 +23,7 @@ export interface RowData {
   readonly server: string;
   /** The time since the start of the run, as text. */
   readonly time: string;
-  /** The text in the time column, or null if the row shows none. */
+  /** The short form of `time` for the left column, or null if the row shows none. */
   readonly short: string | null;
   /** The timestamp, in milliseconds. */
   readonly at: number;
@@ -31,7 +31,7 @@ export interface RowData {
   readonly clock: string;
   readonly top: number;
   readonly bottom: number;
-  /** The row's captions, joined. */
+  /** The description of the row: its captions, joined. */
   readonly words: string;
   /** Tags that the user can jump to, such as `chosen`. */
   readonly marks: readonly string[];
@@ -41,11 +41,11 @@ export interface RowData {
 export interface ServerStateData {
   readonly row: number;
   readonly server: string;
-  /** The number of its open instance. */
+  /** The number of the server's first undecided instance. */
   readonly number: number;
-  /** When its lease expires, in milliseconds; null if it holds none. */
+  /** When the server's lease expires, in milliseconds; null if it holds none. */
   readonly leaseUntil: number | null;
-  /** The server's role, as text. */
+  /** The role that the server believes it has, such as "is master". */
   readonly belief: string;
   readonly instance: string;
   readonly round: string;
@@ -64,18 +64,22 @@ export interface ViolationData {
 export class DiagramPage {
   data = this.#readData();
   readonly picture = this.byId('rows');
-  /** The lane headers. */
-  readonly laneHeaders = this.byId('heads');
+  /** The server names above the picture. Each server has a vertical *lane* below its name. */
+  readonly laneHeaders = this.byId('lane-headers');
   /** The index of the row under the cursor, or -1. */
   selectedIndex = -1;
+  /** A window narrower than this starts with its panel collapsed. */
+  readonly #narrowScreenPx = 700;
+  /** Scrolling keeps the selected row at least this far from the edges of the view. */
+  readonly #scrollMarginPx = 20;
   #highlighted: readonly Element[] = [];
   /** Whether the cursor is pinned to its row, and so does not follow the mouse. */
   #isPinned = false;
-  /** Whether the page is static. A live page follows its newest row and does not pin the cursor. */
+  /** A live page never pins the cursor. Only a live page has the link to the newest row. */
   readonly #isStatic = document.getElementById('newest') === null;
   #mouseY: number | null = null;
   /** The scroll containers of the picture's parts. They scroll horizontally together. */
-  readonly #scrollers = [...document.querySelectorAll('.across')];
+  readonly #scrollers = [...document.querySelectorAll('.scroll-x')];
   readonly #keys: Readonly<Record<string, () => void>> = {
     j: () => this.#selectRow(this.selectedIndex + 1),
     k: () => this.#selectRow(this.selectedIndex - 1),
@@ -93,12 +97,13 @@ export class DiagramPage {
     this.#listenToMouse();
     this.#listenToPanel();
     addEventListener('hashchange', () => this.#followFragment());
-    if (innerWidth < 700) this.#togglePanel();
+    if (innerWidth < this.#narrowScreenPx) this.#togglePanel();
     if (this.data.rows.length === 0) return;
     this.scrollToLanes();
-    const [first] = this.shownViolations();
-    this.#isPinned = first !== undefined;
-    this.moveCursorTo(first === undefined ? 0 : this.indexOf(first.row), first !== undefined);
+    const [firstViolation] = this.shownViolations();
+    this.#isPinned = firstViolation !== undefined;
+    if (firstViolation === undefined) this.moveCursorTo(0);
+    else this.moveCursorAndScrollTo(this.indexOf(firstViolation.row));
     this.#followFragment();
   }
 
@@ -148,7 +153,12 @@ export class DiagramPage {
     return from;
   }
 
-  moveCursorTo(index: number, shouldScroll: boolean): void {
+  moveCursorAndScrollTo(index: number): void {
+    const shouldScroll = true;
+    this.moveCursorTo(index, shouldScroll);
+  }
+
+  moveCursorTo(index: number, shouldScroll = false): void {
     const { rows } = this.data;
     const clamped = Math.max(0, Math.min(rows.length - 1, index));
     const row = rows[clamped];
@@ -158,10 +168,10 @@ export class DiagramPage {
     cursor.setAttribute('y', `${row.top}`);
     cursor.setAttribute('height', `${row.bottom - row.top}`);
     cursor.removeAttribute('visibility');
-    for (const arrow of this.#highlighted) arrow.classList.remove('touched');
+    for (const arrow of this.#highlighted) arrow.classList.remove('highlighted');
     const selector = `[data-from="${row.number}"],[data-to="${row.number}"]`;
     this.#highlighted = [...this.picture.querySelectorAll(selector)];
-    for (const arrow of this.#highlighted) arrow.classList.add('touched');
+    for (const arrow of this.#highlighted) arrow.classList.add('highlighted');
     this.#showPanel(row);
     if (shouldScroll) this.#scrollTo(row);
   }
@@ -169,22 +179,26 @@ export class DiagramPage {
   #scrollTo(row: RowData): void {
     const top = this.picture.getBoundingClientRect().top + row.top;
     const bottom = top + row.bottom - row.top;
-    const aside = document.querySelector('aside')?.getBoundingClientRect();
-    const visibleTop = this.laneHeaders.getBoundingClientRect().height + 20;
-    const visibleBottom = (aside?.left === 0 ? aside.top : innerHeight) - 20;
+    const panel = document.querySelector('aside')?.getBoundingClientRect();
+    // In a narrow window, the panel spans the whole width and covers the bottom of the picture.
+    const isPanelAtBottom = panel?.left === 0;
+    const visibleTop = this.laneHeaders.getBoundingClientRect().height + this.#scrollMarginPx;
+    const visibleBottom = (isPanelAtBottom ? panel.top : innerHeight) - this.#scrollMarginPx;
     if (top < visibleTop || bottom > visibleBottom)
       scrollBy(0, top - (visibleTop + visibleBottom) / 2);
   }
 
   #showPanel(row: RowData): void {
-    const caption = row.words === '' ? '' : `: ${row.words}`;
-    const times = row.clock === '' ? row.time : `${row.time} \u00b7 ${row.clock} UTC`;
-    const where = `row ${row.number + this.rowsBefore} \u00b7 ${times} \u00b7 ${row.server}`;
-    this.byId('where').textContent = where + caption;
+    const { words: description, time: elapsed, clock: timeOfDay } = row;
+    const caption = description === '' ? '' : `: ${description}`;
+    const times = timeOfDay === '' ? elapsed : `${elapsed} \u00b7 ${timeOfDay} UTC`;
+    const position = `row ${row.number + this.rowsBefore} \u00b7 ${times} \u00b7 ${row.server}`;
+    this.byId('current-row').textContent = position + caption;
+    const { standings: stateChanges } = this.data;
     const latest = new Map<string, ServerStateData>();
-    for (const standing of this.data.standings) {
-      if (standing.row > row.number) break;
-      latest.set(standing.server, standing);
+    for (const state of stateChanges) {
+      if (state.row > row.number) break;
+      latest.set(state.server, state);
     }
     for (const card of document.querySelectorAll<HTMLElement>('.server')) {
       const { server = '' } = card.dataset;
@@ -192,17 +206,18 @@ export class DiagramPage {
       this.#showCard(card, latest.get(server), row);
     }
     const violations = this.shownViolations().filter((violation) => violation.row === row.number);
-    this.byId('violation').textContent = violations.map((violation) => violation.words).join(' ');
+    const descriptions = violations.map(({ words: text }) => text);
+    this.byId('violation').textContent = descriptions.join(' ');
   }
 
-  #showCard(card: HTMLElement, standing: ServerStateData | undefined, row: RowData): void {
+  #showCard(card: HTMLElement, state: ServerStateData | undefined, row: RowData): void {
     for (const field of card.querySelectorAll<HTMLElement>('[data-field]')) {
       const name = field.dataset['field'] as keyof ServerStateData | 'lease';
       if (name === 'lease') {
-        const leftMs = (standing?.leaseUntil ?? 0) - row.at;
-        const hasLease = standing !== undefined && leftMs > 0;
+        const leftMs = (state?.leaseUntil ?? 0) - row.at;
+        const hasLease = state !== undefined && leftMs > 0;
         field.textContent = hasLease ? `${(leftMs / 1000).toFixed(1)} s left` : 'none';
-      } else field.textContent = `${standing?.[name] ?? ''}`;
+      } else field.textContent = `${state?.[name] ?? ''}`;
     }
   }
 
@@ -210,7 +225,7 @@ export class DiagramPage {
   #selectRow(index: number): void {
     if (this.data.rows.length === 0) return;
     this.#isPinned = this.#isStatic;
-    this.moveCursorTo(index, true);
+    this.moveCursorAndScrollTo(index);
     const number = this.data.rows[this.selectedIndex]?.number ?? 0;
     history.replaceState(null, '', `#${number + this.rowsBefore}`);
   }
@@ -224,12 +239,13 @@ export class DiagramPage {
     if (next !== undefined) this.#selectRow(next);
   }
 
-  /** Returns the indexes of the rows in which the first server reaches a new instance. */
+  /** Returns the indexes of the rows in which an instance is first reached by any server. */
   #newInstances(): readonly number[] {
+    const { standings: stateChanges } = this.data;
     let highest = 1;
-    return this.data.standings.flatMap(({ row, number }) => {
-      if (number <= highest) return [];
-      highest = number;
+    return stateChanges.flatMap(({ row, number: instanceNumber }) => {
+      if (instanceNumber <= highest) return [];
+      highest = instanceNumber;
       return [this.indexOf(row)];
     });
   }
@@ -246,22 +262,22 @@ export class DiagramPage {
   #followFragment(): void {
     if (this.fragmentRowIndex < 0) return;
     this.#isPinned = this.#isStatic;
-    this.moveCursorTo(this.fragmentRowIndex, true);
+    this.moveCursorAndScrollTo(this.fragmentRowIndex);
   }
 
   /** Applies the checkboxes: hides the unticked kinds of arrows and the unticked servers. */
   applyFilters(): void {
-    const boxes = [...document.querySelectorAll<HTMLInputElement>('#shown input')];
+    const boxes = [...document.querySelectorAll<HTMLInputElement>('#filters input')];
     const hidden = new Set(boxes.filter((box) => !box.checked).map(({ value }) => value));
     for (const arrow of this.picture.querySelectorAll<SVGElement>('.arrow')) {
       const { kind = '', between = '' } = arrow.dataset;
       const isHidden = [kind, ...between.split(' ')].some((name) => hidden.has(name));
       arrow.style.display = isHidden ? 'none' : '';
     }
-    for (const part of this.picture.querySelectorAll<SVGElement>('[data-of], [data-lane]')) {
-      // `data-of` and `data-lane` both name the server that an element belongs to.
-      const { of, lane = '' } = part.dataset;
-      part.style.display = hidden.has(of ?? lane) ? 'none' : '';
+    for (const part of this.picture.querySelectorAll<SVGElement>('[data-uid], [data-lane]')) {
+      // Shapes name their server in `data-uid`, and texts in `data-lane`.
+      const { uid, lane = '' } = part.dataset;
+      part.style.display = hidden.has(uid ?? lane) ? 'none' : '';
     }
   }
 
@@ -271,17 +287,18 @@ export class DiagramPage {
     for (const [index, text] of this.picture.querySelectorAll('.time').entries()) {
       const row = this.data.rows[index];
       if (row === undefined) return;
+      const { short: shortTime, clock: timeOfDay, words: description } = row;
       if (choice === 'number') text.textContent = `${row.number + this.rowsBefore}`;
-      else if (!choice.startsWith('time of day')) text.textContent = row.short ?? '';
-      else text.textContent = row.words === '' ? '' : row.clock;
+      else if (!choice.startsWith('time of day')) text.textContent = shortTime ?? '';
+      else text.textContent = description === '' ? '' : timeOfDay;
     }
   }
 
   #togglePanel(): void {
-    const button = this.byId('fold');
-    const isFolded = document.documentElement.classList.toggle('folded');
-    button.textContent = isFolded ? 'unfold' : 'fold';
-    button.setAttribute('aria-expanded', String(!isFolded));
+    const button = this.byId('collapse');
+    const isCollapsed = document.documentElement.classList.toggle('collapsed');
+    button.textContent = isCollapsed ? 'expand' : 'collapse';
+    button.setAttribute('aria-expanded', String(!isCollapsed));
   }
 
   #listenToKeys(): void {
@@ -302,7 +319,7 @@ export class DiagramPage {
     const rowOf = (y: number) => this.rowAt(y - this.picture.getBoundingClientRect().top);
     this.picture.addEventListener('mousemove', ({ clientY }) => {
       this.#mouseY = clientY;
-      if (!this.#isPinned) this.moveCursorTo(rowOf(clientY), false);
+      if (!this.#isPinned) this.moveCursorTo(rowOf(clientY));
     });
     this.picture.addEventListener('click', (event) => {
       event.preventDefault();
@@ -311,10 +328,8 @@ export class DiagramPage {
     // While scrolling, select the row under the mouse, or else the first visible row.
     addEventListener('scroll', () => {
       if (!this.#isStatic || this.#isPinned) return;
-      this.moveCursorTo(
-        rowOf(this.#mouseY ?? this.laneHeaders.getBoundingClientRect().bottom + 20),
-        false,
-      );
+      const visibleTop = this.laneHeaders.getBoundingClientRect().bottom + this.#scrollMarginPx;
+      this.moveCursorTo(rowOf(this.#mouseY ?? visibleTop));
     });
     for (const box of this.#scrollers) {
       const follow = () => {
@@ -331,17 +346,17 @@ export class DiagramPage {
       const jump = () => (isMark ? this.#jumpToMark(to) : this.#jumpToViolation(Number(to)));
       button.addEventListener('click', jump);
     }
-    this.byId('shown').addEventListener('change', () => this.applyFilters());
+    this.byId('filters').addEventListener('change', () => this.applyFilters());
     document.addEventListener('change', ({ target }) => {
       if ((target as Element).id === 'column') this.fillLeftColumn();
     });
-    this.byId('fold').addEventListener('click', () => this.#togglePanel());
+    this.byId('collapse').addEventListener('click', () => this.#togglePanel());
   }
 
   /** On a narrow screen, scrolls horizontally so that the lanes are visible. */
   scrollToLanes(): void {
     const lane = this.laneHeaders.querySelector('rect')?.getBoundingClientRect();
-    if (innerWidth >= 700 || lane === undefined) return;
+    if (innerWidth >= this.#narrowScreenPx || lane === undefined) return;
     for (const box of this.#scrollers) box.scrollLeft += lane.left - innerWidth / 3;
   }
 }

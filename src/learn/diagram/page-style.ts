@@ -1,9 +1,8 @@
 /**
  * The style sheet of a diagram's page, without its colours.
  *
- * The selectors match the markup of `page.ts`. `#news` holds notes, `#bad` holds errors, and
- * `#where` describes the selected row. `.across` scrolls horizontally, `.heads` are the lane
- * headers, `.touched` marks the arrows of the selected row, and `.acting` marks its server.
+ * The selectors match the markup of `page.ts`. The colour variables come from `palette.ts`: `--ink`
+ * for text, `--quiet` for secondary text, `--guide` for borders and `--trouble` for errors.
  */
 import { FONT_FAMILY } from './text.ts';
 
@@ -15,28 +14,28 @@ html { background: var(--background); color: var(--ink); }
 body { margin: 0; font: 13px/1.45 ${FONT_FAMILY}; }
 main { display: grid; grid-template-columns: ${pictureWidth}px minmax(250px, 330px); }
 svg { display: block; }
-#shown label { display: inline-block; margin-right: 6px; white-space: nowrap; }
-#shown input { vertical-align: -2px; margin: 0 3px 0 0; }
-#fold { float: right; display: none; }
-.folded #more, [hidden], aside p:empty { display: none !important; }
-#news, #bad { white-space: pre-line; overflow-wrap: anywhere; }
-#bad, #connection { color: var(--trouble); font-weight: bold; overflow-wrap: anywhere; }
+#filters label { display: inline-block; margin-right: 6px; white-space: nowrap; }
+#filters input { vertical-align: -2px; margin: 0 3px 0 0; }
+#collapse { float: right; display: none; }
+.collapsed #details, [hidden], aside p:empty { display: none !important; }
+#notes, #errors { white-space: pre-line; overflow-wrap: anywhere; }
+#errors, #connection { color: var(--trouble); font-weight: bold; overflow-wrap: anywhere; }
 #newest { position: fixed; left: 16px; bottom: 16px; z-index: 3; padding: 4px 12px;
   background: var(--ink); color: var(--background); border-radius: 14px; text-decoration: none; }
 #legend { position: sticky; bottom: 0; background: var(--background); }
-.across.heads { position: sticky; top: 0; z-index: 1; background: var(--background); }
+.scroll-x.lane-headers { position: sticky; top: 0; z-index: 1; background: var(--background); }
 #rows { cursor: crosshair; }
 :focus-visible { outline: 3px solid var(--hue0); outline-offset: -3px; }
 #cursor { fill: var(--ink); opacity: 0.07; pointer-events: none; }
-.arrow.touched path { stroke-width: 3.2px; }
-.arrow.touched > g { opacity: 1; }
+.arrow.highlighted path { stroke-width: 3.2px; }
+.arrow.highlighted > g { opacity: 1; }
 a { color: inherit; }
 a:hover text { text-decoration: underline; }
 aside { padding: 12px 16px; border-left: 1px solid var(--guide); }
 #panel { position: sticky; top: 12px; max-height: calc(100vh - 24px); overflow: auto; }
 h1 { font-size: 14px; margin: 0 0 4px; }
 p { margin: 0 0 8px; }
-.quiet, dt { color: var(--quiet); }
+.help, dt { color: var(--quiet); }
 #violations { border: 2px solid var(--trouble); border-radius: 6px; padding: 6px 10px;
   margin: 8px 0; }
 #violations p { margin: 0 0 4px; color: var(--trouble); font-weight: bold;
@@ -44,7 +43,7 @@ p { margin: 0 0 8px; }
 button { font: inherit; color: inherit; background: none; border: 1px solid var(--quiet);
   border-radius: 4px; padding: 1px 8px; margin-right: 6px; cursor: pointer; }
 kbd { font: inherit; border: 1px solid var(--guide); border-radius: 3px; padding: 0 4px; }
-#where { font-weight: bold; margin-top: 8px; overflow-wrap: anywhere; }
+#current-row { font-weight: bold; margin-top: 8px; overflow-wrap: anywhere; }
 #servers { display: grid; grid-template-columns: repeat(auto-fill, minmax(220px, 1fr)); gap: 8px; }
 .server { border: 1px solid var(--guide); border-radius: 6px; padding: 4px 8px; }
 .server.acting { border-color: var(--ink); }
@@ -54,10 +53,10 @@ dl { display: grid; grid-template-columns: 68px 1fr; margin: 2px 0 0; }
 dd { margin: 0; overflow-wrap: anywhere; }
 @media (max-width: ${pictureWidth + 260}px) {
   main { display: block; padding-bottom: 42vh; }
-  .across { overflow: hidden; }
-  .across.rows { overflow-x: auto; }
-  #fold { display: block; }
-  .folded main { padding-bottom: 90px; }
+  .scroll-x { overflow: hidden; }
+  .scroll-x.rows { overflow-x: auto; }
+  #collapse { display: block; }
+  .collapsed main { padding-bottom: 90px; }
   aside { position: fixed; left: 0; right: 0; bottom: 0; max-height: 40vh; overflow: auto;
     z-index: 2; background: var(--background); border-left: 0; border-top: 1px solid var(--guide); }
   #panel { position: static; max-height: none; }

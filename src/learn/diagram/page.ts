@@ -9,7 +9,7 @@ import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/event-text.ts';
 import type { Violation } from '../checker/invariants/checker.ts';
 import { formatViolationHeadline, formatViolationLocation } from '../checker/violation.ts';
-import { buildDiagram, type Diagram, invariantNameOf } from './diagram.ts';
+import { buildDiagram, type Diagram, invariantNameOf, type Row } from './diagram.ts';
 import { ARROW_KINDS } from './filter.ts';
 import {
   formatRunTime,
@@ -35,14 +35,14 @@ import { NOT_STARTED_VIEW, type ServerView } from './server-view.ts';
 import { drawLaneHeaders, drawLayers, drawPatterns, px, type SvgPart } from './svg.ts';
 import { escapeXml, FONT_FAMILY, formatLabel } from './text.ts';
 
-const PAINTS = cssVariablePalette();
+const PALETTE = cssVariablePalette();
 /** A longer value is cut off in the panel. */
 const VALUE_COLUMNS = 200;
 
 /** The messages that a page shows beside its picture. Each may be empty. */
 interface PageMessages {
-  /** General notes. `errors` explains why traces are excluded. */
   readonly notes?: string;
+  /** Why some traces are excluded. */
   readonly errors?: string;
   /** A notice that the picture shows only part of the run. */
   readonly notice: string;
@@ -56,20 +56,20 @@ export function renderDiagramPage(
   theme: ThemeName | null = null,
   window = defaultWindow(diagram),
 ): string {
-  const shown = describeRowRange(diagram, window);
-  const limit = `at most ${MAX_DIAGRAM_ROWS}, unless more are asked for`;
-  const notice = `The picture shows ${shown}: ${limit}.`;
+  const range = describeRowRange(diagram, window);
+  const limit = `The default limit is ${MAX_DIAGRAM_ROWS} rows; --from and --to select others`;
+  const notice = `The picture shows ${range}. ${limit}.`;
   return renderDocument(layOut(diagram, window), theme, {
-    notice: shown === null ? '' : notice,
+    notice: range === null ? '' : notice,
     rowsBefore: null,
   });
 }
 
 /** The Content Security Policy: a page can load nothing, whatever a trace contains. */
-const POLICY =
+const STATIC_POLICY =
   "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:";
 /** The policy of a live page, which may also connect to its own server. */
-export const LIVE_POLICY = `${POLICY}; connect-src 'self'`;
+export const LIVE_POLICY = `${STATIC_POLICY}; connect-src 'self'`;
 
 /** An empty run, shown until the first event arrives. */
 export const NO_RUN: LatestPart = { diagram: buildDiagram([]), rowsBefore: 0, earlier: [] };
@@ -81,13 +81,13 @@ export const NO_RUN: LatestPart = { diagram: buildDiagram([]), rowsBefore: 0, ea
 export function renderLivePage(latest: LatestPart, notes = '', errors = ''): string {
   const { diagram, rowsBefore, earlier: earlierViolations } = latest;
   const layout = layOut(diagram, { from: 1, to: diagram.rows.length });
-  const before = `${rowsBefore} rows before it are only in the traces`;
+  const dropped = `${rowsBefore} rows before it are only in the traces`;
   return renderDocument(layout, null, {
     notes: [notes, ...earlierViolations.map(describeEarlierViolation)]
       .filter((text) => text !== '')
       .join('\n'),
     errors,
-    notice: rowsBefore === 0 ? '' : `This is the latest part of the run: ${before}.`,
+    notice: rowsBefore === 0 ? '' : `This is the latest part of the run: ${dropped}.`,
     rowsBefore,
   });
 }
@@ -100,14 +100,14 @@ function describeEarlierViolation(violation: Violation): string {
 
 function renderDocument(layout: Layout, theme: ThemeName | null, messages: PageMessages): string {
   const isLive = messages.rowsBefore !== null;
-  const before = messages.rowsBefore ?? 0;
-  const dataJson = toScriptSafeJson({ ...buildPageData(layout), before });
+  const rowsBefore = messages.rowsBefore ?? 0;
+  const dataJson = toScriptSafeJson({ ...buildPageData(layout), before: rowsBefore });
   return `${[
     '<!doctype html>',
     '<html lang="en">',
     '<head>',
     '<meta charset="utf-8">',
-    `<meta http-equiv="Content-Security-Policy" content="${isLive ? LIVE_POLICY : POLICY}">`,
+    `<meta http-equiv="Content-Security-Policy" content="${isLive ? LIVE_POLICY : STATIC_POLICY}">`,
     '<meta name="viewport" content="width=device-width">',
     '<link rel="icon" href="data:,">',
     `<title>${escapeXml(pageTitle(layout.diagram))}</title>`,
@@ -115,7 +115,7 @@ function renderDocument(layout: Layout, theme: ThemeName | null, messages: PageM
     '</head>',
     '<body>',
     '<main>',
-    drawPicture(layout, before),
+    drawPicture(layout, rowsBefore),
     `<aside><div id="panel">\n${renderPanel(layout, messages)}\n</div></aside>`,
     '</main>',
     ...(isLive ? ['<a id="newest" href="#newest" hidden>to the newest row</a>'] : []),
@@ -140,10 +140,10 @@ export function renderColourVariables(theme: ThemeName | null): string {
 
 function drawPicture(layout: Layout, rowsBefore: number): string {
   const { width, diagram, height } = layout;
-  const overview = drawOverview(layout, PAINTS);
-  const top = { ...overview, svg: drawPatterns(diagram, PAINTS) + overview.svg };
+  const overview = drawOverview(layout, PALETTE);
+  const top = { ...overview, svg: drawPatterns(diagram, PALETTE) + overview.svg };
   // One group per layer, so that a live update to one layer does not shift the others' elements.
-  const { lanes, arrows, rows, violated: violationTint } = drawLayers(layout, PAINTS, rowsBefore);
+  const { lanes, arrows, rows, violated: violationTint } = drawLayers(layout, PALETTE, rowsBefore);
   const layers = [lanes, arrows, rows, violationTint].map(
     (layer) => `<g>\n${layer.join('\n')}\n</g>`,
   );
@@ -151,18 +151,18 @@ function drawPicture(layout: Layout, rowsBefore: number): string {
   const picture = { svg: [...layers, cursor].join('\n'), height };
   return wrapPictureParts(
     svgElement('top', width, top),
-    svgElement('heads', width, drawLaneHeaders(layout, PAINTS)),
+    svgElement('lane-headers', width, drawLaneHeaders(layout, PALETTE)),
     svgElement('rows', width, picture),
   );
 }
 
 /** Wraps each part of the picture in a container that scrolls horizontally if needed. */
-export function wrapPictureParts(top: string, heads: string, rows: string): string {
+export function wrapPictureParts(top: string, laneHeaders: string, rows: string): string {
   return [
     '<div id="picture">',
-    `<div class="across">${top}</div>`,
-    `<div class="across heads">${heads}</div>`,
-    '<div class="across rows" tabindex="0" role="group" aria-label="rows">',
+    `<div class="scroll-x">${top}</div>`,
+    `<div class="scroll-x lane-headers">${laneHeaders}</div>`,
+    '<div class="scroll-x rows" tabindex="0" role="group" aria-label="rows">',
     rows,
     '</div>',
     '</div>',
@@ -181,40 +181,40 @@ export const LEGEND_PX = 290;
 
 /**
  * Renders the side panel. Every element is always present, and empty ones are hidden. Elements
- * marked `data-own` are filled by the script and left alone by live updates.
+ * marked `data-no-patch` are filled by the script and left alone by live updates.
  */
 function renderPanel(layout: Layout, { notes = '', errors = '', notice }: PageMessages): string {
   const { diagram } = layout;
   const { uids, hued: colouredUids, violations, clocksDifferMs } = diagram;
   const skewNotice =
-    `Clocks of these servers differ by ${formatRunTime(diagram, clocksDifferMs)} at least: ` +
-    'times are those of the clock that is ahead.';
+    `Clocks of these servers differ by ${formatRunTime(diagram, clocksDifferMs)} or more. ` +
+    'The diagram uses the clock that is ahead.';
   const subject =
     violations.length === 1 ? 'An invariant is' : `${violations.length} invariants are`;
   const hidden = violations.length === 0 ? ' hidden' : '';
   const heading = violations.length === 0 ? '' : subject;
   const cards = uids.map((uid) => renderServerCard(uid, colouredUids.indexOf(uid)));
   return `<h1>${escapeXml(pageTitle(diagram))}</h1>
-<button type="button" id="fold" aria-expanded="true" data-own>fold</button>
-<p id="connection" role="status" data-own></p>
-<p id="bad" role="status">${escapeLines(errors)}</p>
-<p id="where" aria-live="polite" data-own></p>
-<div id="more">
-<p class="quiet"><kbd>j</kbd> <kbd>k</kbd> next row and the one before, or point at one; a click, \
-and it stays, until <kbd>Esc</kbd></p>
+<button type="button" id="collapse" aria-expanded="true" data-no-patch>collapse</button>
+<p id="connection" role="status" data-no-patch></p>
+<p id="errors" role="status">${escapeLines(errors)}</p>
+<p id="current-row" aria-live="polite" data-no-patch></p>
+<div id="details">
+<p class="help"><kbd>j</kbd> / <kbd>k</kbd>: next / previous row. Hover over a row to inspect it, \
+click to pin it, <kbd>Esc</kbd> to unpin.</p>
 <p><button type="button" data-jump="chosen">next chosen value <kbd>c</kbd></button>
 <button type="button" data-jump="instance">next instance <kbd>i</kbd></button></p>
-<p id="news" role="status">${escapeLines(notes)}</p>
+<p id="notes" role="status">${escapeLines(notes)}</p>
 <p class="notice">${clocksDifferMs > 0 ? skewNotice : ''}</p>
 <p class="notice" id="notice">${escapeXml(notice)}</p>
-<div id="violations"${hidden}><p id="wrong">${heading} violated</p>
+<div id="violations"${hidden}><p id="violation-heading">${heading} violated</p>
 <button type="button" data-jump="1">next <kbd>n</kbd></button>
-<button type="button" data-jump="-1">before <kbd>p</kbd></button>
+<button type="button" data-jump="-1">previous <kbd>p</kbd></button>
 <p id="violation"></p></div>
 ${renderColumnSelector(diagram)}
-<p id="shown">${renderFilterCheckboxes(uids)}</p>
+<p id="filters">${renderFilterCheckboxes(uids)}</p>
 <div id="servers">${cards.join('')}</div>
-${svgElement('legend', LEGEND_PX, drawLegend({ ...layout, width: LEGEND_PX }, PAINTS))}
+${svgElement('legend', LEGEND_PX, drawLegend({ ...layout, width: LEGEND_PX }, PALETTE))}
 </div>`;
 }
 
@@ -225,11 +225,11 @@ function escapeLines(text: string): string {
 /** Renders the selector for the left column. A simulated run offers no time of day. */
 export function renderColumnSelector({ startMs }: Pick<Diagram, 'startMs'>): string {
   const choices = [
-    'time since the first',
+    'time since the first event',
     ...(formatTimeOfDay(startMs) === '' ? [] : ['time of day (UTC)']),
   ];
   const options = [...choices, 'number'].map((label) => `<option>${label}</option>`);
-  return `<p><label>rows by <select id="column">${options.join('')}</select></label></p>`;
+  return `<p><label>label rows with <select id="column">${options.join('')}</select></label></p>`;
 }
 
 /** Renders the checkboxes that show or hide kinds of arrows and servers. */
@@ -243,12 +243,14 @@ function renderCheckbox(name: string): string {
   return `<label><input type="checkbox" value="${value}" checked>${value}</label>`;
 }
 
+/** The fields of a server's card. The script fills each from the `ServerStateData` of that name. */
 const FIELDS = ['instance', 'round', 'promised', 'accepted', 'value', 'queue', 'lease'] as const;
 
 /** Renders a server's card in the panel, with empty fields for the script to fill. */
 export function renderServerCard(uid: Uid, index: number): string {
   const colours = `background: var(--hue${index}); color: var(--onHue${index})`;
   const rows = FIELDS.map((field) => `<dt>${field}</dt><dd data-field="${field}"></dd>`);
+  // The field `belief` holds the role that the server believes it has.
   return (
     `<section class="server" data-server="${escapeXml(uid)}"><h2>` +
     `<span class="tag" style="${colours}">${escapeXml(uid.slice(0, 2))}</span>` +
@@ -258,54 +260,51 @@ export function renderServerCard(uid: Uid, index: number): string {
 
 /** Returns the data for the page's script, which displays all of it as plain text. */
 export function buildPageData({ diagram, rows }: Layout): Omit<PageData, 'before'> {
-  const last = rows.at(-1)?.row.number ?? 0;
+  const lastRow = rows.at(-1)?.row.number ?? 0;
+  const { uids, standings: stateChanges } = diagram;
+  const initialStates = uids.map((uid) => ({ row: 0, uid, standing: NOT_STARTED_VIEW }));
   return {
     rows: rows.map((placed) => buildRowData(placed, diagram)),
-    // Every change of a server's state, preceded by the initial states.
-    standings: [
-      ...diagram.uids.map((uid) => ({ row: 0, uid, standing: NOT_STARTED_VIEW })),
-      ...diagram.standings,
-    ]
-      .filter(({ row }) => row <= last)
+    standings: [...initialStates, ...stateChanges]
+      .filter(({ row }) => row <= lastRow)
       .map(({ row, uid, standing: view }) => ({ row, server: uid, ...formatCardFields(view) })),
     violations: diagram.violations.map(({ row, violation }) => {
-      const { invariant, sentence, why } = violation;
-      return {
-        row,
-        words: `${invariant}. ${invariantNameOf(invariant)}: ${sentence}. Here ${why}.`,
-      };
+      const { invariant, sentence: statement, why } = violation;
+      const description = `${invariant}. ${invariantNameOf(invariant)}: ${statement}. Here ${why}.`;
+      return { row, words: description };
     }),
   };
 }
 
-function buildRowData({ row, top, bottom, time: short }: PlacedRow, diagram: Diagram) {
-  const {
+function buildRowData({ row, top, bottom, time: shortTime }: PlacedRow, diagram: Diagram) {
+  const { number, uid, atMs, phrases: captions } = row;
+  const timestampMs = diagram.startMs + atMs;
+  return {
     number,
-    uid: server,
-    atMs,
-    phrases: rowCaptions,
-    asked: requestLabel,
-    late: lateMessageText,
-  } = row;
-  const request =
-    requestLabel === null ? [] : [`is asked ${formatLabel(requestLabel, VALUE_COLUMNS)}`];
-  const captions = rowCaptions.map((caption) => formatLabel(caption.words, VALUE_COLUMNS));
-  const words = [
-    ...request,
-    ...captions,
-    ...(lateMessageText === null ? [] : [lateMessageText]),
-  ].join('; ');
-  const marks = rowCaptions.flatMap(({ icon }) => (icon === 'star' ? ['chosen'] : []));
-  const time =
-    diagram.endMs < LONG_RUN_MS ? `${Math.round(atMs)} ms` : formatRunTime(diagram, atMs);
-  const at = diagram.startMs + atMs;
-  const clock = formatTimeOfDay(at);
-  return { number, server, time, short, at, clock, top, bottom, words, marks };
+    server: uid,
+    time: diagram.endMs < LONG_RUN_MS ? `${Math.round(atMs)} ms` : formatRunTime(diagram, atMs),
+    short: shortTime,
+    at: timestampMs,
+    clock: formatTimeOfDay(timestampMs),
+    top,
+    bottom,
+    words: describeRow(row),
+    // A star marks the caption of a newly chosen value.
+    marks: captions.flatMap(({ icon }) => (icon === 'star' ? ['chosen'] : [])),
+  };
+}
+
+/** Joins all texts of a row: the client's request, the captions, and a note on a late message. */
+function describeRow({ asked: requestLabel, phrases: captions, late: lateNote }: Row): string {
+  const texts = captions.map(({ words: label }) => formatLabel(label, VALUE_COLUMNS));
+  if (requestLabel !== null) texts.unshift(`is asked ${formatLabel(requestLabel, VALUE_COLUMNS)}`);
+  if (lateNote !== null) texts.push(lateNote);
+  return texts.join('; ');
 }
 
 /** Formats a server's state for its card. */
 function formatCardFields(view: ServerView) {
-  const { round, promises, leads, waiting, leaseUntilMs } = view;
+  const { round, promises, leads: hasQuorum, waiting, leaseUntilMs } = view;
   const { instanceNumber, promisedId, acceptedId, acceptedValue, chain } = view;
   const { currentValue } = chain;
   const accepted =
@@ -319,7 +318,7 @@ function formatCardFields(view: ServerView) {
     round:
       round === null
         ? 'none'
-        : `${formatId(round)}: ${leads ? 'leads' : 'asks'}, ${promises} promised`,
+        : `${formatId(round)}: ${hasQuorum ? 'leading' : 'preparing'}, ${promises} promised`,
     queue: waiting === 0 ? 'empty' : `${waiting} waiting`,
     leaseUntil: leaseUntilMs,
     promised: promisedId === null ? 'nothing' : formatId(promisedId),
@@ -328,13 +327,14 @@ function formatCardFields(view: ServerView) {
   };
 }
 
-function describeRole({ condition: role, holder, round, leads }: ServerView): string {
+function describeRole(view: ServerView): string {
+  const { condition: role, holder: leaseHolder, round, leads: hasQuorum } = view;
   if (role === 'absent') return 'nothing known yet';
   if (role === 'down') return 'down';
-  const roundText = round === null ? '' : `${leads ? 'leads' : 'asks with'} ${formatId(round)}`;
+  const roundText = round === null ? '' : `${hasQuorum ? 'leads' : 'prepares'} ${formatId(round)}`;
   if (role === 'master') return roundText === '' ? 'is master' : `is master, ${roundText}`;
   if (roundText !== '') return roundText;
-  return holder === null ? 'idle' : `takes ${holder} for master`;
+  return leaseHolder === null ? 'idle' : `considers ${leaseHolder} the master`;
 }
 
 /** Serializes JSON that is safe inside a `<script>` element. */

@@ -4,14 +4,14 @@
  * The hues must be easy to tell apart, including for colour-blind readers. They meet two criteria:
  *
  * - Any two are at least 40 apart in CIELAB (ΔE*ab of 1976), in normal vision and in the three
- *   kinds of dichromacy as simulated by Machado, Oliveira and Fernandes (2009, severity 1). `quiet`
- *   and `trouble` are closer to some hues, and are distinguished by shape and text.
+ *   kinds of dichromacy as simulated by Machado, Oliveira and Fernandes (2009, severity 1). The
+ *   grey and the red are closer to some hues, and are distinguished by shape and text.
  * - Each has a contrast of at least 3:1 against the background.
  *
  * A search found at most six such hues, some of them glaring or nearly black. With a blue and an
  * orange that read well on white, it found no more than four. So in a larger cluster the four
- * busiest proposers get a hue, and the others get the `quiet` colour. Colour is never the only cue:
- * a proposal id names its server, and every lane has its letter.
+ * busiest proposers get a hue, and the others are grey. Colour is never the only cue: a proposal id
+ * names its server, and every server's time line is headed by its name.
  */
 
 /** All colours as `#rrggbb`. */
@@ -19,22 +19,19 @@ export interface Theme {
   readonly background: string;
   /** The colour of text. */
   readonly ink: string;
-  /** The colour of secondary text, clients, and messages that belong to no proposal. */
+  /** The grey of secondary text, clients, and messages that belong to no proposal. */
   readonly quiet: string;
   /** The colour of guide lines and borders. */
   readonly guide: string;
-  /** The colour of errors, lost messages and violations. */
+  /** The red of errors, lost messages and violations. */
   readonly trouble: string;
   /** The hatching of a server that is down. */
   readonly down: string;
   /** The background of that hatching. */
   readonly paleDown: string;
-  /**
-   * The proposers' hues, indexed by a server's position among the coloured servers
-   * (`Diagram.hued`).
-   */
+  /** The proposers' hues, indexed by a server's position among the servers that have a hue. */
   readonly hues: readonly string[];
-  /** The share of a hue, from 0 to 1, that is mixed with the background for its pale form. */
+  /** How much of a hue its pale form contains: 0 is the background, and 1 is the full hue. */
   readonly paleness: number;
 }
 
@@ -44,6 +41,8 @@ export type ThemeName = 'light' | 'dark';
 export const MAX_HUES = 4;
 /** The hue index of a server without a hue. */
 const NO_HUE = -1;
+/** Text is dark on a hue whose luminance is above this, and white on all others. */
+const DARK_TEXT_MIN_LUMINANCE = 0.3;
 
 export const THEMES: Readonly<Record<ThemeName, Theme>> = {
   light: {
@@ -72,23 +71,26 @@ export const THEMES: Readonly<Record<ThemeName, Theme>> = {
 
 /** The colours to draw with: either literal colours or references to CSS variables. */
 export interface Palette extends Omit<Theme, 'hues' | 'paleness'> {
-  /** A hue, its pale form, and a text colour that is readable on it. Index -1 is `quiet`. */
+  /** Returns a proposer's hue. Index -1 gives the grey of servers without a hue. */
   hue(index: number): string;
+  /** Returns the pale form of a hue. */
   pale(index: number): string;
+  /** Returns a text colour that is readable on a hue. */
   onHue(index: number): string;
 }
 
 /** Returns literal colours, for standalone SVG files. */
 export function literalPalette(theme: Theme): Palette {
-  const hue = (index: number) => theme.hues[index] ?? theme.quiet;
+  const { hues, background, quiet: grey, paleness: hueShare } = theme;
+  const hue = (index: number) => hues[index] ?? grey;
   return {
     ...theme,
     hue,
-    pale: (index) => mix(hue(index), theme.background, theme.paleness),
+    pale: (index) => mix(hue(index), background, hueShare),
     onHue: (index) => {
       const bright = '#ffffff';
       const dark = '#14181b';
-      return luminance(hue(index)) > 0.3 ? dark : bright;
+      return luminance(hue(index)) > DARK_TEXT_MIN_LUMINANCE ? dark : bright;
     },
   };
 }
@@ -116,16 +118,17 @@ export function cssVariablePalette(): Palette {
 
 /** Returns the CSS declarations of all colour variables. */
 export function declareVariables(theme: Theme): string {
-  const paints = literalPalette(theme);
-  const lines = FIXED_COLOUR_NAMES.map((name) => `--${name}: ${paints[name]};`);
+  const palette = literalPalette(theme);
+  const lines = FIXED_COLOUR_NAMES.map((name) => `--${name}: ${palette[name]};`);
   for (let index = NO_HUE; index < MAX_HUES; index += 1) {
-    lines.push(`--hue${index}: ${paints.hue(index)};`);
-    lines.push(`--pale${index}: ${paints.pale(index)};`);
-    lines.push(`--onHue${index}: ${paints.onHue(index)};`);
+    lines.push(`--hue${index}: ${palette.hue(index)};`);
+    lines.push(`--pale${index}: ${palette.pale(index)};`);
+    lines.push(`--onHue${index}: ${palette.onHue(index)};`);
   }
   return lines.join(' ');
 }
 
+/** Parses `#rrggbb` into its red, green and blue values. */
 function parseChannels(colour: string): readonly number[] {
   return [1, 3, 5].map((start) => Number.parseInt(colour.slice(start, start + 2), 16));
 }

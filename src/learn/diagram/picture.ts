@@ -1,4 +1,4 @@
-/** Renders a diagram as a standalone SVG image with literal colours, for use in documents. */
+/** Renders a diagram as a standalone SVG image, with fixed colours instead of CSS variables. */
 
 import type { Diagram } from './diagram.ts';
 import { layOut, type RowRange } from './layout.ts';
@@ -39,18 +39,19 @@ export function formatDiagramTitle({ uids }: Diagram): string {
 /** Returns the content of the SVG file. */
 export function renderSvg(diagram: Diagram, theme: Theme, window = defaultWindow(diagram)): string {
   const layout = layOut(diagram, window);
-  const paints = literalPalette(theme);
+  const palette = literalPalette(theme);
+  const { quiet: mutedColour } = palette;
   const notice = describeRowRange(diagram, window);
   const noticePart: SvgPart = {
-    svg: drawText(notice ?? '', 20, 10, { sizePx: 11, fill: paints.quiet }),
+    svg: drawText(notice ?? '', 20, 10, { sizePx: 11, fill: mutedColour }),
     height: 20,
   };
   const parts = [
-    drawLegend(layout, paints),
-    drawOverview(layout, paints),
+    drawLegend(layout, palette),
+    drawOverview(layout, palette),
     ...(notice === null ? [] : [noticePart]),
-    drawLaneHeaders(layout, paints),
-    drawRows(layout, paints),
+    drawLaneHeaders(layout, palette),
+    drawRows(layout, palette),
   ];
   let top = 8;
   const placed = parts.map(({ svg, height }) => {
@@ -65,8 +66,8 @@ export function renderSvg(diagram: Diagram, theme: Theme, window = defaultWindow
     `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" ` +
       `viewBox="0 0 ${width} ${height}" role="img" font-family="${FONT_FAMILY}">`,
     `<title>${title}</title>`,
-    drawPatterns(diagram, paints),
-    `<rect width="${width}" height="${height}" fill="${paints.background}"/>`,
+    drawPatterns(diagram, palette),
+    `<rect width="${width}" height="${height}" fill="${palette.background}"/>`,
     ...placed,
     '</svg>',
   ].join('\n')}\n`;

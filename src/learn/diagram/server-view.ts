@@ -1,7 +1,7 @@
 /**
  * Derives each server's state from its trace events: what it has promised and accepted, how long
- * its chain is, and which server it considers master. A diagram shows this state as the stripe in
- * the server's lane and in the side panel.
+ * its chain (the replicated log) is, and which server it considers master. A diagram shows this
+ * state as a coloured stripe on the server's time line, and in the side panel.
  */
 
 import { chainOf } from '../../beyond/store/links.ts';
@@ -11,15 +11,20 @@ import type { AcceptorState, ProposalId, Uid } from '../../composable-paxos.ts';
 import type { ServerState } from '../../state.ts';
 import { chainAfter } from '../../trace/fold.ts';
 
-/**
- * A server's role. `absent`: not started yet. `down`: stopped, crashed or killed. `candidate`: it
- * asks for promises or leads a round. `follows`: it knows that another server holds the lease.
- */
-export type ServerRole = 'absent' | 'down' | 'idle' | 'candidate' | 'master' | 'follows';
+export type ServerRole =
+  /** The server has not started yet. */
+  | 'absent'
+  /** The server has stopped, crashed or been killed. */
+  | 'down'
+  | 'idle'
+  /** The server asks for promises or leads a round. */
+  | 'candidate'
+  | 'master'
+  /** The server knows that another server holds the lease. */
+  | 'follows';
 
 /** An immutable snapshot of one server's state. */
 export interface ServerView {
-  /** Its role. */
   readonly condition: ServerRole;
   /** The lease holder, as far as this server knows. */
   readonly holder: Uid | null;
@@ -97,6 +102,7 @@ function applyEvent(before: ServerView, event: TraceEvent): ServerView {
   switch (event.event) {
     case 'start':
       return fromSavedState(event.state);
+    // A new trace file restates the server's state, which is needed only if the file is the first.
     case 'resume':
       return before.condition === 'absent' ? fromSavedState(event.state) : before;
     case 'stop':
@@ -114,14 +120,15 @@ function applyEvent(before: ServerView, event: TraceEvent): ServerView {
         acceptedId: event.proposalId,
         acceptedValue: event.value,
       };
-    // The server has tallied a vote. `of` is the kind of vote.
-    case 'count':
-      return event.of === 'promise' ? { ...before, promises: event.count } : before;
+    case 'count': {
+      const { of: voteType, count } = event;
+      return voteType === 'promise' ? { ...before, promises: count } : before;
+    }
+    // The server has won phase 1.
     case 'lead':
       return { ...before, round: event.proposalId, promises: event.count, leads: true };
-    // The round is over: there is nothing to propose (`rest`), or an acceptor has refused.
-    case 'rest':
-    case 'refused':
+    case 'rest': // the round ends because there is nothing to propose
+    case 'refused': // the round ends because an acceptor has refused it
       return { ...before, ...NO_ROUND };
     case 'advance':
       return afterAdvance(before, event.instanceNumber, chainAfter(before.chain, event));
@@ -163,28 +170,26 @@ function afterAdvance(before: ServerView, instanceNumber: number, chain: ChainSt
   return { ...before, ...emptyAcceptor, ...NO_ROUND, instanceNumber, chain };
 }
 
-/** Returns when the server's own lease expires after this event. `wanted` does not change it. */
-function leaseAfter(
-  { leaseUntilMs }: ServerView,
-  { what, at, lastsMs }: EventOf<'lease'>,
-): number | null {
-  if (what === 'wanted') return leaseUntilMs;
-  return what === 'ours' ? at + lastsMs : null;
+/** Returns when the server's own lease expires after this event, or null if it holds none. */
+function leaseAfter({ leaseUntilMs }: ServerView, event: EventOf<'lease'>): number | null {
+  const isOnlyRequested = event.what === 'wanted';
+  if (isOnlyRequested) return leaseUntilMs;
+  const isAcquired = event.what === 'ours';
+  return isAcquired ? event.at + event.lastsMs : null;
 }
 
-/**
- * Applies a lease event. `ours` and `theirs` say whose lease was chosen, `unknown` that its age is
- * unknown, and `wanted` that this server requests one.
- */
-function afterLease(before: ServerView, { server, what, holder }: EventOf<'lease'>): ServerView {
-  switch (what) {
-    case 'ours':
-    case 'theirs':
+/** Updates the lease holder after a lease event. */
+function afterLease(before: ServerView, event: EventOf<'lease'>): ServerView {
+  const { server, what: change, holder } = event;
+  switch (change) {
+    case 'ours': // this server has acquired the lease
+    case 'theirs': // another server has acquired it
       return { ...before, holder };
     case 'unknown':
-      // The server no longer relies on its own lease. Another server's lease still counts.
+      // The age of the lease is unknown, so the server no longer relies on its own lease. Another
+      // server's lease still counts.
       return { ...before, holder: holder === server ? null : holder };
-    case 'wanted':
+    case 'wanted': // this server requests the lease
       return { ...before, holder: before.holder === server ? server : null };
     case 'handing back':
     case 'over':

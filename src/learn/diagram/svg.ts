@@ -2,8 +2,10 @@
  * Renders a laid-out diagram as SVG: lanes and stripes first, then arrows, then text. Text is
  * backed by the background colour, so that arrows pass behind it.
  *
- * A *lane* is the vertical time line of one server. A *stripe* on it shows the server's role during
- * a *stretch* of rows. `diagram.hued` lists the servers that have a colour (*hue*) of their own.
+ * A *lane* is the vertical time line of one server. A *stripe* on the lane shows the server's role
+ * during a span of rows. The *hue* of an arrow or icon is the colour of the proposal's server.
+ *
+ * The palette's fixed colours are `ink` (text), `quiet` (grey), `guide` (grid) and `trouble` (red).
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { LineText } from '../../trace/event-text.ts';
@@ -45,28 +47,39 @@ export interface TextOptions {
   readonly title?: string | null;
 }
 
+/** The distance from the vertical centre of a line of text to its baseline, in em. */
+const BASELINE_OFFSET_EM = 0.36;
+/** A tooltip truncates a value after this many columns. */
+const TOOLTIP_VALUE_COLUMNS = 1_000;
+
 /** Draws text centred vertically on `y`. Text of unknown width is scaled to the estimated width. */
 export function drawText(text: string, x: number, y: number, options: TextOptions): string {
-  const { sizePx, fill, isBold: bold = false, anchor = 'start', more = '', title = null } = options;
-  const weight = bold ? ' font-weight="bold"' : '';
+  const { sizePx, fill, isBold = false, anchor = 'start', title = null } = options;
+  const { more: extraAttributes = '' } = options;
+  const weight = isBold ? ' font-weight="bold"' : '';
   const anchored = anchor === 'start' ? '' : ` text-anchor="${anchor}"`;
-  const width = measureText(text, { sizePx, isBold: bold });
+  const width = measureText(text, { sizePx, isBold });
   const lengthAttributes = hasKnownWidth(text)
     ? ''
     : ` textLength="${px(width)}" lengthAdjust="spacingAndGlyphs"`;
-  const position = `x="${px(x)}" y="${px(y + sizePx * 0.36)}" font-size="${sizePx}"`;
+  const position = `x="${px(x)}" y="${px(y + sizePx * BASELINE_OFFSET_EM)}" font-size="${sizePx}"`;
   const tooltip = title === null ? '' : `<title>${escapeXml(title)}</title>`;
-  const attributes = `${position} fill="${fill}"${weight}${anchored}${lengthAttributes}${more}`;
-  return `<text ${attributes}>${tooltip}${escapeXml(text)}</text>`;
+  const attributes = `${position} fill="${fill}"${weight}${anchored}${lengthAttributes}`;
+  return `<text ${attributes}${extraAttributes}>${tooltip}${escapeXml(text)}</text>`;
+}
+
+/** Returns the index of a server's hue in the palette, or -1 if it has no hue of its own. */
+function hueIndexOf(uid: Uid, { hued: colouredUids }: Diagram): number {
+  return colouredUids.indexOf(uid);
 }
 
 /** Defines the hatch patterns that every diagram uses. */
-export function drawPatterns({ uids, hued: colouredUids }: Diagram, paints: Palette): string {
-  const hueIndexes = new Set(uids.map((uid) => colouredUids.indexOf(uid)));
+export function drawPatterns(diagram: Diagram, palette: Palette): string {
+  const hueIndexes = new Set(diagram.uids.map((uid) => hueIndexOf(uid, diagram)));
   const hatches = [...hueIndexes].map((hueIndex) =>
-    hatch(`hatch${hueIndex}`, paints.pale(hueIndex), paints.hue(hueIndex)),
+    hatch(`hatch${hueIndex}`, palette.pale(hueIndex), palette.hue(hueIndex)),
   );
-  return `<defs>${hatches.join('')}${hatch('hatchDown', paints.paleDown, paints.down)}</defs>`;
+  return `<defs>${hatches.join('')}${hatch('hatchDown', palette.paleDown, palette.down)}</defs>`;
 }
 
 function hatch(id: string, background: string, line: string): string {
@@ -77,20 +90,20 @@ function hatch(id: string, background: string, line: string): string {
   );
 }
 
-/** Returns the fill for a stretch of a lane, or null if it is drawn without a stripe. */
+/** Returns the fill for a span of a lane, or null if it is drawn without a stripe. */
 export function stripeFill(
-  { condition: role, owner }: RoleSpan,
-  { hued: colouredUids }: Diagram,
-  paints: Palette,
+  { condition: role, owner: colourUid }: RoleSpan,
+  diagram: Diagram,
+  palette: Palette,
 ) {
-  const index = colouredUids.indexOf(owner);
+  const index = hueIndexOf(colourUid, diagram);
   switch (role) {
     case 'master':
-      return paints.hue(index);
+      return palette.hue(index);
     case 'candidate':
       return `url(#hatch${index})`;
     case 'follows':
-      return paints.pale(index);
+      return palette.pale(index);
     case 'down':
       return 'url(#hatchDown)';
     default:
@@ -101,31 +114,34 @@ export function stripeFill(
 /** Draws the lane headers. */
 export function drawLaneHeaders(
   { lanes, clientX, timesTo: timeColumnRightPx, diagram, width }: Layout,
-  paints: Palette,
+  palette: Palette,
 ): SvgPart {
-  const quiet = { sizePx: 11, fill: paints.quiet };
+  const mutedText = { sizePx: 11, fill: palette.quiet };
   const parts = [
-    drawText(timeColumnHeading(diagram), timeColumnRightPx - 4, 20, { ...quiet, anchor: 'end' }),
+    drawText(timeColumnHeading(diagram), timeColumnRightPx - 4, 20, {
+      ...mutedText,
+      anchor: 'end',
+    }),
   ];
-  if (clientX !== null) parts.push(drawText('client', clientX - 14, 20, quiet));
+  if (clientX !== null) parts.push(drawText('client', clientX - 14, 20, mutedText));
   for (const { uid, x } of lanes) {
-    const index = diagram.hued.indexOf(uid);
+    const index = hueIndexOf(uid, diagram);
     const isTraced = diagram.traced.includes(uid);
-    const fill = isTraced ? paints.hue(index) : paints.paleDown;
+    const fill = isTraced ? palette.hue(index) : palette.paleDown;
     const position = `x="${px(x - 14)}" y="8" width="28" height="24" rx="5"`;
     parts.push(`<rect ${position} fill="${fill}"/>`);
-    const ink = isTraced ? paints.onHue(index) : paints.quiet;
-    const options = { sizePx: 15, fill: ink, isBold: true, anchor: 'middle' } as const;
+    const textColour = isTraced ? palette.onHue(index) : palette.quiet;
+    const options = { sizePx: 15, fill: textColour, isBold: true, anchor: 'middle' } as const;
     parts.push(drawText(uid.slice(0, 2), x, 20, options));
-    if (!isTraced) parts.push(drawText('no trace', x + 20, 20, quiet));
+    if (!isTraced) parts.push(drawText('no trace', x + 20, 20, mutedText));
   }
-  parts.push(`<path d="M20 39.5H${px(width - 16)}" stroke="${paints.guide}"/>`);
+  parts.push(`<path d="M20 39.5H${px(width - 16)}" stroke="${palette.guide}"/>`);
   return { svg: parts.join('\n'), height: 40 };
 }
 
 /** Draws everything below the lane headers. */
-export function drawRows(layout: Layout, paints: Palette): SvgPart {
-  const { violated, lanes, arrows, rows } = drawLayers(layout, paints);
+export function drawRows(layout: Layout, palette: Palette): SvgPart {
+  const { violated, lanes, arrows, rows } = drawLayers(layout, palette);
   const svg = [...lanes, ...arrows, ...rows, ...violated].join('\n');
   return { svg, height: layout.height };
 }
@@ -137,62 +153,67 @@ export function drawRows(layout: Layout, paints: Palette): SvgPart {
  */
 export function drawLayers(
   layout: Layout,
-  paints: Palette,
+  palette: Palette,
   rowsBefore: number | null = null,
 ): Readonly<Record<'lanes' | 'arrows' | 'rows' | 'violated', readonly string[]>> {
   return {
-    lanes: drawLanes(layout, paints),
-    arrows: layout.arrows.map((arrow) => drawArrow(arrow, layout, paints)),
-    rows: layout.rows.map((row) => drawRow(row, layout, paints, rowsBefore)),
-    violated: drawViolationTint(layout, paints),
+    lanes: drawLanes(layout, palette),
+    arrows: layout.arrows.map((arrow) => drawArrow(arrow, layout, palette)),
+    rows: layout.rows.map((row) => drawRow(row, layout, palette, rowsBefore)),
+    violated: drawViolationTint(layout, palette),
   };
 }
 
 /** A tint over rows in which an invariant is violated. */
-function drawViolationTint({ rows, diagram, width }: Layout, paints: Palette): string[] {
+function drawViolationTint({ rows, diagram, width }: Layout, palette: Palette): string[] {
   return rows.flatMap(({ row, top, bottom }) => {
     if (!diagram.violations.some((violated) => violated.row === row.number)) return [];
     const position = `y="${px(top)}" width="${px(width)}" height="${px(bottom - top)}"`;
-    return [`<rect ${position} fill="${paints.trouble}" opacity="0.12" pointer-events="none"/>`];
+    return [`<rect ${position} fill="${palette.trouble}" opacity="0.12" pointer-events="none"/>`];
   });
 }
 
+/** The width of the stripe for each role. */
 const STRIPE_PX = { master: 11, candidate: 11, follows: 7, down: 13, idle: 0, absent: 0 } as const;
 
-function drawLanes(layout: Layout, paints: Palette): string[] {
+function drawLanes(layout: Layout, palette: Palette): string[] {
   const { lanes, diagram, height, clientX, yOf } = layout;
+  const { stretches: roleSpans } = diagram;
   const parts: string[] = [];
   if (clientX !== null) {
-    parts.push(`<path d="M${clientX} 0V${px(height)}" stroke="${paints.guide}"/>`);
+    parts.push(`<path d="M${clientX} 0V${px(height)}" stroke="${palette.guide}"/>`);
   }
   for (const { uid, x } of lanes) {
-    const stretches = diagram.stretches.filter((stretch) => stretch.uid === uid);
-    const first = stretches.find(({ condition: role }) => role !== 'absent')?.fromRow;
+    const spans = roleSpans.filter((span) => span.uid === uid);
+    // The lane begins where the server first starts.
+    const first = spans.find(({ condition: role }) => role !== 'absent')?.fromRow;
     const top = first === undefined || first <= 1 ? 0 : yOf(first);
     parts.push(
-      `<path d="M${px(x)} ${px(top)}V${px(height)}" stroke="${paints.quiet}" ` +
+      `<path d="M${px(x)} ${px(top)}V${px(height)}" stroke="${palette.quiet}" ` +
         'stroke-dasharray="1 3"/>',
     );
-    for (const stretch of stretches) {
-      const fill = stripeFill(stretch, diagram, paints);
-      const y1 = yOf(stretch.fromRow);
-      const y2 = yOf(stretch.toRow);
+    for (const span of spans) {
+      const { condition: role, owner: colourUid } = span;
+      const fill = stripeFill(span, diagram, palette);
+      const y1 = yOf(span.fromRow);
+      const y2 = yOf(span.toRow);
       if (fill === null || y2 <= y1) continue;
-      const width = STRIPE_PX[stretch.condition];
+      const width = STRIPE_PX[role];
       const position = `x="${px(x - width / 2)}" y="${px(y1)}"`;
       const size = `width="${width}" height="${px(y2 - y1)}"`;
-      const serverAttribute = `data-of="${escapeXml(uid)}"`;
+      const serverAttribute = `data-uid="${escapeXml(uid)}"`;
       parts.push(`<rect ${position} ${size} ${serverAttribute} fill="${fill}"/>`);
-      if (stretch.condition !== 'follows') continue;
-      const hue = hueOf(stretch.owner, diagram, paints);
+      if (role !== 'follows') continue;
+      // A follower's stripe has a centre line in its master's colour.
+      const hue = hueOf(colourUid, diagram, palette);
       parts.push(`<path d="M${px(x)} ${px(y1)}V${px(y2)}" stroke="${hue}"/>`);
     }
   }
   return parts;
 }
 
-function hueOf(uid: Uid | null, { hued: colouredUids }: Diagram, paints: Palette): string {
-  return uid === null ? paints.quiet : paints.hue(colouredUids.indexOf(uid));
+function hueOf(uid: Uid | null, diagram: Diagram, palette: Palette): string {
+  return uid === null ? palette.quiet : palette.hue(hueIndexOf(uid, diagram));
 }
 
 /** How a line looks, and its head. */
@@ -218,6 +239,7 @@ const STYLE_GROUPS: readonly (readonly [LineStyle, ...Arrow['type'][]])[] = [
   [{ width: 1.5, dash: '7 3', head: 'open' }, 'pre_accepted'],
   [{ width: 1.2, dash: '', head: 'diamond' }, 'chosen_id', 'commit'],
   [{ width: 1.2, dash: DOTTED, head: 'diamond' }, 'catchup', 'links', 'snapshot_chunk'],
+  // Requests of clients, and the replies: writes, reads, status queries, administration, refusals.
   [clientStyle('', 'full'), 'propose', 'request', 'chosen', 'answered', 'transferred', 'changed'],
   [clientStyle(DOTTED, 'full'), 'read', 'query', 'quorum_query', 'value', 'found'],
   [clientStyle(DOTTED, 'open'), 'reach', 'reached', 'status', 'status_report'],
@@ -237,26 +259,27 @@ export function lineStyleOf(type: Arrow['type']): LineStyle {
 const LATE_OPACITY = 0.28;
 const INCOMPLETE_OPACITY = 0.55;
 
-function drawArrow(placed: PlacedArrow, { diagram }: Layout, paints: Palette): string {
+function drawArrow(placed: PlacedArrow, { diagram }: Layout, palette: Palette): string {
+  // An arrow is truncated to a stub if its other end is unknown or outside the picture.
   const { arrow, x1, y1, x2, y2, bends, isStub } = placed;
-  const { type, owner, end, fromRow, toRow } = arrow;
+  const { type, owner: proposer, end: outcome, fromRow, toRow } = arrow;
   const style = lineStyleOf(type);
-  const hue = hueOf(owner, diagram, paints);
+  const hue = hueOf(proposer, diagram, palette);
   let opacity = 1;
-  if (end === 'late') opacity = LATE_OPACITY;
-  else if (end === 'lost' || isStub) opacity = INCOMPLETE_OPACITY;
-  const width = end === 'late' ? Math.min(style.width, 1.2) : style.width;
-  const ends = [arrow.from, arrow.to].filter((uid) => uid !== null).map(escapeXml);
+  if (outcome === 'late') opacity = LATE_OPACITY;
+  else if (outcome === 'lost' || isStub) opacity = INCOMPLETE_OPACITY;
+  const width = outcome === 'late' ? Math.min(style.width, 1.2) : style.width;
+  const endpoints = [arrow.from, arrow.to].filter((uid) => uid !== null).map(escapeXml);
   const dataAttributes =
     ` data-from="${fromRow}" data-to="${toRow}" data-kind="${arrowKindOf(type)}"` +
-    ` data-between="${ends.join(' ')}"`;
+    ` data-between="${endpoints.join(' ')}"`;
   const opacityAttribute = opacity === 1 ? '' : ` opacity="${opacity}"`;
   const last = bends.at(-1) ?? { x: x1, y: y1 };
   const line = drawPath([{ x: x1, y: y1 }, ...bends, { x: x2, y: y2 }], hue, width, style.dash);
   const direction = { x1: last.x, y1: last.y, x2, y2 };
-  const head = placed.arrives ? drawArrowhead(style.head, direction, hue, paints) : '';
+  const head = placed.arrives ? drawArrowhead(style.head, direction, hue, palette) : '';
   const group = `<g class="arrow"${dataAttributes}><g${opacityAttribute}>${line}${head}</g>`;
-  return `${group}${end === 'lost' ? drawCross(x2, y2, paints.trouble) : ''}</g>`;
+  return `${group}${outcome === 'lost' ? drawCross(x2, y2, palette.trouble) : ''}</g>`;
 }
 
 export function drawLine(
@@ -295,7 +318,7 @@ export function drawArrowhead(
   head: LineStyle['head'],
   { x1, y1, x2, y2 }: Pick<PlacedArrow, 'x1' | 'y1' | 'x2' | 'y2'>,
   hue: string,
-  paints: Palette,
+  palette: Palette,
 ): string {
   const degrees = (Math.atan2(y2 - y1, x2 - x1) * 180) / Math.PI;
   const transform = `transform="translate(${px(x2)} ${px(y2)}) rotate(${px(degrees)})"`;
@@ -310,40 +333,41 @@ export function drawArrowhead(
     case 'diamond':
       return `<path d="M-9 0L-4.5 -3.5L0 0L-4.5 3.5Z" fill="${hue}" ${transform}/>`;
     case 'bar':
-      return `<path d="M-1 -5.5V5.5" stroke="${paints.trouble}" stroke-width="2.4" ${transform}/>`;
+      return `<path d="M-1 -5.5V5.5" stroke="${palette.trouble}" stroke-width="2.4" ${transform}/>`;
   }
 }
 
 function drawRow(
   placed: PlacedRow,
   layout: Layout,
-  paints: Palette,
+  palette: Palette,
   rowsBefore: number | null,
 ): string {
-  const { row, y, lines, foldY, lane, time } = placed;
+  const { row, y, lines, foldY: zigzagY, lane, time } = placed;
+  const { asked: clientRequestLabel, late: lateMessageNote } = row;
+  const { timesTo: timeColumnRightPx } = layout;
   const parts: string[] = [];
-  if (foldY !== null) parts.push(drawFold(foldY, row, layout.width, paints));
+  if (zigzagY !== null) parts.push(drawZigzag(zigzagY, row, layout.width, palette));
   if (time !== null || rowsBefore !== null) {
-    const more = rowsBefore === null ? '' : ' class="time"';
-    const options = { sizePx: 10.5, fill: paints.quiet, anchor: 'end', more } as const;
-    // `timesTo` is the right edge of the time column.
-    const drawn = drawText(time ?? '', layout.timesTo - 4, y, options);
+    const cssClass = rowsBefore === null ? '' : ' class="time"';
+    const options = { sizePx: 10.5, fill: palette.quiet, anchor: 'end', more: cssClass } as const;
+    const drawn = drawText(time ?? '', timeColumnRightPx - 4, y, options);
     const isLink = time !== null && rowsBefore !== null;
     parts.push(isLink ? `<a href="#${row.number + rowsBefore}">${drawn}</a>` : drawn);
   }
-  // `asked` is the label of the client request that this row receives.
-  if (row.asked !== null) parts.push(drawClientRequest(placed, row.asked, layout, paints));
+  if (clientRequestLabel !== null) {
+    parts.push(drawClientRequest(placed, clientRequestLabel, layout, palette));
+  }
   const dot =
     lines.length > 0
-      ? `r="4.5" fill="${paints.background}" stroke="${paints.ink}" stroke-width="1.6"`
-      : `r="2" fill="${paints.quiet}"`;
-  // `late` describes a message that arrived too late to matter.
-  const tooltip = row.late === null ? '' : `<title>${escapeXml(row.late)}</title>`;
-  const serverAttribute = `data-of="${escapeXml(lane.uid)}"`;
+      ? `r="4.5" fill="${palette.background}" stroke="${palette.ink}" stroke-width="1.6"`
+      : `r="2" fill="${palette.quiet}"`;
+  const tooltip = lateMessageNote === null ? '' : `<title>${escapeXml(lateMessageNote)}</title>`;
+  const serverAttribute = `data-uid="${escapeXml(lane.uid)}"`;
   parts.push(
     `<circle cx="${px(lane.x)}" cy="${px(y)}" ${serverAttribute} ${dot}>${tooltip}</circle>`,
   );
-  for (const line of lines) parts.push(drawLabelLine(line, placed, layout, paints));
+  for (const line of lines) parts.push(drawLabelLine(line, placed, layout, palette));
   return parts.join('\n');
 }
 
@@ -351,45 +375,50 @@ function drawClientRequest(
   placed: PlacedRow,
   requestLabel: LineText,
   layout: Layout,
-  paints: Palette,
+  palette: Palette,
 ): string {
   const x = layout.clientX ?? 0;
   const y = placed.y - 12;
-  // `clientWordsTo` is the right edge of the area for these labels.
-  const availablePx = layout.clientWordsTo - x - 8;
+  const { clientWordsTo: labelRightPx } = layout;
+  const availablePx = labelRightPx - x - 8;
   const text = fitLine(requestLabel, availablePx, { sizePx: 11, isBold: true });
-  const dot = `<circle cx="${px(x)}" cy="${px(y)}" r="3.5" fill="${paints.quiet}"/>`;
-  const more = `${textHalo(paints)} data-lane="client"`;
-  const fullText = formatLabel(requestLabel, 1_000);
+  const dot = `<circle cx="${px(x)}" cy="${px(y)}" r="3.5" fill="${palette.quiet}"/>`;
+  const attributes = `${textHalo(palette)} data-lane="client"`;
+  const fullText = formatLabel(requestLabel, TOOLTIP_VALUE_COLUMNS);
   const title = text === fullText ? null : fullText;
-  const options = { sizePx: 11, fill: paints.ink, isBold: true, more, title };
+  const options = { sizePx: 11, fill: palette.ink, isBold: true, more: attributes, title };
   return dot + drawText(text, x + 8, y - 6, options);
 }
 
-const FOLD_STEP_PX = 12;
+const ZIGZAG_STEP_PX = 12;
 
-/** Draws a fold: a zigzag line that stands for a pause or for omitted repeats. */
-function drawFold(y: number, row: Row, width: number, paints: Palette): string {
-  const label = formatFoldLabel(row);
+/** Draws a zigzag line across the diagram, which stands for a pause or for omitted retries. */
+function drawZigzag(y: number, row: Row, width: number, palette: Palette): string {
+  const label = formatZigzagLabel(row);
   const style = { sizePx: 10.5, isBold: false };
   const left = 20 + measureText(label, style) + 8;
-  const steps = Math.floor((width - 16 - left) / FOLD_STEP_PX);
+  const steps = Math.floor((width - 16 - left) / ZIGZAG_STEP_PX);
   const zigzag = Array.from({ length: steps }, (_, step) => (step % 2 === 0 ? -8 : 8));
-  const path = `M${px(left)} ${px(y + 4)}${zigzag.map((dy) => `l${FOLD_STEP_PX} ${dy}`).join('')}`;
-  const drawn = drawText(label, 20, y, { ...style, fill: paints.quiet, more: textHalo(paints) });
-  return `<path d="${path}" fill="none" stroke="${paints.guide}"/>${drawn}`;
+  const segments = zigzag.map((dy) => `l${ZIGZAG_STEP_PX} ${dy}`).join('');
+  const path = `M${px(left)} ${px(y + 4)}${segments}`;
+  const drawn = drawText(label, 20, y, { ...style, fill: palette.quiet, more: textHalo(palette) });
+  return `<path d="${path}" fill="none" stroke="${palette.guide}"/>${drawn}`;
 }
 
-function formatFoldLabel({ silenceMs, repeats }: Row): string {
+function formatZigzagLabel({ silenceMs, repeats }: Row): string {
   if (repeats === 0) return `${formatSilence(silenceMs)} of silence`;
-  const repeatsText = `${repeats} times more, in vain`;
-  return silenceMs > 0 ? `${repeatsText}, in ${formatSilence(silenceMs)}` : repeatsText;
+  const repeatsText = `${repeats} more unsuccessful retries`;
+  return silenceMs > 0 ? `${repeatsText} in ${formatSilence(silenceMs)}` : repeatsText;
 }
+
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
 
 function formatSilence(ms: number): string {
   if (ms < 1_000) return `${Math.round(ms)} ms`;
-  if (ms < 600_000) return `${(ms / 1_000).toFixed(1)} s`;
-  return ms < 36_000_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`;
+  if (ms < 10 * MINUTE_MS) return `${(ms / 1_000).toFixed(1)} s`;
+  if (ms < 10 * HOUR_MS) return `${Math.round(ms / MINUTE_MS)} min`;
+  return `${Math.round(ms / HOUR_MS)} h`;
 }
 
 /** Returns attributes that outline text in the background colour, to hide lines behind it. */
@@ -405,16 +434,16 @@ function drawLabelLine(
   line: PlacedLine,
   placed: PlacedRow,
   layout: Layout,
-  paints: Palette,
+  palette: Palette,
 ): string {
   const { text, whole: fullText, mood: emphasis, icon, iconX, x, y } = line;
   const { lane } = placed;
   const fills = {
-    plain: paints.ink,
-    strong: paints.ink,
-    trouble: paints.trouble,
-    alarm: paints.trouble,
-    quiet: paints.quiet,
+    plain: palette.ink,
+    strong: palette.ink,
+    trouble: palette.trouble,
+    alarm: palette.trouble,
+    quiet: palette.quiet,
   };
   const serverAttribute = ` data-lane="${escapeXml(lane.uid)}"`;
   const style = textStyleOf(line, layout.sizePx);
@@ -431,10 +460,10 @@ function drawLabelLine(
   const far = x + direction * (measureText(text, style) + BACKDROP_PADDING_PX);
   const position = `x="${px(Math.min(near, far))}" y="${px(y - BACKDROP_HEIGHT_PX / 2)}"`;
   const size = `width="${px(Math.abs(far - near))}" height="${BACKDROP_HEIGHT_PX}"`;
-  const backdrop = `<rect ${position} ${size} fill="${paints.background}"/>`;
+  const backdrop = `<rect ${position} ${size} fill="${palette.background}"/>`;
   const middle = iconX + (direction * (icon === null ? 0 : iconWidth(icon))) / 2;
-  const iconSvg = icon === null ? '' : drawIcon(icon, middle, y, layout.diagram, paints);
-  return `<g data-of="${escapeXml(lane.uid)}">${backdrop}${iconSvg}</g>${drawn}`;
+  const iconSvg = icon === null ? '' : drawIcon(icon, middle, y, layout.diagram, palette);
+  return `<g data-uid="${escapeXml(lane.uid)}">${backdrop}${iconSvg}</g>${drawn}`;
 }
 
 const STAR = 'M0 -7L1.7 -2.3L6.7 -2.2L2.7 0.9L4.1 5.7L0 2.9L-4.1 5.7L-2.7 0.9L-6.7 -2.2L-1.7 -2.3Z';
@@ -446,21 +475,23 @@ export function drawIcon(
   x: number,
   y: number,
   diagram: Diagram,
-  paints: Palette,
+  palette: Palette,
 ): string {
   const transform = `transform="translate(${px(x)} ${px(y)})"`;
-  const edge = `stroke="${paints.background}" stroke-width="1.5" paint-order="stroke"`;
-  if (icon === 'star') return `<path d="${STAR}" fill="${paints.ink}" ${edge} ${transform}/>`;
+  const edge = `stroke="${palette.background}" stroke-width="1.5" paint-order="stroke"`;
+  if (icon === 'star') return `<path d="${STAR}" fill="${palette.ink}" ${edge} ${transform}/>`;
   if (icon === 'tick') {
-    return `<path d="${TICK}" fill="none" stroke="${paints.ink}" stroke-width="1.8" ${transform}/>`;
+    const stroke = `stroke="${palette.ink}" stroke-width="1.8"`;
+    return `<path d="${TICK}" fill="none" ${stroke} ${transform}/>`;
   }
   const width = iconWidth(icon);
-  const hue = hueOf(icon.owner, diagram, paints);
-  const pale = paints.pale(diagram.hued.indexOf(icon.owner));
+  const { accepted: instanceNumber, owner: proposer } = icon;
+  const hue = hueOf(proposer, diagram, palette);
+  const pale = palette.pale(hueIndexOf(proposer, diagram));
   const size = `x="${px(x - width / 2)}" y="${px(y - 7)}" width="${width}" height="14" rx="2.5"`;
-  const options = { sizePx: 10, fill: paints.ink, isBold: true, anchor: 'middle' } as const;
+  const options = { sizePx: 10, fill: palette.ink, isBold: true, anchor: 'middle' } as const;
   return (
     `<rect ${size} fill="${pale}" stroke="${hue}" stroke-width="1.5"/>` +
-    drawText(String(icon.accepted), x, y, options)
+    drawText(String(instanceNumber), x, y, options)
   );
 }

@@ -30,10 +30,10 @@ const BOLD_WIDTHS = (
 ).split(' ');
 const FIRST_CODE = 32;
 const ARROW_OR_ELLIPSIS_WIDTH = 100;
-/** The estimate for accented Latin, Greek and Cyrillic. Other scripts count as square or wider. */
+/** The estimate for accented Latin, Greek and Cyrillic. Other scripts count as one em or wider. */
 const ACCENTED_WIDTH = 70;
 const LAST_ACCENTED = '\u052f';
-const SQUARE_WIDTH = 100;
+const ONE_EM_WIDTH = 100;
 const WIDE_WIDTH = 140;
 
 /** Whether the widths of all characters in the text are known, and not just estimated. */
@@ -54,7 +54,8 @@ function measureCharacter(character: string, isBold: boolean): number {
   if (width !== undefined) return Number(width);
   if (character === '→' || character === '…') return ARROW_OR_ELLIPSIS_WIDTH;
   if (character <= LAST_ACCENTED) return ACCENTED_WIDTH;
-  return columnsOf(character) > 1 ? WIDE_WIDTH : SQUARE_WIDTH;
+  const isDoubleWidthInTerminal = columnsOf(character) > 1;
+  return isDoubleWidthInTerminal ? WIDE_WIDTH : ONE_EM_WIDTH;
 }
 
 /** Wraps text into lines of at most `maxPx` pixels, at spaces where possible. */

@@ -25,11 +25,11 @@ export interface Datagram {
   /** The sender, or null for a client. */
   readonly from: Uid | null;
   readonly to: Uid;
-  /** The turn in which it was sent, or null if that is in no trace. */
+  /** The turn in which it was sent, or null if the send was not traced. */
   readonly sent: Turn | null;
   /** The turn that its arrival caused. If it was lost, the last turn before the loss. */
   readonly ended: Turn;
-  /** Its fate. */
+  /** The outcome. It is `unknown` if no trace shows an arrival or a loss. */
   readonly end: 'arrived' | 'lost' | 'unknown';
 }
 
@@ -106,9 +106,9 @@ class TurnGrouper {
     const turns = [...this.#turns, ...kills].sort((a, b) => a.position - b.position);
     for (const { event, to, turn, isSettled } of this.#sent) {
       if (isSettled) continue;
-      const end = this.#isDown(to, turn) ? 'lost' : 'unknown';
+      const outcome = this.#isDown(to, turn) ? 'lost' : 'unknown';
       const { server: from, message } = event;
-      this.#datagrams.push({ message, from, to, sent: turn, ended: turn, end });
+      this.#datagrams.push({ message, from, to, sent: turn, ended: turn, end: outcome });
     }
     return {
       turns,
