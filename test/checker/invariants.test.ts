@@ -481,21 +481,21 @@ suite('Checking answers to clients:', () => {
 });
 
 suite('Checking proposals:', () => {
-  testViolation(12, 'counting a duplicate promise twice', /promises of 2 of 5/, () => {
+  testViolation(12, 'counting a duplicate promise twice', /promises from only 2 of 5/, () => {
     const run = new TraceBuilder(['A', 'B', 'C', 'D', 'E']).startAll().request('A', X);
     run.prepare('A', id(2, 'A')).promise('B', id(2, 'A')).promise('B', id(2, 'A'));
     return run.sendAccept('A', id(2, 'A'), X);
   });
-  testViolation(12, 'counting a promise for another round', /promises of 1 of 3/, () =>
+  testViolation(12, 'counting a promise for another round', /promises from only 1 of 3/, () =>
     preparingX().prepare('A', id(3, 'A')).promise('B', id(2, 'A')).sendAccept('A', id(3, 'A'), X),
   );
   testViolation(
     12,
     'proposing under the id of another round',
-    /under 3\.A, which is not its present round/,
+    /under 3\.A, which is not its current round/,
     () => preparingX().promise('B', id(2, 'A')).sendAccept('A', id(3, 'A'), X),
   );
-  testViolation(12, 'continuing a round after a crash', /not its present round/, () =>
+  testViolation(12, 'continuing a round after a crash', /not its current round/, () =>
     preparingX().promise('B', id(2, 'A')).crash('A').start('A').sendAccept('A', id(2, 'A'), X),
   );
 
@@ -518,7 +518,7 @@ suite('Checking proposals:', () => {
     const run = started().request('B', Y).request('A', X).accept('A', id(2, 'B'), Y);
     return run.prepare('A', id(3, 'A')).promise('C', id(3, 'A')).sendAccept('A', id(3, 'A'), X);
   });
-  testViolation(12, 'a single server that skips its own prepare', /present round/, () => {
+  testViolation(12, 'a single server that skips its own prepare', /current round/, () => {
     const run = new TraceBuilder(['A']).startAll().request('A', X).round(id(2, 'A'), X);
     return run.request('A', Z).vote('A', id(2, 'A'), Z);
   });

@@ -55,7 +55,7 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
       'a stale read',
       'c1 1..2 write v7; c1 10..11.5 write v9; c2 12..13.5 read v7',
       'the read of "v7" by c2 [12..13.5] cannot come after the write of "v9" by c1 [10..11.5]: ' +
-        'the register held "v7" at the latest with the write of "v7" by c1 [1..2]',
+        'the register held "v7" by the time the write of "v7" by c1 [1..2] returned',
     ],
     [
       'a lost write',
@@ -77,7 +77,7 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
       'two reads in opposite order',
       'c1 1..9 write x; c2 1..9 write y; c3 2..3 read x; c3 4..5 read y; c4 6..7 read x',
       'the read of "x" by c4 [6..7] cannot come after the read of "y" by c3 [4..5]: ' +
-        'the register held "x" at the latest with the read of "x" by c3 [2..3]',
+        'the register held "x" by the time the read of "x" by c3 [2..3] returned',
     ],
     [
       'an unknown write that one read sees, and a later one does not',
@@ -90,14 +90,14 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
       'c1 1..9 write x; c2 1..9 write y; ' +
         'c3 2..3 read x; c4 2..5 read y; c4 6..7 read y; c3 8..9 read x',
       'the read of "x" by c3 [8..9] cannot come after the read of "y" by c4 [2..5]: ' +
-        'the register held "x" at the latest with the read of "x" by c3 [2..3], ' +
-        'and "y" with the read of "y" by c4 [6..7]',
+        'the register held "x" by the time the read of "x" by c3 [2..3] returned, ' +
+        'and "y" during the read of "y" by c4 [6..7]',
     ],
     [
       'an unknown write that must have happened twice',
       'c1 1..? write x; c3 2..3 read x; c4 4..5 write y; c3 6..7 read x',
       'the read of "x" by c3 [6..7] cannot come after the write of "y" by c4 [4..5]: ' +
-        'the register held "x" at the latest with the read of "x" by c3 [2..3]',
+        'the register held "x" by the time the read of "x" by c3 [2..3] returned',
     ],
     [
       'a refused write that a read sees',

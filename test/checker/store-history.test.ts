@@ -49,39 +49,39 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
     [
       'an answer that counts a change twice',
       'c 1..2 add n 3 = 3; c 3..4 add n 3 = 9',
-      'for key "n", the answer "9" to "add n 3" by c [3..4] is impossible: there was "3"',
+      'for key "n", the answer "9" to "add n 3" by c [3..4] is impossible: the state was "3"',
     ],
     [
       'two swaps that both found the same value',
       'c 1..2 set k a = ok; c 3..6 swap k a b = ok; c 3..7 swap k a c = ok',
-      'for key "k", the answer "ok" to "swap k a c" by c [3..7] is impossible: there was "b"',
+      'for key "k", the answer "ok" to "swap k a c" by c [3..7] is impossible: the state was "b"',
     ],
     [
       'a swap that failed although the value matched',
       `c 1..2 set k a = ok; c 3..4 swap k a b = ${SWAP_MISMATCH}`,
       `for key "k", the answer "${SWAP_MISMATCH}" to "swap k a b" by c [3..4] ` +
-        'is impossible: there was "a"',
+        'is impossible: the state was "a"',
     ],
     [
       'a change with unknown outcome that must have happened twice',
       'c 1..? add n 1; c 2..3 add n 0 = 1; c 4..5 delete n = ok; c 6..7 add n 5 = 6',
-      'for key "n", the answer "6" to "add n 5" by c [6..7] is impossible: there was nothing',
+      'for key "n", the answer "6" to "add n 5" by c [6..7] is impossible: the state was nothing',
     ],
     [
       'a change with unknown outcome that took effect before its call',
       'c 1..2 add n 5 = 6; c 3..? add n 1',
-      'for key "n", the answer "6" to "add n 5" by c [1..2] is impossible: there was nothing',
+      'for key "n", the answer "6" to "add n 5" by c [1..2] is impossible: the state was nothing',
     ],
     [
       'a change that was refused, but took effect',
       'c 1..2 refused set k a; c 3..4 delete k = ok',
-      'for key "k", the answer "ok" to "delete k" by c [3..4] is impossible: there was nothing',
+      'for key "k", the answer "ok" to "delete k" by c [3..4] is impossible: the state was nothing',
     ],
     [
       'a stale read of a key that is only set and read',
       'c 1..2 set k a = ok; c 3..4 set k b = ok; c 5..6 get k = a',
       'for key "k", the read of "a" by c [5..6] cannot come after the write of "b" by c [3..4]: ' +
-        'the register held "a" at the latest with the write of "a" by c [1..2]',
+        'the register held "a" by the time the write of "a" by c [1..2] returned',
     ],
   ];
 

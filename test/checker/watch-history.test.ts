@@ -140,10 +140,10 @@ suite('The history of a watcher', () => {
       [[...ALL_ENTRIES.slice(0, 2), read(5), ...rest], /^nothing$/],
       [[read(5), ...ALL_ENTRIES.slice(4)], /twice, or too late$/],
       [[read(5), ...ALL_ENTRIES.slice(6)], /before "delete color"/],
-      [[...ALL_ENTRIES, read(5)], /^w read the keys of 5 after it was told "set r1/],
-      [[read(5, keys.slice(1)), ...rest], /^w did not find color after 5/],
-      [[read(8), ...rest], /^w read that color is "blue" after 8, but the log/],
-      [[read(5, other), ...rest], /^w read that n is "7" after 5, but the log/],
+      [[...ALL_ENTRIES, read(5)], /^w read the keys as of instance 5 after it was told "set r1/],
+      [[read(5, keys.slice(1)), ...rest], /^w did not find color as of instance 5/],
+      [[read(8), ...rest], /^w read that color is "blue" as of instance 8, but the log/],
+      [[read(5, other), ...rest], /^w read that n is "7" as of instance 5, but the log/],
     ] as const) {
       assert.match(findProblem(notes), pattern);
     }

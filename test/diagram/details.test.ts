@@ -66,9 +66,9 @@ suite('A diagram', () => {
     assert.ok(violations.some(({ invariant }) => invariant === 8));
     const fromTrace = buildDiagram(events, { violations });
     const withBeliefs = buildDiagram(events, { violations, beliefs });
-    assert.ok(captionsOf(fromTrace).includes('lease over: MASTER NO MORE'));
-    assert.ok(!captionsOf(withBeliefs).includes('lease over: MASTER NO MORE'));
-    assert.ok(captionsOf(withBeliefs).includes('lease over, and it goes on as MASTER'));
+    assert.ok(captionsOf(fromTrace).includes('lease over: NO LONGER MASTER'));
+    assert.ok(!captionsOf(withBeliefs).includes('lease over: NO LONGER MASTER'));
+    assert.ok(captionsOf(withBeliefs).includes('lease over, but still acts as MASTER'));
     const row = withBeliefs.violations[0]?.row ?? 0;
     const masters = withBeliefs.stretches.filter(
       ({ condition, fromRow, toRow }) => condition === 'master' && fromRow <= row && row < toRow,

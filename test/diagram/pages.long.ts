@@ -60,7 +60,7 @@ async function press(page: Page, ...keys: readonly string[]): Promise<void> {
 /** Asserts that the side panel shows this row number, or matches this pattern. */
 async function assertCursorAt(page: Page, where: number | RegExp, message?: string): Promise<void> {
   const pattern = typeof where === 'number' ? new RegExp(`^row ${where} `) : where;
-  assert.match(await page.locator('#where').innerText(), pattern, message);
+  assert.match(await page.locator('#current-row').innerText(), pattern, message);
 }
 
 /** Returns the URL fragment. Asks the page itself, because `page.url()` is updated with a delay. */
@@ -154,7 +154,7 @@ suite('A diagram in a browser', { skip }, () => {
     await page.hover('#rows', { position });
     await assertCursorAt(page, 7);
     const touched = diagram.arrows.filter(({ fromRow, toRow }) => fromRow === 7 || toRow === 7);
-    assert.equal(await page.locator('.arrow.touched').count(), touched.length);
+    assert.equal(await page.locator('.arrow.highlighted').count(), touched.length);
     assert.equal(await readFragment(page), '');
     await page.click('#rows', { position });
     assert.equal(await readFragment(page), '#7');
@@ -170,7 +170,7 @@ suite('A diagram in a browser', { skip }, () => {
     await page.hover('#rows', { position: rowPosition(diagram, 10, 310) });
     await assertCursorAt(page, 10);
     await page.mouse.wheel(0, 400);
-    await page.waitForSelector('#where >> text=/^row (?:[2-9][0-9]|1[1-9]) /');
+    await page.waitForSelector('#current-row >> text=/^row (?:[2-9][0-9]|1[1-9]) /');
   });
 
   test('opens at the row in its URL fragment, and scrolls to it', async (t) => {
@@ -178,7 +178,7 @@ suite('A diagram in a browser', { skip }, () => {
     await assertCursorAt(page, 40);
     await assertCursorIsVisible(page);
     await page.evaluate("location.hash = '#2'");
-    await waitInPage(page, "document.getElementById('where').innerText.startsWith('row 2 ')");
+    await waitInPage(page, "document.getElementById('current-row').innerText.startsWith('row 2 ')");
   });
 
   test('opens at its first row if its URL fragment is not a valid row', async (t) => {
@@ -244,27 +244,27 @@ suite('A diagram in a browser', { skip }, () => {
     const page = await openDiagram(t, '02-duel');
     const countVisibleArrows = () => page.locator('#rows .arrow:visible').count();
     const all = await countVisibleArrows();
-    await page.uncheck('#shown input[value="phase 1"]');
+    await page.uncheck('#filters input[value="phase 1"]');
     const fewer = await countVisibleArrows();
     assert.ok(fewer < all);
-    await page.uncheck('#shown input[value="C"]');
+    await page.uncheck('#filters input[value="C"]');
     assert.ok((await countVisibleArrows()) < fewer);
-    assert.equal(await page.locator('#rows [data-of="C"]:visible').count(), 0);
-    for (const value of ['phase 1', 'C']) await page.check(`#shown input[value="${value}"]`);
+    assert.equal(await page.locator('#rows [data-uid="C"]:visible').count(), 0);
+    for (const value of ['phase 1', 'C']) await page.check(`#filters input[value="${value}"]`);
     assert.equal(await countVisibleArrows(), all);
   });
 
   test('labels its rows with time, number, or the time of day if it is known', async (t) => {
     const times = (page: Page) => page.locator('#rows .time:not(:empty)').allTextContents();
     const simulated = await openDiagram(t, '02-duel');
-    const choices = ['time since the first', 'number'];
+    const choices = ['time since the first event', 'number'];
     assert.deepEqual(await simulated.locator('#column option').allTextContents(), choices);
     const before = await times(simulated);
     await simulated.selectOption('#column', 'number');
     const numbers = await times(simulated);
     assert.deepEqual(numbers.slice(0, 3), ['1', '2', '3']);
-    assert.equal(numbers.length, await simulated.locator('#rows circle[data-of]').count());
-    await simulated.selectOption('#column', 'time since the first');
+    assert.equal(numbers.length, await simulated.locator('#rows circle[data-uid]').count());
+    await simulated.selectOption('#column', 'time since the first event');
     assert.deepEqual(await times(simulated), before);
 
     const atNoon = Date.UTC(2026, 0, 1, 12);
@@ -276,31 +276,31 @@ suite('A diagram in a browser', { skip }, () => {
     await assertTextLayout(page, diagram);
   });
 
-  test('shows its lanes on a phone, with its panel folded', async (t) => {
+  test('shows its lanes on a phone, with its panel collapsed', async (t) => {
     const viewport = { width: 390, height: 844 };
     const page = await openDiagram(t, '02-duel', { viewport });
     const panel = await page.locator('aside').boundingBox();
     assert.ok(panel !== null && panel.height < viewport.height / 4);
     for (const lane of [0, 1]) {
-      const head = await page.locator('#heads rect').nth(lane).boundingBox();
+      const head = await page.locator('#lane-headers rect').nth(lane).boundingBox();
       assert.ok(head !== null && head.x > 0 && head.x + head.width < viewport.width);
     }
-    await page.click('#fold');
+    await page.click('#collapse');
     assert.equal(await page.locator('.server:visible').count(), 3);
 
     // The rows scroll horizontally together with their headers; the page itself does not.
     const widthOfPage = 'document.documentElement.scrollWidth';
     assert.ok(Number(await page.evaluate(widthOfPage)) <= viewport.width);
-    const leftEdges = `['heads', 'rows'].map((id) => document.getElementById(id)
+    const leftEdges = `['lane-headers', 'rows'].map((id) => document.getElementById(id)
       .getBoundingClientRect().left)`;
-    await page.evaluate(`document.querySelector('.across.rows').scrollLeft = 100`);
-    await waitInPage(page, `document.querySelector('.across.heads').scrollLeft === 100`);
+    await page.evaluate(`document.querySelector('.scroll-x.rows').scrollLeft = 100`);
+    await waitInPage(page, `document.querySelector('.scroll-x.lane-headers').scrollLeft === 100`);
     assert.deepEqual(await page.evaluate(leftEdges), [-100, -100]);
   });
 
   test('moves its cursor with the arrow keys after Tab has reached the rows', async (t) => {
     const page = await openDiagram(t, '02-duel');
-    await page.focus('.across.rows');
+    await page.focus('.scroll-x.rows');
     await press(page, 'ArrowDown', 'ArrowDown', 'ArrowUp', 'ArrowDown');
     await assertCursorAt(page, 3);
     assert.equal(await readFragment(page), '#3');
@@ -326,7 +326,7 @@ suite('A diagram in a browser', { skip }, () => {
         page.evaluate(`getComputedStyle(document.querySelector('${selector}')).${property}`);
       const { background, hues } = THEMES[colorScheme];
       assert.equal(await colour('html', 'backgroundColor'), rgb(background));
-      assert.equal(await colour('#heads rect', 'fill'), rgb(hues[0] ?? ''));
+      assert.equal(await colour('#lane-headers rect', 'fill'), rgb(hues[0] ?? ''));
     }
   });
 

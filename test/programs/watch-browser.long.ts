@@ -21,7 +21,7 @@ suite('The live page in a browser', { skip }, () => {
     await live.addEvents(events.slice(0, 200));
     assert.ok((await live.page.locator('#top rect[fill]').count()) > 3);
     assert.ok((await live.page.locator('#legend text').count()) > 3);
-    await live.page.uncheck('#shown input[value="phase 1"]');
+    await live.page.uncheck('#filters input[value="phase 1"]');
     await live.page.selectOption('#column', 'number');
     await live.addEvents(events.slice(200, 300));
     assert.equal(await live.page.locator('#rows .arrow[data-kind="phase 1"]:visible').count(), 0);
@@ -37,8 +37,8 @@ suite('The live page in a browser', { skip }, () => {
     const live = await LivePageFixture.open(t);
     assert.equal(await live.page.title(), 'Waiting for the first event');
     live.server.show(renderLivePage(NO_RUN, 'waiting for b.ndjson'));
-    await live.waitForSelector('#news:not(:empty)');
-    assert.equal(await live.text('#news'), 'waiting for b.ndjson');
+    await live.waitForSelector('#notes:not(:empty)');
+    assert.equal(await live.text('#notes'), 'waiting for b.ndjson');
     await live.page.keyboard.press('j');
     await live.addEvents(new TraceBuilder().startAll().events);
     assert.equal(await live.page.title(), 'Space-time diagram of A, B, C');
@@ -52,7 +52,7 @@ suite('The live page in a browser', { skip }, () => {
     assert.ok(await live.isAtEnd());
     await live.addEvents(events.slice(300, 400));
     assert.ok(await live.isAtEnd());
-    assert.match(await live.text('#where'), new RegExp(`^row ${live.rows} `));
+    assert.match(await live.text('#current-row'), new RegExp(`^row ${live.rows} `));
     assert.ok(await live.page.locator('#newest').isHidden());
 
     await live.page.evaluate('window.scrollTo(0, 200)');
@@ -90,7 +90,7 @@ suite('The live page in a browser', { skip }, () => {
     await live.addEvents(events.slice(0, -1));
     assert.ok(await live.page.locator('#violations').isHidden());
     await live.addEvents(events.slice(-1));
-    assert.equal(await live.text('#wrong'), 'An invariant is violated');
+    assert.equal(await live.text('#violation-heading'), 'An invariant is violated');
     await live.page.keyboard.press('n');
     assert.match(await live.text('#violation'), /^2\. Stability: /);
     assert.ok(await live.page.locator('text=VIOLATES 2: Stability').first().isVisible());
@@ -100,10 +100,10 @@ suite('The live page in a browser', { skip }, () => {
     const events = simulatedEvents(3, 60);
     const live = await LivePageFixture.open(t, undefined, '#5');
     await live.addEvents(events.slice(0, 300));
-    assert.match(await live.text('#where'), /^row 5 /);
+    assert.match(await live.text('#current-row'), /^row 5 /);
     await live.page.keyboard.press('j');
     await live.addEvents(events.slice(300, 400));
-    assert.match(await live.text('#where'), /^row 6 /);
+    assert.match(await live.text('#current-row'), /^row 6 /);
     assert.equal(await live.page.evaluate('location.hash'), '#6');
   });
 
@@ -113,7 +113,7 @@ suite('The live page in a browser', { skip }, () => {
     const live = await LivePageFixture.open(t);
     await live.addEvents(run.events, MARKUP);
     assert.equal(await live.page.locator('img, b').count(), 0);
-    assert.equal(await live.text('#news'), MARKUP);
+    assert.equal(await live.text('#notes'), MARKUP);
     assert.ok((await live.page.locator('#rows').textContent())?.includes(MARKUP.slice(0, 20)));
   });
 
@@ -127,11 +127,11 @@ suite('The live page in a browser', { skip }, () => {
       await live.page.evaluate('window.open(location.href) !== null');
       const page = await opened;
       pages.push(page);
-      await page.locator('#news:text-is("one")').waitFor({ state: 'attached' });
+      await page.locator('#notes:text-is("one")').waitFor({ state: 'attached' });
     }
     await live.addEvents([], 'two');
     await setVisibility(live.page, 'visible');
-    await live.waitForSelector('#news:text-is("two")');
+    await live.waitForSelector('#notes:text-is("two")');
   });
 
   test('reports that its server is gone, and reconnects when it is back', async (t) => {
@@ -144,11 +144,11 @@ suite('The live page in a browser', { skip }, () => {
     const restarted = await LiveServer.open(port);
     t.after(() => restarted.close());
     restarted.show(renderLivePage(NO_RUN, 'two'));
-    await live.waitForSelector('#news:text-is("two")');
+    await live.waitForSelector('#notes:text-is("two")');
     assert.equal(await live.text('#connection'), '');
-    assert.equal(await live.text('#bad'), '');
+    assert.equal(await live.text('#errors'), '');
     restarted.show(renderLivePage(NO_RUN, 'two', 'c.ndjson:7 is not JSON: …'));
-    await live.waitForSelector('#bad:text-is("c.ndjson:7 is not JSON: …")');
+    await live.waitForSelector('#errors:text-is("c.ndjson:7 is not JSON: …")');
     await restarted.end('It ended: a.ndjson:1 is not JSON.');
     await live.waitForSelector('#connection:not(:empty)');
     assert.equal(await live.text('#connection'), 'It ended: a.ndjson:1 is not JSON.');

@@ -31,7 +31,7 @@ suite('The live page in a browser', { skip }, () => {
 
     const staticPage = await openPage(t);
     await loadHtml(t, staticPage, renderDiagramPage(diagram));
-    const textsOf = (page: Page) => page.locator('#rows text, #heads text').allInnerTexts();
+    const textsOf = (page: Page) => page.locator('#rows text, #lane-headers text').allInnerTexts();
     assert.deepEqual(await textsOf(live.page), await textsOf(staticPage));
   });
 });

@@ -267,7 +267,7 @@ function buildLiveRun(events: readonly TraceEvent[], maxRows?: number): LiveRun 
 
 /** Returns the text of a page's status line. */
 function extractStatusLine(page: string): string {
-  return /<p id="news" role="status">(.*?)<\/p>/s.exec(page)?.[1] ?? '';
+  return /<p id="notes" role="status">(.*?)<\/p>/s.exec(page)?.[1] ?? '';
 }
 
 suite('LiveRun', () => {
@@ -477,7 +477,7 @@ suite('A live diagram', { concurrency: true }, () => {
       const startMs = Date.now() - agoMs;
       const trace = toNdjson(tracedEvents.map((event) => ({ ...event, at: startMs + event.at })));
       const { events } = await follow(t, trace);
-      const { data } = await nextEvent(events, (event) => event.data.includes('data-of="A"'));
+      const { data } = await nextEvent(events, (event) => event.data.includes('data-uid="A"'));
       assert.equal(extractStatusLine(data), statusLine);
     });
   }
@@ -485,8 +485,8 @@ suite('A live diagram', { concurrency: true }, () => {
   test('says why a trace is skipped, and when it is read again', async (t) => {
     const { paths, said, events } = await follow(t, toNdjson(EVENTS_OF_A), 'hello\n');
     const [, badPath = ''] = paths;
-    const { data } = await nextEvent(events, (event) => event.data.includes('data-of="A"'));
-    const [, reason] = /<p id="bad" role="status">(.+)\.<\/p>/.exec(data) ?? [];
+    const { data } = await nextEvent(events, (event) => event.data.includes('data-uid="A"'));
+    const [, reason] = /<p id="errors" role="status">(.+)\.<\/p>/.exec(data) ?? [];
     assert.ok(reason?.startsWith(`${badPath}:1 is not JSON: this whole trace is ignored`), reason);
     writeFileSync(badPath, '');
     const rereadNote = `${badPath} was replaced: reading it again`;
@@ -518,7 +518,7 @@ suite('npm run watch', { concurrency: true }, () => {
       const { length } = buildDiagram(tracedEvents).rows;
       await nextEvent(
         events,
-        ({ data }) => data.match(/<circle [^>]*data-of=/g)?.length === length,
+        ({ data }) => data.match(/<circle [^>]*data-uid=/g)?.length === length,
       );
     }
     writeFileSync(path, toNdjson(run.events));

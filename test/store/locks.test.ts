@@ -238,7 +238,7 @@ test('the history checker accepts linearizable lock histories and rejects others
   for (const history of NOT_LINEARIZABLE) {
     assert.match(
       `${findStoreContradiction(history)}`,
-      /^for lock "job", .* is impossible: there was/,
+      /^for lock "job", .* is impossible: the state was/,
     );
   }
 });
