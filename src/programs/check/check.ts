@@ -1,9 +1,10 @@
 /**
  * `npm run check`: checks traces against the invariants, checks client histories for
- * linearizability, and compares the logs of stores.
+ * linearizability, and compares the replicated logs of key-value servers.
  */
 import { Command } from 'commander';
 import { INVARIANTS } from '../../learn/checker/invariants/all.ts';
+import { INVARIANT } from '../../learn/checker/invariants/numbers.ts';
 import { parseArguments, runProgram } from '../../shell/program.ts';
 import { Failure, UsageError } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
@@ -13,19 +14,20 @@ import { compareLogFiles } from './logs.ts';
 import { checkTraces, describeViolation } from './traces.ts';
 
 const HELP = `
-Give the traces of all servers of one run, each with all its restarts. If some are missing, these
-things cannot be checked: that a quorum accepted what was announced, that a client asked for it, and
-that an answered request is in the chain.
+Pass the traces of all servers of one run, each with all its restarts. If some are missing, the
+command cannot check that each value reported as chosen was accepted by a quorum and requested by a
+client, or that each answered request is in the replicated log.
 
-A history contains what clients asked and what they were told. All its files together are checked as
-the history of one register, which was empty at first. A line is
+A history lists the requests of clients and the answers that they received. All its files together
+are checked for linearizability, as operations on one register that was empty at first. A line is
   {"client":"c1","op":"write","value":"x","call":12,"return":13.5,"outcome":"ok"}
-with op write or read, times in ms, and outcome ok, unknown (return: null) or refused. In a history
-of stores, a line has a command or query about one key, and its answer, instead of op and value:
+with op write or read, times in ms, and outcome ok, unknown (return: null) or refused. For a
+key-value store, a line has a command or query on one key, and its answer, instead of op and value:
   {"client":"c1","line":"add n 1","answer":"3","call":12,"return":13.5,"outcome":"ok"}
 
-With --store, the files are traces or state files of stores, or directories with such files. All
-servers must have the same links, and the same state after the same link. Nothing is changed.
+With --store, the files are traces or state files of key-value servers, or directories with such
+files. All servers must have the same log entries, and the same state after each entry. The command
+changes no file.
 
 The clocks of the machines must agree within half a second.
 
@@ -38,12 +40,17 @@ Examples:
   npm run check -- --history history.ndjson
   npm run check -- --store state`;
 
+/** The invariants that can be checked fully only with the traces of all servers. */
+const INVARIANTS_NEEDING_ALL_TRACES =
+  `${INVARIANT.agreement}, ${INVARIANT.stability}, ${INVARIANT.validity} ` +
+  `and ${INVARIANT.correctReplies}`;
+
 await runProgram(async (args) => {
   const command = new Command('check')
     .description('Checks the traces of a run (server.ts --trace FILE) against the invariants.')
     .argument('[traces...]', 'trace files, with one JSON event per line')
-    .option('--healed', 'faults had stopped: running servers must have caught up (invariant 10)')
-    .option('--store', 'compare the logs of stores: the same links, the same state')
+    .option('--healed', 'all faults ended before the run did: also check that servers caught up')
+    .option('--store', 'compare the logs and states of key-value servers')
     .option('--history <files...>', 'client requests and their answers, one operation per line')
     .addHelpText('after', HELP);
   const paths = parseArguments(command, args);
@@ -58,17 +65,20 @@ await runProgram(async (args) => {
   process.exitCode = hasPassed ? 0 : 1;
 });
 
+/**
+ * Prints the result of the check, and returns whether the traces passed it. `isHealed` means that
+ * all faults ended before the run did, so every running server must have caught up.
+ */
 function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
   const traces = new TraceStream(paths);
-  const { uids, tracedUids: traced, resumedStates: resumed } = traces;
-  const events = traces.events();
+  const { uids, tracedUids, resumedStates } = traces;
   const run = {
     uids,
-    traced,
-    resumed,
-    events,
-    // The first event whose cause is missing because a trace was cut off. It is found while
-    // reading.
+    traced: tracedUids,
+    resumed: resumedStates,
+    events: traces.events(),
+    // Checking stops at the first received message whose send is missing from a truncated trace.
+    // This is a getter, because that event is found only while the events are read.
     get cutAt() {
       return traces.firstOrphanEvent;
     },
@@ -76,28 +86,27 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
   const result = checkTraces(run, isHealed);
   for (const remark of [...traces.remarks, ...result.remarks]) print(`note: ${remark}`);
   if (result.events === 0) {
-    const advice = 'start the servers with --trace FILE, and name these files';
+    const advice = 'start the servers with --trace FILE, and pass those files';
     throw new Failure(`nothing was checked: there is no event in ${paths.join(', ')}; ${advice}`);
   }
-  // `emptyTracePaths` lists the empty trace files.
   for (const path of traces.emptyTracePaths) print(`note: there is no event in ${path}`);
-  const missing = traces.uids.filter((uid) => !traces.tracedUids.includes(uid));
-  if (missing.length > 0) {
-    print(
-      `note: no trace of ${missing.join(', ')}: invariants 1, 2, 3 and 9 are only partly checked`,
-    );
+  const untracedUids = uids.filter((uid) => !tracedUids.includes(uid));
+  if (untracedUids.length > 0) {
+    const consequence = `invariants ${INVARIANTS_NEEDING_ALL_TRACES} are only partly checked`;
+    print(`note: no trace of ${untracedUids.join(', ')}: ${consequence}`);
   }
   const { violation } = result;
   if (violation !== null) {
-    // `locationOf` returns an event's file and line.
     const lines = describeViolation(violation, (event) => traces.locationOf(event));
     for (const line of lines) print(line);
     return false;
   }
-  // Invariant 10 is liveness. It needs complete traces of a run whose faults have ended.
+  // Liveness can be checked only with complete traces of a run whose faults have ended.
   const isLivenessChecked = isHealed && traces.firstOrphanEvent === null;
-  const verdict = isLivenessChecked ? 'all invariants hold' : 'all invariants but 10 hold';
-  print(`${result.events} events of ${traced.join(', ')}: ${verdict}`);
+  const verdict = isLivenessChecked
+    ? 'all invariants hold'
+    : 'all safety invariants hold; liveness was not checked';
+  print(`${result.events} events of ${tracedUids.join(', ')}: ${verdict}`);
   return true;
 }
 
@@ -108,13 +117,18 @@ function checkLogFiles(paths: readonly string[], isHealed: boolean): boolean {
 }
 
 function checkHistoryFiles(paths: readonly string[]): boolean {
-  const { isRight: hasPassed, lines, operations, ofStore: storeOperations } = checkHistory(paths);
-  if (operations.length + storeOperations.length === 0) {
+  const {
+    isRight: isLinearizable,
+    operations: registerOperations,
+    ofStore: storeOperations,
+    lines,
+  } = checkHistory(paths);
+  if (registerOperations.length + storeOperations.length === 0) {
     const why = `there is no operation in ${paths.join(', ')}`;
     throw new Failure(`nothing was checked: ${why}; see --help for the format of a history`);
   }
   for (const line of lines) print(line);
-  return hasPassed;
+  return isLinearizable;
 }
 
 function print(line: string): void {

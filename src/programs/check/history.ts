@@ -1,16 +1,15 @@
 /**
- * Checks that a client history of a register or a store is linearizable, and formats the result.
+ * Checks that a client history of a register or a key-value store is linearizable, and formats the
+ * result.
  *
  * A *history* lists the operations of clients, each with its result and its start and end time.
  */
 
 import { findHistoryContradiction, type History } from '../../learn/checker/history.ts';
+import { INVARIANT } from '../../learn/checker/invariants/numbers.ts';
 import type { Operation } from '../../learn/checker/register-history.ts';
 import { formatViolationHeadline } from '../../learn/checker/violation.ts';
 import { readHistory } from '../common/read-history.ts';
-
-/** The number of the invariant that a false or stale answer violates. */
-const INVARIANT = 9;
 
 export interface CheckedHistory extends History {
   /** Whether the history is linearizable. */
@@ -27,13 +26,14 @@ export function checkHistory(paths: readonly string[]): CheckedHistory {
   const { operations, ofStore: storeOperations, remarks } = readHistory(paths);
   const contradiction = findHistoryContradiction({ operations, ofStore: storeOperations });
   const isLinearizable = contradiction === null;
-  const kind = storeOperations.length > 0 ? 'store' : 'register';
-  const verdict = `the answers are ${isLinearizable ? '' : 'not '}those of one ${kind}`;
+  const dataType = storeOperations.length > 0 ? 'store' : 'register';
+  const verdict = `the ${dataType}'s history is ${isLinearizable ? '' : 'not '}linearizable`;
   const lines = [
     ...remarks.map((remark) => `note: ${remark}`),
     `${summarizeHistory([...operations, ...storeOperations])}: ${verdict}`,
   ];
-  if (!isLinearizable) lines.push(formatViolationHeadline(INVARIANT), `  ${contradiction}`);
+  if (!isLinearizable)
+    lines.push(formatViolationHeadline(INVARIANT.correctReplies), `  ${contradiction}`);
   return { operations, ofStore: storeOperations, isRight: isLinearizable, lines };
 }
 

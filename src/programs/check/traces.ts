@@ -15,8 +15,8 @@ export interface RecordedRun {
   readonly traced: readonly Uid[];
   readonly events: Iterable<TraceEvent>;
   /**
-   * The first event whose cause is in no trace. Checking stops there. It may become known only
-   * while `events` is read.
+   * The first received message whose send is missing because the sender's trace is truncated.
+   * Checking stops at this event. It may become known only while `events` is read.
    */
   readonly cutAt?: TraceEvent | null;
 }
@@ -31,12 +31,12 @@ export interface TraceCheckResult {
 }
 
 /**
- * Checks traces against the invariants. `isHealed` means that the run ended without faults, so the
- * servers that are still running must have caught up.
+ * Checks traces against the invariants. `isHealed` means that all faults ended before the run did,
+ * so the servers that are still running must have caught up.
  */
 export function checkTraces(run: RecordedRun, isHealed: boolean): TraceCheckResult {
-  const { uids, traced, resumed, events } = run;
-  const invariants = new Invariants(uids, traced, resumed);
+  const { uids, traced: tracedUids, resumed: resumedStates, events } = run;
+  const invariants = new Invariants(uids, tracedUids, resumedStates);
   let violation: Violation | null = null;
   let count = 0;
   let isPastCutoff = false;
@@ -59,8 +59,8 @@ export function describeViolation(
   locate: (event: TraceEvent) => string,
 ): readonly string[] {
   const { event, why } = violation;
-  const place = formatViolationLocation(violation);
+  const positionInRun = formatViolationLocation(violation);
   const lines = [formatViolationHeadline(violation.invariant)];
-  if (event !== null) lines.push(`  ${locate(event)}: ${place}`);
+  if (event !== null) lines.push(`  ${locate(event)}: ${positionInRun}`);
   return [...lines, `  ${why}`];
 }
