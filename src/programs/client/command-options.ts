@@ -1,4 +1,6 @@
-/** The options of `client.ts` that run a command: while a lock is held, or when a key changes. */
+/**
+ * The options of `client.ts` that run a child command: while a lock is held, or when a key changes.
+ */
 
 import { isKey, MAX_KEY_LENGTH } from '../../beyond/store/key-value.ts';
 import { isLockName, MAX_LOCK_MS } from '../../beyond/store/locks.ts';
@@ -20,13 +22,15 @@ export type ChildCommandTask =
   | ({ readonly kind: 'on change' } & KeyWatch);
 
 const DEFAULT_LOCK_MS = 30_000;
-/** A shorter lock would leave no time to renew it. */
+const DEFAULT_LOCK_TEXT = `(default: ${DEFAULT_LOCK_MS})`;
+/** The shortest lifetime. With less, the client would have no time to renew the lock. */
 const MIN_LOCK_MS = 1_000;
 /** Matches `--hold` and `--on-change`, alone or followed by `=VALUE`. */
 const COMMAND_FLAG = /^--(?:hold|on-change)(?:=|$)/;
 const HOLD_NEEDS_COMMAND = '--hold needs a command after --, as in --hold job -- ./backup.sh';
 
-export const LOCK_DURATION_HELP = `with --hold: how long the lock lasts (default: ${DEFAULT_LOCK_MS})`;
+/** The help text of `--for`. */
+export const LOCK_DURATION_HELP = `with --hold: how long the lock lasts ${DEFAULT_LOCK_TEXT}`;
 
 /**
  * Splits the arguments at the first `--` into the client's own and the command to run. Without
@@ -40,7 +44,7 @@ export function splitAtChildCommand(
   if (!clientArgs.some((arg) => COMMAND_FLAG.test(arg))) return [args, null];
   const isHelp = clientArgs.some((arg) => arg === '--help' || arg === '-h');
   // Check this before parsing, which would report the command's flags as unknown options.
-  if (separatorIndex < 0 && !isHelp && clientArgs.some((arg) => /^--hold/.test(arg))) {
+  if (separatorIndex < 0 && !isHelp && clientArgs.some((arg) => arg.startsWith('--hold'))) {
     throw new UsageError(HOLD_NEEDS_COMMAND);
   }
   return [clientArgs, separatorIndex < 0 ? [] : args.slice(separatorIndex + 1)];

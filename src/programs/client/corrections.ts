@@ -18,10 +18,13 @@ const QUERY_FLAGS = ['--status', '--watch', '--members', '--read'];
 const NO_VALUE_FLAGS =
   '--status --watch --members --transfer --add --remove --replace --on-change'.split(' ');
 
+/** The client takes a server and a value. */
+const MAX_OPERANDS = 2;
+
 const isServer = (word: string) => UID.test(normalizeUid(word));
 
 /**
- * Corrects a value that lacks its quotes, or that starts with a dash. `respelledArgs` is
+ * Suggests a fix for a value that lacks its quotes, or that starts with a dash. `respelledArgs` is
  * `typedArgs` with its misspelled flags corrected. Returns null if the value is not the problem.
  */
 export function suggestValueCorrection(
@@ -29,34 +32,35 @@ export function suggestValueCorrection(
   typedArgs: readonly string[],
   respelledArgs: readonly string[],
 ): Correction | null {
-  // In `A hello wait` the last word is a flag. In `A do not wait here` it is not.
-  const isRespelled = classifyArguments(command, respelledArgs).operands.length <= 2;
-  const classified = classifyArguments(command, isRespelled ? respelledArgs : typedArgs);
+  // In `A hello wait` the last word is probably `--wait` without its dashes. In `A do not wait
+  // here` it is part of the value.
+  const useRespelled = classifyArguments(command, respelledArgs).operands.length <= MAX_OPERANDS;
+  const classified = classifyArguments(command, useRespelled ? respelledArgs : typedArgs);
   const { operands, unknown } = classified;
   const isFlag = (word: string) => findOption(command, word) !== undefined;
   const hasServer = isServer(operands[0] ?? '') && !classified.options.includes('--any');
   let serverArgs: readonly string[] = [];
   if (hasServer) serverArgs = operands.slice(0, 1);
   else if (!classified.options.includes('--any')) serverArgs = ['--any'];
-  const words = operands.slice(hasServer ? 1 : 0);
-  // `A -5`: the only unknown option may be the value.
-  if (unknown.length === 1 && words.length === 0 && hasServer) {
+  const valueWords = operands.slice(hasServer ? 1 : 0);
+  // The user typed `A -5`: the only unknown option may be the value.
+  if (unknown.length === 1 && valueWords.length === 0 && hasServer) {
     if (classified.options.some((flag) => NO_VALUE_FLAGS.includes(flag) || flag === '--read'))
       return null;
     const why = `unknown option '${unknown[0]}' (see --help); if it is the value, it goes after --`;
     return { why, args: [...serverArgs, ...classified.options, '--', ...unknown] };
   }
-  const [first = '', ...others] = words;
-  if (unknown.length > 0 || operands.length <= 2 || isFlag(first)) return null;
-  // `A -- -5 --wait`: a flag was put after the `--`.
+  const [first = '', ...others] = valueWords;
+  if (unknown.length > 0 || operands.length <= MAX_OPERANDS || isFlag(first)) return null;
+  // The user typed `A -- -5 --wait`, with a flag after the `--`.
   if (first.startsWith('-') && isFlag(others[0] ?? '')) {
     const why = 'too many arguments: flags go before --, and only the value after it';
     return { why, args: [...serverArgs, ...classified.options, ...others, '--', first] };
   }
   if (others.some(isFlag) || classified.options.some((flag) => NO_VALUE_FLAGS.includes(flag)))
     return null;
-  // `A two words`: the quotes are missing.
-  const value = words.join(' ');
+  // The user typed `A two words`, without the quotes.
+  const value = valueWords.join(' ');
   const args = value.startsWith('-')
     ? [...serverArgs, ...classified.options, '--', value]
     : [...serverArgs, value, ...classified.options];

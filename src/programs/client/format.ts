@@ -1,7 +1,8 @@
 /**
  * Formats the servers' replies for the client's output, as text or as JSON.
  *
- * The server's log consists of *links*, each chosen in one numbered *instance* of Paxos.
+ * The server's log consists of entries called *links*, each chosen in one numbered *instance* of
+ * Paxos. A server replicates either a single value or a key-value store.
  */
 
 import { formatUsage } from '../../beyond/store/memory.ts';
@@ -18,6 +19,9 @@ import type { Reply } from '../../messages.ts';
 import { formatId } from '../../trace/line-content.ts';
 import { printable, shorten } from '../../trace/printable.ts';
 
+const VALUE_COLUMNS_IN_ERROR = 40;
+const VALUE_COLUMNS_IN_STATUS = 20;
+
 /** The value of a key, and its version; both are null if there is no such key. */
 export interface KeyState {
   readonly key: string;
@@ -32,8 +36,8 @@ export type ServerStatus = readonly [Uid, StatusReply | null];
 export function formatClientReply(server: Uid, reply: Reply): string {
   if (reply.type === 'chosen') return formatChosen(server, reply);
   if (reply.type === 'value') return formatValueReply(server, reply);
-  if (reply.type === 'answered') return formatAnswered(server, reply);
-  if (reply.type === 'found') return formatFound(server, reply);
+  if (reply.type === 'answered') return formatCommandResult(server, reply);
+  if (reply.type === 'found') return formatQueryResult(server, reply);
   if (reply.type === 'transferred') {
     return `${server} is master, for ${formatDuration(reply.leaseLeftMs)} if it is not renewed`;
   }
@@ -55,18 +59,19 @@ function formatChosen(server: Uid, { instanceNumber }: ChosenReply): string {
 }
 
 /**
- * Formats the result of a command to a store. A leaderless store reports a version, not an
- * instance.
+ * Formats the result of a command to the key-value store. Leaderless (EPaxos) servers report the
+ * command's version instead of an instance.
  */
-function formatAnswered(server: Uid, reply: AnsweredReply): string {
+function formatCommandResult(server: Uid, reply: AnsweredReply): string {
   const { answer, instanceNumber, isVersion = false } = reply;
   const position = isVersion ? `version ${instanceNumber}` : `chosen in instance ${instanceNumber}`;
   return `${quote(answer)}, ${position}, answered by ${server}`;
 }
 
-/** Formats the result of a query to a store. `found` is null if the key does not exist. */
-function formatFound(server: Uid, { found, isCurrent, instanceNumber }: FoundReply): string {
-  const result = found === null ? 'there is nothing' : quote(found);
+/** Formats the result of a query to the key-value store. A key that does not exist gives null. */
+function formatQueryResult(server: Uid, reply: FoundReply): string {
+  const { found: queryResult, isCurrent, instanceNumber } = reply;
+  const result = queryResult === null ? 'there is nothing' : quote(queryResult);
   if (isCurrent) return `${result}, answered by ${server}`;
   return `${result} at ${server}, in instance ${instanceNumber}; it may be stale`;
 }
@@ -93,8 +98,8 @@ export function formatKeyState({ key, value, version }: KeyState): string {
 
 /** Describes a write that timed out. It has not failed: the value may still be chosen. */
 export function formatUnknownOutcome(value: string): string {
-  const quoted = quoteTruncated(value, 40);
-  return `the outcome is unknown: ${quoted} may have been chosen, or may be later`;
+  const quoted = quoteTruncated(value, VALUE_COLUMNS_IN_ERROR);
+  return `the outcome is unknown: ${quoted} may have been chosen, or may be chosen later`;
 }
 
 /** Quotes a value, truncated to `columns`. */
@@ -104,8 +109,8 @@ function quoteTruncated(value: string, columns: number): string {
 
 /** Formats the member list, one member per line. */
 export function formatMemberList(server: Uid, { instanceNumber, members }: MembersReply): string {
-  const lines = Object.entries(members).map(([uid, { address, role, open }]) => {
-    const progress = open === null ? 'does not answer' : `#${open}`;
+  const lines = Object.entries(members).map(([uid, { address, role, open: currentInstance }]) => {
+    const progress = currentInstance === null ? 'does not answer' : `#${currentInstance}`;
     return `  ${uid.padEnd(5)} ${role.padEnd(8)} ${(address ?? '').padEnd(22)} ${progress}`;
   });
   return [`server ${server} is at #${instanceNumber}, and these are the members`, ...lines].join(
@@ -119,32 +124,39 @@ export function formatMembersJson(server: Uid, report: MembersReply): string {
   return toAsciiJson({ server, instanceNumber, members });
 }
 
+/** Whether the report comes from a leaderless (EPaxos) server, whose log has no total order. */
+function isLeaderless(log: LogReport | null): boolean {
+  return log?.hasOneOrder === false;
+}
+
 /** Formats a server's status on several lines. */
 export function formatStatusReport(server: Uid, report: StatusReply): string {
-  const { instanceNumber, value, waiting, uptimeMs } = report;
+  const { instanceNumber, value, waiting: queueLength, uptimeMs } = report;
   const valueText = value === null ? 'none yet' : quote(value);
-  // A leaderless server has many open instances, so there is no single vote to show.
-  const hasOneOrder = report.log?.hasOneOrder ?? true;
   const lines: (readonly [string, string])[] = [];
-  lines.push(['instance', `${instanceNumber} is ${hasOneOrder ? 'open' : 'the latest'}`]);
+  lines.push([
+    'instance',
+    `${instanceNumber} is ${isLeaderless(report.log) ? 'the latest' : 'open'}`,
+  ]);
   if (report.log === null) lines.push(['value', valueText]);
   else lines.push(...formatLogRows(report.log, instanceNumber));
-  if (hasOneOrder) {
+  // A leaderless server has many open instances, so there is no single vote to show.
+  if (!isLeaderless(report.log)) {
     lines.push(['promised', formatIdOr(report.promisedId, 'nothing yet')]);
     lines.push(['accepted', formatIdOr(report.acceptedId, 'nothing yet')]);
   }
   if (report.rejoin !== undefined) lines.push(['vote', formatRejoin(report.rejoin)]);
-  const verb = waiting === 1 ? 'waits' : 'wait';
   lines.push(
     ['master', formatMaster(server, report)],
-    ['queue', waiting === 0 ? 'nothing waits' : `${waiting} ${verb}`],
-    ['heard', formatLastContact(report, ' ago') || 'there is no other server'],
+    ['queue', queueLength === 0 ? 'empty' : `${queueLength} queued`],
+    ['heard', formatLastContact(report) || 'there is no other server'],
     ['up', `for ${formatDuration(uptimeMs)}`],
   );
   const rows = lines.map(([name, text]) => `  ${name.padEnd(9)} ${text}`);
   return [`server ${server}`, ...rows].join('\n');
 }
 
+/** Explains why a server that has lost its state cannot vote yet. */
 function formatRejoin({ votesFrom, isStuck }: NonNullable<StatusReply['rejoin']>): string {
   if (isStuck) {
     const why = 'too many servers have lost their state, so it cannot rejoin';
@@ -156,28 +168,32 @@ function formatRejoin({ votesFrom, isStuck }: NonNullable<StatusReply['rejoin']>
 
 /** Returns the status rows for a store's log, state and memory. */
 function formatLogRows(log: LogReport, instanceNumber: number): [string, string][] {
-  // `firstKept` is the oldest instance in the log. `hasOneOrder` is false for leaderless servers.
-  const { firstKept, snapshotAt, digest, size, hasOneOrder = true } = log;
+  const { firstKept: oldestInstance, snapshotAt: snapshotInstance, digest, size } = log;
   const state: [string, string][] = [['state', `${size}, digest ${digest}`]];
   if (log.usedBytes !== undefined && log.allowedBytes !== undefined) {
     state.push(['memory', `${formatUsage(log.usedBytes, log.allowedBytes)} used`]);
   }
-  if (!hasOneOrder) return state;
+  if (isLeaderless(log)) return state;
   const links =
-    firstKept === instanceNumber ? 'no links' : `links ${firstKept} to ${instanceNumber - 1}`;
-  return [['log', `${links}, a snapshot of everything before instance ${snapshotAt}`], ...state];
+    oldestInstance === instanceNumber
+      ? 'no links'
+      : `links ${oldestInstance} to ${instanceNumber - 1}`;
+  return [
+    ['log', `${links}, a snapshot of everything before instance ${snapshotInstance}`],
+    ...state,
+  ];
 }
 
 /** Formats a server's status as one line of at most `columns` columns. */
 export function formatStatusLine([server, report]: ServerStatus, columns: number): string {
   if (report === null) return `${server}  does not answer`;
-  const { instanceNumber, value, promisedId, acceptedId, waiting, uptimeMs } = report;
+  const { instanceNumber, value, promisedId, acceptedId, waiting: queueLength, uptimeMs } = report;
   const parts = [
     `#${instanceNumber}`.padEnd(6),
     `promised ${formatIdOr(promisedId, '-')}`.padEnd(13),
     `accepted ${formatIdOr(acceptedId, '-')}`.padEnd(13),
     formatMasterBriefly(server, report).padEnd(14),
-    `${waiting} wait`.padEnd(7),
+    `queue ${queueLength}`.padEnd(7),
     `up ${formatDuration(uptimeMs)}`.padEnd(10),
   ];
   if (report.rejoin !== undefined)
@@ -191,7 +207,8 @@ export function formatStatusLine([server, report]: ServerStatus, columns: number
 export function formatClusterStatus(reports: readonly ServerStatus[]): string {
   const summaries = reports.map(([server, report]) => {
     if (report === null) return `${server} does not answer`;
-    const valueText = report.value === null ? 'no value' : quoteTruncated(report.value, 20);
+    const valueText =
+      report.value === null ? 'no value' : quoteTruncated(report.value, VALUE_COLUMNS_IN_STATUS);
     const value = report.log === null ? valueText : `${report.log.size}, ${report.log.digest}`;
     const isMaster = report.hasLeases && report.master === server;
     const masterText = isMaster ? ` ${formatMasterBriefly(server, report)}` : '';
@@ -229,34 +246,31 @@ function formatIdOr(id: StatusReply['promisedId'], otherwise: string): string {
 
 function formatMaster(
   server: Uid,
-  { hasLeases, master, leaseLeftMs, reign: tenure }: StatusReply,
+  { hasLeases, master, leaseLeftMs, reign: term }: StatusReply,
 ): string {
   if (!hasLeases) return 'none: any server proposes';
   if (master === null) return 'none that it knows of';
   const masterName = master === server ? `itself, for ${formatDuration(leaseLeftMs)} more` : master;
-  return tenure == null ? masterName : `${masterName}, ${formatTenure(tenure)}`;
+  return term == null ? masterName : `${masterName}, ${formatTerm(term)}`;
 }
 
 /** Formats how long the master has held its lease, as far as the reporting server knows. */
-function formatTenure({ since, forMs }: MasterTermReport): string {
+function formatTerm({ since, forMs: durationMs }: MasterTermReport): string {
   const sinceText = since === null ? '' : `since instance ${since}, `;
-  return `${sinceText}for ${formatDuration(forMs)} or longer`;
+  return `${sinceText}for ${formatDuration(durationMs)} or longer`;
 }
 
-function formatMasterBriefly(
-  server: Uid,
-  { hasLeases, master, reign: tenure }: StatusReply,
-): string {
-  if (!hasLeases) return 'no masters';
+function formatMasterBriefly(server: Uid, { hasLeases, master, reign: term }: StatusReply): string {
+  if (!hasLeases) return 'leases off';
   if (master === null) return 'no master';
   const masterName = master === server ? 'master' : `master ${master}`;
-  return tenure == null ? masterName : `${masterName} ${formatDuration(tenure.forMs)}`;
+  return term == null ? masterName : `${masterName} ${formatDuration(term.forMs)}`;
 }
 
 /** Formats the time since the server last heard from each peer. */
-function formatLastContact({ heardMs }: StatusReply, suffix: string): string {
-  return Object.entries(heardMs)
-    .map(([uid, ms]) => `${uid} ${ms === null ? 'never' : `${formatDuration(ms)}${suffix}`}`)
+function formatLastContact({ heardMs: msSinceContact }: StatusReply): string {
+  return Object.entries(msSinceContact)
+    .map(([uid, ms]) => `${uid} ${ms === null ? 'never' : `${formatDuration(ms)} ago`}`)
     .join(', ');
 }
 

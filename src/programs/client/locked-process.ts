@@ -16,11 +16,14 @@ import { SuspendAwareClock } from '../../time/suspend-aware-clock.ts';
 const CANNOT_RUN_EXIT_CODE = 126;
 const NOT_FOUND_EXIT_CODE = 127;
 const SIGNAL_EXIT_CODE_BASE = 128;
-const SIGNALS = ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP'] as const;
+const FORWARDED_SIGNALS = ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP'] as const;
 
 /** The longest grace period between SIGTERM and SIGKILL. */
 const MAX_GRACE_MS = 2_000;
+/** The grace period is at most a fifth of the lock's lifetime. */
+const LIFETIME_TO_GRACE_RATIO = 5;
 const POLL_INTERVAL_MS = 100;
+const SHELL_VARIABLE_NAME = /^[A-Za-z_]\w*$/;
 
 const clock = new SuspendAwareClock({ now: () => performance.now(), wallNow: () => Date.now() });
 
@@ -44,7 +47,7 @@ const START_SCRIPT = 'eval "$(cat <&3)"';
 /** Builds the `exec` line. Shells may drop variables with names like `a.b`, so `env` sets those. */
 function buildExecLine(environment: NodeJS.ProcessEnv): string {
   const nonShellVariables = Object.entries(environment).filter(
-    ([name]) => !/^[A-Za-z_]\w*$/.test(name),
+    ([name]) => !SHELL_VARIABLE_NAME.test(name),
   );
   // Single-quote each `NAME=VALUE` for the shell.
   const settings = nonShellVariables.map((pair) => ` '${pair.join('=').replaceAll("'", "'\\''")}'`);
@@ -63,6 +66,7 @@ export interface LockedCommand {
 export class LockedProcess {
   readonly #child: ChildProcess;
   readonly #watchdog: ChildProcess;
+  /** The time that the command gets between SIGTERM and SIGKILL. */
   readonly graceMs: number;
   /** The command's exit code. As in a shell: 128 + n for signal n, 126 or 127 if it cannot run. */
   readonly exitCode: Promise<number>;
@@ -74,9 +78,9 @@ export class LockedProcess {
   #killAtMs = Number.POSITIVE_INFINITY;
   readonly #pollTimer = setInterval(() => this.#checkDeadline(), POLL_INTERVAL_MS);
 
-  constructor({ name, forMs, command }: LockedCommand, token: number) {
+  constructor({ name, forMs: lifetimeMs, command }: LockedCommand, token: number) {
     const env = { ...process.env, LOCK_NAME: name, LOCK_TOKEN: `${token}` };
-    this.graceMs = Math.min(MAX_GRACE_MS, forMs / 5);
+    this.graceMs = Math.min(MAX_GRACE_MS, lifetimeMs / LIFETIME_TO_GRACE_RATIO);
     const detached = true;
     this.#watchdog = spawn('sh', ['-c', WATCHDOG_SCRIPT], {
       stdio: ['pipe', 'ignore', 'ignore'],
@@ -90,7 +94,7 @@ export class LockedProcess {
     const startPipe = this.#child.stdio[3] as Writable;
     // Ignore write errors: they mean that the process that reads the pipe has exited.
     for (const pipe of [this.#watchdog.stdin, startPipe]) pipe?.on('error', () => {});
-    this.#watchdog.once('error', () => {}); // then the command fails too, and reports it
+    this.#watchdog.once('error', () => {}); // without `sh` the child fails too, and reports it
     this.#watchdog.stdin?.write(`${this.#child.pid}\n`, () => startPipe.end(buildExecLine(env)));
     this.exitCode = this.#waitForExit(name);
   }
@@ -112,12 +116,14 @@ export class LockedProcess {
 
   #checkDeadline(): void {
     const nowMs = suspendAwareNow();
-    if (nowMs >= this.#deadlineMs - this.graceMs) this.abort('it was not renewed in time');
+    if (nowMs >= this.#deadlineMs - this.graceMs) this.abort('the lock was not renewed in time');
     if (nowMs >= this.#killAtMs) this.#kill('SIGKILL');
   }
 
   #waitForExit(name: string): Promise<number> {
-    const removers = SIGNALS.map((signal) => onSignal(signal, () => this.#kill(signal)));
+    const listenerRemovers = FORWARDED_SIGNALS.map((signal) =>
+      onSignal(signal, () => this.#kill(signal)),
+    );
     // Ignore Ctrl-Z: it would suspend the client, which renews the lock, but not the command.
     const ignoreSuspend = () => console.error(`Ctrl-Z is ignored while ${name} is held`);
     process.on('SIGTSTP', ignoreSuspend);
@@ -125,7 +131,7 @@ export class LockedProcess {
       const finish = (code: number) => {
         clearInterval(this.#pollTimer);
         this.#watchdog.stdin?.end('\n');
-        for (const remove of removers) remove();
+        for (const remove of listenerRemovers) remove();
         process.off('SIGTSTP', ignoreSuspend);
         resolve(code);
       };

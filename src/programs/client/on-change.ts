@@ -3,9 +3,9 @@
  * start and then after each change.
  *
  * The client polls with reads that add no entry to the replicated log: quorum reads, or reads from
- * the master if there is one. Neither is stale, so it never goes back to an older value. If the key
- * changes several times between two polls, or while the command runs, only the latest value is
- * reported.
+ * the master if there is one. Neither is stale, so the client never reports an older value after a
+ * newer one. If the key changes several times between two polls, or while the command runs, only
+ * the latest value is reported.
  */
 import { spawn } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -36,15 +36,16 @@ export async function watchKey(
   // The `entry` query returns the key's version and value.
   const query = `entry ${quoteWord(key)}`;
   let request: SessionRequest = { type: 'quorum_query', query };
-  let latest: string | null | undefined;
+  let lastEntry: string | null | undefined;
   let isUnreachable = false;
-  const abortion = whenAborted(signal);
+  const aborted = whenAborted(signal);
   while (!signal.aborted) {
-    const result = await Promise.race([sendRequest(request, REQUEST_TIMEOUT_MS), abortion]);
+    const result = await Promise.race([sendRequest(request, REQUEST_TIMEOUT_MS), aborted]);
     if (result === null) return;
     if (result.outcome === 'refused') {
-      // A cluster with a master refuses quorum reads, so fall back once. `lastWord` is the reason.
-      if (request.type === 'query') throw new Failure(`refused permanently: ${result.lastWord}`);
+      const { lastWord: reason } = result;
+      if (request.type === 'query') throw new Failure(`refused permanently: ${reason}`);
+      // A cluster with a master refuses quorum reads, so read from the master instead.
       request = { type: 'query', query, isLocal: false };
       continue;
     }
@@ -53,9 +54,10 @@ export async function watchKey(
     if (reply === null && !isUnreachable)
       console.error(`cannot read the current value of ${printable(key)}: no server answers`);
     isUnreachable = reply === null;
-    if (reply !== null && reply.found !== latest) {
-      latest = reply.found;
-      const keyState = parseEntry(key, latest);
+    // `found` is the result of the query, or null if the key does not exist.
+    if (reply !== null && reply.found !== lastEntry) {
+      lastEntry = reply.found;
+      const keyState = parseEntry(key, lastEntry);
       if (command.length === 0) show(keyState);
       else await runCommand(command, keyState, signal);
     }
@@ -74,7 +76,7 @@ function runCommand(
   { key, value, version }: KeyState,
   signal: AbortSignal,
 ): Promise<void> {
-  const { KEY_VALUE: _, KEY_VERSION: __, ...inherited } = process.env;
+  const { KEY_VALUE: _inheritedValue, KEY_VERSION: _inheritedVersion, ...inherited } = process.env;
   const valueEnv = value === null ? {} : { KEY_VALUE: value, KEY_VERSION: `${version}` };
   const env = { ...inherited, KEY_NAME: key, ...valueEnv };
   const printError = (why: string) => console.error(`error: ${program} ${why}`);

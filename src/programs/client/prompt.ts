@@ -12,7 +12,7 @@ const PROMPT = 'value> ';
 const EXIT_WORDS = /^(?:exit|quit)$/;
 const HELP = [
   'Each line is a value. Ctrl-D, exit and quit wait for the answers first; Ctrl-C exits at once.',
-  'To set one of these words as a value: client.ts A help',
+  'To set exit, quit or help as a value, pass it as an argument: client.ts A help',
 ].join('\n');
 
 /** Sets a value and returns the outcome as text. Throws a `Failure` unless it is confirmed. */
@@ -50,7 +50,7 @@ class ValuePrompt {
   #isInterrupted = false;
   /** A failure after the input has closed, when the user can no longer retry the value. */
   #failure: Failure | null = null;
-  #unsent = 0;
+  #unsentCount = 0;
 
   constructor(lines: Interface, output: NodeJS.WritableStream, set: SetValue) {
     this.#lines = lines;
@@ -78,13 +78,14 @@ class ValuePrompt {
       if (this.#isOpen) this.#lines.prompt();
     }
     const problems = this.#failure === null ? [] : [this.#failure.message];
-    if (this.#unsent > 0) problems.push(`values that were typed but not sent: ${this.#unsent}`);
+    if (this.#unsentCount > 0)
+      problems.push(`values that were typed but not sent: ${this.#unsentCount}`);
     if (problems.length > 0) throw new Failure(problems.join('; '));
   }
 
   async #submit(value: string): Promise<void> {
     if (this.#isInterrupted || this.#failure !== null) {
-      this.#unsent += 1;
+      this.#unsentCount += 1;
       return;
     }
     try {

@@ -5,7 +5,7 @@
 
 import { performance } from 'node:perf_hooks';
 import { clearLine, cursorTo } from 'node:readline';
-import type {} from '../../client/messages.ts'; // declares the messages that it handles
+import type {} from '../../client/messages.ts'; // adds the request types to `ClientMessage`
 import type { Uid } from '../../composable-paxos.ts';
 import type { ClientMessage } from '../../messages.ts';
 
@@ -32,9 +32,10 @@ export class WaitIndicator {
     if (this.#output.isTTY !== true) return this.#noteLongWait(to);
     this.clear();
     this.#isShown = true;
+    // Before a write, the client asks for the number of the latest Paxos instance.
+    const isInstanceQuery = type === 'reach';
     this.#output.write(
-      // `reach` is the preliminary request for the current instance number.
-      type === 'reach' ? 'asking for the latest instance …' : `waiting for ${to} …`,
+      isInstanceQuery ? 'asking for the latest instance …' : `waiting for ${to} …`,
     );
   }
 

@@ -1,5 +1,5 @@
 /**
- * `--watch`: polls the servers' status. Redraws a terminal in place, or prints a line per round.
+ * `--watch`: polls the servers' status. Redraws a terminal in place, or prints a line per poll.
  */
 import { clearScreenDown, cursorTo, moveCursor } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -11,6 +11,7 @@ import {
 } from './format.ts';
 
 const POLL_INTERVAL_MS = 1_000;
+const DEFAULT_COLUMNS = 80;
 
 /** The output stream, which may be a terminal. */
 export interface Screen {
@@ -26,17 +27,17 @@ export async function watchStatus(
   isJson: boolean,
   signal: AbortSignal,
 ): Promise<void> {
-  const abortion = whenAborted(signal);
+  const aborted = whenAborted(signal);
   let isFirst = true;
   while (!signal.aborted) {
-    const nextRound = pause(POLL_INTERVAL_MS, undefined, { signal }).catch(() => {});
-    const reports = await Promise.race([fetchReports(), abortion]);
+    const nextPoll = pause(POLL_INTERVAL_MS, undefined, { signal }).catch(() => {});
+    const reports = await Promise.race([fetchReports(), aborted]);
     if (reports === null) return;
     if (isJson) screen.write(`[${reports.map(formatStatusJson).join(',')}]\n`);
     else if (screen.isTTY !== true) screen.write(`${formatClusterStatus(reports)}\n`);
     else showInPlace(reports, screen, isFirst);
     isFirst = false;
-    await nextRound;
+    await nextPoll;
   }
 }
 
@@ -46,7 +47,7 @@ function showInPlace(
   isFirst: boolean,
 ): void {
   const lines = [
-    'Ctrl-C ends',
+    'Press Ctrl-C to stop',
     ...reports.map((report) => formatStatusLine(report, usableColumns(screen))),
   ];
   if (!isFirst) {
@@ -62,7 +63,7 @@ function showInPlace(
  * terminal of unknown width reports 0 columns.
  */
 function usableColumns({ columns }: Screen): number {
-  return (columns || 80) - 1;
+  return (columns || DEFAULT_COLUMNS) - 1;
 }
 
 /** Resolves when the signal aborts. */
