@@ -27,7 +27,10 @@ import type { LocalCluster } from './local-cluster.ts';
 const TIMEOUT_MS = 20_000;
 /** Short, because a running server answers a status request immediately. */
 const STATUS_TIMEOUT_MS = 1_000;
-const COLUMNS = 79;
+const STATUS_LINE_COLUMNS = 79;
+/** The request options that allow or forbid trying another server if the first does not answer. */
+const WITH_FAILOVER = { mayMove: true } as const;
+const NO_FAILOVER = { mayMove: false } as const;
 
 export class ClusterCommandRunner {
   readonly #cluster: LocalCluster;
@@ -46,7 +49,7 @@ export class ClusterCommandRunner {
     this.#writeLine = writeLine;
   }
 
-  /** Opens a client socket to the cluster, and returns a runner that uses it. */
+  /** Creates a runner, with its own client socket to the servers. Call `close` when done. */
   static async join(
     cluster: LocalCluster,
     writeLine: (line: string) => void,
@@ -55,10 +58,10 @@ export class ClusterCommandRunner {
     return new ClusterCommandRunner(cluster, network, writeLine);
   }
 
-  /** Executes one line and resolves when it is done. `quit` aborts `shutdown`. */
+  /** Executes one line and resolves when it is done. The command `quit` aborts `shutdown`. */
   async executeLine(line: string, shutdown: AbortController): Promise<void> {
     const command = parseClusterCommand(line, this.#cluster.uids);
-    if (typeof command === 'string') return this.#print(command);
+    if (typeof command === 'string') return this.#print(command); // a syntax error
     if (command.kind === 'quit') return shutdown.abort();
     try {
       await this.#execute(command);
@@ -87,8 +90,8 @@ export class ClusterCommandRunner {
         return this.#status(command.server === null ? this.#cluster.uids : [command.server]);
       case 'cut':
         this.#cluster.cut(command.directions);
-        return this.#print('cut; "heal" restores the connection');
-      // The command `heal`.
+        return this.#print('the connection is cut; "heal" restores it');
+      // The user typed `heal`, or its alias `mend`.
       case 'mend':
         this.#cluster.heal(command.directions);
         if (command.directions !== undefined) return this.#print('these connections are restored');
@@ -143,8 +146,7 @@ export class ClusterCommandRunner {
 
   async #set(server: Uid, value: string): Promise<void> {
     const request = { type: 'request', value } as const;
-    // `mayMove` lets the client fail over to other servers.
-    const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true };
+    const options = { server, timeoutMs: TIMEOUT_MS, ...WITH_FAILOVER };
     this.#print(
       `${value}: ${await this.#requestAndFormat(request, options, formatUnknownOutcome(value))}`,
     );
@@ -152,20 +154,21 @@ export class ClusterCommandRunner {
 
   async #read(server: Uid, isLocal: boolean): Promise<void> {
     const request = { type: 'read', isLocal } as const;
-    const options = { server, timeoutMs: TIMEOUT_MS, mayMove: !isLocal };
+    const options = { server, timeoutMs: TIMEOUT_MS, ...(isLocal ? NO_FAILOVER : WITH_FAILOVER) };
     this.#print(await this.#requestAndFormat(request, options, 'the value is unknown'));
   }
 
   async #status(uids: readonly Uid[]): Promise<void> {
     const requests = uids.map(async (server) => {
-      const options = { server, timeoutMs: STATUS_TIMEOUT_MS, mayMove: false };
+      const options = { server, timeoutMs: STATUS_TIMEOUT_MS, ...NO_FAILOVER };
       const result = await this.#sendRequest({ type: 'status' }, options);
       const reply = result.outcome === 'answered' ? result.reply : null;
       return reply?.type === 'status_report' ? reply : null;
     });
     for (const [index, report] of (await Promise.all(requests)).entries()) {
       const uid = uids[index] ?? '';
-      if (uids.length > 1 || report === null) this.#print(formatStatusLine([uid, report], COLUMNS));
+      if (uids.length > 1 || report === null)
+        this.#print(formatStatusLine([uid, report], STATUS_LINE_COLUMNS));
       else for (const line of formatStatusReport(uid, report).split('\n')) this.#print(line);
     }
   }
@@ -178,9 +181,9 @@ export class ClusterCommandRunner {
     const result = await this.#sendRequest(request, options);
     if (result.outcome === 'answered') return formatClientReply(result.server, result.reply);
     if (result.outcome === 'not asked') return 'no server has answered: the request was not sent';
-    // `lastWord` is the latest error from a server, or says that none has answered.
-    if (result.outcome === 'refused') return `refused: ${result.lastWord}`;
-    return `after ${options.timeoutMs} ms ${timeoutText} (${result.lastWord})`;
+    const { lastWord: lastError } = result;
+    if (result.outcome === 'refused') return `refused: ${lastError}`;
+    return `after ${options.timeoutMs} ms ${timeoutText} (${lastError})`;
   }
 
   async #sendRequest(

@@ -13,13 +13,14 @@ import type { Direction } from '../common/udp-relay.ts';
 export type ServerAction = 'kill' | 'stop' | 'start' | 'restart' | 'pause' | 'resume';
 
 export type ClusterCommand =
+  /** A write. `fire` is fire and forget, and `set` waits for the reply. */
   | { readonly kind: 'fire' | 'set'; readonly server: Uid; readonly value: string }
   | { readonly kind: 'read'; readonly server: Uid; readonly isLocal: boolean }
   /** A null `server` means all servers. */
   | { readonly kind: 'status'; readonly server: Uid | null }
   | { readonly kind: ServerAction; readonly server: Uid }
   | { readonly kind: 'cut'; readonly directions: readonly Direction[] }
-  /** The command `heal`. Without `directions`, all cuts and the packet loss are removed. */
+  /** `heal`, or its alias `mend`. Without `directions`, it removes all cuts and the packet loss. */
   | { readonly kind: 'mend'; readonly directions?: readonly Direction[] }
   | { readonly kind: 'loss'; readonly probability: number }
   | { readonly kind: 'wait'; readonly ms: number }
@@ -27,13 +28,19 @@ export type ClusterCommand =
 
 const MAX_WAIT_MS = 3_600_000;
 
+const FIRST_WORD_AND_REST = /^(\S+)\s*(.*)$/su;
+/** Like `FIRST_WORD_AND_REST`, but also captures the spaces, and matches an empty line. */
+const WORD_SPACES_AND_REST = /^(\S*)(\s*)(.*)$/su;
+const EMPTY_OR_ALL = /^(?:all)?$/i;
+const DECIMAL_NUMBER = /^\d*\.?\d+$/;
+
 interface CommandSpec {
   /** The command's name and its aliases. */
   readonly names: readonly string[];
   /** A name that is accepted, but neither listed nor completed. */
   readonly unlistedAlias?: string;
   /** The help lines: syntax and description. */
-  readonly help: readonly (readonly [usage: string, does: string])[];
+  readonly help: readonly (readonly [usage: string, description: string])[];
   /** Parses the arguments. Returns an error message if they are invalid. */
   readonly parse: (args: string, uids: readonly Uid[]) => ClusterCommand | string;
   /** Returns the Tab completions of the arguments. Omitted if the command takes none. */
@@ -66,22 +73,18 @@ const COMMAND_SPECS: readonly CommandSpec[] = [
       args === '' ? { kind: 'status', server: null } : parseServerArgument('status', args, uids),
     completions: (uids) => uids,
   },
-  serverActionSpec(
-    'kill',
-    'ends B with SIGKILL, in the middle of whatever it does (also: crash)',
-    'crash',
-  ),
+  serverActionSpec('kill', 'kills B immediately with SIGKILL (also: crash)', 'crash'),
   serverActionSpec('stop', 'stops B gracefully, as Ctrl-C does'),
-  serverActionSpec('start', 'starts B again, on the state that it has saved'),
+  serverActionSpec('start', 'starts B again from its saved state'),
   serverActionSpec('restart', 'the same, but stops B first if it is running'),
-  serverActionSpec('pause', 'B is paused, as by Ctrl-Z …'),
-  serverActionSpec('resume', '… and continues'),
+  serverActionSpec('pause', 'suspends B, as Ctrl-Z does'),
+  serverActionSpec('resume', 'lets a paused B continue'),
   {
     names: ['cut'],
     help: [
-      ['cut A', 'from now on A is cut off from its peers; clients still reach A …'],
-      ['cut A->BC', '… or nothing gets from A to B or C …'],
-      ['cut A|BC', '… or nothing gets from one group to the other; cuts add up'],
+      ['cut A', 'cuts A off from its peers; clients still reach A'],
+      ['cut A->BC', 'blocks datagrams from A to B and C'],
+      ['cut A|BC', 'blocks datagrams between the two groups; earlier cuts remain'],
     ],
     parse: (args, uids) => parseDirections('cut', args, uids),
     completions: completeDirections,
@@ -91,18 +94,18 @@ const COMMAND_SPECS: readonly CommandSpec[] = [
     unlistedAlias: 'mend',
     help: [['heal [A->BC]', 'removes all cuts and the packet loss, or only this cut']],
     parse: (args, uids) =>
-      /^(?:all)?$/i.test(args) ? { kind: 'mend' } : parseDirections('mend', args, uids),
+      EMPTY_OR_ALL.test(args) ? { kind: 'mend' } : parseDirections('mend', args, uids),
     completions: completeDirections,
   },
   {
     names: ['loss'],
-    help: [['loss 0.2', 'every datagram between servers is lost with this probability']],
+    help: [['loss 0.2', 'drops each datagram between servers with this probability']],
     parse: parseLoss,
     completions: () => [],
   },
   {
     names: ['wait'],
-    help: [['wait 1000', 'this many milliseconds pass before the next line of a script']],
+    help: [['wait 1000', 'waits this many milliseconds before the next line of a script']],
     parse: parseWait,
     completions: () => [],
   },
@@ -115,8 +118,7 @@ export const COMMANDS = COMMAND_SPECS.flatMap(({ help }) => help);
 
 /** Parses a line. Returns an error message if it is invalid. */
 export function parseClusterCommand(line: string, uids: readonly Uid[]): ClusterCommand | string {
-  // Split off the first word.
-  const [, word = '', args = ''] = /^(\S+)\s*(.*)$/su.exec(line.trim()) ?? [];
+  const [, word = '', args = ''] = FIRST_WORD_AND_REST.exec(line.trim()) ?? [];
   const spec = findSpec(word.toLowerCase());
   if (spec !== undefined) return spec.parse(args, uids);
   const suggestion = closestName(
@@ -130,7 +132,7 @@ export function parseClusterCommand(line: string, uids: readonly Uid[]): Cluster
 
 /** Returns the Tab completions of a line, each as a whole line. */
 export function completeClusterCommand(line: string, uids: readonly Uid[]): readonly string[] {
-  const [, word = '', separator = '', args = ''] = /^(\S*)(\s*)(.*)$/su.exec(line) ?? [];
+  const [, word = '', separator = '', args = ''] = WORD_SPACES_AND_REST.exec(line) ?? [];
   if (separator === '') {
     const all = COMMAND_SPECS.flatMap(({ names, completions }) => {
       return names.map((name) => (completions === undefined ? name : `${name} `));
@@ -171,7 +173,7 @@ function parseWrite(
   args: string,
   uids: readonly Uid[],
 ): ClusterCommand | string {
-  const [, name = '', value = ''] = /^(\S+)\s*(.*)$/su.exec(args) ?? [];
+  const [, name = '', value = ''] = FIRST_WORD_AND_REST.exec(args) ?? [];
   const server = normalizeUid(name);
   if (!uids.includes(server)) return describeBadServer(kind, name, uids);
   if (value === '') return `"${kind} ${server}" needs a value, like "${kind} ${server} hello"`;
@@ -263,6 +265,6 @@ function parseWait(args: string): ClusterCommand | string {
 
 function parseLoss(args: string): ClusterCommand | string {
   const probability = Number(args);
-  if (/^\d*\.?\d+$/.test(args) && probability <= 1) return { kind: 'loss', probability };
+  if (DECIMAL_NUMBER.test(args) && probability <= 1) return { kind: 'loss', probability };
   return '"loss" must be followed by a probability from 0 to 1, like 0.2';
 }

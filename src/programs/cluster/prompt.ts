@@ -17,24 +17,24 @@ const PROMPT = 'cluster> ';
 
 export class ClusterPrompt {
   readonly #options: PromptOptions;
-  readonly #lines: LineWriter;
-  #interface: Interface | null = null;
+  readonly #writer: LineWriter;
+  #reader: Interface | null = null;
 
   constructor(options: PromptOptions) {
     this.#options = options;
-    this.#lines = new LineWriter(options.output);
+    this.#writer = new LineWriter(options.output);
   }
 
   /** Prints a line above the prompt. */
   printLine(line: string): void {
     const { output, isTerminal } = this.#options;
-    const prompt = isTerminal ? this.#interface : null;
+    const prompt = isTerminal ? this.#reader : null;
     if (prompt !== null) {
       moveCursor(output, 0, -prompt.getCursorPos().rows);
       cursorTo(output, 0);
       clearScreenDown(output);
     }
-    this.#lines.write(line);
+    this.#writer.write(line);
     prompt?.prompt(true);
   }
 
@@ -48,33 +48,33 @@ export class ClusterPrompt {
     const options = isTerminal
       ? { input, output, completer, terminal: true, prompt: PROMPT, signal }
       : { input, prompt: '', signal };
-    const lines = createLineReader(options, MAX_COMMAND_BYTES);
-    this.#interface = lines;
+    const reader = createLineReader(options, MAX_COMMAND_BYTES);
+    this.#reader = reader;
     const aborted = new Promise<void>((resolve) => {
       signal.addEventListener('abort', () => resolve(), { once: true });
     });
-    lines.on('SIGINT', () => lines.close());
-    let isTerminalClosed = false; // the terminal was closed
+    reader.on('SIGINT', () => reader.close());
+    let isTerminalClosed = false; // reading from a closed terminal fails, which is no error here
     input.on('error', () => {
       isTerminalClosed = true;
     });
-    lines.once('close', () => {
-      this.#interface = null;
+    reader.once('close', () => {
+      this.#reader = null;
     });
     try {
-      if (isTerminal) lines.prompt();
-      for await (const line of lines) {
+      if (isTerminal) reader.prompt();
+      for await (const line of reader) {
         if (signal.aborted) break;
         const lengthError = checkLineLength(line, MAX_COMMAND_BYTES);
         if (lengthError !== null) this.printLine(`-- ${lengthError}`);
         const execution = lengthError !== null || line.trim() === '' ? null : execute(line);
         if (!isTerminal) await Promise.race([execution, aborted]);
-        else if (this.#interface !== null) lines.prompt();
+        else if (this.#reader !== null) reader.prompt();
       }
     } catch (error) {
       if (!isTerminalClosed) throw error;
     } finally {
-      lines.close();
+      reader.close();
     }
   }
 }

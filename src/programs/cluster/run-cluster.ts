@@ -13,15 +13,17 @@ import { addListenOptions, type ListenOptions, parseListenOptions } from '../com
 import { LiveDiagram } from '../watch/live-diagram.ts';
 import { ClusterCommandRunner } from './command-runner.ts';
 import { completeClusterCommand } from './commands.ts';
-import { LocalCluster } from './local-cluster.ts';
+import { LocalCluster, type LocalClusterOptions } from './local-cluster.ts';
 import { ClusterPrompt } from './prompt.ts';
 
 const MAX_SERVERS = 9;
 const INTERRUPTED_EXIT_CODE = 130;
 const CHAR_CODE_OF_A = 65;
+/** The file descriptors of stdin, stdout and stderr. */
+const STANDARD_DESCRIPTORS = [0, 1, 2];
 
 const HELP = `
-Every server is a process of its own, and their lines appear above the prompt. The URL that is
+Each server runs as a separate process, and its output appears above the prompt. The URL that is
 printed first shows a live diagram of the run. Type "help" at the prompt for the
 commands; Tab completes them. Without --directory, everything that the servers write is removed at
 the end. If standard input is not a terminal, each of its lines is a command.
@@ -32,41 +34,42 @@ Examples:
   npm run cluster -- --directory run --port 8080
   printf 'set A hello\\nkill B\\nset C there\\n' | npm run cluster`;
 const START_HELP = `
-  npm start                 the same at the addresses of config.ts, where the client looks first
+  npm start                 uses the addresses in config.ts, where clients look by default
   npm start -- --master`;
 
 /**
  * Parses the arguments and runs a cluster until the user quits. Unless `--servers` is given, the
- * servers are those of `configured`, on its ports if they are free. If `configured` is null, the
- * default is three servers on any free ports.
+ * servers are those of `configuredCluster`, on its ports if they are free. If `configuredCluster`
+ * is null, the default is three servers on any free ports.
  */
 export async function runClusterProgram(
   name: string,
   args: readonly string[],
-  configured: Cluster | null,
+  configuredCluster: Cluster | null,
 ): Promise<void> {
-  const defaultServers = configured === null ? '3' : 'those of config.ts';
-  const examples = configured === null ? '' : START_HELP;
+  const defaultServers = configuredCluster === null ? '3' : 'those of config.ts';
+  const examples = configuredCluster === null ? '' : START_HELP;
   const command = addListenOptions(new Command(name))
     .description('Starts a cluster in this terminal, with a prompt for values and faults.')
     .option('-n, --servers <N>', `how many servers, 1 to 9 (default: ${defaultServers})`)
     .option('--master', 'elect a master, and let only it propose')
-    .option('--directory <DIR>', 'where state and traces are kept, also for the next time')
+    .option('--directory <DIR>', 'keep state and traces here, and reuse them on the next start')
     .option('--no-color', 'no colours')
-    .option('-v, --verbose', 'the servers show all events')
+    .option('-v, --verbose', 'make the servers print all events')
     .addHelpText('after', HELP + examples);
   // Suggests `--servers 5` if the user typed only `5`.
-  const correct = (respelledArgs: readonly string[]) => {
-    const { operands, options, unknown } = classifyArguments(command, respelledArgs);
-    if (!/^[1-9]$/.test(operands.join(' ')) || unknown.length > 0) return null;
+  const suggestCorrection = (argsWithTyposFixed: readonly string[]) => {
+    const { operands, options, unknown } = classifyArguments(command, argsWithTyposFixed);
+    const isOneDigit = /^[1-9]$/.test(operands.join(' '));
+    if (!isOneDigit || unknown.length > 0) return null;
     const why = 'too many arguments: the number of servers follows --servers';
     return { why, args: [...options, '--servers', ...operands] };
   };
-  parseArguments(command, args, { correct });
+  parseArguments(command, args, { correct: suggestCorrection });
   const options = command.opts();
   const servers = parseWholeNumber('--servers', options['servers'] ?? '3', 1, MAX_SERVERS);
   const listenOptions = parseListenOptions(command);
-  const preferredAddresses = options['servers'] === undefined ? configured : null;
+  const preferredAddresses = options['servers'] === undefined ? configuredCluster : null;
   const letters = Array.from({ length: servers }, (_, index) => {
     return String.fromCharCode(CHAR_CODE_OF_A + index);
   });
@@ -81,11 +84,13 @@ export async function runClusterProgram(
 }
 
 async function runCluster(
-  options: Parameters<typeof LocalCluster.prepare>[0],
+  options: LocalClusterOptions,
   listenOptions: ListenOptions,
 ): Promise<void> {
-  // The standard file descriptors that are terminals.
-  const terminals = [0, 1, 2].filter(isatty);
+  const { wanted: preferredAddresses = null } = options;
+  // Node aborts at exit if a terminal was closed meanwhile. `exitCleanly` needs these to avoid
+  // that.
+  const terminalDescriptors = STANDARD_DESCRIPTORS.filter(isatty);
   makeNonBlocking(process.stdout, process.stderr);
   const prompt = createPrompt(options.uids);
   const writeLine = (line: string) => prompt.printLine(line);
@@ -97,22 +102,22 @@ async function runCluster(
       writeLine(printable(line)),
     );
     writeLine(`the diagram is at ${diagram.url}`);
-    writeLine(printable(formatConnectHint(cluster, options.wanted ?? null)));
+    writeLine(printable(formatConnectHint(cluster, preferredAddresses)));
     await Promise.all(options.uids.map((uid) => cluster.start(uid)));
-    const following = diagram.follow().catch((error) => {
+    const diagramUpdates = diagram.follow().catch((error) => {
       writeLine(printable(`the diagram has ended: ${describeError(error)}`));
     });
+    // The runner connects as a client, and executes the typed commands until the user quits.
     const runner = await ClusterCommandRunner.join(cluster, writeLine);
-    // Execute commands until the user quits, and then close the runner's socket.
     await prompt.run((line) => runner.executeLine(line, shutdown), shutdown.signal);
     runner.close();
     diagram.close();
-    await following;
+    await diagramUpdates;
   } finally {
     await cluster.close();
   }
   await flushOutput();
-  exitCleanly(terminals);
+  exitCleanly(terminalDescriptors);
 }
 
 /** Returns a hint on how to reach this cluster with a client in another terminal. */

@@ -1,4 +1,7 @@
-/** `npm start`: the cluster of `config.ts` in one terminal, so that clients need no flag. */
+/**
+ * `npm start`: runs the default cluster of `config.ts` in one terminal. Clients find it without a
+ * flag.
+ */
 import { loadDefaultCluster } from '../../shell/config/cluster.ts';
 import { runProgram } from '../../shell/program.ts';
 import { runClusterProgram } from './run-cluster.ts';
