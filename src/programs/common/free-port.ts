@@ -3,9 +3,12 @@ import { createSocket } from 'node:dgram';
 import { createServer } from 'node:net';
 
 export const LOOPBACK = '127.0.0.1';
-/** The blocks lie below the ephemeral range, so the operating system never assigns their ports. */
+/**
+ * Ports are handed out in blocks. All blocks lie below the ephemeral range, so the operating system
+ * never assigns their ports.
+ */
 const FIRST_PORT = 10_000;
-const BLOCKS = 440;
+const BLOCK_COUNT = 440;
 const BLOCK_SIZE = 50;
 
 /**
@@ -14,31 +17,31 @@ const BLOCK_SIZE = 50;
  * block is reserved by a TCP socket that listens on its first port until the process exits.
  */
 export class PortBlocks {
-  #next = 0;
-  #end = 0;
+  #nextPort = 0;
+  #blockEnd = 0;
   /** The reservation in progress, shared by concurrent callers. */
   #reservation: Promise<void> | undefined;
 
   /** Returns an unused UDP port. Throws if all blocks are reserved. */
   async freePort(): Promise<number> {
     for (;;) {
-      while (this.#next === this.#end) {
+      while (this.#nextPort === this.#blockEnd) {
         this.#reservation ??= this.#reserveBlock().finally(() => (this.#reservation = undefined));
         await this.#reservation;
       }
-      const port = this.#next;
-      this.#next += 1;
+      const port = this.#nextPort;
+      this.#nextPort += 1;
       if (await isFree(port)) return port;
     }
   }
 
   async #reserveBlock(): Promise<void> {
-    const start = Math.floor(Math.random() * BLOCKS);
-    for (let offset = 0; offset < BLOCKS; offset += 1) {
-      const first = FIRST_PORT + ((start + offset) % BLOCKS) * BLOCK_SIZE;
+    const start = Math.floor(Math.random() * BLOCK_COUNT);
+    for (let offset = 0; offset < BLOCK_COUNT; offset += 1) {
+      const first = FIRST_PORT + ((start + offset) % BLOCK_COUNT) * BLOCK_SIZE;
       if (!(await reserveTcpPort(first))) continue;
-      this.#next = first + 1;
-      this.#end = first + BLOCK_SIZE;
+      this.#nextPort = first + 1;
+      this.#blockEnd = first + BLOCK_SIZE;
       return;
     }
     throw new Error('no free port was found for a server');

@@ -6,9 +6,9 @@ import { closeSync, fstatSync, openSync, readSync, type Stats } from 'node:fs';
 import { describeError, Failure } from '../../shell/runtime/failure.ts';
 import { ChunkDecoder, hasByteOrderMark } from '../../shell/runtime/text-file.ts';
 
-const CHUNK_BYTES = 1 << 16;
-/** Far more than the longest event or operation, which has a few values of 32 KiB. */
-const MAX_LINE_BYTES = 1 << 20;
+const CHUNK_BYTES = 64 * 1_024;
+/** The line limit. The longest event or operation has only a few values of 32 KiB. */
+const MAX_LINE_BYTES = 1_024 * 1_024;
 const NEWLINE = 10;
 const CARRIAGE_RETURN = 13;
 /** The prefix of every line of a trace. */
@@ -24,27 +24,30 @@ export interface JsonLine {
 export interface JsonLinesFormat {
   readonly name: string;
   readonly writer: string;
-  /** Whether a line is the first after a (re)start of the writer. Null if it never restarts. */
+  /**
+   * Tests whether a parsed line can be the first that the writer writes after it starts or
+   * restarts. Null if the writer never restarts.
+   */
   readonly begins: ((value: unknown) => boolean) | null;
-  /** Text to strip from each line before parsing, such as comments in a hand-written file. */
+  /** Matches text to ignore in each line, such as comments in a hand-written file. */
   readonly passedOver?: RegExp;
 }
 
 /**
- * A reader that tolerates torn lines. A killed writer leaves a partial line at the end of its file.
- * After a restart it terminates that line, and may be killed again while it writes its first one.
- * So several torn lines may follow each other, but the next complete line must begin a run. Invalid
- * JSON anywhere else is an error.
+ * A reader that tolerates torn (partly written) lines. A killed writer leaves a torn line at the
+ * end of its file. After a restart the writer appends a newline, and may be killed again during its
+ * first line. So several torn lines may follow each other, but the next complete line must be the
+ * first line after a start. Invalid JSON anywhere else is an error.
  */
 export class JsonLinesReader {
   readonly path: string;
   /** Notes about the torn lines that were skipped. */
   readonly remarks: string[] = [];
   readonly #format: JsonLinesFormat;
-  #file: number | null = null;
+  #descriptor: number | null = null;
   #bytesRead = 0;
-  /** The decoder for a file that an editor saved in another encoding. */
-  #decoding: ChunkDecoder | null = null;
+  /** The decoder for a file that starts with a byte order mark, as some editors write. */
+  #decoder: ChunkDecoder | null = null;
   /** Whether lines end with a lone CR, as on classic Mac OS. Each CR is then read as LF. */
   #hasCrLineEnds = false;
   /** The read buffer. Its first `#consumed` bytes have been consumed. */
@@ -116,8 +119,8 @@ export class JsonLinesReader {
 
   /** Closes the descriptor. A later read reopens the file and continues at the same offset. */
   close(): void {
-    if (this.#file !== null) closeSync(this.#file);
-    this.#file = null;
+    if (this.#descriptor !== null) closeSync(this.#descriptor);
+    this.#descriptor = null;
   }
 
   #readChunk(): boolean {
@@ -127,9 +130,9 @@ export class JsonLinesReader {
     });
     if (chunk.length === 0) return false;
     const isFirst = this.#bytesRead === 0;
-    if (isFirst && hasByteOrderMark(chunk)) this.#decoding = new ChunkDecoder();
+    if (isFirst && hasByteOrderMark(chunk)) this.#decoder = new ChunkDecoder();
     this.#bytesRead += chunk.length;
-    const decoded = Buffer.from(this.#withFile(() => this.#decoding?.decode(chunk) ?? chunk));
+    const decoded = Buffer.from(this.#withFile(() => this.#decoder?.decode(chunk) ?? chunk));
     if (isFirst)
       this.#hasCrLineEnds = decoded.includes(CARRIAGE_RETURN) && !decoded.includes(NEWLINE);
     if (this.#hasCrLineEnds) {
@@ -143,8 +146,8 @@ export class JsonLinesReader {
 
   #withFile<T>(action: (file: number) => T): T {
     try {
-      this.#file ??= openSync(this.path, 'r');
-      return action(this.#file);
+      this.#descriptor ??= openSync(this.path, 'r');
+      return action(this.#descriptor);
     } catch (error) {
       throw new Failure(
         `${this.#format.name} ${this.path} cannot be read: ${describeError(error)}`,
@@ -155,22 +158,25 @@ export class JsonLinesReader {
   /** Returns the unconsumed text before `end`, without the parts that the format ignores. */
   #textUpTo(end: number): string {
     const text = this.#bytes.toString('utf8', this.#consumed, end);
-    return text.replace(this.#format.passedOver ?? '', '');
+    const { passedOver: ignoredPattern = '' } = this.#format;
+    return text.replace(ignoredPattern, '');
   }
 
   /** Parses a line. Returns null if it is blank or may be torn. */
   #parseLine(text: string): JsonLine | null {
     this.#lineNumber += 1;
-    const { begins } = this.#format;
+    const { begins: isFirstAfterStart } = this.#format;
     if (text.trim() === '') return null;
     const value = tryParseJson(text);
     if (value === undefined) {
-      if (begins === null || !mayBeTorn(text)) throw this.#invalidJsonError(this.#lineNumber);
+      if (isFirstAfterStart === null || !mayBeTorn(text))
+        throw this.#invalidJsonError(this.#lineNumber);
       this.#suspectLines.push(this.#lineNumber);
       return null;
     }
-    const [first] = this.#suspectLines;
-    if (first !== undefined && begins?.(value) !== true) throw this.#invalidJsonError(first);
+    const [firstSuspect] = this.#suspectLines;
+    if (firstSuspect !== undefined && isFirstAfterStart?.(value) !== true)
+      throw this.#invalidJsonError(firstSuspect);
     this.#noteTornLines();
     return { value, number: this.#lineNumber };
   }
@@ -187,7 +193,7 @@ export class JsonLinesReader {
   }
 }
 
-/** Whether the text could be a prefix of a line that `TraceFile` wrote. */
+/** Whether the text could be a prefix of a line of a trace. */
 function mayBeTorn(text: string): boolean {
   return text.startsWith(TRACE_LINE_PREFIX) || TRACE_LINE_PREFIX.startsWith(text);
 }

@@ -6,7 +6,10 @@ import { createInterface, type Interface, type ReadLineOptions } from 'node:read
 import { Transform } from 'node:stream';
 import type { ReadStream } from 'node:tty';
 
-/** The limit for a command at a prompt. The largest value fits, even with escapes in it. */
+/**
+ * The limit for a command at a prompt. A command with the largest value that a server accepts fits,
+ * even if the value has escapes.
+ */
 export const MAX_COMMAND_BYTES = 65_536;
 /** The limit for a line that a child process prints. */
 export const MAX_OUTPUT_BYTES = 8_192;
@@ -20,7 +23,7 @@ const LINE_END_OR_KEY = /([\r\n\x03\x04\x08\x15\x17\x1a\x7f])/;
 
 /**
  * Creates a `readline` interface that cuts each line at `maxBytes` and discards the rest of it. A
- * caller that acts on lines must first ask `checkLineLength`.
+ * caller that acts on lines must first call `checkLineLength`.
  */
 export function createLineReader(options: ReadLineOptions, maxBytes: number): Interface {
   const source = options.input;

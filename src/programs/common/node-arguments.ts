@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
-const PROJECT = join(import.meta.dirname, '..', '..', '..');
+const PROJECT_ROOT = join(import.meta.dirname, '..', '..', '..');
 
 /** Returns the `node` arguments that run `file` with the `preloads` modules preloaded. */
 export function nodeArguments(file: string, ...preloads: readonly string[]): readonly string[] {
@@ -20,6 +20,6 @@ export function nodeArguments(file: string, ...preloads: readonly string[]): rea
  */
 export function scriptPath(file: string): string {
   const bundles = process.env['PAXOS_BUNDLES'];
-  if (bundles === undefined) return join(PROJECT, file);
+  if (bundles === undefined) return join(PROJECT_ROOT, file);
   return join(bundles, file.replace(/\.ts$/, '.mjs'));
 }

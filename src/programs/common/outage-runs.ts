@@ -1,8 +1,8 @@
 /**
- * `npm run simulate -- --outage`: one outage run for each seed, and how long recovery took.
+ * `npm run simulate -- --outage`: simulates one outage for each seed, and prints how long recovery
+ * took.
  *
- * An *outage run* simulates a cluster that loses its quorum for some seconds while requests keep
- * arriving.
+ * During the outage the cluster has no quorum for some seconds, while requests keep arriving.
  */
 import { performance } from 'node:perf_hooks';
 import { describeKind, type Kind } from '../../beyond/kinds.ts';
@@ -13,32 +13,31 @@ import { rewriteCommandsForNpx } from '../../shell/runtime/invocation.ts';
 export interface OutageOptions {
   readonly firstSeed: number;
   readonly lastSeed: number;
-  /** Real seconds after which no further seed is begun. */
-  readonly forSeconds: number;
+  /** Real seconds after which no further seed is started. */
+  readonly timeLimitSeconds: number;
   readonly servers: number;
-  /** The kind of cluster. */
-  readonly variant: Kind;
+  /** The kind of cluster: basic, key-value store or leaderless, with or without a master. */
+  readonly clusterKind: Kind;
 }
 
 /** Runs all seeds and prints their results. Returns false at the first failure. */
 export function simulateOutages(options: OutageOptions): boolean {
-  const { firstSeed, lastSeed, forSeconds, servers, variant } = options;
-  const endMs = performance.now() + forSeconds * 1_000;
+  const { firstSeed, lastSeed, timeLimitSeconds, servers, clusterKind } = options;
+  const endMs = performance.now() + timeLimitSeconds * 1_000;
   let seeds = 0;
   let slowestMs = 0;
   console.log(
-    `${servers} ${describeKind(variant)}, an outage at half load, from seed ${firstSeed}`,
+    `${servers} ${describeKind(clusterKind)}, an outage at half load, from seed ${firstSeed}`,
   );
   for (let seed = firstSeed; seed <= lastSeed && performance.now() < endMs; seed += 1) {
-    const outage = generateOutage(variant, seed, servers);
+    const outage = generateOutage(clusterKind, seed, servers);
     console.log(`seed ${seed}: ${describeOutage(outage)}`);
-    const recovery = runOutage(outage, variant);
+    const recovery = runOutage(outage, clusterKind);
     if ('failure' in recovery) {
-      const command = ['npm run simulate -- --outage', `--seed ${seed} --servers ${servers}`];
+      const flags = [`--seed ${seed} --servers ${servers}`, ...flagsForKind(clusterKind)];
+      const command = rewriteCommandsForNpx(`npm run simulate -- --outage ${flags.join(' ')}`);
       console.log(`  FAILED: ${recovery.failure}`);
-      console.log(
-        `to repeat this run: ${rewriteCommandsForNpx([...command, ...flagsForKind(variant)].join(' '))}`,
-      );
+      console.log(`to repeat this run: ${command}`);
       return false;
     }
     const { capacity, resumedMs, drainedMs } = recovery;
@@ -54,12 +53,12 @@ export function simulateOutages(options: OutageOptions): boolean {
   return true;
 }
 
-function describeOutage({ saveMs, workload, cause, lastsMs }: Outage): string {
+function describeOutage({ saveMs, workload, cause, lastsMs: durationMs }: Outage): string {
   const { keys, isMixed } = workload;
   const operations = isMixed ? 'mixed operations' : 'writes';
   const keyCount = keys === 1 ? '1 key' : `${keys} keys`;
   const where = keys === null ? '' : ` on ${keyCount}`;
-  return `${saveMs} ms a save, ${operations}${where}, ${cause} for ${lastsMs / 1_000} s`;
+  return `${saveMs} ms per save, ${operations}${where}, ${cause} for ${durationMs / 1_000} s`;
 }
 
 function formatSeconds(ms: number): string {

@@ -10,6 +10,10 @@ import { describeError, Failure, UsageError } from '../../shell/runtime/failure.
 import { LOOPBACK } from './free-port.ts';
 
 const MAX_PORT = 65_535;
+/** Matches a host name, or an IPv4 or IPv6 address. */
+const HOST_PATTERN = /^[\w.:%-]+$/;
+const PORT_SUFFIX = /:[0-9]+$/;
+const IPV6_IN_BRACKETS = /^\[(.*)\]$/;
 /** The reserved descriptors are for the program's trace files and child processes. */
 const CONNECTION_LIMIT = { maxConnections: 1_000, reservedDescriptors: 96 };
 /** How many consecutive ports are tried, from the default port on, before any free one is taken. */
@@ -41,13 +45,13 @@ export function parseListenOptions(command: Command): ListenOptions {
   const { port, host } = command.opts<{ port: string; host: string }>();
   const number = parseWholeNumber('--port', port, 0, MAX_PORT);
   const isDefaultPort = command.getOptionValueSource('port') === 'default';
-  if (/^[\w.:%-]+$/.test(host)) return { port: number, host, isDefaultPort };
+  if (HOST_PATTERN.test(host)) return { port: number, host, isDefaultPort };
   throw new UsageError(`--host must be like 0.0.0.0, not ${JSON.stringify(host)}`);
 }
 
-/** Starts listening and returns the page's URL. On error, throws a `Failure` that names `what`. */
+/** Starts listening and returns the page's URL. Throws a `Failure` if the port cannot be bound. */
 export async function startHttpServer(
-  what: string,
+  pageName: string,
   http: Server,
   { port, host = LOOPBACK, isDefaultPort = false }: ListenOptions,
 ): Promise<string> {
@@ -57,7 +61,7 @@ export async function startHttpServer(
     else await listen(http, port, host);
   } catch (error) {
     const where = host === LOOPBACK ? `port ${port}` : `port ${port} of ${host}`;
-    throw new Failure(`${what} cannot be served at ${where}: ${describeError(error)}`);
+    throw new Failure(`${pageName} cannot be served at ${where}: ${describeError(error)}`);
   }
   const { port: boundPort } = http.address() as AddressInfo;
   const urlHost = isWildcardAddress({ host, port }) ? LOOPBACK : host;
@@ -95,9 +99,10 @@ export function isOwnHost(
   { host = LOOPBACK }: ListenOptions,
   env: NodeJS.ProcessEnv = process.env,
 ): boolean {
-  const name = header.toLowerCase().replace(/:[0-9]+$/, '');
-  if (isIP(name.replace(/^\[(.*)\]$/, '$1')) > 0) return true;
+  const name = header.toLowerCase().replace(PORT_SUFFIX, '');
+  if (isIP(name.replace(IPV6_IN_BRACKETS, '$1')) > 0) return true;
   const { CODESPACE_NAME: codespace, GITHUB_CODESPACES_PORT_FORWARDING_DOMAIN: domain } = env;
+  // A codespace's host has the form NAME-PORT.DOMAIN. Compare it without the port.
   const isCodespaceHost = name.replace(/-[0-9]+\./, '.') === `${codespace}.${domain}`.toLowerCase();
   return name === 'localhost' || name === host.toLowerCase() || isCodespaceHost;
 }

@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { createLineReader, MAX_OUTPUT_BYTES } from './line-input.ts';
 import { nodeArguments } from './node-arguments.ts';
 
-const PROJECT = join(import.meta.dirname, '..', '..', '..');
+const PROJECT_ROOT = join(import.meta.dirname, '..', '..', '..');
 const EXIT_WITH_PARENT_MODULE = 'src/programs/common/exit-with-parent.ts';
 
 /** The listener for a server process's output and exit. */
 export interface ServerProcessListener {
-  /** Called for each line of output. `isStderr` means that it was on stderr. */
+  /** Called for each line that the server prints, on stdout or stderr. */
   said(line: string, isStderr: boolean): void;
   /** Called with the exit code or signal if the process exits without `kill` or `stop`. */
   ended(exitStatus: number | NodeJS.Signals | null): void;
@@ -19,7 +19,8 @@ export interface ServerProcessListener {
 export class ServerProcess {
   readonly #args: readonly string[];
   readonly #env: NodeJS.ProcessEnv;
-  readonly #listener: ServerProcessListener;
+  readonly #onLine: ServerProcessListener['said'];
+  readonly #onUnexpectedExit: ServerProcessListener['ended'];
   #child: ChildProcess | null = null;
   /** Whether the exit was requested, and so is not reported to the listener. */
   #isExitRequested = false;
@@ -34,7 +35,8 @@ export class ServerProcess {
     const { PAXOS_KEY: _sharedKey, ...inheritedEnv } = process.env;
     this.#args = args;
     this.#env = { ...inheritedEnv, ...env };
-    this.#listener = listener;
+    this.#onLine = (line, isStderr) => listener.said(line, isStderr);
+    this.#onUnexpectedExit = (exitStatus) => listener.ended(exitStatus);
   }
 
   get isRunning(): boolean {
@@ -45,7 +47,7 @@ export class ServerProcess {
   async start(...flags: readonly string[]): Promise<void> {
     const nodeArgs = nodeArguments('server.ts', EXIT_WITH_PARENT_MODULE);
     const child = spawn(process.execPath, [...nodeArgs, ...this.#args, ...flags], {
-      cwd: PROJECT,
+      cwd: PROJECT_ROOT,
       env: this.#env,
       stdio: ['pipe', 'pipe', 'pipe'],
     });
@@ -54,11 +56,11 @@ export class ServerProcess {
     const firstOutput = once(child.stdout, 'data');
     for (const streamName of ['stdout', 'stderr'] as const) {
       const lines = createLineReader({ input: child[streamName] }, MAX_OUTPUT_BYTES);
-      lines.on('line', (line) => this.#listener.said(line, streamName === 'stderr'));
+      lines.on('line', (line) => this.#onLine(line, streamName === 'stderr'));
     }
     const closed = once(child, 'close').then(() => {
       if (child === this.#child && !this.#isExitRequested) {
-        this.#listener.ended(child.exitCode ?? child.signalCode);
+        this.#onUnexpectedExit(child.exitCode ?? child.signalCode);
       }
     });
     await Promise.race([firstOutput, closed]);

@@ -2,12 +2,12 @@
 import { RunWindow } from '../../learn/diagram/live-run.ts';
 import type { TraceStream } from './read-traces.ts';
 
-/** Extra time kept on both sides of the range, for arrows that start or end outside it. */
+/** Extra time kept on both sides of the range, for message arrows that start or end outside it. */
 const MARGIN_MS = 2_000;
 
 /**
  * Returns the events between two times, in milliseconds since the start of the run. Earlier events
- * are observed and then discarded.
+ * update the servers' states and are checked against the invariants, but are not kept.
  */
 export function extractTimeRange(stream: TraceStream, fromMs: number, toMs: number): RunWindow {
   const range = new RunWindow(stream.uids, stream.tracedUids, stream.resumedStates);
@@ -15,7 +15,7 @@ export function extractTimeRange(stream: TraceStream, fromMs: number, toMs: numb
   for (const event of stream.events()) {
     startMs ??= event.at;
     if (event.at > startMs + toMs + MARGIN_MS) break;
-    // From this event on, a trace is incomplete, so stop checking the invariants.
+    // This message's send is missing from a truncated trace, so later checks would be unreliable.
     if (event === stream.firstOrphanEvent) range.checksInvariants = false;
     range.observe(event);
     // Before the range: drop the buffered events, and keep only the state that they led to.

@@ -26,24 +26,26 @@ export class TraceReader {
   }
 }
 
-/** A condition variable: `waitFor` checks its condition again on `notifyAll` or when a file changes. */
+/**
+ * A condition variable: `waitFor` checks its condition again on `notifyAll` or when a file changes.
+ */
 export class ConditionWaiter {
   #waiters: (() => void)[] = [];
   #watchers: { close(): void }[] = [];
 
+  /** Notifies the waiters whenever a file in this directory changes. */
   watch(directory: string): void {
     // On Windows, some Node releases abort if a watched path has a short name such as RUNNER~1.
     this.#watchers.push(watch(realpathSync.native(directory), () => this.notifyAll()));
   }
 
-  /** Wakes all waiters, like `notifyAll`. */
   notifyAll(): void {
     for (const wake of this.#waiters.splice(0)) wake();
   }
 
   /** Returns the first result of `condition` that is not false or nullish. Throws on timeout. */
   async waitFor<T>(
-    what: string,
+    description: string,
     condition: () => T | false | null | undefined,
     hint: () => string,
     timeoutMs: number,
@@ -53,7 +55,7 @@ export class ConditionWaiter {
       const found = condition();
       if (found !== false && found !== null && found !== undefined) return found;
       if (performance.now() > deadlineMs) {
-        throw new Error(`timed out waiting for ${what}${hint()}`);
+        throw new Error(`timed out waiting for ${description}${hint()}`);
       }
       await this.#waitForNotification();
     }

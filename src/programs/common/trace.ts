@@ -14,13 +14,21 @@ import { type JsonLine, type JsonLinesFormat, JsonLinesReader } from './json-lin
 /** The event types that may occur before a server has started. */
 export const EVENTS_BEFORE_START = ['start', 'resume', 'fail', 'lost', 'reject', 'address'];
 
-const TRACE: JsonLinesFormat = {
+const TRACE_FORMAT: JsonLinesFormat = {
   name: 'the trace',
   writer: 'server',
-  /** A torn line is followed by a restart, or by a `crash` from the program that killed it. */
-  begins: (line) =>
-    isRecord(line) && [...EVENTS_BEFORE_START, 'crash'].some((event) => event === line['event']),
+  begins: mayFollowTornLine,
 };
+
+/**
+ * Whether a parsed line may come directly after a torn one: it is an event of a restarting server,
+ * or the `crash` event that is appended by the program that killed the server.
+ */
+function mayFollowTornLine(line: unknown): boolean {
+  return (
+    isRecord(line) && [...EVENTS_BEFORE_START, 'crash'].some((event) => event === line['event'])
+  );
+}
 
 /** The error for a trace that is unreadable, invalid, or inconsistent with the other traces. */
 export class TraceError extends Failure {
@@ -32,9 +40,10 @@ export class TraceError extends Failure {
   }
 }
 
-/** The file and line of an event, and the time at which it was read. */
 interface EventOrigin {
+  /** The event's file and line: `a.ndjson:12`. */
   readonly line: string;
+  /** When the event was read, or 0 if the trace is not growing. */
   readonly atMs: number;
 }
 
@@ -46,7 +55,6 @@ export class TraceIterator implements Iterator<TraceEvent> {
   readonly path: string;
   /** The reason why the trace must be read again from the start, or null if it need not be. */
   rereadReason: string | null = null;
-  /** Whether any event has been read. */
   hasReadEvent = false;
   readonly #now: (() => number) | null;
   readonly #origins = new WeakMap<TraceEvent, EventOrigin>();
@@ -98,6 +106,10 @@ export class TraceIterator implements Iterator<TraceEvent> {
     this.#file?.close();
   }
 
+  get #isGrowing(): boolean {
+    return this.#now !== null;
+  }
+
   /** Reads a line or moves on to the next file. Returns false if there is no more input yet. */
   #readMore(): boolean {
     if (this.#consumed > 0) {
@@ -127,7 +139,7 @@ export class TraceIterator implements Iterator<TraceEvent> {
 
   #openNext(): boolean {
     if (this.#pendingFiles === null) {
-      if (this.#now !== null && statTrace(this.path) === null) return false;
+      if (this.#isGrowing && statTrace(this.path) === null) return false;
       this.#pendingFiles = listTraceFiles(this.path);
     }
     const path = this.#pendingFiles.shift();
@@ -138,7 +150,7 @@ export class TraceIterator implements Iterator<TraceEvent> {
     }
     this.#remarks.push(...(this.#file?.remarks ?? []));
     this.#file?.close();
-    this.#file = new JsonLinesReader(TRACE, path);
+    this.#file = new JsonLinesReader(TRACE_FORMAT, path);
     return true;
   }
 
@@ -150,8 +162,8 @@ export class TraceIterator implements Iterator<TraceEvent> {
     const file = this.#file;
     if (file === null) return false;
     const isLast = this.#pendingFiles?.length === 0;
-    if (isLast && this.#now !== null) {
-      if (file.isTruncated()) return this.#requestReread('was cut short');
+    if (isLast && this.#isGrowing) {
+      if (file.isTruncated()) return this.#requestReread('was truncated');
       const currentStats = statTrace(this.path);
       if (currentStats === null || file.isSameFile(currentStats)) return false;
       const rotatedStats = statTrace(this.path + ROTATED_SUFFIX);
@@ -165,6 +177,7 @@ export class TraceIterator implements Iterator<TraceEvent> {
     return line !== null || this.#openNext();
   }
 
+  /** Records that the trace must be read again. Always returns false: there is no more input. */
   #requestReread(reason: string): boolean {
     this.rereadReason = `${this.path} ${reason}: reading it again from the start`;
     return false;
@@ -189,7 +202,7 @@ function statTrace(path: string): Stats | null {
 function listTraceFiles(path: string): string[] {
   const rotatedPath = path + ROTATED_SUFFIX;
   if (!existsSync(rotatedPath)) return [path];
-  for (const { value } of new JsonLinesReader(TRACE, path).all()) {
+  for (const { value } of new JsonLinesReader(TRACE_FORMAT, path).all()) {
     if (!isRecord(value)) break;
     // The file continues an earlier one if it begins mid-run, or with a restart from saved state.
     if (value['event'] === 'resume' || value['restored'] === true) return [rotatedPath, path];
@@ -201,7 +214,7 @@ function listTraceFiles(path: string): string[] {
 /** Collects the senders and recipients in a trace, for traces that do not list the members. */
 function readServers(path: string): readonly Uid[] {
   const uids = new Set<Uid>();
-  for (const { value } of new JsonLinesReader(TRACE, path).all()) {
+  for (const { value } of new JsonLinesReader(TRACE_FORMAT, path).all()) {
     if (!isRecord(value)) continue;
     const { server, event, to } = value;
     for (const uid of [server, ...(event === 'send' && Array.isArray(to) ? to : [])]) {

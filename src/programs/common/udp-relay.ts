@@ -14,8 +14,8 @@ import type { NetworkFaults } from '../../shell/net/udp-messenger.ts';
 import { openSocket } from '../../shell/net/udp-socket.ts';
 import { LOOPBACK } from './free-port.ts';
 
-/** Sender and receiver. */
-export type Direction = readonly [Uid, Uid];
+/** One direction of a connection between two servers. */
+export type Direction = readonly [from: Uid, to: Uid];
 
 /** A perfect network: no loss, duplication or delay. */
 export const NO_NETWORK_FAULTS: NetworkFaults = {
@@ -26,7 +26,7 @@ export const NO_NETWORK_FAULTS: NetworkFaults = {
 };
 
 export class UdpRelay {
-  /** The current network conditions: the loss, duplication and delay for every datagram. */
+  /** The loss, duplication and delay that currently apply to every datagram. */
   faults: NetworkFaults = NO_NETWORK_FAULTS;
   /** How many datagrams did not get through. */
   lostCount = 0;

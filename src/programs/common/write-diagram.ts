@@ -8,8 +8,9 @@ import { defaultWindow, describeRowRange, renderSvg } from '../../learn/diagram/
 import { UsageError } from '../../shell/runtime/failure.ts';
 import { checkOutput, type OutputKind, writeOutput } from './write-output.ts';
 
-/** `sign` is the signature by which an earlier diagram is recognised as safe to overwrite. */
-const DIAGRAM: OutputKind = { name: 'the diagram', sign: '<title>Space-time diagram of ' };
+/** The text by which an earlier diagram is recognised as safe to overwrite. */
+const DIAGRAM_SIGNATURE = '<title>Space-time diagram of ';
+const DIAGRAM: OutputKind = { name: 'the diagram', sign: DIAGRAM_SIGNATURE };
 
 /** Throws a `Failure` if the extension is wrong, or the path holds a file of another kind. */
 export function checkDiagramFile(option: string, path: string): void {

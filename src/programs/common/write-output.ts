@@ -2,13 +2,11 @@
 import { closeSync, openSync, readSync, statSync, writeFileSync } from 'node:fs';
 import { describeError, Failure } from '../../shell/runtime/failure.ts';
 
-/**
- * A kind of output file: its name in messages, and a signature that every release writes near the
- * start of such a file.
- */
+/** A kind of output file. */
 export interface OutputKind {
+  /** What messages call such a file: "the diagram". */
   readonly name: string;
-  /** The signature. */
+  /** The signature: text that every release writes near the start of such a file. */
   readonly sign: string;
 }
 
