@@ -1,6 +1,6 @@
 /**
  * The demo's cluster: server processes on free local ports, with all their files in one temporary
- * directory. `clear` kills the processes and removes the directory.
+ * directory. `destroy` kills the processes and removes the directory.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -19,7 +19,7 @@ import { nodeArguments } from '../common/node-arguments.ts';
 import { ConditionWaiter, TraceReader } from '../common/trace-reader.ts';
 import { colourEnvironment, demoOutput, narrate } from './narration.ts';
 
-const PROJECT = join(import.meta.dirname, '..', '..', '..');
+const PROJECT_ROOT = join(import.meta.dirname, '..', '..', '..');
 const TIMEOUT_MS = 120_000;
 const STOPPED_MESSAGE = 'the demo has already stopped';
 
@@ -45,7 +45,7 @@ export class DemoCluster {
     this.#waiter.watch(join(directory, 'traces'));
   }
 
-  /** Allocates the ports and the directory for these servers, but starts none of them. */
+  /** Sets up a new cluster: allocates its ports and directory, but starts no server. */
   static async set(uids: readonly Uid[]): Promise<DemoCluster> {
     const ports = await freePorts(uids.length);
     const directory = mkdtempSync(join(tmpdir(), 'paxos-demo-'));
@@ -92,7 +92,7 @@ export class DemoCluster {
   /** Prints the client's command line and runs it. Throws a `Failure` unless it exits with 0. */
   async runClient(uid: Uid, ...args: readonly string[]): Promise<void> {
     const quote = (arg: string) => (arg.includes('"') ? `'${arg}'` : JSON.stringify(arg));
-    const quotedArgs = args.map((arg) => (/^-/.test(arg) ? arg : quote(arg)));
+    const quotedArgs = args.map((arg) => (arg.startsWith('-') ? arg : quote(arg)));
     narrate(rewriteCommandsForNpx(`$ node --import tsx client.ts ${uid} ${quotedArgs.join(' ')}`));
     const client = this.#spawnProgram('client.ts', ...this.#clusterFlags(), uid, ...args);
     await this.#processes.get(client);
@@ -112,11 +112,11 @@ export class DemoCluster {
   }
 
   /**
-   * Waits until `condition` finds something, and returns it. Throws after a timeout, with `hint` in
-   * the message, and immediately if a server has exited unexpectedly.
+   * Waits until `condition` returns a result, and returns it. Throws after a timeout, with `hint`
+   * in the message, and immediately if a server has exited unexpectedly.
    */
   waitFor<T>(
-    what: string,
+    description: string,
     condition: () => T | false | null | undefined,
     hint: () => string = () => '',
   ): Promise<T> {
@@ -125,7 +125,7 @@ export class DemoCluster {
       this.#checkServers();
       return condition();
     };
-    return this.#waiter.waitFor(what, checkCondition, hint, TIMEOUT_MS);
+    return this.#waiter.waitFor(description, checkCondition, hint, TIMEOUT_MS);
   }
 
   /** Kills all processes and removes their files. No process can be started afterwards. */
@@ -142,11 +142,10 @@ export class DemoCluster {
   #spawnProgram(file: string, ...args: readonly string[]): ChildProcess {
     if (this.#isStopped) throw new Failure(STOPPED_MESSAGE);
     const child = spawn(process.execPath, [...nodeArguments(file), ...args], {
-      cwd: PROJECT,
+      cwd: PROJECT_ROOT,
       stdio: ['ignore', 'pipe', 'inherit'],
       env: { ...process.env, ...colourEnvironment() },
     });
-    // Merge the child's output into the demo's.
     void demoOutput.pipeFrom(child.stdout);
     this.#processes.set(child, once(child, 'close'));
     child.once('close', () => {

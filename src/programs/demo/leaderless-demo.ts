@@ -12,7 +12,7 @@ import { bold, demoOutput, narrate, printHeading } from './narration.ts';
 /** The message types that each cost a round trip to the peers before a client is answered. */
 const ROUND_TRIP_MESSAGES = ['pre_accept', 'prepare', 'accept'];
 /** The final value of `visits`: three increments with all servers up, and two without B. */
-const VISITS = '5';
+const FINAL_VISITS = '5';
 const MASTER_FLAGS = ['--store', '--master', '--quiet'] as const;
 
 export class LeaderlessDemo {
@@ -24,10 +24,10 @@ export class LeaderlessDemo {
 
   async play(): Promise<void> {
     const { uids } = this.#cluster;
-    await printHeading('Three servers start, and none of them will ever lead');
+    await printHeading('Three servers start, and elect no leader');
     await Promise.all(uids.map((uid) => this.#cluster.start(uid, '--leaderless')));
 
-    await printHeading('Each server takes a change by itself, and asks the others only once');
+    await printHeading('Any server can commit a write, in one round trip');
     const roundTrips = await writeThroughEach(
       this.#cluster,
       uids,
@@ -35,36 +35,36 @@ export class LeaderlessDemo {
     );
     printRoundTrips(roundTrips);
 
-    await printHeading('All change the same key: each change names those that it comes after');
+    await printHeading('All servers write the same key: each write lists its dependencies');
     printRoundTrips(await writeThroughEach(this.#cluster, uids, () => 'add visits 1'));
     await this.#cluster.runClient('A', '--read', 'get visits');
 
-    await printHeading('B is killed with SIGKILL; the others go on at once, with nobody to elect');
+    await printHeading('B is killed with SIGKILL; the others continue without an election');
     await this.#cluster.kill('B');
     printRoundTrips(await writeThroughEach(this.#cluster, ['A', 'C'], () => 'add visits 1'));
 
-    await printHeading('B starts again, executes the commands that it missed, and answers');
+    await printHeading('B starts again, executes the commands that it missed, and serves a read');
     await this.#cluster.start('B', '--leaderless');
     await this.#cluster.waitFor('B to catch up', () =>
-      hasExecuted(this.#cluster.eventsOf('B'), VISITS),
+      hasExecuted(this.#cluster.eventsOf('B'), FINAL_VISITS),
     );
     await this.#cluster.runClient('B', '--read', 'get visits');
     await Promise.all(uids.map((uid) => this.#cluster.stop(uid)));
 
-    await printHeading('For comparison, three stores with a master, which print nothing');
+    await printHeading('For comparison: three servers with a master (their output is hidden)');
     const withMaster = await measureWithMaster(uids);
     printRoundTrips(withMaster);
     await this.#cluster.destroy();
     const formatCounts = (counts: RoundTrips) =>
       uids.map((uid) => `${uid} ${counts.get(uid)}`).join(', ');
-    const comparison = `${formatCounts(roundTrips)}; with: ${formatCounts(withMaster)}`;
+    const comparison = `${formatCounts(roundTrips)}; with a master: ${formatCounts(withMaster)}`;
     demoOutput.print(bold(`Round trips without a leader: ${comparison}.`));
   }
 }
 
 /** Whether a server has executed a command with this answer. */
 function hasExecuted(events: readonly TraceEvent[], answer: string): boolean {
-  // A `done` event reports an executed command.
+  // A server traces a `done` event when it has executed a command.
   return events.some((event) => event.event === 'done' && event.answers.includes(answer));
 }
 
@@ -72,6 +72,7 @@ function hasExecuted(events: readonly TraceEvent[], answer: string): boolean {
 type RoundTrips = ReadonlyMap<Uid, number>;
 
 async function measureWithMaster(uids: readonly Uid[]): Promise<RoundTrips> {
+  // Set up a second cluster, with its own ports and directory.
   const cluster = await DemoCluster.set(uids);
   try {
     await Promise.all(uids.map((uid) => cluster.start(uid, ...MASTER_FLAGS)));
@@ -98,23 +99,25 @@ async function writeThroughEach(
 
 /**
  * Counts the round trips of one request from the traces. The client is assumed to be next to server
- * `first`, so an answer from another server costs one round trip. Each type of message that the
+ * `nearest`, so an answer from another server costs one round trip. Each type of message that the
  * answering server sends to its peers costs one more; retransmissions do not count.
  */
 function countRoundTrips(
-  first: Uid,
+  nearest: Uid,
   uids: readonly Uid[],
   traces: readonly (readonly TraceEvent[])[],
 ): number {
-  const requestId = traces[uids.indexOf(first)]?.flatMap(receivedRequestIds)[0];
+  const requestId = traces[uids.indexOf(nearest)]?.flatMap(receivedRequestIds)[0];
   const answeringTrace = traces.find((events) => {
     return events.some((event) => answeredRequestId(event) === requestId);
   });
   if (requestId === undefined || answeringTrace === undefined) return Number.NaN;
-  const from = answeringTrace.findIndex((event) => receivedRequestIds(event)[0] === requestId);
-  const to = answeringTrace.findIndex((event) => answeredRequestId(event) === requestId);
-  const sentTypes = answeringTrace.slice(from, to).flatMap(sentRoundTripTypes);
-  const isAnsweredElsewhere = answeringTrace !== traces[uids.indexOf(first)];
+  const requestIndex = answeringTrace.findIndex(
+    (event) => receivedRequestIds(event)[0] === requestId,
+  );
+  const answerIndex = answeringTrace.findIndex((event) => answeredRequestId(event) === requestId);
+  const sentTypes = answeringTrace.slice(requestIndex, answerIndex).flatMap(sentRoundTripTypes);
+  const isAnsweredElsewhere = answeringTrace !== traces[uids.indexOf(nearest)];
   return new Set(sentTypes).size + Number(isAnsweredElsewhere);
 }
 

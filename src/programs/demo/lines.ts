@@ -1,13 +1,13 @@
 /**
  * Merges the output of several processes in timestamp order. A server holds its lines back until
- * its save is complete, so they can arrive out of order. Each line is therefore buffered briefly,
- * and lines with earlier timestamps overtake it.
+ * its write to disk is complete, so they can arrive out of order. Each line is therefore buffered
+ * briefly, and lines with earlier timestamps overtake it.
  */
 import type { Readable } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
 import { createLineReader, MAX_OUTPUT_BYTES } from '../common/line-input.ts';
 
-/** How long a line is buffered. A save takes less, unless the machine is very busy. */
+/** How long a line is buffered. A write to disk takes less, unless the machine is very busy. */
 const BUFFER_MS = 300;
 const HOUR_MS = 3_600_000;
 const MINUTE_MS = 60_000;
@@ -43,7 +43,7 @@ export class TimestampOrderedWriter {
     }
   }
 
-  /** Flushes all buffered lines. */
+  /** Prints all buffered lines now. */
   flush(): void {
     this.#flushUpTo(Number.POSITIVE_INFINITY);
   }

@@ -23,11 +23,16 @@ export function narrate(text: string): void {
   demoOutput.print(`-- ${text}`);
 }
 
+/** Whether the terminal and the environment allow colour. The demo has no flag that disables it. */
+function supportsColour(): boolean {
+  return wantsColour({ isColoured: true });
+}
+
 export function bold(text: string): string {
-  return wantsColour({ isColoured: true }) ? chalk.bold(text) : text;
+  return supportsColour() ? chalk.bold(text) : text;
 }
 
 /** Returns the environment that makes a child process use the colours of the demo's terminal. */
 export function colourEnvironment(): NodeJS.ProcessEnv {
-  return wantsColour({ isColoured: true }) ? { FORCE_COLOR: `${chalk.level}` } : {};
+  return supportsColour() ? { FORCE_COLOR: `${chalk.level}` } : {};
 }

@@ -1,7 +1,8 @@
 /**
- * `npm run demo -- --store`: runs three stores as local processes, and sets and reads keys through
- * all of them. One is killed twice: it first misses a hundred writes, and then thousands. The
- * servers' own output would be too long, so the demo summarizes it in lines that start with `--`.
+ * `npm run demo -- --store`: runs three key-value servers as local processes, and sets and reads
+ * keys through all of them. One server is killed twice: it first misses a hundred writes, and then
+ * thousands. The servers' own output would be too long, so the demo summarizes it in lines that
+ * start with `--`.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { AsyncClient } from '../../beyond/shell/client/async-client.ts';
@@ -20,28 +21,29 @@ import { bold, demoOutput, narrate, printHeading } from './narration.ts';
  * catching up on thousands of writes needs a snapshot.
  */
 const FLAGS = ['--store', '--quiet', '--keep-links', '20'] as const;
-const FEW_CHANGES = 100;
-const MANY_CHANGES = 3_000;
-/** The number of concurrent clients. */
-const CLIENTS = 32;
-const KEYS = 1_000;
+const FEW_WRITES = 100;
+const MANY_WRITES = 3_000;
+const CONCURRENT_CLIENTS = 32;
+const KEY_COUNT = 1_000;
 const TIMEOUT_MS = 60_000;
 const POLL_INTERVAL_MS = 50;
+/** The request option that lets a client try another server if the first does not answer. */
+const WITH_FAILOVER = { mayMove: true } as const;
 
 export class StoreDemo {
   readonly #cluster: DemoCluster;
   readonly #httpPorts = new Map<Uid, number>();
-  #changes = 0;
+  #writeCount = 0;
 
   constructor(cluster: DemoCluster) {
     this.#cluster = cluster;
   }
 
   async play(): Promise<void> {
-    await printHeading('Three stores start, each a process of its own');
+    await printHeading('Three key-value servers start, each as a separate process');
     await Promise.all(this.#cluster.uids.map((uid) => this.#start(uid)));
 
-    await printHeading('Keys are set through one store, and read through the others');
+    await printHeading('Keys are set through one server, and read through the others');
     await this.#cluster.runClient('A', 'set color "dark blue"', '--wait');
     await this.#cluster.runClient('B', '--read', 'get color');
     await this.#cluster.runClient('C', 'add visits 1', '--wait');
@@ -49,26 +51,24 @@ export class StoreDemo {
     await this.#cluster.runClient('B', 'swap color red green', '--wait');
     await this.#cluster.runClient('C', '--read', 'keys');
 
-    await printHeading('The same over HTTP: each store has a port for it, and any of them will do');
+    await printHeading('The same over HTTP: each server has an HTTP port, and accepts any request');
     await this.#http('A', 'GET', 'color');
     await this.#http('B', 'PUT', 'color', 'green');
     await this.#http('C', 'GET', 'color');
 
-    await this.#killAndRestart('C', FEW_CHANGES);
-    await this.#killAndRestart('C', MANY_CHANGES);
+    await this.#killAndRestart('C', FEW_WRITES);
+    await this.#killAndRestart('C', MANY_WRITES);
     await this.#compareStateFiles();
   }
 
-  /** Kills a server, makes `changes` writes without it, and restarts it. */
-  async #killAndRestart(uid: Uid, changes: number): Promise<void> {
-    const amount = changes > FEW_CHANGES ? 'thousands of' : 'some';
-    await printHeading(`${uid} is killed with SIGKILL; ${amount} changes without it`);
+  /** Kills a server, makes `missedWrites` writes while it is down, and restarts it. */
+  async #killAndRestart(uid: Uid, missedWrites: number): Promise<void> {
+    const amount = missedWrites > FEW_WRITES ? 'thousands of' : 'some';
+    await printHeading(`${uid} is killed with SIGKILL; ${amount} writes happen while it is down`);
     await this.#cluster.kill(uid);
-    const targetInstance = await this.#writeConcurrently('A', changes);
+    const targetInstance = await this.#writeConcurrently('A', missedWrites);
 
-    await printHeading(
-      `${uid} starts again, hears where the others are, and reads what it has missed`,
-    );
+    await printHeading(`${uid} starts again, learns that it is behind, and fetches what it missed`);
     await this.#restart(uid, targetInstance);
   }
 
@@ -103,7 +103,8 @@ export class StoreDemo {
     const caughtUp = await this.#cluster.waitFor(`${uid} to catch up`, () => {
       return newEvents().find((event, index, events) => {
         if (event.event !== 'advance' || event.instanceNumber < targetInstance) return false;
-        // An advance without a link is a jump: wait for the snapshot event that follows it.
+        // An advance without a log entry skips instances, because the server is installing a
+        // snapshot. Wait for the event that reports the installation.
         return event.link !== null || events.slice(index).some(isSnapshotInstalled);
       });
     });
@@ -116,73 +117,80 @@ export class StoreDemo {
   async #writeConcurrently(server: Uid, count: number): Promise<number> {
     const network = await ClientNetwork.open(this.#cluster.addresses, NO_AUTHENTICATION, () => {});
     const startMs = performance.now();
-    const lastChange = this.#changes + count;
+    const finalWriteCount = this.#writeCount + count;
     let openInstance = 1;
     const runWriter = async () => {
       const client = new AsyncClient(network);
-      while (this.#changes < lastChange) {
-        this.#changes += 1;
-        const value = `set key-${this.#changes % KEYS} ${this.#changes}`;
-        // `mayMove` allows failover, and `lastWord` is the latest error.
-        const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true };
+      while (this.#writeCount < finalWriteCount) {
+        this.#writeCount += 1;
+        const value = `set key-${this.#writeCount % KEY_COUNT} ${this.#writeCount}`;
+        const options = { server, timeoutMs: TIMEOUT_MS, ...WITH_FAILOVER };
         const result = await client.sendRequest({ type: 'request', value }, options);
-        if (result.outcome !== 'answered') throw new Failure(`no answer: ${result.lastWord}`);
+        if (result.outcome !== 'answered') {
+          const { lastWord: lastError } = result;
+          throw new Failure(`no answer: ${lastError}`);
+        }
         const { reply } = result;
         if (reply.type === 'answered')
           openInstance = Math.max(openInstance, reply.instanceNumber + 1);
       }
     };
     try {
-      await Promise.all(Array.from({ length: CLIENTS }, runWriter));
+      await Promise.all(Array.from({ length: CONCURRENT_CLIENTS }, runWriter));
     } finally {
       network.close();
     }
     const seconds = ((performance.now() - startMs) / 1_000).toFixed(1);
-    const speed = Math.round((1_000 * count) / (performance.now() - startMs));
-    narrate(`${CLIENTS} clients have changed ${count} keys in ${seconds} s, ${speed} a second`);
+    const writesPerSecond = Math.round((1_000 * count) / (performance.now() - startMs));
+    narrate(
+      `${CONCURRENT_CLIENTS} clients made ${count} writes in ${seconds} s, ${writesPerSecond}/s`,
+    );
     narrate(`the log is at instance ${openInstance}`);
     return openInstance;
   }
 
   /** The last step: checks that the servers' state files agree. */
   async #compareStateFiles(): Promise<void> {
-    await printHeading('What the three have on their disks, side by side');
-    let { sentence: summary, isLevel: isCaughtUp } = compareLogFiles([
-      this.#cluster.stateDirectory,
-    ]);
+    await printHeading('The state files of the three servers are compared');
+    let comparison = compareStoredLogs(this.#cluster.stateDirectory);
     const deadlineMs = performance.now() + TIMEOUT_MS;
-    while (!isCaughtUp && performance.now() < deadlineMs) {
+    while (!comparison.haveConverged && performance.now() < deadlineMs) {
       await pause(POLL_INTERVAL_MS);
-      ({ sentence: summary, isLevel: isCaughtUp } = compareLogFiles([
-        this.#cluster.stateDirectory,
-      ]));
+      comparison = compareStoredLogs(this.#cluster.stateDirectory);
     }
+    const { haveConverged, summary } = comparison;
     await this.#cluster.destroy();
-    if (!isCaughtUp) throw new Failure(`the stores have not converged: ${summary}`);
+    if (!haveConverged) throw new Failure(`the servers have not converged: ${summary}`);
     demoOutput.print(bold(`${summary}.`));
   }
+}
+
+/** Compares the logs in a state directory: have all servers reached the same instance? */
+function compareStoredLogs(directory: string): { haveConverged: boolean; summary: string } {
+  const { isLevel: haveConverged, sentence: summary } = compareLogFiles([directory]);
+  return { haveConverged, summary };
 }
 
 function isSnapshotInstalled(event: TraceEvent): boolean {
   return event.event === 'snapshot' && event.what === 'installed';
 }
 
-/** Describes from its trace how a server caught up: by snapshot, by links, or both. */
+/** Describes from its trace how a server caught up: from a snapshot, from log entries, or both. */
 function describeCatchUp(uid: Uid, events: readonly TraceEvent[]): string[] {
   const steps: string[] = [];
-  let links = 0;
+  let entryCount = 0;
   let chunks = 0;
   for (const event of events) {
-    if (event.event === 'advance' && event.link !== null) links += 1;
+    if (event.event === 'advance' && event.link !== null) entryCount += 1;
     if (event.event === 'receive' && event.message.type === 'snapshot_chunk') chunks += 1;
     if (event.event !== 'snapshot') continue;
-    const { what, instanceNumber, from } = event;
-    if (what === 'restored')
-      steps.push(`${uid} had on its disk all before instance ${instanceNumber}`);
-    if (what !== 'installed') continue;
-    const snapshot = `it took over the snapshot of ${from}, of all before ${instanceNumber}`;
-    steps.push(`${snapshot}, in ${chunks} part${chunks === 1 ? '' : 's'}`);
-    links = 0;
+    const { what: action, instanceNumber, from: sender } = event;
+    if (action === 'restored')
+      steps.push(`${uid} restored the instances below ${instanceNumber} from its disk`);
+    if (action !== 'installed') continue;
+    const snapshot = `a snapshot from ${sender} of the instances below ${instanceNumber}`;
+    steps.push(`${uid} installed ${snapshot}, in ${chunks} chunk${chunks === 1 ? '' : 's'}`);
+    entryCount = 0;
   }
-  return [...steps, `it read ${links} links, one after the other`];
+  return [...steps, `${uid} fetched and applied ${entryCount} log entries`];
 }
