@@ -20,12 +20,15 @@ export interface Chapter {
 
 const COLLAPSIBLE = /^\[[^\]]*%collapsible/;
 const ATTRIBUTES = /^\[.*\]$/;
-const TITLE = /^\.(?=[^. ])/;
-const HEADING = /^=+ (?=\S)/;
+const BLOCK_TITLE_PREFIX = /^\.(?=[^. ])/;
+const HEADING_PREFIX = /^=+ (?=\S)/;
 /** The start of a question: a paragraph, block title or heading that begins with `Exercise`. */
 const EXERCISE = /^(?:=+ |\.|\*|_)*Exercise\b/;
 const LISTING_FENCE = /^(?:-{4,}|\.{4,}|\+{4,})$/;
 const EXAMPLE_FENCE = /^={4,}$/;
+/** The block title `.Answer` or `.The answer`, which contains no question. */
+const ANSWER_TITLE = /^\.(?:The )?[Aa]nswer/;
+const HEADING_OR_TITLE_PREFIX = /^(?:=+ |\.)/;
 
 /** Parses a chapter's title and exercises. Throws a `Failure` if an exercise is malformed. */
 export function parseChapter(text: string, path: string): Chapter {
@@ -39,8 +42,8 @@ export function parseChapter(text: string, path: string): Chapter {
     const line = lines[index] ?? '';
     if (LISTING_FENCE.test(line)) {
       index = findBlockEnd(line, index, lines, path);
-    } else if (HEADING.test(line)) {
-      const heading = line.replace(HEADING, '');
+    } else if (HEADING_PREFIX.test(line)) {
+      const heading = line.replace(HEADING_PREFIX, '');
       if (line.startsWith('= ')) title = heading;
       else if (!EXERCISE.test(line)) section = heading;
     } else if (COLLAPSIBLE.test(line)) {
@@ -79,14 +82,14 @@ function parseQuestion(markerIndex: number, from: number, lines: readonly string
   let index = markerIndex - 1;
   while (index >= from && ATTRIBUTES.test(lines[index] ?? '')) index -= 1;
   const title = lines[index] ?? '';
-  const isTitled = index >= from && TITLE.test(title);
-  if (isTitled && !/^\.(?:The )?[Aa]nswer/.test(title)) return [title.replace(TITLE, '')];
+  const isTitled = index >= from && BLOCK_TITLE_PREFIX.test(title);
+  if (isTitled && !ANSWER_TITLE.test(title)) return [title.replace(BLOCK_TITLE_PREFIX, '')];
 
   const end = isTitled ? index : index + 1;
   const start = lines.slice(from, end).findLastIndex((line) => EXERCISE.test(line));
   if (start === -1) throw new Failure(`${path}:${markerIndex + 1}: this answer has no question`);
   const question = lines.slice(from + start, end).filter((line) => !EXAMPLE_FENCE.test(line));
   return question.map((line, position) =>
-    position === 0 ? line.replace(/^(?:=+ |\.)/, '') : line,
+    position === 0 ? line.replace(HEADING_OR_TITLE_PREFIX, '') : line,
   );
 }

@@ -1,16 +1,42 @@
 /** Converts the subset of AsciiDoc that the exercises use to plain text. */
 import { columnsOf } from '../../trace/printable.ts';
 
+/** A line that opens or closes a block: `----`, `....`, `++++`, `====`, or a table's `|===`. */
 const FENCE = /^(?:-{4,}|\.{4,}|\+{4,}|={4,}|\|={3,})$/;
+/** `.Title` */
 const BLOCK_TITLE = /^\.(?=[^. ])/;
+/**
+ * A line without text for the reader: `[attributes]`, `// comment`, or the list continuation `+`.
+ */
 const SKIPPED_LINE = /^(?:\[.*\]|\/\/.*|\+)$/;
-const ITEM = /^(?:[*.-]+|[0-9]+\.) +/;
+/** The marker of a list item: `* `, `. `, `- ` or `1. `. */
+const LIST_MARKER = /^(?:[*.-]+|[0-9]+\.) +/;
+const ASTERISK_BULLET = /^\*+ /;
+/** `image::FILE[attributes]` */
+const IMAGE = /^image::(.*?)\[.*$/;
+
+/** Inline code between backticks, with or without the plus signs that disable markup inside. */
+const CODE_SPAN = /(`\+.+?\+`|`[^`]+`)/;
+const CODE_SPAN_START = /^`\+?/;
+const CODE_SPAN_END = /\+?`$/;
+/** `<<anchor,text>>` */
+const CROSS_REFERENCE = /<<[^,>]+,([^>]+)>>/g;
+/** `link:path[text]` or `xref:path[text]` */
+const LINK = /\b(?:link|xref):[^[\s]+\[([^\]]*)\]/g;
+/** `https://url[text]` */
+const URL_WITH_TEXT = /(https?:\/\/[^[\s]+)\[([^\]]*)\]/g;
+/** `*text*` */
+const BOLD = /(?<![\w*])\*(?=\S)(.*?\S)\*(?![\w*])/g;
+/** `_text_` */
+const ITALIC = /(?<!\w)_(?=\S)(.*?\S)_(?!\w)/g;
+/** `^text^` */
+const SUPERSCRIPT = /\^(\w+)\^/g;
 
 /** Converts lines of AsciiDoc. Paragraphs are wrapped at `columns`; listings are not. */
 export function asciiDocToText(lines: readonly string[], columns: number): string[] {
   const output: string[] = [];
   let paragraph: string[] = [];
-  const flush = () => {
+  const endParagraph = () => {
     if (paragraph.length > 0)
       output.push(...wrapColumns(stripInlineMarkup(paragraph.join(' ')), columns), '');
     paragraph = [];
@@ -18,51 +44,53 @@ export function asciiDocToText(lines: readonly string[], columns: number): strin
   for (let index = 0; index < lines.length; index += 1) {
     const line = lines[index] ?? '';
     if (FENCE.test(line)) {
-      flush();
+      endParagraph();
       const end = lines.indexOf(line, index + 1);
       const block = lines.slice(index + 1, end === -1 ? lines.length : end);
       output.push(...block.map((blockLine) => (blockLine === '' ? '' : `    ${blockLine}`)), '');
       index += block.length + 1;
     } else if (line === '' || SKIPPED_LINE.test(line)) {
-      flush();
+      endParagraph();
     } else if (BLOCK_TITLE.test(line)) {
-      flush();
+      endParagraph();
       output.push(`${stripInlineMarkup(line.slice(1))}:`, '');
     } else if (line.startsWith('image::')) {
-      flush();
-      output.push(line.replace(/^image::(.*?)\[.*$/, '(see $1)'), '');
+      endParagraph();
+      output.push(line.replace(IMAGE, '(see $1)'), '');
     } else {
-      if (ITEM.test(line)) flush();
-      paragraph.push(line.replace(/^\*+ /, '- '));
+      if (LIST_MARKER.test(line)) endParagraph();
+      paragraph.push(line.replace(ASTERISK_BULLET, '- '));
     }
   }
-  flush();
+  endParagraph();
   return output.slice(0, output.findLastIndex((line) => line !== '') + 1);
 }
 
 /** Removes inline markup, except inside code spans. */
 export function stripInlineMarkup(text: string): string {
-  const parts = text.split(/(`\+.+?\+`|`[^`]+`)/);
-  return parts
-    .map((part, index) => (index % 2 === 0 ? stripMarkup(part) : stripBackticks(part)))
+  // `split` keeps the captured code spans, so every second part is one.
+  const isCodeSpan = (index: number) => index % 2 === 1;
+  return text
+    .split(CODE_SPAN)
+    .map((part, index) => (isCodeSpan(index) ? stripBackticks(part) : stripMarkup(part)))
     .join('');
 }
 
 /** Removes backticks. Code with spaces is quoted instead, to show where it ends. */
 function stripBackticks(codeSpan: string): string {
-  const code = codeSpan.replace(/^`\+?/, '').replace(/\+?`$/, '');
+  const code = codeSpan.replace(CODE_SPAN_START, '').replace(CODE_SPAN_END, '');
   if (!code.includes(' ')) return code;
   return code.includes('"') ? `'${code}'` : `"${code}"`;
 }
 
 function stripMarkup(text: string): string {
   return text
-    .replaceAll(/<<[^,>]+,([^>]+)>>/g, '$1')
-    .replaceAll(/\b(?:link|xref):[^[\s]+\[([^\]]*)\]/g, '$1')
-    .replaceAll(/(https?:\/\/[^[\s]+)\[([^\]]*)\]/g, '$2 ($1)')
-    .replaceAll(/(?<![\w*])\*(?=\S)(.*?\S)\*(?![\w*])/g, '$1')
-    .replaceAll(/(?<!\w)_(?=\S)(.*?\S)_(?!\w)/g, '$1')
-    .replaceAll(/\^(\w+)\^/g, '$1');
+    .replaceAll(CROSS_REFERENCE, '$1')
+    .replaceAll(LINK, '$1')
+    .replaceAll(URL_WITH_TEXT, '$2 ($1)')
+    .replaceAll(BOLD, '$1')
+    .replaceAll(ITALIC, '$1')
+    .replaceAll(SUPERSCRIPT, '$1');
 }
 
 /** Wraps text at `columns`. A longer word is not split. */
@@ -70,9 +98,11 @@ function wrapColumns(text: string, columns: number): string[] {
   const lines: string[] = [];
   let line = '';
   for (const word of text.split(/\s+/)) {
-    const longer = line === '' ? word : `${line} ${word}`;
-    if (line !== '' && columnsOf(longer) > columns) lines.push(line);
-    line = line !== '' && columnsOf(longer) > columns ? word : longer;
+    const extendedLine = line === '' ? word : `${line} ${word}`;
+    const displayWidth = columnsOf(extendedLine);
+    const isTooWide = line !== '' && displayWidth > columns;
+    if (isTooWide) lines.push(line);
+    line = isTooWide ? word : extendedLine;
   }
   return [...lines, line];
 }
