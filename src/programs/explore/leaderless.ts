@@ -2,6 +2,7 @@
 import { performance } from 'node:perf_hooks';
 import type { Command } from 'commander';
 import type { Uid } from '../../composable-paxos.ts';
+import { INVARIANT } from '../../learn/checker/invariants/numbers.ts';
 import {
   LEADERLESS_BUG_MIXINS,
   type LeaderlessBug,
@@ -15,76 +16,77 @@ import { UsageError } from '../../shell/runtime/failure.ts';
 import { findByName } from '../common/find-by-name.ts';
 
 export interface LeaderlessOptions {
-  /** 0 or 1. */
+  /** The maximum number of crashes: 0 or 1. */
   readonly crashes: number;
-  /** The rule to break on purpose, or null. */
+  /** The deliberate bug to inject, which breaks one rule of the protocol, or null. */
   readonly rule: LeaderlessBug | null;
 }
 
 /** The flags that apply in this mode. All others are refused. */
-const FLAGS = ['leaderless', 'crashes', 'break'];
+const SUPPORTED_FLAGS = ['leaderless', 'crashes', 'break'];
 
-/** The liveness invariant. The explorer cannot show that a command is never answered. */
-const LIVENESS_INVARIANT = 10;
-/** The rules that can be broken here. */
+/** The deliberate bugs that the explorer can find. It cannot find those that only harm liveness. */
 export const LEADERLESS_BREAKS = LEADERLESS_BUG_MIXINS.filter(({ invariants }) =>
-  invariants.some((invariant) => invariant !== LIVENESS_INVARIANT),
+  invariants.some((invariant) => invariant !== INVARIANT.liveness),
 );
 
 export function parseLeaderlessOptions(command: Command): LeaderlessOptions {
   for (const option of command.options) {
     const name = option.attributeName();
-    if (FLAGS.includes(name) || command.getOptionValueSource(name) !== 'cli') continue;
+    if (SUPPORTED_FLAGS.includes(name) || command.getOptionValueSource(name) !== 'cli') continue;
     const { long } = option;
     throw new UsageError(`--leaderless cannot be combined with ${long}: its scenarios are fixed`);
   }
   const { crashes, break: name } = command.opts();
-  const rule = name === undefined ? null : findByName('--break', name, LEADERLESS_BREAKS);
-  return { crashes: parseWholeNumber('--crashes', crashes, 0, 1), rule };
+  const bug = name === undefined ? null : findByName('--break', name, LEADERLESS_BREAKS);
+  return { crashes: parseWholeNumber('--crashes', crashes, 0, 1), rule: bug };
 }
 
 /**
- * Yields the named scenarios. In each, A and B change the same key. One server may crash, and one
- * may recover A's command.
+ * Yields the scenarios with their names. In each, A and B write the same key. One server may crash,
+ * and one may run the recovery protocol to finish A's command.
  */
 export function* leaderlessScenarios(
   crashes: number,
 ): Generator<readonly [string, LeaderlessScenario]> {
-  // The key that each of A, B and C changes; null means that the server has no command.
+  // The key that each of A, B and C writes; null means that the server has no command.
   const keys = ['a', 'a', null];
-  // Lets server `uid` recover instance 1, which holds A's command.
-  const recovered = (uid: Uid) => ({ by: [uid], instances: [1] });
+  const instanceOfA = 1;
+  const recoveryBy = (uid: Uid) => ({ by: [uid], instances: [instanceOfA] });
   yield ['nobody dies, nobody recovers', { keys }];
-  yield ['C recovers the command of A', { keys, recovered: recovered('C') }];
-  // C proposes only after executing the other commands (`late`), so it must get commits (`told`).
-  const threeCommands = { keys: ['a', 'a', 'a'], late: 'C', told: ['C'] };
+  yield ['C recovers the command of A', { keys, recovered: recoveryBy('C') }];
+  // C proposes only after it has executed the other two commands, so it must receive their commits.
+  const lastProposer = 'C';
+  const commitReceivers = [lastProposer];
+  const threeCommands = { keys: ['a', 'a', 'a'], late: lastProposer, told: commitReceivers };
   yield ['C changes the key, too, once it has executed both', threeCommands];
   if (crashes === 0) return;
   for (const crashed of 'ABC') {
     for (const uid of 'ABC') {
       const name = `${crashed} dies and starts again, ${uid} recovers the command of A`;
-      // `mortal` lists the servers that may crash.
-      yield [name, { keys, mortal: [crashed], recovered: recovered(uid) }];
+      const serversThatMayCrash = [crashed];
+      yield [name, { keys, mortal: serversThatMayCrash, recovered: recoveryBy(uid) }];
     }
   }
 }
 
 /** Explores each scenario and prints the result. Returns true if there is no violation. */
-export function exploreScenarios({ crashes, rule }: LeaderlessOptions): boolean {
-  for (const [name, world] of leaderlessScenarios(crashes)) {
+export function exploreScenarios({ crashes, rule: bug }: LeaderlessOptions): boolean {
+  const bugMixin = bug?.breaking;
+  for (const [name, scenario] of leaderlessScenarios(crashes)) {
     const startedMs = performance.now();
-    // `breaking` is the mixin that adds the deliberate bug.
-    const scenario = rule === null ? world : { ...world, breaking: rule.breaking };
-    const { states, violation } = exploreLeaderless(scenario);
+    const { states, violation } = exploreLeaderless(
+      bugMixin === undefined ? scenario : { ...scenario, breaking: bugMixin },
+    );
     const seconds = ((performance.now() - startedMs) / 1_000).toFixed(1);
     console.log(`${name}: ${states.toLocaleString('en')} states in ${seconds} s`);
     if (violation === null) continue;
-    console.log(`\nwrong: ${violation.why}\n\na shortest schedule:`);
+    console.log(`\nviolation: ${violation.why}\n\na shortest schedule:`);
     for (const [index, step] of violation.steps.entries()) {
       console.log(`${String(index + 1).padStart(4)}. ${step}`);
     }
     return false;
   }
-  console.log('complete: there are no other states, and nothing is wrong in any of them');
+  console.log('complete: there are no other states, and no invariant is violated');
   return true;
 }
