@@ -34,22 +34,23 @@ export async function runQuiz(
   const inputLines = lines[Symbol.asyncIterator]();
   const print = (...texts: readonly string[]) =>
     output.write(`${texts.map(printable).join('\n')}\n\n`);
-  let verdict: string | null = null;
+  // The feedback on an answer is held back until the commands that show the outcome have run.
+  let pendingFeedback: string | null = null;
   for (const item of script) {
     const { lines: printed } = session.next();
     if (item.kind === 'command') {
       print(item.text, '----', ...printed.map(({ text }) => text));
       continue;
     }
-    if (verdict !== null) print(verdict);
-    verdict = null;
+    if (pendingFeedback !== null) print(pendingFeedback);
+    pendingFeedback = null;
     if (!isQuestion(item)) {
       print(...formatStoryComment(item.text).split('\n'));
       continue;
     }
     const choices = item.question.answers;
     print(item.text, ...choices.map(({ text }, index) => `  ${index + 1}. ${text}`));
-    verdict = formatVerdict(await readChoice(choices, inputLines, output), choices);
+    pendingFeedback = formatFeedback(await readChoice(choices, inputLines, output), choices);
   }
   lines.close();
 }
@@ -70,7 +71,7 @@ async function readChoice(
   }
 }
 
-function formatVerdict(chosen: Answer | null, choices: readonly Answer[]): string {
+function formatFeedback(chosen: Answer | null, choices: readonly Answer[]): string {
   const correct = choices.find(({ isRight }) => isRight);
   if (chosen?.isRight === true) return `You were right. ${chosen.why}`;
   const answer = `The answer is: ${correct?.text}. ${correct?.why}`;

@@ -7,8 +7,8 @@
  *
  * A trace with an invalid line is excluded entirely. Skipping the line or stopping there would
  * treat an incomplete trace as complete: a value chosen with that server's vote would seem to lack
- * a quorum. The invariants already handle a server without a trace, and check only what the other
- * traces show about it.
+ * a quorum. The invariant checker already handles a server without a trace, and checks only what
+ * the other traces show about it.
  */
 import { type Stats, statSync } from 'node:fs';
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -20,9 +20,17 @@ import { TraceError } from '../common/trace.ts';
 /** How long a trace may stay empty before a note is printed. */
 const EMPTY_NOTICE_AFTER_MS = 1_000;
 
+/** The callbacks that receive the events and notes. */
 export interface TraceFollower {
-  /** Called when reading (re)starts, with the same arguments as `Invariants` takes. */
-  begin(uids: readonly Uid[], traced: readonly Uid[], resumed: readonly ServerState[]): void;
+  /**
+   * Called when reading starts or starts over. `uids` are all servers, and `tracedUids` those that
+   * have a trace. `resumedStates` are the initial states of traces that begin in mid-run.
+   */
+  begin(
+    uids: readonly Uid[],
+    tracedUids: readonly Uid[],
+    resumedStates: readonly ServerState[],
+  ): void;
   /** Called for each event, in the order in which they happened. */
   take(event: TraceEvent): void;
   /** Called with a remark for the user. */
@@ -42,7 +50,9 @@ export class FollowedTraces {
   readonly #follower: TraceFollower;
   readonly #now: () => number;
   #stream: TraceStream | null = null;
-  /** The servers seen so far. They are kept when a late server makes reading start over. */
+  /**
+   * The servers seen so far. They are kept when reading starts over because a new server appeared.
+   */
   #servers = new TracedServers();
   readonly #reportedNotes = new Set<string>();
   readonly #excluded = new Map<string, Exclusion>();
@@ -56,7 +66,7 @@ export class FollowedTraces {
     this.#follower = follower;
   }
 
-  /** The explanation for each excluded trace. */
+  /** One message for each excluded trace, which says why it is excluded. */
   get exclusionMessages(): readonly string[] {
     return [...this.#excluded.values()].map(({ message }) => message);
   }
@@ -83,13 +93,11 @@ export class FollowedTraces {
 
   #readEvents(maxEvents: number): boolean {
     const stream = this.#stream ?? this.#openStream();
-    // `emptyTracePaths` lists the trace files that have no event yet.
     this.#reportEmptyTraces(stream.emptyTracePaths);
     if (this.#stream === null) return false;
     for (let count = 0; count < maxEvents; count += 1) {
       const event = stream.next();
-      // A file was truncated or replaced, so reading must start over. `rereadReason` is the
-      // explanation.
+      // If a file was truncated or replaced, reading must start over.
       if (stream.rereadReason !== null) {
         this.#follower.note(stream.rereadReason);
         this.#reset();
@@ -108,10 +116,10 @@ export class FollowedTraces {
   #openStream(): TraceStream {
     const paths = this.#paths.filter((path) => !this.#excluded.has(path));
     const stream = new TraceStream(paths, this.#now, this.#servers);
-    const { uids, tracedUids: traced, resumedStates: resumed } = stream;
+    const { uids, tracedUids, resumedStates } = stream;
     if (uids.length > 0) {
       this.#stream = stream;
-      this.#follower.begin(uids, traced, resumed);
+      this.#follower.begin(uids, tracedUids, resumedStates);
     } else stream.close();
     return stream;
   }
