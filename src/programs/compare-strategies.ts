@@ -1,4 +1,8 @@
-/** `npm run compare-strategies`: prints what each strategy costs in the simulator. */
+/**
+ * `npm run compare-strategies`: measures in the simulator how much time and how many messages each
+ * strategy needs. A strategy is a policy of the servers, such as how to back off after competing
+ * proposals.
+ */
 import { Command } from 'commander';
 import { type Cost, meanCost, SCENARIOS } from '../learn/strategies/comparison.ts';
 import { STRATEGIES } from '../learn/strategies/replicas.ts';
@@ -7,6 +11,7 @@ import { parseArguments, parseWholeNumber, runProgram } from '../shell/program.t
 const HEADING = 'mean ms / messages';
 const LABEL_WIDTH = Math.max(HEADING.length, ...SCENARIOS.map(({ name }) => name.length));
 const COLUMN_WIDTH = 14;
+const MAX_RUNS = 10_000;
 
 const EXAMPLES = `
 Each cell has the simulated milliseconds until all three servers know all values, and the number of
@@ -33,7 +38,7 @@ await runProgram(async (args) => {
     .option('--runs <N>', 'runs for each cell, with the seeds 1 to N', '100')
     .addHelpText('after', EXAMPLES);
   parseArguments(command, args);
-  const runs = parseWholeNumber('--runs', command.opts()['runs'], 1, 10_000);
+  const runs = parseWholeNumber('--runs', command.opts()['runs'], 1, MAX_RUNS);
 
   console.log(formatRow(HEADING, Object.keys(STRATEGIES)));
   for (const scenario of SCENARIOS) {

@@ -9,12 +9,14 @@ import { parseArguments, parseWholeNumber, runProgram } from '../shell/program.t
 
 const CLUSTER_SIZES = [3, 4, 5];
 const COLUMN_WIDTH = 14;
+const MAX_RUNS = 10_000;
 
 /** Formats the shortest and longest time without a master over `runs` seeds, in seconds. */
 function measure(loss: MasterLoss, servers: number, runs: number): string {
   const times = Array.from({ length: runs }, (_, index) =>
     measureFailoverMs(loss, servers, index + 1),
   );
+  // An infinite time means that no failover happened: the old master kept its lease.
   if (times.includes(Number.POSITIVE_INFINITY)) return 'stays master';
   return [Math.min(...times), Math.max(...times)].map((ms) => (ms / 1_000).toFixed(1)).join(' - ');
 }
@@ -22,10 +24,10 @@ function measure(loss: MasterLoss, servers: number, runs: number): string {
 await runProgram(async (args) => {
   const command = new Command('npm run lost-master --')
     .description('Measures, in the simulator, how long a cluster has no master after one is lost.')
-    .option('--runs <N>', 'runs of each kind', '100')
+    .option('--runs <N>', 'runs per failure type and cluster size', '100')
     .addHelpText('after', '\nExamples:\n  npm run lost-master\n  npm run lost-master -- --runs 10');
   parseArguments(command, args);
-  const runs = parseWholeNumber('--runs', command.opts()['runs'], 1, 10_000);
+  const runs = parseWholeNumber('--runs', command.opts()['runs'], 1, MAX_RUNS);
 
   const labelWidth = Math.max(...MASTER_LOSSES.map(({ length }) => length));
   const formatRow = (name: string, cells: readonly string[]) =>

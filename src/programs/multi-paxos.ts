@@ -12,17 +12,17 @@ import { printFatalError, UsageError } from '../shell/runtime/failure.ts';
 import { readPackageVersion, shellQuote } from '../shell/runtime/invocation.ts';
 
 /** The package root: two levels up from this file, and also from its compiled copy. */
-const PROJECT = join(import.meta.dirname, '..', '..');
+const PROJECT_ROOT = join(import.meta.dirname, '..', '..');
 
 /** Maps each program name to its source file, from the scripts in `package.json`. */
 function listPrograms(): ReadonlyMap<string, string> {
-  const { scripts } = JSON.parse(readFileSync(join(PROJECT, 'package.json'), 'utf8'));
+  const { scripts } = JSON.parse(readFileSync(join(PROJECT_ROOT, 'package.json'), 'utf8'));
   const files = Object.entries<string>(scripts).map(([name, script]) => {
     // Only scripts that run a single file outside `test/` are programs.
     const [, file = ''] = /^node --import tsx ((?!test\/)\S+\.ts)$/.exec(script) ?? [];
     return [name, file] as const;
   });
-  return new Map(files.filter(([, file]) => file !== '' && existsSync(join(PROJECT, file))));
+  return new Map(files.filter(([, file]) => file !== '' && existsSync(join(PROJECT_ROOT, file))));
 }
 
 const argv = process.argv.slice(2);
@@ -31,7 +31,7 @@ const [name = '--help', ...args] = isProgramHelp ? [...argv.slice(1), '--help'] 
 const programFiles = listPrograms();
 const file = programFiles.get(name);
 if (file !== undefined) {
-  const path = join(PROJECT, file);
+  const path = join(PROJECT_ROOT, file);
   process.argv = [process.execPath, path, ...args];
   (await import('tsx/esm/api')).register();
   await import(pathToFileURL(path).href);
