@@ -19,6 +19,7 @@ import { PROJECT } from '../support/project.ts';
 import { id, TraceBuilder, UIDS, update } from '../support/trace-builder.ts';
 import { splitByServer, toNdjson, writeFiles } from '../support/trace-files.ts';
 
+const SAFETY_HOLDS = 'all safety invariants hold; liveness was not checked';
 const X = update('x');
 
 function runWithXChosen(): TraceBuilder {
@@ -93,7 +94,7 @@ suite('npm run check', () => {
   test('reports running servers that have not caught up by the end of a healed run', async (t) => {
     const builder = new TraceBuilder().startAll().request('A', X).round(id(2, 'A'), X, ['A', 'B']);
     const paths = writeFiles(t, ...splitByServer(builder.events));
-    await assertOutput(paths, 0, '.*: all invariants but 10 hold');
+    await assertOutput(paths, 0, `.*: ${SAFETY_HOLDS}`);
     const why = 'at the end A at instance 2 and C at 1 have not converged';
     await assertOutput(['--healed', ...paths], 1, `invariant 10 is violated.*\n  ${why}`);
   });
@@ -102,11 +103,7 @@ suite('npm run check', () => {
     const paths = writeFiles(t, ...simulatedTraces().with(1, []));
     const empty = 'note: there is no event in .*b.ndjson';
     const note = 'note: no trace of B: invariants 1, 2, 3 and 9 are only partly checked';
-    await assertOutput(
-      paths,
-      0,
-      `${empty}\n${note}\n[0-9]+ events of A, C: all invariants but 10 hold`,
-    );
+    await assertOutput(paths, 0, `${empty}\n${note}\n[0-9]+ events of A, C: ${SAFETY_HOLDS}`);
   });
 
   test('skips events whose causes lie beyond the end of a trace, and reports that', async (t) => {
@@ -114,14 +111,14 @@ suite('npm run check', () => {
     const paths = writeFiles(t, a, b.slice(0, b.length / 2), c);
     const note =
       'note: \\S*b.ndjson ends before its server stopped: \\S*[ac].ndjson:[0-9]+ has a later';
-    await assertOutput(['--healed', ...paths], 0, `${note}.*\n.*: all invariants but 10 hold`);
+    await assertOutput(['--healed', ...paths], 0, `${note}.*\n.*: ${SAFETY_HOLDS}`);
   });
 
   test('skips the truncated last line of a killed server, and reports that', async (t) => {
     const [a = [], b = [], c = []] = splitByServer(runWithXChosen().events);
     const paths = writeFiles(t, a, b, `${toNdjson(c)}{"at":99,"server":"C","tu`);
     const note = 'note: .*c.ndjson:[0-9]+ is not a whole line: its server was killed.*';
-    await assertOutput(paths, 0, `${note}\n.*: all invariants but 10 hold`);
+    await assertOutput(paths, 0, `${note}\n.*: ${SAFETY_HOLDS}`);
   });
 
   test('checks the client history for linearizability', async (t) => {
@@ -135,13 +132,16 @@ suite('npm run check', () => {
       staleRead,
     ]);
     const note = 'note: .*a.ndjson:[0-9]+ is not a whole line: its client was.*\n';
-    const size =
-      '[0-9]+ operations of [0-9]+ clients \\([0-9]+ answered, [0-9]+ unknown\\): the answers are ';
-    await assertOutput(['--history', path], 0, `${note}${size}those of one register`);
+    const size = '[0-9]+ operations of [0-9]+ clients \\([0-9]+ answered, [0-9]+ unknown\\): ';
+    await assertOutput(
+      ['--history', path],
+      0,
+      `${note}${size}the register's history is linearizable`,
+    );
     const why =
       'invariant 9 is violated. No answer is a lie: .*\n' +
       '  the read of nothing by c\\\\u202e \\[.* cannot come after the .*';
-    const failureOutput = `${note}${size}not those of one register\n${why}`;
+    const failureOutput = `${note}${size}the register's history is not linearizable\n${why}`;
     await assertOutput(['--history', path, stalePath], 1, failureOutput);
   });
 
@@ -330,9 +330,9 @@ suite('Traces and histories of other versions', () => {
       'store-history',
     );
     const [summary] = checkHistory([history]).lines;
-    assert.match(summary ?? '', /^41 .*: the answers are those of one reg/);
+    assert.match(summary ?? '', /^41 .*: the register's history is linearizable/);
     const [storeSummary] = checkHistory([storeHistory]).lines;
-    assert.match(storeSummary ?? '', /^55 .*: the answers are those of one sto/);
+    assert.match(storeSummary ?? '', /^55 .*: the store's history is linearizable/);
   });
 });
 

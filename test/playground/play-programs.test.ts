@@ -37,7 +37,7 @@ suite('npm run story', { concurrency: true }, () => {
     const more = [`save ${file}/below`, 'save', 'save takes 5 at A', 'undo'];
     const printed = await runPrompt(...lines, `save ${file}`, `save ${file}`, 'redo', ...more);
     assert.match(printed, /"dance" is not a story command/);
-    assert.match(printed, /A ←cl propose[\s\S]*back before: submit A x[\s\S]*A ←cl propose/);
+    assert.match(printed, /A ←cl propose[\s\S]*undone: submit A x[\s\S]*A ←cl propose/);
     assert.ok(printed.includes(`the story is in ${file}`));
     assert.ok(printed.includes(`${file} exists: choose another name`));
     assert.ok(printed.includes(`the story cannot be written to ${file}/below: `));

@@ -14,7 +14,7 @@ test('--hold acquires and keeps a short lock while the named server is down', as
   const cluster = await startCluster(t, { flags: ['--store'] });
   await cluster.server('A').kill();
   const program = startHold(t, cluster, 1_500, 'sleep 3; echo ran');
-  await cluster.waitFor('the lock', () => program.stderr.includes('holds job'));
+  await cluster.waitFor('the lock', () => program.stderr.includes('acquired lock job'));
   const { code, stdout } = await program.end();
   assert.deepEqual([code, stdout], [0, 'ran\n']);
 });

@@ -101,7 +101,7 @@ test('hold passes the fencing token, renews, and returns the exit code', NEEDS_S
   assert.equal(readFileSync(file, 'utf8'), 'job 1\n');
   assert.ok(store.count('renew') >= 1);
   assert.equal(store.machine.query('lock job'), null);
-  assert.deepEqual(stderrLines, ['holds job with token 1']);
+  assert.deepEqual(stderrLines, ['acquired lock job with token 1']);
 });
 
 test('hold ends the command and its children if the lock is lost', NEEDS_SH, async (t) => {
@@ -130,7 +130,7 @@ test('hold kills a command that ignores SIGTERM if no server answers', NEEDS_SH,
   assert.equal(await runWithLock(store.ask, task, 5_000), LOCK_LOST_EXIT_CODE);
   const tookMs = performance.now() - startedMs;
   assert.ok(tookMs > 700, `${tookMs}`);
-  assert.match(`${stderrLines.at(-1)}`, /it was not renewed in time$/);
+  assert.match(`${stderrLines.at(-1)}`, /the lock was not renewed in time$/);
 });
 
 test('hold acquires its lock although the first reply is lost', NEEDS_SH, async (t) => {
@@ -217,7 +217,7 @@ test('hold warns if --for is too short to survive a master failover', NEEDS_SH, 
   const stderrLines = captureStderr(t);
   const store = new FakeStore();
   const command = sh('exit 0');
-  const warning = /^warning: with --for 10000, .*master is lost.*--for 30000 outlasts that$/;
+  const warning = /^warning: with --for 10000, .*master is lost.*--for 30000 survives a failover$/;
   for (const [hasLeases, forMs, isWarned] of [
     [true, 10_000, true],
     [true, FAILOVER_SAFE_LOCK_MS, false],

@@ -156,13 +156,13 @@ suite('A client of fake servers', () => {
       received.map(([, message]) => message),
       ['one', 'two'].map((value) => ({ type: 'propose', value })),
     );
-    const noValuePattern = /^error: there is no value, and standard input has none: /;
+    const noValuePattern = /^error: no value was given, as an argument or on standard input: /;
     assertFails(await client(['B'], ''), 2, noValuePattern);
   });
 });
 
 suite("At the client's prompt,", () => {
-  const unknown = 'the outcome is unknown: "two" may have been chosen, or may be later';
+  const unknown = 'the outcome is unknown: "two" may have been chosen, or may be chosen later';
 
   test('Ctrl-D ends the client when every line has its answer', async (t) => {
     const cluster = await startCluster(t, { uids: ['A'] });

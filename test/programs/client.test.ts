@@ -282,7 +282,7 @@ test('The prompt shows the outcome of each value until its input ends', async ()
 
 test('On a terminal, --watch updates the list of servers in place', async () => {
   const noReplies: readonly ServerStatus[] = UIDS.map((uid) => [uid, null]);
-  const frame = `Ctrl-C ends\n${UIDS.map((uid) => `${uid}  does not answer\n`).join('')}`;
+  const frame = `Press Ctrl-C to stop\n${UIDS.map((uid) => `${uid}  does not answer\n`).join('')}`;
   const shown = await runWatch({ columns: 60 }, noReplies, 2);
   assert.equal(shown, `${frame}\u001b[4A\u001b[1G\u001b[0J${frame}`);
 });
@@ -290,7 +290,7 @@ test('On a terminal, --watch updates the list of servers in place', async () => 
 test('--watch works on a terminal that does not report its width', async () => {
   for (const size of [{ columns: 0 }, {}]) {
     const shown = await runWatch(size, [['A', STATUS]], 1);
-    assert.match(shown, /^Ctrl-C ends\nA {2}#7 .{50,75}\n$/);
+    assert.match(shown, /^Press Ctrl-C to stop\nA {2}#7 .{50,75}\n$/);
   }
 });
 

@@ -160,7 +160,7 @@ suite('npm run cluster', { concurrency: true }, () => {
       '-- there: chosen in instance N, answered by one',
       '-- "there" is the value, answered by one',
       '-- there is no command "fly"; "help" lists the commands',
-      '-- cut; "heal" restores the connection',
+      '-- the connection is cut; "heal" restores it',
       '-- these connections are restored',
       '-- datagrams between servers are lost with probability 0.5',
       '-- all connections are restored, and no datagrams are dropped',

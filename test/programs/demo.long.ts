@@ -25,9 +25,9 @@ test('the store demo ends with the same log and state on all three disks', async
   assert.match(stdout, /^"it is something else by now", chosen in instance [0-9]+, /m);
   assert.match(
     stdout,
-    /^-- it took over the snapshot of [AB], of all before [0-9]+, in [0-9]+ par/m,
+    /^-- C installed a snapshot from [AB] of the instances below [0-9]+, in [0-9]+ chunk/m,
   );
-  assert.equal(stdout.match(/^-- it read [0-9]+ links, one after the other$/gm)?.length, 2);
+  assert.equal(stdout.match(/^-- C fetched and applied [0-9]+ log entries$/gm)?.length, 2);
   assert.equal(stdout.match(/^-- C caught up [0-9]+ ms after its start$/gm)?.length, 2);
 });
 
@@ -38,7 +38,10 @@ test('the leaderless demo reports the round trips of each server', async (t) => 
   assert.deepEqual([code, stderr], [0, ''], stdout);
   const last = stdout.trimEnd().split('\n').at(-1) ?? '';
   // A busy machine may let a client ask a second server, or a master lose its lease.
-  assert.match(last, /^Round trips without a leader: A \d, B \d, C \d; with: A \d, B \d, C \d\.$/);
+  assert.match(
+    last,
+    /^Round trips without a leader: A \d, B \d, C \d; with a master: A \d, B \d, C \d\.$/,
+  );
   assert.match(stdout, /^-- the client of A had its answer after 1 round trip$/m);
   assert.match(stdout, /^"5", answered by [ABC]$/m);
 });

@@ -318,7 +318,7 @@ test('simulate --break exits with 1 if no violation is found', async () => {
   );
   assert.equal(code, 1);
   assert.match(stdout, /^1 seeds, no violation/m);
-  assert.match(stdout, /^the broken rule was not noticed: try more seeds/m);
+  assert.match(stdout, /^the injected bug caused no violation: try more seeds/m);
 });
 
 test('simulate --break suggests the closest name for an unknown rule', async () => {

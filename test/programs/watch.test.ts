@@ -145,7 +145,7 @@ suite('Followed trace files', () => {
     assert.deepEqual(reader.readOn().events, EVENTS_OF_A.slice(0, 2));
     assert.match(
       reader.notes[0] ?? '',
-      /A\.ndjson was cut short: reading it again from the start$/,
+      /A\.ndjson was truncated: reading it again from the start$/,
     );
     assert.equal(reader.notes.length, 1);
   });
@@ -467,7 +467,9 @@ suite('A live diagram', { concurrency: true }, () => {
 
   const threeServers = new TraceBuilder().startAll().record('A', { event: 'stop' });
   const oneServer = new TraceBuilder(['A']).startAll();
-  const silenceNote = 'nothing heard of B, C for 25 s: killed, paused, or without its trace.';
+  const silenceNote =
+    'no events from B, C for 25 s: ' +
+    'such a server was killed or paused, or no longer writes its trace.';
   for (const [title, { events: tracedEvents }, agoMs, statusLine] of [
     ['names servers that have been silent for long', threeServers, 60_000, silenceNote],
     ['does not name servers after a short silence', threeServers, 10_000, ''],
@@ -501,7 +503,7 @@ suite('A live diagram', { concurrency: true }, () => {
     const reason = /\S+a\.ndjson:1 is not JSON/;
     await assert.rejects(following, { message: reason });
     const { data } = await nextEvent(events, ({ name }) => name === 'end');
-    assert.match(data, new RegExp(`^It ended: ${reason.source}\\.$`));
+    assert.match(data, new RegExp(`^The live diagram stopped: ${reason.source}\\.$`));
   });
 });
 

@@ -41,7 +41,7 @@ suite('A chaos run of 30 seconds', () => {
         return;
       }
       if (!flags.includes('--store')) return;
-      assert.match(stdout, /: the answers are those of one store\n/);
+      assert.match(stdout, /: the store's history is linearizable\n/);
       assert.match(stdout, /^as told: A, B, C have /m);
       assert.match(stdout, /^on disk: A, B, C have /m);
     });
@@ -63,7 +63,7 @@ suite('A chaos run that fails or is interrupted', () => {
     appendFileSync(history, `${JSON.stringify({ ...impossibleEntry, outcome: 'ok' })}\n`);
     const { code, stdout } = await chaos.end();
     assert.equal(code, 1);
-    assert.match(stdout, /: the answers are not those of one store\ninvariant 9 is violated\. /);
+    assert.match(stdout, /: the store's history is not linearizable\ninvariant 9 is violated\. /);
     assert.match(
       stdout,
       /\n {2}for key "n0", the answer "-7" to "add n0 1" by liar .* is impossible: /,
@@ -116,7 +116,10 @@ suite('A chaos run that fails or is interrupted', () => {
     appendFileSync(history, `${JSON.stringify(impossibleEntry)}\n`);
     const { code, stdout } = await chaos.end();
     assert.equal(code, 1);
-    assert.match(stdout, /: the answers are not those of one register\ninvariant 9 is violated\. /);
+    assert.match(
+      stdout,
+      /: the register's history is not linearizable\ninvariant 9 is violated\. /,
+    );
     assert.match(stdout, /\n {2}the read of nothing by liar .* cannot come after the /);
     assert.doesNotMatch(stdout, /no violation/);
 
