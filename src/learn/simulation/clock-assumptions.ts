@@ -2,19 +2,28 @@
  * The clock assumptions of master leases: which guarantees hold, and for which servers, when clocks
  * are faulty.
  *
- * A server *outlasts* its lease if it still considers it valid after the others have waited for it
- * to expire. To elect a successor, a quorum of the *others* must have waited, each a whole window
- * by its own clock. So one fast clock does no harm if every quorum has another clock that is not
- * fast, and a slow clock harms only its own server's lease. The same is true of a machine whose
- * wall clock is set back right before it sleeps: neither of its clocks shows how long it slept.
+ * A server *outlasts* its lease if it still considers the lease valid after the others have waited
+ * for it to expire. To elect a successor, a quorum of the *others* must have waited for the full
+ * lease duration, each by its own clock. So one fast clock does no harm if every quorum has another
+ * clock that is not fast, and a slow clock harms only its own server's lease.
+ *
+ * A server may also outlast its own lease if its wall clock is set back right before its machine
+ * sleeps. Then neither the wall clock nor the monotonic clock shows how long the machine slept.
  *
  * Two servers that cannot outlast their leases are never both master. The cluster recovers in time
- * only if a quorum has roughly accurate clocks. Whatever the clocks do, two values are never
- * chosen.
+ * only if a quorum has roughly accurate clocks. Whatever the clocks do, two values are never chosen
+ * in one instance.
  */
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import { HOLDER_WINDOW_MS, LEASE_WINDOW_MS } from '../../master-strategy.ts';
-import { type Action, isUnnoticedClockChange, MAX_DRIFT, type Schedule } from './schedule.ts';
+import { Invariants } from '../checker/invariants/checker.ts';
+import {
+  type Action,
+  isPermanentFault,
+  isUnnoticedClockChange,
+  MAX_DRIFT,
+  type Schedule,
+} from './schedule.ts';
 
 /** Returns the servers that may consider their lease valid for longer than the others wait. */
 export function serversThatMayOutlastLease({
@@ -28,8 +37,8 @@ export function serversThatMayOutlastLease({
     const others = uids.filter((other) => other !== uid).map(rateOf);
     const fastest = others.sort((a, b) => b - a).slice(0, quorumOf(uids.length));
     if (fastest.length < quorumOf(uids.length)) return false;
-    // The holder uses a shorter window than the others wait. Its clock is too slow if that margin
-    // is used up.
+    // The holder gives up its lease after `HOLDER_WINDOW_MS`, and the others wait for the longer
+    // `LEASE_WINDOW_MS`. The holder's clock is too slow if it uses up that margin.
     return rateOf(uid) < (HOLDER_WINDOW_MS / LEASE_WINDOW_MS) * Math.min(...fastest);
   };
   const missesClockChange = (uid: Uid) =>
@@ -37,18 +46,27 @@ export function serversThatMayOutlastLease({
   return new Set(uids.filter((uid) => isTooSlow(uid) || missesClockChange(uid)));
 }
 
-/**
- * Actions that may leave a server unable to vote for a long time. `spoil` injects a permanent
- * fault.
- */
-const VOTE_LOSING_ACTIONS: readonly Action['do'][] = ['spoil', 'lose disk', 'flip bit'];
+/** Creates a checker for a complete trace, which makes allowance for these servers' clocks. */
+export function createInvariants(
+  uids: readonly Uid[],
+  clockRates: Readonly<Record<Uid, number>>,
+  mayOutlastLease: ReadonlySet<Uid>,
+): Invariants {
+  const tracedUids = uids;
+  const resumedStates = [] as const;
+  const clocks = { rates: clockRates, overstayers: mayOutlastLease };
+  return new Invariants(uids, tracedUids, resumedStates, clocks);
+}
+
+/** Tests whether an action may leave this server unable to vote for a long time. */
+function mayPreventVoting(action: Action, uid: Uid): boolean {
+  const damagesDisk = action.do === 'lose disk' || action.do === 'flip bit';
+  return (damagesDisk || isPermanentFault(action)) && action.uid === uid;
+}
 
 /** Tests whether a quorum of voters has roughly accurate clocks, so the cluster must recover. */
 export function hasQuorumOfAccurateClocks({ uids, clockRates, actions }: Schedule): boolean {
-  const isVoter = (uid: Uid) =>
-    !actions.some(
-      (action) => VOTE_LOSING_ACTIONS.includes(action.do) && 'uid' in action && action.uid === uid,
-    );
+  const isVoter = (uid: Uid) => !actions.some((action) => mayPreventVoting(action, uid));
   const isAccurate = (uid: Uid) => Math.abs((clockRates[uid] ?? 1) - 1) <= MAX_DRIFT;
   const hasInaccurateClock = !uids.every(isAccurate);
   return (

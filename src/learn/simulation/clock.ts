@@ -1,3 +1,6 @@
+/** An arbitrary date at which wall clocks start, in milliseconds since 1970. */
+const DEFAULT_EPOCH_MS = 1_700_000_000_000;
+
 /**
  * The two clocks of a simulated machine. Both run at the machine's own rate. The wall clock can be
  * set, and the monotonic clock stops while the machine sleeps. `trueMs` is always the simulation's
@@ -10,7 +13,7 @@ export class MachineClock {
   #sleepingSinceMs: number | null = null;
   #wallOffsetMs: number;
 
-  constructor(rate = 1, wallOffsetMs = 1_700_000_000_000) {
+  constructor(rate = 1, wallOffsetMs = DEFAULT_EPOCH_MS) {
     this.rate = rate;
     this.#wallOffsetMs = wallOffsetMs;
   }

@@ -1,15 +1,21 @@
 /**
- * Checks compaction in a leaderless cluster. Traces do not show which instances a snapshot
- * replaces, so this class inspects the replicas. Snapshots are taken at a *barrier*, a command that
- * conflicts with all others. All snapshots taken at one barrier must replace the same instances,
- * and a server must never vote again in an instance that its snapshot replaces. The vote itself is
- * reported, because it leads to two chosen values only together with other faults.
+ * Checks compaction in a leaderless (EPaxos) cluster. Traces do not show which instances a snapshot
+ * replaces, so this class inspects the replicas.
+ *
+ * Snapshots are taken at a *barrier*, a command that conflicts with all others. All snapshots taken
+ * at one barrier must replace the same instances. And a server must never vote again in an instance
+ * that its snapshot replaces. Such a vote is reported at once, although it causes two chosen values
+ * only together with other faults.
  */
 import { ExecutedSet } from '../../beyond/leaderless/order.ts';
 import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
+import { INVARIANT } from '../checker/invariants/numbers.ts';
 import type { Machine } from './machine.ts';
 import { SmallLeaderlessReplica } from './replicas.ts';
+
+/** The trace event with which a server records its reply to a pre-accept. */
+const PRE_ACCEPT_EVENT = 'seen';
 
 export class CompactionCheck {
   /** By barrier: the instances that the first snapshot taken there replaces. */
@@ -28,10 +34,11 @@ export class CompactionCheck {
         this.#replacedByServer.delete(event.server);
         return null;
       case 'snapshot': {
-        // `includes` describes the replica's current snapshot.
-        const { moment: barrier, replaced } = replica.includes;
+        const { includes: currentSnapshot } = replica;
+        const { moment: barrier, replaced } = currentSnapshot;
+        const isDownloadInProgress = event.what === 'reading';
         // On a slow disk, the server may already have a later snapshot.
-        if (event.what === 'reading' || barrier !== event.instanceNumber) return null;
+        if (isDownloadInProgress || barrier !== event.instanceNumber) return null;
         const compacted = new ExecutedSet(members.length);
         compacted.merge(replaced);
         this.#replacedByServer.set(event.server, compacted);
@@ -39,13 +46,14 @@ export class CompactionCheck {
           ? this.#compareWithFirstSnapshot(barrier, JSON.stringify(replaced))
           : null;
       }
-      // These events are votes. `seen` is a reply to a pre-accept.
-      case 'seen':
+      // The three kinds of vote: a pre-accept reply, a promise, and an acceptance.
+      case PRE_ACCEPT_EVENT:
       case 'promise':
       case 'accept': {
         const isCompacted =
           this.#replacedByServer.get(event.server)?.has(event.instanceNumber) === true;
-        return isCompacted ? [5, `its snapshot has replaced #${event.instanceNumber}`] : null;
+        if (!isCompacted) return null;
+        return [INVARIANT.promisesOnlyGrow, `its snapshot has replaced #${event.instanceNumber}`];
       }
       default:
         return null;
@@ -57,6 +65,6 @@ export class CompactionCheck {
     this.#replacedByBarrier.set(barrier, expected);
     if (expected === replaced) return null;
     const difference = `${replaced}, and another one ${expected}`;
-    return [11, `its snapshot at barrier #${barrier} replaces ${difference}`];
+    return [INVARIANT.sameState, `its snapshot at barrier #${barrier} replaces ${difference}`];
   }
 }

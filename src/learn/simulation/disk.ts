@@ -20,30 +20,39 @@ import type { Random } from './random.ts';
 /** The steps of a save, in order. */
 export const SAVE_STEPS = ['write', 'sync', 'rename', 'sync directory'] as const;
 export type SaveStep = (typeof SAVE_STEPS)[number];
+
+/** The additional steps of saving and loading a journal (write-ahead log). */
+export const JOURNAL_STEP = {
+  /** The fsync after a line is appended. */
+  syncLine: 'line sync',
+  syncBeforeLoad: 'load sync',
+  truncateTornLine: 'cut',
+  /** The removal of unused preallocated zeros. */
+  truncatePreallocation: 'room',
+  /** Treating a last line with missing sectors as torn, not as corrupt. */
+  tolerateMissingSectors: 'hole',
+  rejectCorruptLine: 'bad line',
+} as const;
+
 /** The steps and integrity checks that a deliberately broken server may skip. */
 export type SkippableStep =
   | SaveStep
-  | 'checksum'
-  | 'storage ids'
-  // Only on a disk with a journal:
-  | 'line sync' // fsync after appending a line
-  | 'load sync' // fsync before loading
-  | 'cut' // truncating a torn last line
-  | 'room' // truncating unused preallocated space
-  | 'hole' // treating a last line with missing sectors as torn
-  | 'bad line'; // rejecting a corrupt line
+  | 'checksum' // verifying the checksum of the state file
+  | 'storage ids' // noticing, by the random id of its disk, that a peer has lost its state
+  | (typeof JOURNAL_STEP)[keyof typeof JOURNAL_STEP];
 
 /** A step of a save or a load. */
 export interface Step {
-  /** The process may be killed, or the disk may fail, before this step. */
+  /**
+   * The fault injection point that precedes this step: there the process may be killed, or the disk
+   * may fail. Several steps may share a point.
+   */
   readonly step: SaveStep;
-  /** The name by which a broken server skips this step. */
+  /** The name by which a deliberately broken server skips this step. */
   readonly name: SkippableStep;
   /** Performs the step. */
   readonly act: () => void;
-  /**
-   * Performs part of the step, for a failure or a kill in the middle. `fraction` is from 0 to 1.
-   */
+  /** Performs a `fraction` (0 to 1) of the step, to simulate a failure or a kill in the middle. */
   readonly actHalf?: (fraction: number) => void;
 }
 
@@ -60,7 +69,7 @@ export interface OpenDisk {
 export interface VirtualDisk {
   /** Whether the state was lost. */
   readonly isLost: boolean;
-  /** Whether a server that starts from this disk has a vote in its open instance. */
+  /** Whether a server that starts from this disk may vote. */
   readonly votes: boolean;
   /** The state that is certain to survive a power cut; null if there is no such state. */
   readonly synced: ServerState | null;
@@ -72,18 +81,21 @@ export interface VirtualDisk {
   flipBit(random: Random): void;
   /** Replaces the value, as a person with an editor could. */
   edit(currentValue: string): void;
-  /** Undoes a bit flip or an edit by restoring the latest state. An older copy would be unsafe. */
+  /**
+   * Repairs the file: undoes a bit flip or an edit by restoring the latest state. An older copy
+   * would be unsafe.
+   */
   mend(): void;
   /** Removes the state file. */
   lose(): void;
   /**
-   * Simulates a power cut and returns what was lost. `fraction`, from 0 to 1, decides how much
-   * unsynced data survives.
+   * Simulates a power cut. Returns what was lost: `nothing`, the last `save`, or the whole `file`.
+   * `fraction` is a random number from 0 to 1 that decides how much unsynced data survives.
    */
   powerCut(fraction: number): DiskLoss;
 }
 
-/** Whether a server with this state has a vote in its open instance. */
+/** Tests whether a server with this state may vote in its current instance. */
 export function mayVote({ votesFrom, instanceNumber }: ServerState): boolean {
   return votesFrom !== null && votesFrom <= instanceNumber;
 }
@@ -130,7 +142,6 @@ export class Disk implements VirtualDisk {
     return this.#durableFile?.isSynced === true ? this.#durableFile.state : null;
   }
 
-  /** A description of the contents, for display. */
   get words(): string {
     return this.#file === null ? 'nothing' : 'a state file';
   }
@@ -176,7 +187,6 @@ export class Disk implements VirtualDisk {
     this.#isEdited = true;
   }
 
-  /** Repairs the file: undoes a bit flip or an edit. */
   mend(): void {
     this.#corruptedState = null;
   }

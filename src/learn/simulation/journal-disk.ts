@@ -3,8 +3,8 @@
  *
  * A save appends a line and fsyncs. While the journal is being rewritten, each save also writes a
  * piece of the new file and fsyncs that. The last piece is followed by a rename and an fsync of the
- * directory. As in a real journal, space ("room") is preallocated as a run of zeros, which most
- * lines overwrite. It reaches the disk, wholly or in part, with the line that needed it.
+ * directory. As in a real journal, space is preallocated as a run of zeros, which most lines
+ * overwrite. The zeros are fsynced together with the line that caused the preallocation.
  *
  * A *power cut* loses a random part of the unsynced data: all of it, none, everything after or
  * before some byte, or some sectors. Lost bytes read as zeros. A *full disk* or a kill leaves half
@@ -23,31 +23,40 @@ import {
 } from '../../beyond/store/journal.ts';
 import type { DiskLoss } from '../../beyond/trace/events.ts';
 import type { ServerState } from '../../state.ts';
-import { mayVote, type OpenDisk, type SkippableStep, type Step, type VirtualDisk } from './disk.ts';
+import {
+  JOURNAL_STEP,
+  mayVote,
+  type OpenDisk,
+  type SkippableStep,
+  type Step,
+  type VirtualDisk,
+} from './disk.ts';
 import { Random } from './random.ts';
 
-/** Journal limits so small that every run rewrites the journal several times, in several pieces. */
-const LIMITS = [300, 200] as const;
+/** Limits so small that every run rewrites the journal several times, in several pieces. */
+const REWRITE_AFTER_BYTES = 300;
+const REWRITE_PIECE_BYTES = 200;
 /** The preallocation size: most journals need to grow twice, yet most lines find space. */
 const PREALLOCATION_BYTES = 250;
 /** The unit of atomic writes; small, so that each line spans several sectors. */
 const SECTOR_BYTES = 16;
+const SECTOR_LOSS_PROBABILITY = 0.3;
 
 /** Coverage points for journals. Each must occur in some run, or that case is untested. */
 export const JOURNAL_SITUATIONS = [
-  'a journal begun anew', // a rewrite has replaced the old file
+  'a journal rewritten',
   'a piece of a new journal',
   'a line lost',
   'a line torn',
-  'a line with a hole',
+  'a line without its beginning',
   'a line with some sectors missing',
   'a line lost that was written over zeros',
   'half a line written',
-  'room made, and no line in it', // a crash between preallocating and writing
-  'some of the room lost',
-  'room cut off', // preallocated space was truncated on load
-  'a torn line cut off',
-  'a journal read again',
+  'space preallocated, but no line written',
+  'some preallocated space lost',
+  'preallocated space truncated',
+  'a torn line truncated',
+  'a journal loaded',
   'a new journal lost',
 ] as const;
 export type JournalSituation = (typeof JOURNAL_SITUATIONS)[number];
@@ -59,9 +68,9 @@ interface JournalBytes {
   /** The offset at which the next line is written. */
   end: number;
   /** The offset up to which the contents are fsynced. */
-  syncedBytes: number;
+  syncedOffset: number;
   /** The file length at the last fsync. A power cut cannot make the file shorter. */
-  syncedLength: number;
+  syncedFileSize: number;
   states: { readonly state: ServerState; readonly endsAt: number }[];
 }
 
@@ -91,7 +100,7 @@ export class JournalDisk implements VirtualDisk {
   get synced(): ServerState | null {
     return this.#durableFile === null
       ? null
-      : stateAt(this.#durableFile, this.#durableFile.syncedBytes);
+      : stateAt(this.#durableFile, this.#durableFile.syncedOffset);
   }
 
   /** A description of the contents, for display. */
@@ -102,10 +111,10 @@ export class JournalDisk implements VirtualDisk {
   }
 
   open(skipped: readonly SkippableStep[]): OpenDisk {
-    const journal = new Journal(...LIMITS);
+    const journal = new Journal(REWRITE_AFTER_BYTES, REWRITE_PIECE_BYTES);
     return {
       beforeLoad: () => [
-        { step: 'sync', name: 'load sync', act: () => this.#sync() },
+        { step: 'sync', name: JOURNAL_STEP.syncBeforeLoad, act: () => this.#sync() },
         { step: 'sync directory', name: 'sync directory', act: () => this.#syncDirectory() },
       ],
       load: () => this.#load(journal, skipped),
@@ -115,6 +124,7 @@ export class JournalDisk implements VirtualDisk {
 
   flipBit(random: Random): void {
     const endsAt = this.#file?.states.at(-1)?.endsAt;
+    // Pick one of the 8 bits of any byte in a complete line.
     if (endsAt !== undefined) this.#flippedBit = random.below(8 * endsAt);
   }
 
@@ -136,8 +146,8 @@ export class JournalDisk implements VirtualDisk {
 
   powerCut(fraction: number): DiskLoss {
     const before = this.#latestState;
-    // The integer part is the number of renames that survive. The rest decides how the file is
-    // torn.
+    // `fraction` is a random number. After scaling, its integer part is the number of renames that
+    // survive, and its fractional part is a new random number that decides how the file is torn.
     const survivors = fraction * (this.#pendingRenames.length + 1);
     const file = this.#pendingRenames[Math.floor(survivors) - 1] ?? this.#durableFile;
     if (file !== this.#file) this.#count('a new journal lost');
@@ -158,49 +168,54 @@ export class JournalDisk implements VirtualDisk {
     return this.#file === null ? null : stateAt(this.#file, this.#file.bytes.length);
   }
 
-  /** Simulates a torn write: keeps all, some or none of the unsynced bytes and preallocation. */
+  /**
+   * Simulates a torn write: keeps all, some or none of the unsynced bytes and preallocation.
+   * `fraction` is a random number from 0 to 1.
+   */
   #tear(file: JournalBytes, fraction: number): void {
-    const { bytes, syncedBytes, syncedLength } = file;
+    const { bytes, syncedOffset, syncedFileSize } = file;
     const random = new Random('sectors', fraction);
     const torn = bytes.slice();
-    const hasLostData = file.end > syncedBytes && this.#loseUnsynced(torn, file, fraction, random);
-    const isOverZeros = syncedLength > syncedBytes;
+    const hasLostData = file.end > syncedOffset && this.#loseUnsynced(torn, file, fraction, random);
+    const isOverZeros = syncedFileSize > syncedOffset;
     if (hasLostData && isOverZeros) this.#count('a line lost that was written over zeros');
-    const minLength = Math.max(syncedLength, dataLength(torn));
+    const minLength = Math.max(syncedFileSize, dataLength(torn));
     const length = random.pick([
       minLength,
       Math.ceil(random.between(minLength, bytes.length)),
       bytes.length,
     ]);
-    if (length < bytes.length) this.#count('some of the room lost');
+    if (length < bytes.length) this.#count('some preallocated space lost');
     file.bytes = torn.subarray(0, length);
-    const validBytes = hasLostData ? syncedBytes : length;
+    const validBytes = hasLostData ? syncedOffset : length;
     file.states = file.states.filter(({ endsAt }) => endsAt <= validBytes);
     file.end = length;
-    file.syncedBytes = length;
-    file.syncedLength = length;
+    file.syncedOffset = length;
+    file.syncedFileSize = length;
   }
 
   /** Zeroes a random part of the unsynced bytes. Returns whether anything was lost. */
   #loseUnsynced(bytes: Uint8Array, file: JournalBytes, fraction: number, random: Random): boolean {
-    const { syncedBytes, end } = file;
-    // The quarter that `fraction` lies in selects the kind of loss, and its position there the
-    // offset.
-    const offset = syncedBytes + Math.floor(((4 * fraction) % 1) * (end - syncedBytes));
+    const { syncedOffset, end } = file;
+    // The quarter in which the random `fraction` lies selects the kind of loss. The position within
+    // that quarter selects the offset.
+    const offset = syncedOffset + Math.floor(positionInQuarter(fraction) * (end - syncedOffset));
     if (fraction < 0.25) {
-      bytes.fill(0, syncedBytes, end);
+      bytes.fill(0, syncedOffset, end);
       this.#count('a line lost');
     } else if (fraction < 0.5) {
       bytes.fill(0, offset, end);
       this.#count('a line torn');
-    } else if (fraction < 0.75 && offset > syncedBytes && random.chance(0.5)) {
-      bytes.fill(0, syncedBytes, offset);
-      this.#count('a line with a hole');
-    } else if (fraction < 0.75 && offset > syncedBytes) {
-      const missing = overlappingSectors(syncedBytes, end).filter(() => random.chance(0.3));
+    } else if (fraction < 0.75 && offset > syncedOffset && random.chance(0.5)) {
+      bytes.fill(0, syncedOffset, offset);
+      this.#count('a line without its beginning');
+    } else if (fraction < 0.75 && offset > syncedOffset) {
+      const missing = overlappingSectors(syncedOffset, end).filter(() =>
+        random.chance(SECTOR_LOSS_PROBABILITY),
+      );
       const last = sectorStart(offset - 1);
       for (const sector of missing.length > 0 ? missing : [last]) {
-        bytes.fill(0, Math.max(syncedBytes, sector), Math.min(end, sector + SECTOR_BYTES));
+        bytes.fill(0, Math.max(syncedOffset, sector), Math.min(end, sector + SECTOR_BYTES));
       }
       this.#count('a line with some sectors missing');
     } else {
@@ -214,19 +229,23 @@ export class JournalDisk implements VirtualDisk {
     if (file === null) return null;
     const bytes =
       this.#flippedBit === null ? file.bytes : withFlippedBit(file.bytes, this.#flippedBit);
-    // `skipped` lists the steps that a deliberately broken server omits: see `SkippableStep`.
-    const visibleBytes = skipped.includes('bad line') ? withoutBadLine(bytes) : bytes;
+    // `skipped` lists the steps that a deliberately broken server omits.
+    const visibleBytes = skipped.includes(JOURNAL_STEP.rejectCorruptLine)
+      ? withoutCorruptLine(bytes)
+      : bytes;
     if (visibleBytes.length === 0 && visibleBytes !== bytes) return null;
     const { state, soundBytes: validBytes } = journal.load(visibleBytes);
-    this.#count('a journal read again');
+    this.#count('a journal loaded');
     const isTorn = dataLength(file.bytes) > validBytes;
-    if (skipped.includes('hole') && isTorn) rejectLineWithHole(file.bytes.subarray(validBytes));
-    if (isTorn && !skipped.includes('cut')) {
-      this.#count('a torn line cut off');
+    if (skipped.includes(JOURNAL_STEP.tolerateMissingSectors) && isTorn) {
+      rejectLineWithMissingSectors(file.bytes.subarray(validBytes));
+    }
+    if (isTorn && !skipped.includes(JOURNAL_STEP.truncateTornLine)) {
+      this.#count('a torn line truncated');
       this.#flippedBit = null;
       this.#truncate(file, validBytes);
-    } else if (!skipped.includes('room')) {
-      if (file.bytes.length > dataLength(file.bytes)) this.#count('room cut off');
+    } else if (!skipped.includes(JOURNAL_STEP.truncatePreallocation)) {
+      if (file.bytes.length > dataLength(file.bytes)) this.#count('preallocated space truncated');
       this.#truncate(file, dataLength(file.bytes));
     } else {
       file.end = file.bytes.length;
@@ -238,8 +257,8 @@ export class JournalDisk implements VirtualDisk {
     file.bytes = file.bytes.slice(0, length);
     file.states = file.states.filter(({ endsAt }) => endsAt <= length);
     file.end = length;
-    file.syncedBytes = Math.min(file.syncedBytes, length);
-    file.syncedLength = Math.min(file.syncedLength, length);
+    file.syncedOffset = Math.min(file.syncedOffset, length);
+    file.syncedFileSize = Math.min(file.syncedFileSize, length);
   }
 
   #saveSteps({ line, piece }: JournalWrite, state: ServerState): readonly Step[] {
@@ -248,23 +267,23 @@ export class JournalDisk implements VirtualDisk {
   }
 
   #appendSteps(line: Uint8Array, state: ServerState): readonly Step[] {
-    const act = () => {
+    const write = () => {
       this.#preallocate(line.length, 1);
       this.#append(line, state);
     };
-    const actHalf = (fraction: number) => {
+    const writePartially = (fraction: number) => {
       // One time in four, the write stops during preallocation, before the line.
-      const preallocatedFraction = 4 * ((4 * fraction) % 1);
+      const preallocatedFraction = 4 * positionInQuarter(fraction);
       const neededSpace = this.#preallocate(line.length, Math.min(1, preallocatedFraction));
       if (neededSpace && preallocatedFraction < 1) {
-        return this.#count('room made, and no line in it');
+        return this.#count('space preallocated, but no line written');
       }
       this.#append(line.subarray(0, Math.floor(fraction * line.length)), null);
       this.#count('half a line written');
     };
     return [
-      { step: 'write', name: 'write', act, actHalf },
-      { step: 'sync', name: 'line sync', act: () => this.#sync() },
+      { step: 'write', name: 'write', act: write, actHalf: writePartially },
+      { step: 'sync', name: JOURNAL_STEP.syncLine, act: () => this.#sync() },
     ];
   }
 
@@ -279,7 +298,7 @@ export class JournalDisk implements VirtualDisk {
       if (this.#temporary !== null) fsync(this.#temporary);
     };
     const rename = () => {
-      if (this.#file !== null) this.#count('a journal begun anew');
+      if (this.#file !== null) this.#count('a journal rewritten');
       if (this.#temporary !== null) this.#pendingRenames.push(this.#temporary);
       this.#temporary = null;
       this.#flippedBit = null;
@@ -339,8 +358,8 @@ function describeJournal(bytes: Uint8Array): string {
   let lines = 0;
   let validBytes = 0;
   try {
-    for (const { entry, endsAt } of readJournalEntries(bytes)) {
-      lines = entry;
+    for (const { entry: lineNumber, endsAt } of readJournalEntries(bytes)) {
+      lines = lineNumber;
       validBytes = endsAt;
     }
   } catch (error) {
@@ -354,14 +373,19 @@ function describeJournal(bytes: Uint8Array): string {
 const EMPTY_FILE: JournalBytes = {
   bytes: new Uint8Array(),
   end: 0,
-  syncedBytes: 0,
-  syncedLength: 0,
+  syncedOffset: 0,
+  syncedFileSize: 0,
   states: [],
 };
 
+/** Derives a second random number from `fraction`: its position, 0 to 1, within its quarter. */
+function positionInQuarter(fraction: number): number {
+  return (4 * fraction) % 1;
+}
+
 function fsync(file: JournalBytes): void {
-  file.syncedBytes = file.end;
-  file.syncedLength = file.bytes.length;
+  file.syncedOffset = file.end;
+  file.syncedFileSize = file.bytes.length;
 }
 
 /** Returns the offset at which the trailing zeros begin. */
@@ -370,7 +394,7 @@ function dataLength(bytes: Uint8Array): number {
 }
 
 /** Broken on purpose: rejects a torn line that has its newline, unless its start is missing. */
-function rejectLineWithHole(torn: Uint8Array): void {
+function rejectLineWithMissingSectors(torn: Uint8Array): void {
   if (torn.includes(NEWLINE) && torn[0] !== 0) throw new Error('the last line is damaged');
 }
 
@@ -405,12 +429,12 @@ function withFlippedBit(bytes: Uint8Array, bit: number): Uint8Array {
 }
 
 /** Broken on purpose: treats a corrupt line as torn, and drops it and everything after it. */
-function withoutBadLine(bytes: Uint8Array): Uint8Array {
+function withoutCorruptLine(bytes: Uint8Array): Uint8Array {
   let validBytes = 0;
   let hasCompleteState = false;
   try {
-    for (const { endsAt, isPart } of readJournalEntries(bytes)) {
-      hasCompleteState ||= !isPart;
+    for (const { endsAt, isPart: isPartialState } of readJournalEntries(bytes)) {
+      hasCompleteState ||= !isPartialState;
       if (hasCompleteState) validBytes = endsAt;
     }
     return bytes;

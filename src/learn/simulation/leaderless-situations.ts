@@ -1,48 +1,54 @@
 /**
- * Coverage points for leaderless runs, in addition to those in `situations.ts`.
- *
- * A coverage point, or *situation*, is a named case that the simulation should reach. A *barrier*
- * (in the names, a "moment") is a command that conflicts with all others, and at which snapshots
- * are taken. In a chosen value, `placed` is the command (null for a no-op) and `after` lists its
- * dependencies.
+ * Coverage points for leaderless (EPaxos) runs, in addition to those in `situations.ts`. A coverage
+ * point, or *situation*, is a named case that the simulation should reach. Each is a predicate,
+ * listed under the trace event that reveals it.
  */
 
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
-import type { TraceEvent } from '../../beyond/trace/events.ts';
+import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
+import { hasInstalledSnapshot } from './run-record.ts';
 import { type PredicateTable, SituationCounter, situationNames } from './situations.ts';
+
+/** Tests whether a server ignored a message because its instance has been compacted. */
+function isAboutCompactedInstance({ why }: EventOf<'ignore'>): boolean {
+  return why.includes('this was long ago');
+}
 
 const COMPACTION_PREDICATES = {
   chosen: {
-    // A no-op was chosen.
-    'an instance closed with nothing': ({ value }) => isEpaxosLink(value) && value.placed === null,
+    'a no-op chosen': ({ value }) => {
+      if (!isEpaxosLink(value)) return false;
+      const { placed: command } = value;
+      return command === null;
+    },
   },
   snapshot: {
-    'a snapshot for a server that was away': ({ what }) => what === 'installed',
+    'a snapshot installed after an absence': ({ what }) => what === 'installed',
   },
   crash: {
-    // `hasJumped`: the server has installed a peer's snapshot.
-    'a crash after a snapshot of another server': (_, record) => record.hasJumped,
+    'a crash after installing a snapshot': (_, record) => hasInstalledSnapshot(record),
   },
   send: {
-    // A peer needs a compacted instance, so it is sent a snapshot.
-    'a question about a forgotten instance': ({ message }) =>
+    // The server answers such a request with the first chunk of its snapshot.
+    'a request for a compacted instance': ({ message }) =>
       message.type === 'snapshot_chunk' && message.offset === 0,
   },
   ignore: {
-    // A reply arrives for an instance that has been compacted.
-    'a late answer in a forgotten instance': ({ why }) => why.includes('long ago'),
+    'a late reply for a compacted instance': isAboutCompactedInstance,
   },
 } satisfies PredicateTable;
 
-const LATE_ANSWER_TO_OWNER = 'a late answer to the owner of a forgotten instance';
-/** A snapshot is taken while a no-op is known that its barrier does not depend on. */
-const NO_OP_AFTER_BARRIER =
-  'a snapshot beside an instance that was closed with nothing after its moment';
+const LATE_REPLY_TO_OWNER = 'a late reply to the owner of a compacted instance';
+/**
+ * Snapshots are taken at a *barrier*, a command that conflicts with all others. In this case the
+ * server knows of a no-op on which the barrier does not depend.
+ */
+const NO_OP_AFTER_BARRIER = 'a snapshot taken while a no-op outside its barrier is known';
 
 export const LEADERLESS_SITUATIONS = [
   ...situationNames(COMPACTION_PREDICATES),
-  LATE_ANSWER_TO_OWNER,
+  LATE_REPLY_TO_OWNER,
   NO_OP_AFTER_BARRIER,
 ] as const;
 export type LeaderlessSituation = (typeof LEADERLESS_SITUATIONS)[number];
@@ -53,7 +59,10 @@ export class LeaderlessSituations extends SituationCounter<LeaderlessSituation> 
   readonly #barrierDependencies = new Map<number, readonly number[]>();
   /** The instances in which each server knows that a no-op was chosen. */
   readonly #noOpInstances = new Map<Uid, Set<number>>();
-  /** The turn in which each server last got an answer to pre-accept: only owners get them. */
+  /**
+   * The turn (the number of the event handler call) in which each server last got a pre-accept
+   * reply. Only an instance's owner, the server that proposed its command, gets such replies.
+   */
   readonly #lastPreAcceptedTurn = new Map<Uid, number>();
 
   constructor(uids: readonly Uid[]) {
@@ -68,23 +77,26 @@ export class LeaderlessSituations extends SituationCounter<LeaderlessSituation> 
     if (event.event === 'receive' && event.message.type === 'pre_accepted') {
       this.#lastPreAcceptedTurn.set(event.server, event.turn);
     }
-    const isLate = event.event === 'ignore' && event.why.includes('long ago');
+    const isLate = event.event === 'ignore' && isAboutCompactedInstance(event);
     if (isLate && this.#lastPreAcceptedTurn.get(event.server) === event.turn) {
-      this.reached(LATE_ANSWER_TO_OWNER);
+      this.reached(LATE_REPLY_TO_OWNER);
     }
-    // `told` means that the server has received a commit message.
-    if (event.event === 'chosen' || event.event === 'told') {
+    const isCommitReceived = event.event === 'told';
+    if (event.event === 'chosen' || isCommitReceived) {
       const { instanceNumber, value } = event;
       if (!isEpaxosLink(value)) return;
-      if (value.placed === null) noOps.add(instanceNumber);
+      const { placed: command, after: dependencies } = value;
+      if (command === null) noOps.add(instanceNumber);
       // A barrier is encoded as a read.
-      else if ('read' in value.placed) this.#barrierDependencies.set(instanceNumber, value.after);
+      else if ('read' in command) this.#barrierDependencies.set(instanceNumber, dependencies);
     }
     if (event.event !== 'snapshot' || event.what !== 'taken') return;
     const dependencies = this.#barrierDependencies.get(event.instanceNumber) ?? [];
+    // Servers own the instance numbers in rotation.
+    const haveSameOwner = (a: number, b: number) => (a - b) % this.#serverCount === 0;
     // A dependency also covers all earlier instances of the same owner.
     const isDependency = (number: number) =>
-      dependencies.some((last) => number <= last && (last - number) % this.#serverCount === 0);
+      dependencies.some((last) => number <= last && haveSameOwner(last, number));
     if ([...noOps].some((number) => !isDependency(number))) this.reached(NO_OP_AFTER_BARRIER);
   }
 }

@@ -3,8 +3,9 @@
  *
  * The other servers wait until the lease that they know of expires. Failover takes longer if only
  * some of them have accepted a renewal when the master is lost. The first candidate must complete
- * that renewal, and then all servers wait for the renewed lease to expire, too. (They cannot count
- * from when they first hear of the renewal: most of a quorum hears of it only as it completes.)
+ * that renewal, and then all servers wait for the renewed lease to expire, too. (They cannot start
+ * the lease timer when they first see the renewal, because most servers of a quorum see the renewal
+ * only when the candidate completes it.)
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -14,13 +15,21 @@ import { Random } from './random.ts';
 import { MasterReplica } from './replicas.ts';
 import { World } from './world.ts';
 
-/** How a master may be lost. */
+const LOSS = {
+  gracefulShutdown: 'it is stopped in good order',
+  kill: 'it is killed',
+  killDuringRenewal: 'it is killed when half of its renewal is sent',
+  sendsToOnePeerOnly: 'it reaches one server, and hears none',
+  connectedToOnePeer: 'it is connected to one server only',
+} as const;
+
+/** The ways to lose a master, as the benchmark prints them. */
 export const MASTER_LOSSES = [
-  'it is stopped in good order', // a graceful shutdown
-  'it is killed',
-  'it is killed when half of its renewal is sent',
-  'it reaches one server, and hears none', // it can send to one peer, and receives nothing
-  'it is connected to one server only',
+  LOSS.gracefulShutdown,
+  LOSS.kill,
+  LOSS.killDuringRenewal,
+  LOSS.sendsToOnePeerOnly,
+  LOSS.connectedToOnePeer,
 ] as const;
 export type MasterLoss = (typeof MASTER_LOSSES)[number];
 
@@ -41,8 +50,8 @@ export function measureFailoverMs(loss: MasterLoss, servers: number, seed: numbe
   let hasNewMaster = false;
   const trace = (event: TraceEvent) => {
     if (event.event === 'crash') lostMs = event.at;
-    // Only a server's acquisition of the lease (`ours`) matters.
-    if (event.event !== 'lease' || event.what !== 'ours') return;
+    const hasAcquiredLease = event.event === 'lease' && event.what === 'ours';
+    if (!hasAcquiredLease) return;
     hasNewMaster = event.at > lostMs && event.server !== master;
     if (lostMs === Number.POSITIVE_INFINITY) master = event.server;
   };
@@ -54,6 +63,7 @@ export function measureFailoverMs(loss: MasterLoss, servers: number, seed: numbe
     replicaClass: MasterReplica,
     seed,
     trace,
+    // The callback for violations of an invariant.
     wrong: throwViolation,
   });
   for (const uid of uids) world.machine(uid).start();
@@ -65,24 +75,24 @@ export function measureFailoverMs(loss: MasterLoss, servers: number, seed: numbe
   const otherPeers = others.filter((uid) => uid !== connectedPeer);
   lostMs = world.nowMs;
   switch (loss) {
-    case 'it is stopped in good order':
-      // Shut down gracefully, which hands the lease back.
+    case LOSS.gracefulShutdown:
+      // The master releases its lease before it stops.
       machine.shutDown();
       break;
-    case 'it is killed':
-      machine.crash('now', false);
+    case LOSS.kill:
+      machine.kill();
       break;
-    case 'it is killed when half of its renewal is sent':
-      machine.crash('half a broadcast', false); // an idle master's next broadcast is a renewal
+    case LOSS.killDuringRenewal:
+      machine.kill('half a broadcast'); // an idle master's next broadcast is a renewal
       break;
-    case 'it reaches one server, and hears none':
+    case LOSS.sendsToOnePeerOnly:
       world.network.setCuts([
         ...connections(otherPeers, [master]),
         ...connections([master], otherPeers),
         [connectedPeer, master],
       ]);
       break;
-    case 'it is connected to one server only':
+    case LOSS.connectedToOnePeer:
       world.network.setCuts([
         ...connections(otherPeers, [master]),
         ...connections([master], otherPeers),

@@ -3,7 +3,9 @@
  * that is valid when it is sent, but may no longer be when it arrives.
  *
  * A member is a *voter*, a *joining* server that is catching up, or a follower that never votes. A
- * change can `remove` servers, give them a `vote`, or let them `join` or `follow`.
+ * change lists the servers to `remove`, to promote to voters (`vote`), to add as joining servers
+ * (`join`), and to add as followers (`follow`). A forced change (`isForced`) skips the catch-up
+ * phase, so that a new server votes at once.
  */
 
 import { splitByVotingRight, type VotersAndNonVoters } from '../../beyond/store/members-link.ts';
@@ -15,6 +17,8 @@ import { Random } from './random.ts';
 import type { World } from './world.ts';
 
 const TIMEOUT_MS = 8_000;
+/** The kinds of change to pick from. `add` is listed twice, so that it is twice as likely. */
+const CHANGE_KINDS = ['add', 'add', 'promote', 'remove', 'replace one', 'replace all'] as const;
 const NO_CHANGE: MembersChange = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
 
 /**
@@ -23,13 +27,16 @@ const NO_CHANGE: MembersChange = { remove: [], vote: {}, join: {}, follow: {}, i
  */
 export function currentMembers({
   machines,
-  founders,
+  founders: initialMembers,
 }: World): VotersAndNonVoters & { readonly used: readonly Uid[] } {
   const replicas = [...machines.values()].flatMap(({ replica }) => replica ?? []);
   const highestInstance = Math.max(...replicas.map(({ instanceNumber }) => instanceNumber));
   const mostAdvanced = replicas.find(({ instanceNumber }) => instanceNumber === highestInstance);
   const membership = mostAdvanced?.chain.membership;
-  return { ...splitByVotingRight(membership, founders), used: membership?.used ?? founders };
+  return {
+    ...splitByVotingRight(membership, initialMembers),
+    used: membership?.used ?? initialMembers,
+  };
 }
 
 export class MembersClients {
@@ -45,29 +52,31 @@ export class MembersClients {
     this.#clientCount += 1;
     const change = pickChange(this.#world, new Random('change', seed));
     if (change === null) return;
-    const session = createClientSession(this.#world, `a${this.#clientCount}`);
+    const clientName = `a${this.#clientCount}`; // "a" for administrator
+    const session = createClientSession(this.#world, clientName);
     // `mayMove` lets the client fail over to other servers.
     const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true };
+    // Send the request, and ignore its outcome.
     session.inquire({ type: 'change', ...change }, options, () => {});
   }
 }
 
 /**
  * Tests whether the fault model allows this server to lose its disk: it is a voter, no server has a
- * lost disk, and a quorum of the other voters is past the change that made them voters. If
- * operators proceed before a change is acknowledged, the next lost disk may lose a chosen value.
+ * lost disk, and both this server and a quorum of the other voters have saved the change that made
+ * them voters. Losing a disk before that change is acknowledged could lose a chosen value.
  */
 function mayLoseDisk(world: World, uid: Uid): boolean {
   const { voters, membership } = currentMembers(world);
   const machines = [...world.machines.values()];
   if (!voters.includes(uid) || machines.some(({ disk }) => disk.isLost)) return false;
-  // `membership.since` is the instance that chose the current members.
+  const instanceOfLastChange = membership?.since ?? 0;
   const upToDate = voters.filter((voter) => {
     const { synced } = world.machine(voter).disk;
-    return synced !== null && synced.instanceNumber > (membership?.since ?? 0);
+    return synced !== null && synced.instanceNumber > instanceOfLastChange;
   });
-  const others = upToDate.filter((voter) => voter !== uid);
-  return others.length < upToDate.length && others.length >= quorumOf(voters.length);
+  const upToDateOthers = upToDate.filter((voter) => voter !== uid);
+  return upToDate.includes(uid) && upToDateOthers.length >= quorumOf(voters.length);
 }
 
 /**
@@ -87,14 +96,14 @@ export function hasQuorumOfDisks(world: World): boolean {
 
 /** Picks a random change that suits the current members. Returns null if it finds none. */
 function pickChange(world: World, random: Random): MembersChange | null {
-  const { voters, others, used, membership } = currentMembers(world);
-  const isMember = (uid: Uid) => voters.includes(uid) || others.includes(uid);
+  const { voters, others: nonVoters, used: usedUids, membership } = currentMembers(world);
+  const isMember = (uid: Uid) => voters.includes(uid) || nonVoters.includes(uid);
   // Some clients wrongly reuse the name of a removed server.
   const mayReuseName = random.chance(0.2);
   const candidates = world.uids.filter((uid) =>
-    mayReuseName ? !isMember(uid) : !used.includes(uid),
+    mayReuseName ? !isMember(uid) : !usedUids.includes(uid),
   );
-  const joining = others.filter((uid) => membership?.members[uid]?.role === 'joining');
+  const joining = nonVoters.filter((uid) => membership?.members[uid]?.role === 'joining');
   const isForced = random.chance(0.2);
   const pickOne = (uids: readonly Uid[]) => (uids.length === 0 ? [] : [random.pick(uids)]);
   // A new server is named with its address. One that is already joining needs none.
@@ -109,23 +118,22 @@ function pickChange(world: World, random: Random): MembersChange | null {
     if (isForced) return { ...NO_CHANGE, remove: withoutDisks, vote: pickNewServer(), isForced };
     return candidates.length === 0 ? null : { ...NO_CHANGE, join: pickNewServer() };
   }
-  switch (random.below(6)) {
-    case 0:
-    case 1:
+  switch (random.pick(CHANGE_KINDS)) {
+    case 'add':
       if (candidates.length === 0) return null;
       if (random.chance(0.15)) return { ...NO_CHANGE, follow: pickNewServer() };
       return { ...NO_CHANGE, join: pickNewServer() };
-    case 2:
+    case 'promote':
       if (isForced) return { ...NO_CHANGE, vote: pickNewServer(), isForced };
       return joining.length === 0 ? null : { ...NO_CHANGE, vote: pickJoining() };
-    case 3:
-      return { ...NO_CHANGE, remove: pickOne(random.chance(0.2) ? others : voters) };
-    case 4: {
+    case 'remove':
+      return { ...NO_CHANGE, remove: pickOne(random.chance(0.2) ? nonVoters : voters) };
+    case 'replace one': {
       const remove = pickOne(voters);
       if (isForced) return { ...NO_CHANGE, remove, vote: pickNewServer(), isForced };
       return { ...NO_CHANGE, remove, vote: pickJoining() };
     }
-    default:
+    case 'replace all':
       if (joining.length === 0) return null;
       return { ...NO_CHANGE, remove: voters, vote: withoutAddresses(joining) };
   }

@@ -5,49 +5,67 @@
  * `probeMs`, *probes* are submitted: values that must be chosen, to show that the cluster has
  * recovered.
  */
+
+import { FAULT } from './fault-names.ts';
 import { Random } from './random.ts';
-import { type Action, type Fault, generateSchedule, isProbe, type Schedule } from './schedule.ts';
+import {
+  type Action,
+  type Fault,
+  generateSchedule,
+  isProbeAction,
+  type Schedule,
+} from './schedule.ts';
 
 /** The number of servers that have no vote at first, but can become members. */
 const SPARE_SERVERS = 4;
 const MAX_SERVERS = 9;
 /** The minimum number of changes requested during the fault phase. */
 const MIN_CHANGES = 8;
+/** The probability that a change is requested at the same time as the previous one. */
+const SIMULTANEOUS_CHANGE_PROBABILITY = 0.3;
 /** Extra time for recovery, because some leases must expire first. */
 const EXTRA_RECOVERY_MS = 40_000;
 
 /** The delays after the loss of a disk at which a client asks to replace that server. */
 const REPLACEMENT_DELAYS_MS = [1_000, 4_000, 8_000, 14_000];
 
-/** Faults that these runs omit: permanently faulty servers or clocks could become the majority. */
+/**
+ * Faults that these runs omit. One reason is that servers with a permanent fault or a bad clock
+ * could become the majority after a membership change.
+ */
 const EXCLUDED_FAULTS: readonly Fault[] = [
-  'bad minority',
-  'wild clocks',
-  'switches',
-  'mixed flags',
-  'crowds',
-  'slow disks',
-  'slow network',
+  FAULT.faultyMinority,
+  FAULT.extremeClockDrift,
+  FAULT.leaseToggling,
+  FAULT.mismatchedLeaseFlags,
+  FAULT.manyClients,
+  FAULT.slowDisks,
+  FAULT.slowNetwork,
 ];
 
-/** Generates a schedule of `seconds` simulated seconds, with `founders` initial voters. */
-export function generateMembersSchedule(seed: number, founders: number, seconds: number): Schedule {
-  const servers = Math.min(MAX_SERVERS, founders + SPARE_SERVERS);
+/** Generates a schedule of `seconds` simulated seconds, with `voterCount` initial voters. */
+export function generateMembersSchedule(
+  seed: number,
+  voterCount: number,
+  seconds: number,
+): Schedule {
+  const servers = Math.min(MAX_SERVERS, voterCount + SPARE_SERVERS);
   const { faults } = generateSchedule(seed, servers, seconds, null);
   const applicableFaults = faults.filter((fault) => !EXCLUDED_FAULTS.includes(fault));
   const schedule = generateSchedule(seed, servers, seconds, applicableFaults);
   const changes = generateChanges(new Random(seed, 'changes'), schedule);
   const adjustedActions = schedule.actions.map((action) => {
-    // Whether a disk may be lost depends on the current members, so the loss cannot be deferred.
+    // Whether a disk may be lost depends on the current members. So the disk is lost at once, and
+    // not when the server has passed some crash point `skip` times.
     if (action.do === 'lose disk') return { ...action, point: 'now' as const, skip: 0 };
-    const isProbeAction = action.do === 'submit' && isProbe(action.value);
-    return isProbeAction ? { ...action, atMs: action.atMs + EXTRA_RECOVERY_MS } : action;
+    return isProbeAction(action) ? { ...action, atMs: action.atMs + EXTRA_RECOVERY_MS } : action;
   });
+  const initialVoters = schedule.uids.slice(0, voterCount);
   return {
     ...schedule,
-    founders: schedule.uids.slice(0, founders),
+    founders: initialVoters,
     actions: [...adjustedActions, ...changes].sort((a, b) => a.atMs - b.atMs),
-    // No limit on the time for an answer: a client that asks a removed server first has to find
+    // The time limit for an answer is lifted: a client that asks a removed server first has to find
     // the servers that are left.
     patienceMs: Number.POSITIVE_INFINITY,
     probeMs: schedule.probeMs + EXTRA_RECOVERY_MS,
@@ -58,12 +76,14 @@ export function generateMembersSchedule(seed: number, founders: number, seconds:
 /** Generates membership changes, some of them simultaneous so that they compete. */
 function generateChanges(random: Random, { uids, healMs, actions }: Schedule): Action[] {
   const changeAt = (atMs: number): Action => {
-    // `luck` is the seed from which the change is picked when the action runs.
-    return { atMs, do: 'change', uid: random.pick(uids), luck: random.next() };
+    const uid = random.pick(uids);
+    // The change itself is picked from this seed when the action runs.
+    const seed = random.next();
+    return { atMs, do: 'change', uid, luck: seed };
   };
   let atMs = 0;
   const changes = Array.from({ length: MIN_CHANGES + random.below(MIN_CHANGES) }, () => {
-    if (!random.chance(0.3)) atMs = random.between(0, healMs);
+    if (!random.chance(SIMULTANEOUS_CHANGE_PROBABILITY)) atMs = random.between(0, healMs);
     return changeAt(atMs);
   });
   const losses = actions.filter((action) => action.do === 'lose disk');

@@ -1,7 +1,10 @@
 /**
- * A template for your own layer: it overrides every hook and changes nothing. Remove what you do
- * not need. The project does not use this layer. If you add it to `replicas.ts`, the simulator
- * tests it under all faults.
+ * A template for your own *layer*: a mixin that extends a replica class and overrides some of its
+ * methods (*hooks*). This one overrides every hook and changes nothing, so remove what you do not
+ * need. If you add your layer to `replicas.ts`, the simulator tests it under all faults.
+ *
+ * The *open instance* is the first Paxos instance whose value this server does not know yet. A
+ * *link* is an entry of the replicated log.
  */
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
@@ -92,8 +95,8 @@ export function MyLayer<TBase extends Constructor<ReplicatedValue>>(Base: TBase)
     }
 
     /** Sends a prepare or an accept to all acceptors. */
-    protected override ask(question: wire.PrepareOrAccept): void {
-      super.ask(question);
+    protected override ask(message: wire.PrepareOrAccept): void {
+      super.ask(message);
     }
 
     /** Gives up being master, and then calls `done`. */

@@ -10,10 +10,10 @@
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
-import { type Clients, type ScheduledOperation, sessionIdOf } from './clients.ts';
+import { type Clients, firstInstanceRequestId, type ScheduledOperation } from './clients.ts';
 import type { CrashPoint, Machine, ReplicaClass } from './machine.ts';
 import { loseDiskIfAllowed, MembersClients } from './members-clients.ts';
-import type { Action, PermanentFault, Schedule } from './schedule.ts';
+import { type Action, isClientOperation, type PermanentFault, type Schedule } from './schedule.ts';
 import { toStoreCommand } from './store-clients.ts';
 import { createWipedMachine, isKnownToAll } from './wiped-server.ts';
 import type { World } from './world.ts';
@@ -21,6 +21,11 @@ import type { World } from './world.ts';
 /** How long a server stays down if no action specifies it, as in a minimised schedule. */
 const DEFAULT_DOWN_MS = 1_000;
 
+/** The client that requests master transfers. It has no reply address, and ignores the answers. */
+const TRANSFER_CLIENT = 'f';
+const NO_REPLY_ADDRESS = '';
+
+/** Network connections, each in one direction: `[from, to]`. */
 type Connections = readonly (readonly [Uid, Uid])[];
 type ActionType = Action['do'];
 
@@ -49,30 +54,31 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
       world.submit(to, participants.isStore ? toStoreCommand(value) : value);
     },
   },
+  // An operation of a client that waits for the answer.
   ask: {
     format: (action) => formatOperation(action),
     begin: (nemesis, action) => nemesis.participants.clients?.enqueue(action),
   },
   crash: {
-    format: ({ uid, point, power, onceInstalled }) => {
-      if (onceInstalled) return `crash ${uid} once it installs a snapshot`;
-      return `crash ${uid}${formatCrashPoint(point)}${power ? ' with power cut' : ''}`;
+    format: ({ uid, point, power: hasPowerCut, onceInstalled: waitsForSnapshot }) => {
+      if (waitsForSnapshot) return `crash ${uid} once it installs a snapshot`;
+      return `crash ${uid}${formatCrashPoint(point)}${hasPowerCut ? ' with power cut' : ''}`;
     },
     begin: (nemesis, action) => {
-      // `recordDowntime` records the downtime, and returns the action's machine.
+      const { uid, point, power: hasPowerCut, skip: occurrencesToSkip } = action;
+      const { onceInstalled: waitsForSnapshot } = action;
       const machine = nemesis.recordDowntime(action);
-      // Defer the crash until the server has installed a snapshot.
-      if (action.onceInstalled) nemesis.uidsToCrashAfterSnapshot.add(action.uid);
-      else machine.crash(action.point, action.power, action.skip);
+      if (waitsForSnapshot) nemesis.uidsToCrashAfterSnapshot.add(uid);
+      else machine.crash(point, hasPowerCut, occurrencesToSkip);
     },
   },
   'lose disk': {
     format: ({ uid, point }) => `lose disk ${uid}${formatCrashPoint(point)}`,
     begin: (nemesis, action) => {
       if (nemesis.hasChangingMembers) return loseDiskIfAllowed(nemesis.world, action.uid);
-      // Only if a quorum can vote without this server.
-      if (nemesis.hasQuorumWithout(action.uid))
-        nemesis.recordDowntime(action).loseDisk(action.point, action.skip);
+      const { uid, point, skip: occurrencesToSkip } = action;
+      if (!nemesis.hasQuorumWithout(uid)) return;
+      nemesis.recordDowntime(action).loseDisk(point, occurrencesToSkip);
     },
   },
   'wipe disk': {
@@ -89,7 +95,7 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
     isUntraced: true,
     begin: (nemesis, action) => {
       const machine = nemesis.recordDowntime(action);
-      machine.crash('now', false);
+      machine.kill();
       machine.flipBit();
     },
   },
@@ -127,31 +133,36 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
     begin: (nemesis, { uid, to }) => nemesis.transfer(uid, to),
   },
   change: {
-    format: ({ uid }) => `a client asks ${uid} for other members`,
+    format: ({ uid }) => `a client asks ${uid} to change the membership`,
     begin: (nemesis, { uid, luck: seed }) => nemesis.membersClients.requestChange(uid, seed),
   },
   // Toggles master leases on all servers, by restarting them with the other replica class.
   switch: {
-    format: () => 'all are killed, and the other layers run',
+    format: () => 'restart all servers with master leases toggled',
     begin: (nemesis) => nemesis.restartAllWith(nemesis.participants.other),
     end: (nemesis) => nemesis.restartAllWith(nemesis.participants.own),
   },
-  cut: { format: ({ links }) => `cut ${formatConnections(links)}`, ...NETWORK_FAULT },
+  cut: {
+    format: ({ links: connections }) => `cut ${formatConnections(connections)}`,
+    ...NETWORK_FAULT,
+  },
   delay: {
-    format: ({ links, lateMs }) =>
-      `up to ${Math.round(lateMs)} ms late: ${formatConnections(links)}`,
+    format: ({ links: connections, lateMs }) =>
+      `up to ${Math.round(lateMs)} ms late: ${formatConnections(connections)}`,
     ...NETWORK_FAULT,
   },
   // Temporary network conditions, such as loss or duplication.
   weather: { format: ({ conditions }) => JSON.stringify(conditions), ...NETWORK_FAULT },
-  // A permanent fault. With `asItLeads`, it is deferred until the server next leads a round.
+  // A permanent fault, which may be deferred until the server next leads a round.
   spoil: {
     format: (action) => {
-      const trigger = action.asItLeads ? ', when it leads next' : '';
-      return `for good${trigger}: ${action.uid} is ${formatPermanentFault(action)}`;
+      const { asItLeads: waitsUntilLeading } = action;
+      const trigger = waitsUntilLeading ? ', when it leads next' : '';
+      return `permanently${trigger}: ${action.uid} is ${formatPermanentFault(action)}`;
     },
     begin: (nemesis, action) => {
-      if (action.asItLeads) nemesis.pendingPermanentFaults.set(action.uid, action);
+      const { asItLeads: waitsUntilLeading } = action;
+      if (waitsUntilLeading) nemesis.pendingPermanentFaults.set(action.uid, action);
       else nemesis.injectPermanentFault(action.uid, action);
     },
   },
@@ -179,7 +190,8 @@ export function storyCommandsFor(action: Action): readonly { atMs: number; comma
 export function describeAction(action: Action): string {
   const time = `${(action.atMs / 1_000).toFixed(3)} s`.padStart(9);
   const duration = 'forMs' in action ? ` for ${Math.round(action.forMs)} ms` : '';
-  const failover = action.do === 'ask' && action.options.mayMove ? ', then others' : '';
+  // `mayMove` lets the client fail over to other servers.
+  const failover = isClientOperation(action) && action.options.mayMove ? ', then others' : '';
   return `${time}  ${formatAction(action)}${duration}${failover}`;
 }
 
@@ -187,7 +199,7 @@ export function describeAction(action: Action): string {
 export interface RunParticipants {
   /** The replica class under test. */
   readonly own: ReplicaClass;
-  /** The replica class in use during a `switch` action. */
+  /** The same replica with master leases toggled, for the duration of a `switch` action. */
   readonly other: ReplicaClass;
   readonly isStore: boolean;
   readonly clients: Clients | null;
@@ -196,7 +208,6 @@ export interface RunParticipants {
 /** The fault injector of one run. */
 export class Nemesis {
   readonly world: World;
-  /** The replica classes and the clients of the run. */
   readonly participants: RunParticipants;
   readonly membersClients: MembersClients;
   /** Permanent faults that begin when their server next leads a round. */
@@ -206,10 +217,9 @@ export class Nemesis {
   /** The servers that have a permanent fault. */
   readonly permanentFaults = new Map<Uid, PermanentFault>();
   readonly #schedule: Schedule;
-  /** The active network faults. */
   readonly #networkFaults = new Set<Action>();
   readonly #downMs = new Map<Uid, number>();
-  #transfers = 0;
+  #transferCount = 0;
 
   constructor(world: World, schedule: Schedule, participants: RunParticipants) {
     this.world = world;
@@ -235,7 +245,7 @@ export class Nemesis {
     if (pendingFault !== undefined) this.injectPermanentFault(uid, pendingFault);
     const hasInstalled = event.event === 'snapshot' && event.what === 'installed';
     if (hasInstalled && this.uidsToCrashAfterSnapshot.delete(uid)) {
-      this.world.later(0, () => machine.crash('now', false));
+      this.world.later(0, () => machine.kill());
     }
     if (!['crash', 'fail', 'stop'].includes(event.event)) return;
     const isLostForever =
@@ -247,9 +257,9 @@ export class Nemesis {
     this.world.later(this.#downMs.get(uid) ?? DEFAULT_DOWN_MS, () => this.#start(uid));
   }
 
-  /** Whether the members can change during this run. */
   get hasChangingMembers(): boolean {
-    return this.#schedule.founders !== undefined;
+    const { founders: initialVoters } = this.#schedule;
+    return initialVoters !== undefined;
   }
 
   /** Records how long the action keeps its server down, and returns that server's machine. */
@@ -263,21 +273,25 @@ export class Nemesis {
     if (this.permanentFaults.get(uid)?.how !== 'paused') this.world.machine(uid).resume();
   }
 
-  /** Kills a server and starts it with an empty disk, provided that the others can notice. */
+  /**
+   * Kills a server and starts it with an empty disk. Does nothing unless all other servers have
+   * recorded the id of its real disk, and so can detect the loss.
+   */
   wipe(action: { readonly uid: Uid; readonly downMs: number }): void {
     const { world } = this;
     const { uid } = action;
     if (world.machine(uid).replica === null || !isKnownToAll(world, uid)) return;
+    const { founders: initialMembers } = world;
     // A quorum of empty disks is a new cluster: no check can tell the difference.
-    if (world.wipedMachines.size + 1 >= quorumOf(world.founders.length)) return;
-    this.recordDowntime(action).crash('now', false);
+    if (world.wipedMachines.size + 1 >= quorumOf(initialMembers.length)) return;
+    this.recordDowntime(action).kill();
     const wiped = createWipedMachine(world, uid);
     world.wipedMachines.set(uid, wiped);
     wiped.start();
   }
 
   #start(uid: Uid): void {
-    this.world.wipedMachines.get(uid)?.crash('now', false);
+    this.world.wipedMachines.get(uid)?.kill();
     this.world.wipedMachines.delete(uid);
     const faultType = this.permanentFaults.get(uid)?.how;
     if (faultType !== 'down' && faultType !== 'paused') this.world.machine(uid).rejoin();
@@ -293,38 +307,38 @@ export class Nemesis {
     return voters >= quorumOf(machines.length);
   }
 
-  /** Activates a network fault. */
   addNetworkFault(action: Action): void {
     this.#networkFaults.add(action);
     this.#updateNetwork();
   }
 
-  /** Ends a network fault. */
   removeNetworkFault(action: Action): void {
     this.#networkFaults.delete(action);
     this.#updateNetwork();
   }
 
-  /** Restarts all servers at once with this class, so that different layers never run together. */
+  /** Restarts all servers at once with this class, so that two classes never run together. */
   restartAllWith(replicaClass: ReplicaClass): void {
     if (this.world.replicaClass === replicaClass) return;
     this.world.replicaClass = replicaClass;
-    for (const machine of this.world.machines.values()) machine.crash('now', false);
+    for (const machine of this.world.machines.values()) machine.kill();
   }
 
   /** Asks server `uid` to transfer the lease to `to`. No client waits for the answer. */
   transfer(uid: Uid, to: Uid): void {
-    this.#transfers += 1;
-    const requestId = `${sessionIdOf('f')}-1-${this.#transfers}`;
-    this.world.sendFromClient('', uid, { type: 'transfer', requestId, to });
+    this.#transferCount += 1;
+    const requestId = firstInstanceRequestId(TRANSFER_CLIENT, this.#transferCount);
+    this.world.sendFromClient(NO_REPLY_ADDRESS, uid, { type: 'transfer', requestId, to });
   }
 
-  /** Gives a server a permanent fault. */
   injectPermanentFault(uid: Uid, fault: PermanentFault): void {
     this.pendingPermanentFaults.delete(uid);
     const machine = this.world.machine(uid);
     this.permanentFaults.set(uid, fault);
-    if (fault.how === 'down') machine.crash(fault.point, false, fault.skip);
+    if (fault.how === 'down') {
+      const { point, skip: occurrencesToSkip } = fault;
+      machine.kill(point, occurrencesToSkip);
+    }
     if (fault.how === 'paused') machine.pause();
     if (fault.how === 'slow disk') machine.saveMs = fault.saveMs;
     if (fault.how === 'slow network') this.world.network.slowUids.add(uid);
@@ -335,8 +349,8 @@ export class Nemesis {
     const { network, uids } = this.world;
     const faults = [...this.#networkFaults];
     const overrides = faults.flatMap((fault) => (fault.do === 'weather' ? [fault.conditions] : []));
-    // `climate` holds the schedule's baseline network conditions.
-    network.conditions = Object.assign({}, this.#schedule.climate, ...overrides);
+    const { climate: baselineConditions } = this.#schedule;
+    network.conditions = Object.assign({}, baselineConditions, ...overrides);
     const permanentCuts = [...this.permanentFaults].flatMap(([uid, fault]) =>
       connectionsCutBy(uid, fault, uids),
     );
@@ -355,17 +369,17 @@ export class Nemesis {
     this.#updateNetwork();
     this.restartAllWith(this.participants.own);
     const machines = [...this.world.machines.values()];
-    for (const wiped of this.world.wipedMachines.values()) wiped.crash('now', false);
-    // Stop all servers with wrong flags, including paused ones, before correcting any flags.
+    for (const wiped of this.world.wipedMachines.values()) wiped.kill();
+    // A machine with a replica class of its own runs with the wrong lease setting. Stop all of
+    // them, including paused ones, before correcting any setting.
     const misconfigured = machines.filter(({ replicaClass }) => replicaClass !== null);
-    for (const machine of misconfigured) machine.crash('now', false);
+    for (const machine of misconfigured) machine.kill();
     for (const machine of misconfigured) machine.replicaClass = null;
     for (const machine of machines) {
       if (this.permanentFaults.get(machine.uid)?.how === 'paused') continue;
-      // Cancel the machine's pending faults, and repair its disk.
       machine.clearFaults();
-      machine.disk.mend();
-      if (this.permanentFaults.get(machine.uid)?.how === 'down') machine.crash('now', false);
+      machine.disk.mend(); // repairs a flipped bit
+      if (this.permanentFaults.get(machine.uid)?.how === 'down') machine.kill();
       this.#start(machine.uid);
     }
   }
@@ -375,10 +389,10 @@ function formatCrashPoint(point: CrashPoint): string {
   return point === 'now' ? '' : ` at ${point}`;
 }
 
-function formatOperation({ client, question, options }: ScheduledOperation): string {
+function formatOperation({ client, question: operation, options }: ScheduledOperation): string {
   const target = `${options.server} ${client}`;
-  if (question.type === 'request') return `request ${target} ${question.value}`;
-  return `read ${target}${question.isLocal ? ' locally' : ''}`;
+  if (operation.type === 'request') return `request ${target} ${operation.value}`;
+  return `read ${target}${operation.isLocal ? ' locally' : ''}`;
 }
 
 /** Formats connections as `A->BC`, or `A|BC` for both directions, or else lists them one by one. */
@@ -402,11 +416,11 @@ export function formatConnections(connections: Connections): string {
 function formatPermanentFault(fault: PermanentFault): string {
   switch (fault.how) {
     case 'heard by one':
-      return `heard by ${fault.by} only, and hears nobody`;
+      return `heard by ${fault.by} only, and receives nothing`;
     case 'slow disk':
       return `so slow that a save takes ${Math.round(fault.saveMs)} ms`;
     case 'slow network':
-      return 'far away, 100 to 400 ms';
+      return 'on a slow network (100 to 400 ms)';
     default:
       return fault.how;
   }

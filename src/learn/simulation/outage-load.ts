@@ -15,7 +15,10 @@ export interface Workload {
   readonly clients: number;
   /** The number of keys in a database; null: the servers keep a single value. */
   readonly keys: number | null;
-  /** Whether there are reads too, and in a database lists and locks that expire. */
+  /**
+   * Whether reads are mixed in with the writes. A database then also gets size queries, and locks
+   * that expire.
+   */
   readonly isMixed: boolean;
 }
 
@@ -23,23 +26,31 @@ export interface Workload {
 const TIMEOUT_MS = 3_600_000;
 /** The shares of a mixed workload. The other operations are writes. */
 const READ_SHARE = 0.1;
-const LIST_SHARE = 0.05;
+const SIZE_QUERY_SHARE = 0.05;
 const LOCK_SHARE = 0.05;
 const LOCK_COUNT = 20;
 const LOCK_MS = 1_000;
+/**
+ * A request carries a recent instance number, so that servers can reject the retries of a client
+ * that they have evicted from their deduplication table. A client normally asks a server for that
+ * number first. This pool is too small to cause evictions, so a constant saves the round trip.
+ */
+const KNOWN_INSTANCE = 1;
 
 /** Sends operations to random servers through real `ClientSession`s, which retry and fail over. */
 export class Load {
   /** The number of operations that were answered. */
   answeredCount = 0;
-  /** The highest number of a confirmed write. Operations are numbered from 0, as offered. */
+  /**
+   * The highest index of a confirmed write. Operations are indexed from 0, in the order offered.
+   */
   lastConfirmedWriteIndex = -1;
   readonly #world: World;
   readonly #workload: Workload;
   readonly #random: Random;
   readonly #onFailure: (why: string) => void;
   readonly #idleSessions: ClientSession[];
-  /** The numbers of the operations in flight, oldest first. */
+  /** The indexes of the operations in flight, oldest first. */
   readonly #inFlight = new Set<number>();
   #offeredCount = 0;
   #startedCount = 0;
@@ -74,6 +85,10 @@ export class Load {
   /** Adds operations. Each starts as soon as a client is idle. */
   offer(count: number): void {
     this.#offeredCount += count;
+    this.#startWaitingOperations();
+  }
+
+  #startWaitingOperations(): void {
     while (this.#startedCount < this.#offeredCount) {
       const session = this.#idleSessions.pop();
       if (session === undefined) return;
@@ -82,38 +97,43 @@ export class Load {
   }
 
   #start(session: ClientSession): void {
-    const number = this.#startedCount;
+    const index = this.#startedCount;
     this.#startedCount += 1;
-    this.#inFlight.add(number);
-    const inquiry = this.#generateOperation(number);
+    this.#inFlight.add(index);
+    const request = this.#generateOperation(index);
     const server = this.#random.pick(this.#world.uids);
-    // `mayMove` allows failover. `reached: 1` dates the request to instance 1, which saves a round
-    // trip. Servers remember more clients than the pool has, so no request can look too old.
-    const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true, reached: 1 };
-    session.inquire(inquiry, options, (outcome) => {
-      // `lastWord` is the latest error that the client received.
-      if (outcome.outcome !== 'answered') return this.#onFailure(outcome.lastWord);
-      this.#inFlight.delete(number);
+    const options = {
+      server,
+      timeoutMs: TIMEOUT_MS,
+      mayMove: true, // the client may fail over to other servers
+      reached: KNOWN_INSTANCE,
+    };
+    session.inquire(request, options, (outcome) => {
+      if (outcome.outcome !== 'answered') {
+        const { lastWord: lastError } = outcome;
+        return this.#onFailure(lastError);
+      }
+      this.#inFlight.delete(index);
       this.answeredCount += 1;
-      if (inquiry.type === 'request')
-        this.lastConfirmedWriteIndex = Math.max(this.lastConfirmedWriteIndex, number);
+      const isWrite = request.type === 'request';
+      if (isWrite) this.lastConfirmedWriteIndex = Math.max(this.lastConfirmedWriteIndex, index);
       this.#idleSessions.push(session);
-      this.offer(0);
+      this.#startWaitingOperations();
     });
   }
 
-  #generateOperation(number: number): SessionRequest {
+  #generateOperation(index: number): SessionRequest {
     const { keys, isMixed } = this.#workload;
     const random = this.#random;
     const isPicked = (share: number) => isMixed && random.chance(share);
     if (keys === null) {
       if (isPicked(READ_SHARE)) return { type: 'read', isLocal: false };
-      return { type: 'request', value: `v${number}` };
+      return { type: 'request', value: `v${index}` };
     }
     const key = `k${random.below(keys)}`;
     if (isPicked(READ_SHARE)) return { type: 'query', query: `get ${key}`, isLocal: false };
-    if (isPicked(LIST_SHARE)) return { type: 'query', query: 'size', isLocal: false };
-    if (!isPicked(LOCK_SHARE)) return { type: 'request', value: `set ${key} v${number}` };
-    return { type: 'request', value: `lock l${random.below(LOCK_COUNT)} c${number} ${LOCK_MS}` };
+    if (isPicked(SIZE_QUERY_SHARE)) return { type: 'query', query: 'size', isLocal: false };
+    if (!isPicked(LOCK_SHARE)) return { type: 'request', value: `set ${key} v${index}` };
+    return { type: 'request', value: `lock l${random.below(LOCK_COUNT)} c${index} ${LOCK_MS}` };
   }
 }

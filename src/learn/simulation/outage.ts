@@ -23,7 +23,7 @@ import { formatViolationHeadline } from '../checker/violation.ts';
 import type { ReplicaClass } from './machine.ts';
 import { Load, type Workload } from './outage-load.ts';
 import { Random } from './random.ts';
-import { fixedMembersReplicaClass } from './replicas.ts';
+import { MasterReplica, PlainReplica } from './replicas.ts';
 import { World } from './world.ts';
 
 /** The ways to lose the quorum. Clients reach every running server throughout. */
@@ -68,25 +68,30 @@ const SETTLE_WITHIN_MS = 60_000;
 const WARM_UP_MS = 2_000;
 const MEASURE_MS = 8_000;
 const HALF_LOAD_MS = 5_000;
-/** As many clients as in the benchmarks, and fewer than a chain remembers. */
+/** As many clients as in the benchmarks, and few enough for the request deduplication table. */
 const CLIENT_COUNT = 64;
+const MIN_SAVE_MS = 20;
+const MAX_SAVE_MS = 50;
+const MIN_OUTAGE_SECONDS = 2;
+const MAX_OUTAGE_SECONDS = 15;
 
 /** Generates the outage run for a seed. */
 export function generateOutage(kind: Kind, seed: number, servers: number): Outage {
   const random = new Random(seed, 'outage');
   const isDatabase = kind.store === true || kind.leaderless === true;
+  const integerBetween = (min: number, max: number) => min + random.below(max - min + 1);
   const keys = random.pick([1, 10, 1_000]);
   return {
     seed,
     uids: [...'ABCDEFGHI'].slice(0, servers),
-    saveMs: 20 + random.below(31),
+    saveMs: integerBetween(MIN_SAVE_MS, MAX_SAVE_MS),
     workload: {
       clients: CLIENT_COUNT,
       keys: isDatabase ? keys : null,
-      isMixed: random.chance(0.5),
+      isMixed: random.chance(0.5), // whether reads are mixed in with the writes
     },
     cause: random.pick(OUTAGE_CAUSES),
-    lastsMs: 1_000 * (2 + random.below(14)),
+    lastsMs: 1_000 * integerBetween(MIN_OUTAGE_SECONDS, MAX_OUTAGE_SECONDS),
   };
 }
 
@@ -98,11 +103,11 @@ function productionReplicaClass(kind: Kind): ReplicaClass {
     leaderlessReplicaFor({ isLeaderless, isThrifty }) ??
     selectReplicaClass({
       isStore: store,
-      isMaster: leases,
+      isMaster: leases, // whether the cluster elects a master
       hasMembers: members,
       keepLinks: null,
     }) ??
-    fixedMembersReplicaClass(false, leases)
+    (leases ? MasterReplica : PlainReplica)
   );
 }
 
@@ -124,7 +129,7 @@ class OutageRun {
 
   constructor(outage: Outage, kind: Kind, replicaClass: ReplicaClass) {
     const { uids, seed, workload } = outage;
-    const invariants = new Invariants(uids, uids);
+    const invariants = new Invariants(uids);
     const onViolation = (invariant: number, why: string) =>
       this.#fail(`${formatViolationHeadline(invariant)}: ${why}`);
     this.#outage = outage;
@@ -138,7 +143,7 @@ class OutageRun {
         const violation = invariants.observe(event);
         if (violation !== null) onViolation(violation.invariant, violation.why);
       },
-      // Violations that only the simulator can see, such as an unsynced disk.
+      // The callback for violations that only the simulator can see, such as an unsynced disk.
       wrong: onViolation,
     });
     this.#load = new Load(this.#world, workload, (why) => this.#fail(`a client failed: ${why}`));
@@ -158,15 +163,16 @@ class OutageRun {
     this.#runFor(HALF_LOAD_MS, () => {
       normalBacklog = Math.max(normalBacklog, load.backlog);
     });
-    const offeredBeforeOutage = load.offeredCount;
+    // Operations are indexed from 0, so their count so far is also the index of the next one.
+    const firstIndexDuringOutage = load.offeredCount;
     this.#runOutagePhase();
-    const offeredBeforeRecovery = load.offeredCount;
+    const firstIndexAfterOutage = load.offeredCount;
 
     // An earlier write may have been chosen before the outage, so its answer would prove nothing.
-    const hasResumed = () => load.lastConfirmedWriteIndex >= offeredBeforeOutage;
+    const hasResumed = () => load.lastConfirmedWriteIndex >= firstIndexDuringOutage;
     const resumedMs = this.#expect('no write was confirmed', this.#resumeWithinMs, hasResumed);
     const isDrained = () =>
-      load.backlog <= normalBacklog && !load.hasUnansweredBefore(offeredBeforeRecovery);
+      load.backlog <= normalBacklog && !load.hasUnansweredBefore(firstIndexAfterOutage);
     const withinMs = DRAIN_FACTOR * (this.#outage.lastsMs + this.#resumeWithinMs);
     const drainMs = this.#expect('the backlog was not cleared', withinMs, isDrained);
     if (this.#failure !== null) return { failure: this.#failure };
@@ -181,9 +187,9 @@ class OutageRun {
     load.offer(1);
     this.#expect('the first client had no answer', SETTLE_WITHIN_MS, isIdle);
     this.#runFor(WARM_UP_MS, saturate);
-    const { answeredCount: answered } = load;
+    const answeredBefore = load.answeredCount;
     this.#runFor(MEASURE_MS, saturate);
-    const capacity = (load.answeredCount - answered) / (MEASURE_MS / 1_000);
+    const capacity = (load.answeredCount - answeredBefore) / (MEASURE_MS / 1_000);
     if (capacity === 0) this.#fail('no client had an answer under full load, before the outage');
     this.#expect('the clients of the full load were not all answered', SETTLE_WITHIN_MS, isIdle);
     return capacity;
@@ -192,9 +198,10 @@ class OutageRun {
   /** Offers operations at random times from now on, `perSecond` on average. */
   #offerAt(perSecond: number): void {
     const random = new Random(this.#outage.seed, 'arrivals');
+    const meanIntervalMs = 1_000 / perSecond;
     const offer = () => {
       this.#load.offer(1);
-      this.#world.later(random.between(0, 2_000 / perSecond), offer);
+      this.#world.later(random.between(0, 2 * meanIntervalMs), offer);
     };
     offer();
   }
@@ -208,7 +215,7 @@ class OutageRun {
     const minoritySize = cause === 'no network' ? 0 : Math.floor((uids.length - 1) / 2);
     const lostUids = rotated.slice(minoritySize);
     if (cause === 'a majority down') {
-      for (const uid of lostUids) world.machine(uid).crash('now', false);
+      for (const uid of lostUids) world.machine(uid).kill();
     } else {
       const connections = uids.flatMap((from) => uids.map((to) => [from, to] as const));
       world.network.setCuts(
@@ -216,7 +223,7 @@ class OutageRun {
       );
     }
     this.#runFor(lastsMs);
-    world.network.setCuts([]);
+    world.network.setCuts([]); // restores all connections
     for (const uid of lostUids) world.machine(uid).start();
   }
 

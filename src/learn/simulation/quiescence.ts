@@ -1,9 +1,9 @@
 /**
- * Quiescence: once faults and clients stop, a cluster stops running rounds and writing to its
- * disks. The only exception is the work that keeps a master's lease alive.
+ * Quiescence: once faults and clients stop, a cluster must stop all *work*, which here means Paxos
+ * rounds and disk writes. Those that keep a master's lease alive do not count as work.
  *
- * A run checks this before it submits its final probe values. Those values close the open instance,
- * which would also end any useless rounds in it.
+ * A run checks this before it submits the final values that test liveness. Choosing those values
+ * would also end any useless rounds in the undecided instance, and so hide them.
  */
 
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
@@ -12,17 +12,20 @@ import { compareProposalIds, type Uid } from '../../composable-paxos.ts';
 
 /** A cluster is quiescent after this long without work: longer than any backoff (20 s). */
 export const QUIET_FOR_MS = 21_000;
-/** The time limit. Each of nine servers may run one empty round, one after the other. */
+/**
+ * The time allowed to become quiescent. In the largest cluster (9 servers), one server after the
+ * other may wait for a backoff, and then run a round that finds nothing to propose.
+ */
 export const QUIET_WITHIN_MS = 180_000;
 
 /** Tracks the latest round or disk write that was not for a lease. */
 export class Quiescence {
-  /** The servers that are asking for a lease, or handing one back. */
-  readonly #candidates = new Set<Uid>();
+  /** The servers that are requesting a lease, or releasing one. */
+  readonly #leaseProposers = new Set<Uid>();
   readonly #lastSaves = new Map<Uid, EventOf<'save'>>();
   /** The instance of each server's latest snapshot. */
   readonly #snapshots = new Map<Uid, number>();
-  /** Each server's latest save that counts as work, unless it was part of a snapshot. */
+  /** Each server's latest save that counts as work. */
   readonly #writes = new Map<Uid, TraceEvent>();
   /** Each server's latest step in a round that counts as work. */
   readonly #rounds = new Map<Uid, TraceEvent>();
@@ -57,11 +60,14 @@ export class Quiescence {
       case 'lease':
         return this.#noteLease(event);
       case 'start':
-        this.#candidates.delete(event.server);
+        this.#leaseProposers.delete(event.server);
     }
   }
 
-  /** Leases make a store's log grow, so it takes snapshots: but at most one in each instance. */
+  /**
+   * Lease renewals make a key-value store's log grow and trigger snapshots, so the saves of a
+   * snapshot do not count as work. Those of a second snapshot in the same instance do.
+   */
   #noteSnapshot({ server, what, instanceNumber }: EventOf<'snapshot'>): void {
     if (what !== 'taken' || instanceNumber === this.#snapshots.get(server)) return;
     this.#snapshots.set(server, instanceNumber);
@@ -69,29 +75,30 @@ export class Quiescence {
   }
 
   #noteLease({ server, what, holder }: EventOf<'lease'>): void {
-    // `wanted` requests a lease, `handing back` resigns, and `over` reports the expiry. A master
-    // whose lease expires while it asks for the next one keeps asking.
-    const hasExpired = what === 'over' && holder === server;
-    if (what === 'wanted' || what === 'handing back') this.#candidates.add(server);
-    else if (!hasExpired) this.#candidates.delete(server);
+    const isRequestingOrReleasing = what === 'wanted' || what === 'handing back';
+    // A master whose lease expires while it asks for the next one keeps asking.
+    const hasOwnLeaseExpired = what === 'over' && holder === server;
+    if (isRequestingOrReleasing) this.#leaseProposers.add(server);
+    else if (!hasOwnLeaseExpired) this.#leaseProposers.delete(server);
   }
 
   #isRound({ server, message }: EventOf<'send'>): boolean {
-    if (message.type === 'prepare') return !this.#candidates.has(server);
+    if (message.type === 'prepare') return !this.#leaseProposers.has(server);
     if (message.type === 'accept') return !isLease(message.proposalValue);
     return message.type === 'pre_accept';
   }
 
-  /** Returns true if the save records a vote for a lease, or a chain that a lease has extended. */
+  /** Tests whether the save records a vote for a lease, or a new log entry that may be a lease. */
   #isSaveForLease(save: EventOf<'save'>): boolean {
     const last = this.#lastSaves.get(save.server);
     if (last === undefined) return false;
     const { instanceNumber, promisedId, acceptedId, acceptedValue } = save;
     const isSameInstance = instanceNumber === last.instanceNumber;
     if (acceptedValue !== null && !isLease(acceptedValue)) return false;
-    // Any other link that extends the chain counts as work when the server advances.
+    // Treat a new log entry as a lease. If it was not one, the `advance` event has already counted
+    // it as work.
     if (!isSameInstance || compareProposalIds(acceptedId, last.acceptedId) !== 0) return true;
     const isNewPromise = compareProposalIds(promisedId, last.promisedId) !== 0;
-    return isNewPromise && promisedId !== null && this.#candidates.has(promisedId.uid);
+    return isNewPromise && promisedId !== null && this.#leaseProposers.has(promisedId.uid);
   }
 }

@@ -5,6 +5,9 @@
  * disks, its network behaves the same.
  */
 
+/** How many numbers a new stream discards, so that similar seeds give unrelated streams. */
+const WARM_UP_ROUNDS = 12;
+
 export class Random {
   #a: number;
   #b: number;
@@ -17,7 +20,7 @@ export class Random {
     this.#a = hashText(text, 1);
     this.#b = hashText(text, 2);
     this.#c = hashText(text, 3);
-    for (let i = 0; i < 12; i += 1) this.next();
+    for (let i = 0; i < WARM_UP_ROUNDS; i += 1) this.next();
   }
 
   /** Returns a number in [0, 1). The generator is Chris Doty-Humphrey's "sfc32". */
@@ -32,6 +35,11 @@ export class Random {
 
   between(low: number, high: number): number {
     return low + (high - low) * this.next();
+  }
+
+  /** Returns 10 to a power between these exponents, so that all magnitudes are equally likely. */
+  powerOfTen(minExponent: number, maxExponent: number): number {
+    return 10 ** this.between(minExponent, maxExponent);
   }
 
   /** Returns an integer in [0, `limit`). */

@@ -1,8 +1,9 @@
 /**
- * The record of a run's servers, instances and requests that coverage points depend on.
+ * Tracks the state of a simulation run that is needed to detect coverage points.
  *
  * A *coverage point* is a named case that the simulation should reach: see `situations.ts`. A
- * *turn* is the handling of one datagram or timer by one server.
+ * *turn* is the handling of one datagram or timer by one server; each server numbers its turns. A
+ * *link* is an entry of the chain (the replicated log).
  */
 
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
@@ -47,6 +48,27 @@ const NEW_SERVER = {
 };
 export type ServerRecord = typeof NEW_SERVER;
 
+/** Tests whether the server holds a lease, as far as its events show. */
+export function holdsLease({ reignsUntil: leaseEndMs }: ServerRecord): boolean {
+  return leaseEndMs > 0;
+}
+
+/** Tests whether the server has installed a peer's snapshot since it last started. */
+export function hasInstalledSnapshot({ hasJumped }: ServerRecord): boolean {
+  return hasJumped;
+}
+
+/** Tests whether the server sent a reply in the same turn in which a client's message arrived. */
+export function isImmediateReply({ turn }: EventOf<'reply'>, record: ServerRecord): boolean {
+  const { askedIn: lastClientMessageTurn } = record;
+  return turn === lastClientMessageTurn;
+}
+
+/** How long after the expiry of its lease a silent server still counts as master. */
+const LEASE_EXPIRY_GRACE_MS = 500;
+/** A master that is silent for longer than this must have been suspended. */
+const MAX_MASTER_SILENCE_MS = 6_000;
+
 /** The record of an instance. */
 interface InstanceRecord {
   /** The servers that have sent a prepare. */
@@ -67,7 +89,7 @@ export class RunRecord {
   lastMaster: Uid | null = null;
   /** The values of requests that took effect. */
   readonly appliedValues = new Set<string>();
-  /** The last instance that any server has closed. */
+  /** The highest instance whose chosen value any server has applied. */
   chosenUpTo = 0;
   readonly #servers = new Map<Uid, ServerRecord>();
   readonly #instances = new Map<number, InstanceRecord>();
@@ -129,10 +151,8 @@ export class RunRecord {
     const record = this.server(server);
     const { reignsUntil: leaseEndMs, lastEventAt } = record;
     if (leaseEndMs === 0 || at <= leaseEndMs || lastEventAt > leaseEndMs) return false;
-    // Half a second after the expiry, stop treating the server as master.
-    if (at > leaseEndMs + 500) record.reignsUntil = 0;
-    // A running master emits events several times a second, or at the end of its lease.
-    return at - lastEventAt > 6_000;
+    if (at > leaseEndMs + LEASE_EXPIRY_GRACE_MS) record.reignsUntil = 0;
+    return at - lastEventAt > MAX_MASTER_SILENCE_MS;
   }
 
   /** Updates the records with the next event. `record` belongs to the server of the event. */
@@ -147,12 +167,15 @@ export class RunRecord {
       case 'receive':
         return this.#onReceive(event, record);
       case 'reply': {
-        const isRead = 'isCurrent' in event.message && event.message.isCurrent;
-        if (isRead && event.turn !== record.askedIn) record.answeredReadIn = event.turn;
+        const isLinearizableRead = 'isCurrent' in event.message && event.message.isCurrent;
+        if (isLinearizableRead && !isImmediateReply(event, record)) {
+          record.answeredReadIn = event.turn;
+        }
         return;
       }
       case 'accept':
         return this.#onAccept(event);
+      // The server has completed phase 1.
       case 'lead':
         record.leads = event.proposalId;
         return;
@@ -192,11 +215,13 @@ export class RunRecord {
 
   #onSnapshot({ what }: EventOf<'snapshot'>, record: ServerRecord): void {
     if (what === 'taken') record.hasTaken = true;
+    // The server has begun to download a peer's snapshot.
     if (what === 'reading') record.isReading = true;
     if (what === 'installed') {
       record.isReading = false;
       record.hasJumped = true;
     }
+    // The server has restarted, and has loaded its own snapshot.
     if (what === 'restored') {
       record.isReading = false;
       record.hasJumped = false;
@@ -206,7 +231,8 @@ export class RunRecord {
 
   #onReceive({ from, turn, message }: EventOf<'receive'>, record: ServerRecord): void {
     if (message.type === 'links') record.hasReadLinks = true;
-    if (from !== null) return;
+    const isFromClient = from === null;
+    if (!isFromClient) return;
     record.askedIn = turn;
     if (message.type !== 'request' || this.#firstMasters.has(message.requestId)) return;
     this.#firstMasters.set(message.requestId, this.lastMaster);
@@ -234,11 +260,12 @@ export class RunRecord {
   }
 
   #onLease({ at, what, holder, server, lastsMs }: EventOf<'lease'>, record: ServerRecord): void {
-    // The server has acquired or renewed the lease.
-    if (what === 'ours') {
+    const hasAcquiredOrRenewed = what === 'ours';
+    const isRequestingOrReleasing = what === 'wanted' || what === 'handing back';
+    if (hasAcquiredOrRenewed) {
       this.lastMaster = server;
       record.reignsUntil = at + lastsMs;
-    } else if (what !== 'wanted' && what !== 'handing back' && holder !== server) {
+    } else if (!isRequestingOrReleasing && holder !== server) {
       record.reignsUntil = 0;
     }
   }

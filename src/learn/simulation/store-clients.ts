@@ -1,5 +1,6 @@
 /**
- * The workload of simulated store clients, and the reference model that checks their answers.
+ * The workload of simulated clients of the key-value store, and the reference model that checks
+ * their answers.
  *
  * The values of a schedule become commands. Fire-and-forget values set keys. Clients that wait for
  * the answer also add, delete, and compare-and-swap. They acquire, renew and release locks, with
@@ -46,6 +47,7 @@ export function toStoreCommand(value: string): string {
   const hash = hashText(value) >>> 0;
   // Three values in four set a register key. The rest test conditions and quoting.
   if (hash % 4 > 0) return `set ${REGISTER_KEYS[hash % 3]} ${quoteWord(value)}`;
+  // Half of the remaining values, one in eight overall, become conditional writes.
   if (hash % 8 > 0) {
     const key = pick(VERSIONED_KEYS, hash);
     return `set ${key} ${JSON.stringify(`${value} é`)} if ${pickCondition(hash)}`;
@@ -55,7 +57,8 @@ export function toStoreCommand(value: string): string {
 
 /** Picks a version condition, so that some writes succeed and some fail. */
 function pickCondition(hash: number): string {
-  return ['any', 'none', '1,2,3,4,5,6,7,8,9'][hash % 3] ?? 'any';
+  const acceptableVersions = '1,2,3,4,5,6,7,8,9';
+  return ['any', 'none', acceptableVersions][hash % 3] ?? 'any';
 }
 
 /** After this many operations, clients move to new keys, so that no key's history grows long. */
@@ -83,7 +86,8 @@ export class StoreWorkload {
     this.#operationCount += 1;
     const hash = hashText(seed) >>> 0;
     if (operation.type === 'request') {
-      // One write in five concerns a lock.
+      // One write in five concerns a lock. 7 and 8 are remainders for which `#command` has no case
+      // of its own.
       const isLockOperation = owner !== null && (hash % 10 === 7 || hash % 10 === 8);
       const { value } = operation;
       const command = isLockOperation
@@ -182,7 +186,7 @@ export class StoreModel {
 
   /**
    * Applies a chosen link and returns the commands that took effect. Call it once for each link, in
-   * order. It deduplicates with its own client table, because that of the chain is smaller.
+   * order. Like a real store, it deduplicates requests with a client table.
    */
   apply(link: Link, instanceNumber: number): readonly (UpdateLink | UpdateWithRequestId)[] {
     if (!this.#states.has(1)) this.#states.set(1, [...this.#machine.snapshot()]);
@@ -195,7 +199,6 @@ export class StoreModel {
 
   /** Applies one command unless it is a duplicate. Returns whether it took effect. */
   #execute(link: UpdateLink | UpdateWithRequestId, instanceNumber: number): boolean {
-    // Only a request whose status is `new` may take effect.
     if ('request' in link && this.#clientTable.statusOf(link.request) !== 'new') return false;
     const answer = this.#machine.apply(link.update, instanceNumber);
     if (!('request' in link)) return true;

@@ -6,8 +6,7 @@
  * as storage ids keep the others from counting them, that makes no difference. If they are counted,
  * an invariant fails.
  *
- * A *storage id* is a random id of a server's disk, which its peers record. A *founder* is an
- * initial member of the cluster.
+ * A *storage id* is a random id of a server's disk, which its peers record.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { WrongStorageError } from '../../trouble/storage-ids.ts';
@@ -16,21 +15,24 @@ import { Machine, type MachineHost } from './machine.ts';
 import type { World } from './world.ts';
 
 /**
- * Tests whether every other server has recorded the storage id of this founder. A server that is
- * still waiting to become a member has heard no one yet, and learns the id with its first datagram.
+ * Tests whether `uid` is an initial member whose storage id every other server has recorded. A
+ * server that is still waiting to become a member is exempt: it has received no datagram yet, and
+ * learns the id from the first one.
  */
-export function isKnownToAll({ machines, founders }: World, uid: Uid): boolean {
+export function isKnownToAll(world: World, uid: Uid): boolean {
+  const { machines, founders: initialMembers } = world;
   const hasRecordedId = ({ uid: other, storageIds }: Machine) => {
     const recorded = Object.keys(storageIds?.peers ?? {});
-    const isOutside = !founders.includes(other) && recorded.length === 0;
-    return other === uid || isOutside || recorded.includes(uid);
+    const isWaitingToJoin = !initialMembers.includes(other) && recorded.length === 0;
+    return other === uid || isWaitingToJoin || recorded.includes(uid);
   };
-  return founders.includes(uid) && [...machines.values()].every(hasRecordedId);
+  return initialMembers.includes(uid) && [...machines.values()].every(hasRecordedId);
 }
 
 /** Creates a machine with an empty disk for server `uid`. The caller starts it. */
 export function createWipedMachine(world: World, uid: Uid): Machine {
   const { founders, replicaClass, skippedSaveSteps, hasJournals } = world;
+  // The machine uses the world's network and timers, but none of its tracing and checks.
   const host: MachineHost = {
     seed: `${world.seed}/wiped at ${world.nowMs}`,
     founders,
@@ -49,12 +51,13 @@ export function createWipedMachine(world: World, uid: Uid): Machine {
       }
     },
     carryToClient: (to, answer) => world.carryToClient(to, answer),
-    sendIdConflict: (rejected, claim) => world.sendIdConflict(rejected, claim),
+    sendIdConflict: (rejected, storageIds) => world.sendIdConflict(rejected, storageIds),
     beforeSend: () => {},
     afterTurn: () => {},
+    // The server is expected to stop when it learns that its storage id is wrong.
     failed(_uid, error) {
       if (!(error instanceof WrongStorageError)) world.failed(uid, error);
     },
   };
-  return new Machine(host, uid, new MachineClock(1));
+  return new Machine(host, uid, new MachineClock());
 }

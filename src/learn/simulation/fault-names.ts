@@ -1,0 +1,42 @@
+/**
+ * The kinds of fault that the simulator can inject. Each value is the name by which the flag
+ * `--faults` selects the fault. `schedule.ts` generates them.
+ */
+export const FAULT = {
+  messageLoss: 'loss',
+  duplication: 'duplication',
+  /** All datagrams take longer. */
+  highLatency: 'delay',
+  /** A few datagrams arrive very late. */
+  lateDatagrams: 'lateness',
+  partitions: 'cuts',
+  crashes: 'crashes',
+  powerCuts: 'power',
+  failedSaves: 'saves',
+  gracefulShutdowns: 'stops',
+  processPauses: 'pauses',
+  machineSleeps: 'sleeps',
+  wallClockJumps: 'clocks',
+  /** Clock rates are off by at most `MAX_DRIFT`. */
+  clockDrift: 'drift',
+  /** Some clocks run up to four times too fast or too slow. */
+  extremeClockDrift: 'wild clocks',
+  masterTransfers: 'transfers',
+  /** All servers restart with master leases toggled on or off. */
+  leaseToggling: 'switches',
+  /** More clients write than the servers' deduplication table can hold. */
+  manyClients: 'crowds',
+  loadBursts: 'rushes',
+  /** Fewer than half of the servers fail permanently. */
+  faultyMinority: 'bad minority',
+  slowDisks: 'slow disks',
+  slowNetwork: 'slow network',
+  /** A server loses its state for ever, and restarts with `--rejoin`. */
+  lostDisks: 'lost disks',
+  bitFlips: 'bit flips',
+  forgedMessages: 'forgeries',
+  /** Some servers run with master leases, and some without. */
+  mismatchedLeaseFlags: 'mixed flags',
+  /** A server runs with an empty disk and without `--rejoin`, and later with its own disk. */
+  temporarilyEmptyDisks: 'wiped disks',
+} as const;
