@@ -1,4 +1,4 @@
-/** All deliberate bugs (*breaks*) that a simulation or a story can enable. */
+/** All deliberate bugs that a simulation or a story (a scripted run) can enable by name. */
 import { describeKind, type Kind } from '../../../beyond/kinds.ts';
 import { COMPACTION_BUGS } from './compaction.ts';
 import { JOURNAL_BUGS } from './journals.ts';
@@ -22,14 +22,14 @@ export const ALL_BUGS: readonly Bug[] = [
   ...COMPACTION_BUGS,
 ];
 
-/** Returns the break with this name, or null. */
+/** Returns the bug with this name, or null. */
 export function findBug(name: string | undefined): Bug | null {
   return ALL_BUGS.find((candidate) => candidate.name === name) ?? null;
 }
 
-/** Describes the kind of cluster that a break applies to, such as `stores with leases`. */
+/** Describes the kind of cluster that a bug applies to, such as `stores with leases`. */
 export function describeClusterKind(kind: Kind): string {
   const isDatabase = kind.store === true || kind.leaderless === true;
-  // Breaks of stores and leaderless servers show with or without a journal.
+  // The bugs of key-value stores occur with or without a journal, so the description omits it.
   return describeKind(isDatabase ? { ...kind, journal: false } : kind);
 }

@@ -1,17 +1,18 @@
 /**
- * Broken on purpose: leaderless servers with bugs in compaction.
+ * Broken on purpose: leaderless (EPaxos) servers with bugs in compaction, which replaces executed
+ * instances by a snapshot. The *owner* of an instance is the server that proposed its command. In
+ * the names of bugs, to *forget* is to compact, and to *hurry* is to take the slow path.
  *
- * A *break* is a deliberate bug. In each definition, `breaks` describes it, and `invariants` lists
- * those that it may violate first. *Compaction* replaces executed EPaxos instances by a snapshot; a
- * compacted instance is *forgotten*.
+ * Each bug extends `SmallLeaderlessReplica`, the correct replica with small limits for simulation.
  */
 
 import type { ExecutedSet } from '../../../beyond/leaderless/order.ts';
 import { Thrifty } from '../../../beyond/leaderless/thrifty.ts';
+import { INVARIANT } from '../../checker/invariants/numbers.ts';
 import { SmallLeaderlessReplica } from '../replicas.ts';
 import { defineBugs } from './layers.ts';
 
-/** An owner that recreates a compacted instance when it falls back to the slow path (`fallBackToSlowPath`). */
+/** An owner that recreates a compacted instance when it falls back to the slow path. */
 class HurriesAnywhere extends SmallLeaderlessReplica {
   #isEnteringSlowPath = false;
 
@@ -27,17 +28,25 @@ class HurriesAnywhere extends SmallLeaderlessReplica {
     super.fallBackToSlowPath(instanceNumber);
   }
 
-  /** Calls `discardInstance` of this class, bypassing the layers above it. */
-  protected dropBelow(instanceNumber: number): void {
+  /** Lets a subclass call the base class's `discardInstance`, and so skip the `Thrifty` mixin. */
+  protected discardBypassingThrifty(instanceNumber: number): void {
     super.discardInstance(instanceNumber);
   }
 }
 
-/** The compaction breaks. Invariant 0 means that a server stops although its disk works. */
+/** In the simulator, each bug must cause a violation of one of its `invariants`. */
 export const COMPACTION_BUGS = defineBugs(['leaderless'], {
   'forgets-what-others-lack': {
-    breaks: 'a snapshot replaces instances that other servers may not know',
-    invariants: [1, 2, 4, 5, 10, 11, 13],
+    description: 'a snapshot replaces instances that other servers may not know',
+    invariants: [
+      INVARIANT.agreement,
+      INVARIANT.stability,
+      INVARIANT.oneValuePerId,
+      INVARIANT.promisesOnlyGrow,
+      INVARIANT.liveness,
+      INVARIANT.sameState,
+      INVARIANT.sameExecutionOrder,
+    ],
     replicaClass: class ForgetsWhatOthersLack extends SmallLeaderlessReplica {
       /** The instances that a snapshot replaces. Here: all that this server alone has executed. */
       protected override get executedUpToBarrier(): ExecutedSet['serialized'] {
@@ -46,8 +55,16 @@ export const COMPACTION_BUGS = defineBugs(['leaderless'], {
     },
   },
   'votes-where-it-forgot': {
-    breaks: 'a server treats a compacted instance as a new one',
-    invariants: [1, 2, 4, 5, 9, 10, 13],
+    description: 'a server treats a compacted instance as a new one',
+    invariants: [
+      INVARIANT.agreement,
+      INVARIANT.stability,
+      INVARIANT.oneValuePerId,
+      INVARIANT.promisesOnlyGrow,
+      INVARIANT.correctReplies,
+      INVARIANT.liveness,
+      INVARIANT.sameExecutionOrder,
+    ],
     replicaClass: class VotesWhereItForgot extends SmallLeaderlessReplica {
       protected override isCompacted(): boolean {
         return false;
@@ -55,22 +72,28 @@ export const COMPACTION_BUGS = defineBugs(['leaderless'], {
     },
   },
   'begins-again': {
-    breaks: 'after a snapshot, an owner reuses the number of an old instance',
-    invariants: [0, 4, 5],
+    description: 'after a snapshot, an owner reuses the number of an old instance',
+    invariants: [INVARIANT.noServerFails, INVARIANT.oneValuePerId, INVARIANT.promisesOnlyGrow],
     replicaClass: class BeginsAgain extends SmallLeaderlessReplica {
       /** Marks a snapshot's instances as executed, but does not reserve their numbers. */
-      protected override markExecuted(done: ExecutedSet['serialized']): void {
-        this.executedInstances.merge(done);
+      protected override markExecuted(instances: ExecutedSet['serialized']): void {
+        this.executedInstances.merge(instances);
       }
     },
   },
   'hurries-where-it-forgot': {
-    breaks: 'with --thrifty, a late answer recreates an instance that a snapshot has replaced',
-    invariants: [1, 2, 5, 9, 13],
+    description: 'with --thrifty, a late reply recreates an instance that a snapshot has replaced',
+    invariants: [
+      INVARIANT.agreement,
+      INVARIANT.stability,
+      INVARIANT.promisesOnlyGrow,
+      INVARIANT.correctReplies,
+      INVARIANT.sameExecutionOrder,
+    ],
     replicaClass: class HurriesWhereItForgot extends Thrifty(HurriesAnywhere) {
       /** Bypasses `Thrifty`, which therefore keeps waiting for replies in this instance. */
       protected override discardInstance(instanceNumber: number): void {
-        this.dropBelow(instanceNumber);
+        this.discardBypassingThrifty(instanceNumber);
       }
     },
   },

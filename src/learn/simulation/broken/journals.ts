@@ -1,53 +1,55 @@
 /**
- * Broken on purpose: servers that write or read their journal (write-ahead log) incorrectly.
- *
- * A *break* is a deliberate bug, and the field `breaks` describes it. These breaks make the
- * simulated disk skip a step of saving or loading: `SkippableStep` in `../disk.ts` explains the
- * names. *Room* is preallocated space at the end of the journal, filled with zeros.
+ * Broken on purpose: servers that write or read their journal (write-ahead log) incorrectly. Each
+ * bug makes the simulated disk skip one step of saving or loading. The keys of the table are the
+ * names by which `--break` selects a bug.
  */
+
+import { INVARIANT } from '../../checker/invariants/numbers.ts';
+import { JOURNAL_STEP } from '../disk.ts';
+import { FAULT } from '../fault-names.ts';
 import { defineBugs } from './layers.ts';
 
-/** The journal breaks. Each lists the invariants that it may violate first. */
+/** Under the injected `faults`, each bug must cause a violation of one of its `invariants`. */
 export const JOURNAL_BUGS = defineBugs(['journal'], {
   'said-before-sync': {
-    breaks: 'a server acts on a line of the journal before the line is on the disk',
-    invariants: [6],
-    skippedSaveSteps: ['line sync'],
+    description: 'a server acts on a line of the journal before the line is fsynced',
+    invariants: [INVARIANT.saveBeforeSend],
+    skippedSaveSteps: [JOURNAL_STEP.syncLine],
   },
   'begun-too-early': {
-    breaks: 'a new journal replaces the old one before its first state is on the disk',
-    invariants: [6],
+    description: 'a new journal replaces the old one before the new file is fsynced',
+    invariants: [INVARIANT.saveBeforeSend],
     skippedSaveSteps: ['sync'],
   },
   'read-before-sync': {
-    breaks: 'a server acts on a line whose writer was killed before the line was on the disk',
-    invariants: [6],
-    faults: ['crashes', 'loss', 'cuts'],
-    skippedSaveSteps: ['load sync'],
+    description: 'a server acts on a line whose writer was killed before the line was fsynced',
+    invariants: [INVARIANT.saveBeforeSend],
+    faults: [FAULT.crashes, FAULT.messageLoss, FAULT.partitions],
+    skippedSaveSteps: [JOURNAL_STEP.syncBeforeLoad],
   },
   'torn-line-kept': {
-    breaks: 'a torn line is not cut off, and the next one is written after it',
-    invariants: [10],
-    faults: ['power', 'saves'],
-    skippedSaveSteps: ['cut'],
+    description: 'a torn line is not truncated, and the next one is written after it',
+    invariants: [INVARIANT.liveness],
+    faults: [FAULT.powerCuts, FAULT.failedSaves],
+    skippedSaveSteps: [JOURNAL_STEP.truncateTornLine],
   },
   'written-behind-room': {
-    breaks: 'a restarted server writes the next line after the zeros that are left, not over them',
-    invariants: [5, 7, 10],
-    faults: ['crashes', 'power', 'saves'],
-    skippedSaveSteps: ['room'],
+    description: 'a restarted server appends after the unused preallocated zeros, not over them',
+    invariants: [INVARIANT.promisesOnlyGrow, INVARIANT.chainOnlyGrows, INVARIANT.liveness],
+    faults: [FAULT.crashes, FAULT.powerCuts, FAULT.failedSaves],
+    skippedSaveSteps: [JOURNAL_STEP.truncatePreallocation],
   },
   'hole-taken-for-bad': {
-    breaks:
+    description:
       'a last line whose end reached the disk before its middle is treated as damaged, not as torn',
-    invariants: [10],
-    faults: ['power', 'saves'],
-    skippedSaveSteps: ['hole'],
+    invariants: [INVARIANT.liveness],
+    faults: [FAULT.powerCuts, FAULT.failedSaves],
+    skippedSaveSteps: [JOURNAL_STEP.tolerateMissingSectors],
   },
   'bad-line-cut-off': {
-    breaks: 'a damaged line is treated as torn, and everything after it is cut off',
-    invariants: [5, 7],
-    faults: ['bit flips', 'crashes', 'loss'],
-    skippedSaveSteps: ['bad line'],
+    description: 'a damaged line is treated as torn, and everything after it is truncated',
+    invariants: [INVARIANT.promisesOnlyGrow, INVARIANT.chainOnlyGrows],
+    faults: [FAULT.bitFlips, FAULT.crashes, FAULT.messageLoss],
+    skippedSaveSteps: [JOURNAL_STEP.rejectCorruptLine],
   },
 });

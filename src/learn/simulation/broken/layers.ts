@@ -1,10 +1,9 @@
 /**
- * Broken on purpose: layers that each break one rule of a whole replica. Compare `roles.ts`, which
- * breaks the rules of a single instance.
+ * Broken on purpose: subclasses of the Multi-Paxos replica, each with one deliberate bug. Compare
+ * `roles.ts`, whose bugs concern a single Paxos instance.
  *
- * A *break* is a deliberate bug. In each definition, `breaks` describes it, and `invariants` lists
- * those that it may violate first. A *link* is an entry of the chain (the replicated log), and the
- * *reserved number* is proposal number 1, with which a master skips phase 1.
+ * A *link* is an entry of the chain (the replicated log). The *reserved number* is proposal number
+ * 1, with which the master skips phase 1.
  */
 
 import type { Kind } from '../../../beyond/kinds.ts';
@@ -37,27 +36,29 @@ import { CatchUp } from '../../../sync-strategy.ts';
 import { highestNumberIn, MAX_NUMBER_LEAP } from '../../../trouble/plausibility.ts';
 import { safeInstance } from '../../../trouble/rejoin-strategy.ts';
 import type { UpdateQueue } from '../../../update-queue.ts';
+import { INVARIANT } from '../../checker/invariants/numbers.ts';
 import type { SkippableStep } from '../disk.ts';
+import { FAULT } from '../fault-names.ts';
 import type { ReplicaClass } from '../machine.ts';
 import { MasterReplica, PlainReplica } from '../replicas.ts';
 import type { Variant } from '../run.ts';
 import type { Fault } from '../schedule.ts';
 import { BROKEN_RULES, type Rules } from './roles.ts';
 
-/** The simulator detects each break in fewer seeds than this. */
+/** The simulator detects each bug in fewer seeds than this. */
 export const MAX_SEEDS_PER_BUG = 3_000;
 
 /** A deliberate bug, the configuration that exposes it, and the violations to expect. */
 export interface Bug extends Variant {
   readonly name: string;
-  /** What is wrong, in one sentence. */
+  /** The description of the bug, in one sentence. */
   readonly breaks: string;
-  /** The invariants that may be violated first. */
+  /** The bug must cause a violation of one of these invariants. */
   readonly invariants: readonly number[];
   readonly servers: number;
   /** The faults that expose it; null if any mix does. */
   readonly faults: readonly Fault[] | null;
-  /** The seed to start from, if the earlier ones take long and show nothing. The default is 1. */
+  /** The seed to start from, if the earlier ones do not expose the bug. The default is 1. */
   readonly firstSeed?: number;
   readonly replicaClass: ReplicaClass;
   readonly skippedSaveSteps: readonly SkippableStep[];
@@ -76,7 +77,7 @@ export function withRules(Base: ReplicaClass, rules: Rules): ReplicaClass {
   };
 }
 
-/** Every server uses number 1, whether or not the chain names it as lease holder. */
+/** A mixin with which every server uses proposal number 1, even if it does not hold the lease. */
 export function NumberOneForAll<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class NumberOneForAll extends Base {
     /** Starts a round. `assumeLeadership` skips phase 1. */
@@ -110,7 +111,7 @@ function monotonicOnly(clock: Clock): Clock {
   return { now, wallNow: now, after: (delayMs, callback) => clock.after(delayMs, callback) };
 }
 
-/** A layer that replaces the id of each incoming request with the result of `replacementId`. */
+/** A mixin that replaces the id of each incoming request with the result of `replacementId`. */
 function RenamesRequests(Base: ReplicaClass) {
   return class RenamesRequests extends Base {
     readonly #realIds: Map<RequestId, RequestId>;
@@ -155,7 +156,8 @@ function withOriginalRequestIds(
 function votesTooSoon(instancesEarly: number) {
   return class VotesTooSoon extends PlainReplica {
     /**
-     * Returns the first instance in which to vote after a disk loss, given the peers' open ones.
+     * Returns the first instance in which to vote after a disk loss. `openInstances` holds the
+     * first undecided instance of each peer.
      */
     protected override safeInstance(openInstances: readonly number[]): number | null {
       const safe = super.safeInstance(openInstances);
@@ -164,34 +166,53 @@ function votesTooSoon(instancesEarly: number) {
   };
 }
 
-/** The definition of a break. Its name is its key in the table. */
-type BreakDefinition = Pick<Bug, 'breaks' | 'invariants'> & Partial<Bug>;
+/**
+ * The definition of a bug, whose name is its key in the table. `breaks` is an older synonym of
+ * `description`.
+ */
+type BugDefinition = Pick<Bug, 'invariants'> & Partial<Bug> & { readonly description?: string };
 
-/** Builds the breaks for one kind of cluster. The defaults are three servers and any faults. */
+/** The kind of cluster that replicates a single value and has no optional features. */
+export const BASIC_CLUSTER: readonly (keyof Kind)[] = [];
+
+/** Builds the bugs for one kind of cluster. The defaults are three servers and any faults. */
 export function defineBugs(
   kind: readonly (keyof Kind)[],
-  rules: Readonly<Record<string, BreakDefinition>>,
+  definitions: Readonly<Record<string, BugDefinition>>,
 ): Bug[] {
   const defaults = { leases: false, servers: 3, faults: null, skippedSaveSteps: [] };
   const traits = Object.fromEntries(kind.map((trait) => [trait, true]));
-  return Object.entries(rules).map(([name, { replicaClass = PlainReplica, ...rule }]) => {
-    return { ...defaults, ...traits, name, ...rule, replicaClass, broken: () => replicaClass };
+  return Object.entries(definitions).map(([name, definition]) => {
+    const { description = '', replicaClass = PlainReplica, ...settings } = definition;
+    const bug = { ...defaults, ...traits, name, breaks: description, ...settings, replicaClass };
+    // `broken` supplies the class that a simulation runs in place of the correct one.
+    return { ...bug, broken: () => replicaClass };
   });
 }
 
-const LAYER_BREAKS = defineBugs([], {
+/**
+ * Each key is the name by which `--break` selects the bug. Under the injected `faults`, the bug
+ * must cause a violation of one of its `invariants`.
+ */
+const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
   'number-one-for-all': {
-    breaks: 'every server uses the reserved number 1, not only the lease holder',
-    invariants: [12],
-    faults: ['loss', 'delay', 'cuts'],
+    description: 'every server uses the reserved number 1, not only the lease holder',
+    invariants: [INVARIANT.adoptsAcceptedValue],
+    faults: [FAULT.messageLoss, FAULT.highLatency, FAULT.partitions],
     leases: true,
     replicaClass: NumberOneForAll(MasterReplica),
   },
   'number-one-again': {
-    breaks: 'a master uses the reserved number even where its acceptor has made a promise',
-    invariants: [12],
+    description: 'a master uses the reserved number even where its acceptor has made a promise',
+    invariants: [INVARIANT.adoptsAcceptedValue],
     leases: true,
-    faults: ['wild clocks', 'sleeps', 'clocks', 'loss', 'cuts'],
+    faults: [
+      FAULT.extremeClockDrift,
+      FAULT.machineSleeps,
+      FAULT.wallClockJumps,
+      FAULT.messageLoss,
+      FAULT.partitions,
+    ],
     replicaClass: class NumberOneAgain extends MasterReplica {
       /** Starts a round, and skips phase 1 even after a promise. */
       protected override drive(): void {
@@ -201,8 +222,8 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   'lease-from-attempt': {
-    breaks: 'a lease counts from the last attempt to renew it, chosen or not',
-    invariants: [8, 12],
+    description: 'a lease counts from the last attempt to renew it, chosen or not',
+    invariants: [INVARIANT.oneMaster, INVARIANT.adoptsAcceptedValue],
     leases: true,
     replicaClass: class LeaseFromTheAttempt extends MasterReplica {
       #lastAttemptMs = Number.NEGATIVE_INFINITY;
@@ -221,8 +242,8 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   'lease-by-timer': {
-    breaks: 'a master believes in its lease until a timer fires, however late',
-    invariants: [8, 12],
+    description: 'a master considers its lease valid until a timer fires, however late',
+    invariants: [INVARIANT.oneMaster, INVARIANT.adoptsAcceptedValue],
     leases: true,
     replicaClass: class LeaseByTimer extends MasterReplica {
       #holdsLease = false;
@@ -250,30 +271,30 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   'unknown-lease-is-free': {
-    breaks: 'after a restart or a catch-up, a lease of unknown age does not bind the server',
-    invariants: [8],
+    description: 'after a restart or a catch-up, a server ignores a lease of unknown age',
+    invariants: [INVARIANT.oneMaster],
     leases: true,
     replicaClass: class UnknownLeaseIsFree extends MasterReplica {
-      /** True while it applies the link that grants a lease, so that the lease's age is known. */
-      #isFresh = false;
+      /** A lease's age is known only while the server applies the link that grants it. */
+      #isApplyingLink = false;
 
       protected override advanced(link: Link | null): void {
-        this.#isFresh = link !== null;
+        this.#isApplyingLink = link !== null;
         super.advanced(link);
-        this.#isFresh = false;
+        this.#isApplyingLink = false;
       }
 
       /** Starts to honour the lease that the chain names, but only if its age is known. */
       protected override startHonouringLease(): void {
-        if (this.#isFresh) super.startHonouringLease();
+        if (this.#isApplyingLink) super.startHonouringLease();
       }
     },
   },
   'promises-to-anybody': {
-    breaks: 'a server bound by a lease promises to others, and only waits before its own rounds',
-    invariants: [8],
+    description: 'a server promises to other proposers while it should honour a lease',
+    invariants: [INVARIANT.oneMaster],
     leases: true,
-    faults: ['wild clocks', 'cuts', 'crashes'],
+    faults: [FAULT.extremeClockDrift, FAULT.partitions, FAULT.crashes],
     replicaClass: class PromisesToAnybody extends MasterReplica {
       protected override receivePrepare(from: Uid, message: Prepare): void {
         ReplicatedValue.prototype['receivePrepare'].call(this, from, message);
@@ -281,10 +302,10 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   'reigns-while-handing-back': {
-    breaks: 'a server stays master while it returns its lease',
-    invariants: [8, 9],
+    description: 'a server stays master while it releases its lease',
+    invariants: [INVARIANT.oneMaster, INVARIANT.correctReplies],
     leases: true,
-    faults: ['transfers', 'loss', 'cuts', 'delay'],
+    faults: [FAULT.masterTransfers, FAULT.messageLoss, FAULT.partitions, FAULT.highLatency],
     replicaClass: class ReignsWhileHandingBack extends MasterReplica {
       override get isMaster(): boolean {
         return this.leaseLeftMs > 0;
@@ -292,22 +313,24 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   'monotonic-clock-only': {
-    breaks: 'a master measures its lease only by the monotonic clock, which may stop during sleep',
-    invariants: [8],
+    description:
+      'a master measures its lease only by the monotonic clock, which may stop during sleep',
+    invariants: [INVARIANT.oneMaster],
     leases: true,
-    faults: ['sleeps'],
+    faults: [FAULT.machineSleeps],
     replicaClass: withClock(MasterReplica, monotonicOnly),
   },
   'looks-only-when-asked': {
-    breaks: 'an idle master does not read its clocks, and misses that one is set back',
-    invariants: [8],
+    description: 'an idle master does not read its clocks, and misses that one is set back',
+    invariants: [INVARIANT.oneMaster],
     leases: true,
-    faults: ['sleeps', 'clocks'],
+    faults: [FAULT.machineSleeps, FAULT.wallClockJumps],
     replicaClass: withClock(MasterReplica, withoutPeriodicCheck),
   },
   'jump-keeps-lease': {
-    breaks: 'a master that catches up stays master, even if the chain names another one by now',
-    invariants: [11],
+    description:
+      'a master that catches up stays master, even if the chain names another one by now',
+    invariants: [INVARIANT.sameState],
     leases: true,
     replicaClass: class JumpKeepsTheLease extends MasterReplica {
       /** Catches up by adopting another server's chain, but keeps its own lease. */
@@ -318,8 +341,8 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   'catch-up-without-requests': {
-    breaks: 'a server that catches up does not learn which requests have taken effect',
-    invariants: [11],
+    description: 'a server that catches up does not learn which requests have taken effect',
+    invariants: [INVARIANT.sameState],
     replicaClass: class CatchUpWithoutRequests extends PlainReplica {
       /** Catches up by adopting another server's chain, without its deduplication table. */
       protected override jump(instanceNumber: number, chain: ChainState): void {
@@ -328,8 +351,8 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   'rebuilt-retransmission': {
-    breaks: 'a repeated question is built from the current state, not from the original',
-    invariants: [12],
+    description: 'a retransmitted accept carries the current instance number, not the original one',
+    invariants: [INVARIANT.adoptsAcceptedValue],
     replicaClass: class RebuiltRetransmission extends PlainReplica {
       #retransmitTimers: Timer[] = [];
 
@@ -352,10 +375,10 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   'repetition-is-news': {
-    breaks: 'a server keeps waiting for a proposer that only retransmits and gets no answer',
-    invariants: [10],
+    description: 'a server keeps waiting for a proposer that only retransmits and gets no answer',
+    invariants: [INVARIANT.liveness],
     servers: 5,
-    faults: ['bad minority'],
+    faults: [FAULT.faultyMinority],
     replicaClass: class RepetitionIsNews extends PlainReplica {
       protected override receivePrepare(from: Uid, message: Prepare): void {
         // `heard` restarts the timer after which this server would take over.
@@ -375,18 +398,18 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   'empty-rounds': {
-    breaks: 'a server that has found nothing to finish takes over again after every silence',
-    invariants: [10],
+    description: 'after every timeout a server starts a round, although it found no accepted value',
+    invariants: [INVARIANT.liveness],
     replicaClass: class EmptyRounds extends PlainReplica {
-      /** Whether silence in the open instance is a reason to take over. */
+      /** Whether a timeout in the undecided instance is a reason to start a round. */
       protected override get mayBeUnfinished(): boolean {
         return true;
       }
     },
   },
   'forwards-without-id': {
-    breaks: 'a master takes every copy of a forwarded value as a new value',
-    invariants: [9],
+    description: 'a master takes every copy of a forwarded value as a new value',
+    invariants: [INVARIANT.correctReplies],
     leases: true,
     replicaClass: class ForwardsWithoutId extends MasterReplica {
       protected override receiveForward(_from: Uid, _request: RequestId, value: string): void {
@@ -395,8 +418,8 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   'forgetful-queue': {
-    breaks: 'a value is forgotten when its instance chooses another one',
-    invariants: [9],
+    description: 'a value is forgotten when its instance chooses another one',
+    invariants: [INVARIANT.correctReplies],
     replicaClass: class ForgetfulQueue extends BackoffResolution(CatchUp(ReplicatedValue)) {
       #next: Link | null = null;
 
@@ -404,7 +427,7 @@ const LAYER_BREAKS = defineBugs([], {
         super.submit(value);
         this.#next = { update: value, id: this.newLinkId() };
         this.#traceUpdate('queued', value);
-        // Start a round if none is in progress.
+        // `pursue` starts a round if none is in progress.
         this.pursue();
       }
 
@@ -429,20 +452,21 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   'duplicates-take-effect': {
-    breaks: 'a request that is chosen twice takes effect twice',
-    invariants: [9],
+    description: 'a request that is chosen twice takes effect twice',
+    invariants: [INVARIANT.correctReplies],
     replicaClass: class DuplicatesTakeEffect extends RenamesRequests(PlainReplica) {
       protected override replacementId(): RequestId {
-        // A link id is `UID-RUN-NUMBER`, so every copy of a request gets a new id.
+        // Build a request id, `SESSION-INSTANCE-NUMBER`, from a new link id, `UID-RUN-NUMBER`. So
+        // every copy of a request gets a different id.
         const [, run = '', number] = this.newLinkId().split('-');
         return `${run.padStart(16, '0')}-1-${number}`;
       }
     },
   },
   'stamped-on-arrival': {
-    breaks: 'a request counts as made when a server hears it, not when its client made it',
-    invariants: [9],
-    faults: ['lateness', 'crowds'],
+    description: 'a request is dated by its arrival at a server, not by when its client sent it',
+    invariants: [INVARIANT.correctReplies],
+    faults: [FAULT.lateDatagrams, FAULT.manyClients],
     replicaClass: class StampsOnArrival extends RenamesRequests(PlainReplica) {
       protected override replacementId(requestId: RequestId): RequestId {
         const { client, number } = parseRequestId(requestId);
@@ -451,8 +475,8 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   'stale-reads': {
-    breaks: 'a read is answered from memory without a lease',
-    invariants: [9],
+    description: 'a read is answered from memory without a lease',
+    invariants: [INVARIANT.correctReplies],
     replicaClass: class StaleReads extends PlainReplica {
       protected override get mayReadMemory(): boolean {
         return true;
@@ -460,8 +484,8 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   'proposes-once': {
-    breaks: 'a value leaves the queue once it is proposed, chosen or not',
-    invariants: [10],
+    description: 'a value leaves the queue once it is proposed, chosen or not',
+    invariants: [INVARIANT.liveness],
     replicaClass: class ProposesOnce extends PlainReplica {
       #proposed: LinkId | null = null;
 
@@ -476,8 +500,8 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   'answers-before-chosen': {
-    breaks: 'a request is answered as chosen as soon as it waits in the queue',
-    invariants: [9],
+    description: 'a request is answered as chosen as soon as it waits in the queue',
+    invariants: [INVARIANT.correctReplies],
     replicaClass: class AnswersBeforeChosen extends PlainReplica {
       override receiveFromClient(client: ClientAddress, message: ClientMessage): void {
         super.receiveFromClient(client, message);
@@ -490,8 +514,9 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   'anybody-answers': {
-    breaks: 'a server that is not master tells clients what is chosen before the master knows it',
-    invariants: [9],
+    description:
+      'a server that is not master tells clients what is chosen before the master knows it',
+    invariants: [INVARIANT.correctReplies],
     leases: true,
     replicaClass: class AnybodyAnswers extends MasterReplica {
       /** Whether this server may tell a client what is chosen. */
@@ -501,9 +526,9 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   amnesia: {
-    breaks: 'a server that has lost its disk keeps voting',
-    invariants: [5],
-    faults: ['lost disks'],
+    description: 'a server that has lost its disk keeps voting',
+    invariants: [INVARIANT.promisesOnlyGrow],
+    faults: [FAULT.lostDisks],
     replicaClass: class Amnesia extends PlainReplica {
       override get canVote(): boolean {
         return true;
@@ -511,9 +536,9 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   'asks-too-few': {
-    breaks: 'a server that has lost its disk asks one server fewer than a quorum',
-    invariants: [5],
-    faults: ['lost disks', 'cuts', 'loss'],
+    description: 'a server that has lost its disk asks one server fewer than a quorum',
+    invariants: [INVARIANT.promisesOnlyGrow],
+    faults: [FAULT.lostDisks, FAULT.partitions, FAULT.messageLoss],
     replicaClass: class AsksTooFew extends PlainReplica {
       protected override safeInstance(openInstances: readonly number[]): number | null {
         return safeInstance(openInstances, this.quorum - 1);
@@ -521,9 +546,9 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   'asks-itself': {
-    breaks: 'a server that has lost its disk counts itself in the quorum that it asks',
-    invariants: [5],
-    faults: ['lost disks', 'cuts', 'loss'],
+    description: 'a server that has lost its disk counts itself in the quorum that it asks',
+    invariants: [INVARIANT.promisesOnlyGrow],
+    faults: [FAULT.lostDisks, FAULT.partitions, FAULT.messageLoss],
     replicaClass: class AsksItself extends PlainReplica {
       protected override safeInstance(openInstances: readonly number[]): number | null {
         return super.safeInstance([...openInstances, this.instanceNumber]);
@@ -531,38 +556,40 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   'votes-in-that-too': {
-    breaks: 'after losing its disk, a server votes from the highest open instance that it hears of',
-    invariants: [5],
-    faults: ['lost disks', 'loss'],
+    description:
+      "after losing its disk, a server votes from its peers' highest undecided instance on",
+    invariants: [INVARIANT.promisesOnlyGrow],
+    faults: [FAULT.lostDisks, FAULT.messageLoss],
     replicaClass: votesTooSoon(2),
   },
   'votes-in-the-next': {
-    breaks: 'after losing its disk, a server votes from the instance after that one',
-    invariants: [5],
-    faults: ['lost disks', 'delay', 'loss'],
+    description:
+      "after losing its disk, a server votes from one past its peers' highest undecided instance",
+    invariants: [INVARIANT.promisesOnlyGrow],
+    faults: [FAULT.lostDisks, FAULT.highLatency, FAULT.messageLoss],
     replicaClass: votesTooSoon(1),
   },
   'no-directory-sync': {
-    breaks: 'the directory is not synced after the rename, so a power cut can undo it',
-    invariants: [6],
+    description: 'the directory is not synced after the rename, so a power cut can undo it',
+    invariants: [INVARIANT.saveBeforeSend],
     skippedSaveSteps: ['sync directory'],
   },
   'no-file-sync': {
-    breaks: 'the new state file is not synced before it replaces the old one',
-    invariants: [6],
+    description: 'the new state file is not synced before it replaces the old one',
+    invariants: [INVARIANT.saveBeforeSend],
     skippedSaveSteps: ['sync'],
   },
   'no-checksum': {
-    breaks: 'a damaged state file is trusted',
-    invariants: [5, 11],
-    faults: ['bit flips'],
+    description: 'a damaged state file is trusted',
+    invariants: [INVARIANT.promisesOnlyGrow, INVARIANT.sameState],
+    faults: [FAULT.bitFlips],
     skippedSaveSteps: ['checksum'],
   },
   'mode-unsaid': {
-    breaks: 'servers with leases and servers without them accept messages from each other',
-    invariants: [8, 9],
+    description: 'servers with leases and servers without them accept messages from each other',
+    invariants: [INVARIANT.oneMaster, INVARIANT.correctReplies],
     leases: true,
-    faults: ['mixed flags', 'cuts'],
+    faults: [FAULT.mismatchedLeaseFlags, FAULT.partitions],
     replicaClass: class ModeUnsaid extends MasterReplica {
       override get cluster(): string {
         return clusterName(this.uids, false);
@@ -570,9 +597,9 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   'every-number': {
-    breaks: 'a proposal number is trusted, however far it is above every number seen',
-    invariants: [10],
-    faults: ['forgeries'],
+    description: 'a proposal number is trusted, however far it is above every number seen',
+    invariants: [INVARIANT.liveness],
+    faults: [FAULT.forgedMessages],
     replicaClass: class BelievesEveryNumber extends PlainReplica {
       protected override isImplausible(message: PeerMessage): boolean {
         return message.type === 'catchup' && super.isImplausible(message);
@@ -580,9 +607,9 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   'doubts-for-ever': {
-    breaks: 'a proposal number that was rejected once as too high is rejected forever',
-    invariants: [10],
-    faults: ['forgeries', 'bad minority'],
+    description: 'a proposal number that was rejected once as too high is rejected forever',
+    invariants: [INVARIANT.liveness],
+    faults: [FAULT.forgedMessages, FAULT.faultyMinority],
     replicaClass: class DoubtsForEver extends PlainReplica {
       #highestTrusted = RESERVED_NUMBER;
 
@@ -604,9 +631,9 @@ const LAYER_BREAKS = defineBugs([], {
     },
   },
   'every-instance': {
-    breaks: 'a replica jumps to any instance, however far ahead',
-    invariants: [2],
-    faults: ['forgeries'],
+    description: 'a replica jumps to any instance, however far ahead',
+    invariants: [INVARIANT.stability],
+    faults: [FAULT.forgedMessages],
     replicaClass: class BelievesEveryInstance extends PlainReplica {
       protected override isImplausible(message: PeerMessage): boolean {
         return message.type !== 'catchup' && super.isImplausible(message);
@@ -616,21 +643,22 @@ const LAYER_BREAKS = defineBugs([], {
 });
 
 /**
- * Settings that expose role breaks. `first-value` needs two accepted values reported in the wrong
- * order, and therefore many acceptors.
+ * The settings that expose some bugs of `roles.ts`. `first-value` needs two accepted values
+ * reported in the wrong order, and therefore many acceptors.
  */
 const EXPOSED_BY: Readonly<Record<string, Partial<Bug>>> = {
-  'first-value': { servers: 7, faults: ['loss', 'delay', 'duplication'] },
+  'first-value': { servers: 7, faults: [FAULT.messageLoss, FAULT.highLatency, FAULT.duplication] },
   // No crashes: a restart would reject the state file, and expose the bug in another way.
-  'lax-acceptor': { faults: ['loss', 'delay'] },
+  'lax-acceptor': { faults: [FAULT.messageLoss, FAULT.highLatency] },
 };
 
-const ROLE_BREAKS = BROKEN_RULES.flatMap((rules) => {
-  const { name, breaks, invariant, inRuns = invariant } = rules;
+const ROLE_BUGS = BROKEN_RULES.flatMap((rules) => {
+  const { name, breaks: description, inRuns: invariantInSimulation } = rules;
+  const invariants = [invariantInSimulation ?? rules.invariant];
   const replicaClass = withRules(PlainReplica, rules);
-  const rule = { breaks, invariants: [inRuns], replicaClass, ...EXPOSED_BY[name] };
-  return defineBugs([], { [name]: rule });
+  const definition = { description, invariants, replicaClass, ...EXPOSED_BY[name] };
+  return defineBugs(BASIC_CLUSTER, { [name]: definition });
 });
 
-/** All breaks that a simulated cluster can be given, by name. */
-export const BASIC_SERVER_BUGS: readonly Bug[] = [...ROLE_BREAKS, ...LAYER_BREAKS];
+/** All bugs of the server that replicates a single value. */
+export const BASIC_SERVER_BUGS: readonly Bug[] = [...ROLE_BUGS, ...REPLICA_BUGS];

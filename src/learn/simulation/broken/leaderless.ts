@@ -1,9 +1,6 @@
 /**
- * Broken on purpose: leaderless (EPaxos) servers, each with a known implementation mistake.
- *
- * A *break* is a deliberate bug. In each definition, `breaks` describes it, and `invariants` lists
- * those that it may violate first. The *owner* of an instance is the server that proposed its
- * command.
+ * Broken on purpose: leaderless (EPaxos) servers, each with a known implementation mistake. The
+ * *owner* of an instance is the server that proposed its command.
  */
 
 import type { InstanceState, LeaderlessInstance } from '../../../beyond/leaderless/instance.ts';
@@ -14,11 +11,13 @@ import type { PreAcceptRecord } from '../../../beyond/leaderless/messages.ts';
 import type { Link } from '../../../chain.ts';
 import type { NackMessage, PrepareMessage, PromiseMessage } from '../../../composable-paxos.ts';
 import type { Constructor } from '../../../replicated-value.ts';
+import { INVARIANT } from '../../checker/invariants/numbers.ts';
+import { FAULT } from '../fault-names.ts';
 import { SmallLeaderlessReplica } from '../replicas.ts';
 import { type Bug, defineBugs } from './layers.ts';
 
 type InstanceClass = typeof LeaderlessInstance;
-/** A mixin that adds the bug to a replica class of the simulator or of the explorer. */
+/** A mixin that adds the bug to a replica class of the simulator or of the model checker. */
 type BugMixin = (Base: Constructor<Leaderless>) => Constructor<Leaderless>;
 
 /** Returns a mixin that replaces the replica's instance class with a broken one. */
@@ -35,17 +34,21 @@ function withInstances(addBug: (Base: InstanceClass) => InstanceClass): BugMixin
     };
 }
 
-/** A conflict index that forgets a command once it is executed, though others may not know it. */
+/**
+ * A conflict index that forgets a command once this server has executed it, although other servers
+ * may not have executed it yet.
+ */
 class ForgetfulConflictIndex extends ConflictIndex {
-  /** Records that a command was executed, and then drops the record of its instance. */
+  /** Records that a command was executed, and then forgets all instances. */
   override recordExecution(...args: Parameters<ConflictIndex['recordExecution']>): number {
     const version = super.recordExecution(...args);
+    // Instance number 0 means "no instance", so later commands get no dependency.
     this.resetToBarrier({ number: 0, version });
     return version;
   }
 }
 
-/** A deliberate bug of leaderless servers, for both the simulator and the explorer. */
+/** A deliberate bug of leaderless servers, for both the simulator and the model checker. */
 export interface LeaderlessBug extends Pick<Bug, 'name' | 'breaks' | 'invariants'> {
   /** Adds the bug to a replica class. */
   readonly breaking: BugMixin;
@@ -53,14 +56,18 @@ export interface LeaderlessBug extends Pick<Bug, 'name' | 'breaks' | 'invariants
   readonly servers?: number;
 }
 
+/**
+ * For each bug, `breaks` is its description, and `breaking` is the mixin that adds it to a replica.
+ * In the simulator, the bug must cause a violation of one of its `invariants`.
+ */
 export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   {
     name: 'names-nothing',
     breaks: 'a server reports no dependencies for a command',
-    invariants: [9, 13],
+    invariants: [INVARIANT.correctReplies, INVARIANT.sameExecutionOrder],
     breaking: withInstances(
       (Base) =>
-        class NamesNothing extends Base {
+        class ReportsNoDependencies extends Base {
           /**
            * Handles a pre-accept (phase 1), but ignores the dependencies that this server knows.
            */
@@ -73,12 +80,12 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   {
     name: 'small-fast-quorum',
     breaks: 'without a leader, any quorum counts as a fast quorum',
-    invariants: [2, 13],
+    invariants: [INVARIANT.stability, INVARIANT.sameExecutionOrder],
     servers: 5,
     breaking: withInstances(
       (Base) =>
         class SmallFastQuorum extends Base {
-          /** The number of servers that may be missing from a fast quorum. */
+          /** Lets so many servers be missing from a fast quorum that only a majority remains. */
           override get fastQuorumSlack(): number {
             return this.servers - this.proposer.quorum;
           }
@@ -88,12 +95,12 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   {
     name: 'proposes-what-it-saw',
     breaks: 'a server that recovers an instance proposes the command as it saw it',
-    invariants: [2, 9, 13],
+    invariants: [INVARIANT.stability, INVARIANT.correctReplies, INVARIANT.sameExecutionOrder],
     breaking: withInstances(
       (Base) =>
         class ProposesWhatItSaw extends Base {
           /**
-           * Picks the value to propose in a recovery. `seen` is this server's own reply in phase 1.
+           * Proposes this server's own pre-accept reply, and ignores those of the other servers.
            */
           override recoverValue(noOp: EpaxosLink): EpaxosLink {
             return this.preAcceptRecord?.link ?? noOp;
@@ -103,8 +110,8 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   },
   {
     name: 'forgets-accepted',
-    breaks: 'a promise reports the answer of phase 1, and not what was accepted since',
-    invariants: [1, 2],
+    breaks: 'a promise reports the pre-accept reply, and not what was accepted since',
+    invariants: [INVARIANT.agreement, INVARIANT.stability],
     breaking: withInstances(
       (Base) =>
         class ForgetsAccepted extends Base {
@@ -125,11 +132,11 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   },
   {
     name: 'owner-goes-on',
-    breaks: 'an owner that has promised goes on as if it had not',
-    invariants: [1, 2, 5],
+    breaks: 'an owner stays on the fast path after it has promised a higher proposal id',
+    invariants: [INVARIANT.agreement, INVARIANT.stability, INVARIANT.promisesOnlyGrow],
     breaking: withInstances(
       (Base) =>
-        class OwnerGoesOn extends Base {
+        class IgnoresOwnPromise extends Base {
           override get hasPromised(): boolean {
             return this.acceptor.state.acceptedId !== null;
           }
@@ -139,17 +146,21 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   {
     name: 'forgets-carried-out',
     breaks: 'a server omits dependencies that it has already executed',
-    invariants: [9, 13],
+    invariants: [INVARIANT.correctReplies, INVARIANT.sameExecutionOrder],
     breaking: (Base) =>
       class ForgetsCarriedOut extends Base {
-        /** The conflict index, from which dependencies are computed. */
         protected override readonly conflictIndex = new ForgetfulConflictIndex();
       },
   },
   {
     name: 'unsaved-choice',
     breaks: 'an owner does not save what a fast quorum has chosen',
-    invariants: [1, 2, 9, 13],
+    invariants: [
+      INVARIANT.agreement,
+      INVARIANT.stability,
+      INVARIANT.correctReplies,
+      INVARIANT.sameExecutionOrder,
+    ],
     breaking: (Base) =>
       class UnsavedChoice extends Base {
         /** Returns the part of an instance that is saved to disk. */
@@ -160,20 +171,25 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   },
   {
     name: 'unsaved-answers',
-    breaks: 'answers of phase 1 are not saved',
-    invariants: [1, 2, 4, 9, 13],
+    breaks: 'pre-accept replies are not saved',
+    invariants: [
+      INVARIANT.agreement,
+      INVARIANT.stability,
+      INVARIANT.oneValuePerId,
+      INVARIANT.correctReplies,
+      INVARIANT.sameExecutionOrder,
+    ],
     breaking: (Base) =>
       class UnsavedAnswers extends Base {
         protected override stateOf(instance: LeaderlessInstance): InstanceState {
-          // `seen` is this server's reply to the pre-accept.
-          return { ...instance.state, seen: null };
+          return { ...instance.state, seen: null }; // `seen` is the saved pre-accept reply
         }
       },
   },
   {
     name: 'never-recovers',
-    breaks: 'no server finishes the instance of a dead owner',
-    invariants: [10],
+    breaks: 'no server recovers the instance of a dead owner',
+    invariants: [INVARIANT.liveness],
     breaking: (Base) =>
       class NeverRecovers extends Base {
         protected override recover(): void {}
@@ -182,12 +198,12 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   {
     name: 'believes-any-number',
     breaks: 'without a leader, a proposal number is trusted, however high it is',
-    invariants: [10],
-    faults: ['forgeries'],
+    invariants: [INVARIANT.liveness],
+    faults: [FAULT.forgedMessages],
     breaking: withInstances(
       (Base) =>
-        class BelievesAnyNumber extends Base {
-          /** Validates a message. Null means that it is plausible. */
+        class TrustsAnyNumber extends Base {
+          /** Considers every message plausible. */
           override whyImplausible(): null {
             return null;
           }
@@ -197,9 +213,9 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
 ];
 
 export const LEADERLESS_BUGS = LEADERLESS_BUG_MIXINS.flatMap(
-  ({ breaking: addBug, name, ...rule }) => {
+  ({ breaking: addBug, name, ...settings }) => {
     return defineBugs(['leaderless'], {
-      [name]: { ...rule, replicaClass: addBug(SmallLeaderlessReplica) },
+      [name]: { ...settings, replicaClass: addBug(SmallLeaderlessReplica) },
     });
   },
 );

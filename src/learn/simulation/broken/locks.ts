@@ -1,8 +1,8 @@
 /**
- * Broken on purpose: stores that each break one rule of locks.
+ * Broken on purpose: key-value stores, each with one bug in its locks.
  *
- * A *break* is a deliberate bug, and the field `breaks` describes it. Normally a lock expires only
- * through an `expire` command in the replicated log, which names the grant that it ends (`since`).
+ * Normally a lock expires only through an `expire` command in the replicated log. That command
+ * names the grant or renewal that it ends, so that a delayed copy cannot end a later one.
  */
 
 import { KeyValue } from '../../../beyond/store/key-value.ts';
@@ -15,31 +15,33 @@ import {
 import { getValue } from '../../../beyond/store/sorted-map.ts';
 import type { StateMachine } from '../../../beyond/store/state-machine.ts';
 import type { StorePiece } from '../../../beyond/store/store.ts';
+import { INVARIANT } from '../../checker/invariants/numbers.ts';
 import { SmallStoreReplica } from '../replicas.ts';
 import { defineBugs } from './layers.ts';
 import { withTransformedSnapshots } from './stores.ts';
 
 /** Rewrites an expiry command to end the current lock, even if another client has acquired it. */
-function expireCurrentLock(line: string, { locks }: KeyValue): string {
-  const { name = '' } = parseExpireCommand(line) ?? {};
-  const since = getValue(locks, name)?.since;
-  return since === undefined ? line : formatExpireCommand({ name, since });
+function expireCurrentLock(command: string, { locks }: KeyValue): string {
+  const { name = '' } = parseExpireCommand(command) ?? {};
+  const lock = getValue(locks, name);
+  // `since` identifies the lock's latest grant or renewal.
+  return lock?.since === undefined ? command : formatExpireCommand({ name, since: lock.since });
 }
 
 /** Strips the fencing token condition from a `set` command. */
-function withoutToken(line: string): string {
+function withoutToken(command: string): string {
   // Keep `set KEY VALUE`, where the value may be a quoted string, and drop `if-token …`.
-  return line.replace(/^(set \S+ (?:"(?:[^"\\]|\\.)*"|\S+)) if-token .*/, '$1');
+  return command.replace(/^(set \S+ (?:"(?:[^"\\]|\\.)*"|\S+)) if-token .*/, '$1');
 }
 
 /** Omits a piece of a snapshot, `[section, content]`, if it holds a lock. */
 const withoutLocks = (piece: StorePiece) => (isLockPiece(piece[1]) ? null : piece);
 
 /** Returns a store class that rewrites each chosen command with `rewrite` before applying it. */
-function withRewrittenCommands(rewrite: (line: string, machine: KeyValue) => string) {
+function withRewrittenCommands(rewrite: (command: string, machine: KeyValue) => string) {
   class RewritingMachine extends KeyValue {
-    override apply(line: string, instanceNumber: number): string {
-      return super.apply(rewrite(line, this), instanceNumber);
+    override apply(command: string, instanceNumber: number): string {
+      return super.apply(rewrite(command, this), instanceNumber);
     }
   }
   return class OtherMachineReplica extends SmallStoreReplica {
@@ -49,11 +51,11 @@ function withRewrittenCommands(rewrite: (line: string, machine: KeyValue) => str
   };
 }
 
-/** The lock breaks. Each lists the invariants that it may violate first. */
+/** In the simulator, each bug must cause a violation of one of its `invariants`. */
 export const LOCK_BUGS = defineBugs(['store'], {
   'lock-ends-by-local-clock': {
-    breaks: 'each server ends a lock when its own clock says so, without a link',
-    invariants: [9, 11],
+    description: 'each server ends a lock when its own clock says so, without a log entry',
+    invariants: [INVARIANT.correctReplies, INVARIANT.sameState],
     replicaClass: class LockEndsByLocalClock extends SmallStoreReplica {
       #latestMachine: StateMachine | null = null;
 
@@ -69,19 +71,19 @@ export const LOCK_BUGS = defineBugs(['store'], {
     },
   },
   'end-of-any-lock': {
-    breaks: 'a late link ends a lock that was renewed or has another holder since',
-    invariants: [9],
-    firstSeed: 302,
+    description: 'a delayed expire command ends a lock that has since been renewed or reacquired',
+    invariants: [INVARIANT.correctReplies],
+    firstSeed: 302, // earlier seeds do not expose the bug
     replicaClass: withRewrittenCommands(expireCurrentLock),
   },
   'token-not-checked': {
-    breaks: 'a command with an old token takes effect',
-    invariants: [9],
+    description: 'a command with a stale fencing token takes effect',
+    invariants: [INVARIANT.correctReplies],
     replicaClass: withRewrittenCommands(withoutToken),
   },
   'snapshot-without-locks': {
-    breaks: 'a snapshot does not contain the locks',
-    invariants: [11],
+    description: 'a snapshot does not contain the locks',
+    invariants: [INVARIANT.sameState],
     replicaClass: withTransformedSnapshots(SmallStoreReplica, withoutLocks),
   },
 });

@@ -1,9 +1,4 @@
-/**
- * Broken on purpose: servers that each break one rule of membership changes (reconfiguration).
- *
- * A *break* is a deliberate bug, and the field `breaks` describes it. The *founders* are the
- * initial members.
- */
+/** Broken on purpose: servers that each have one bug in membership changes (reconfiguration). */
 
 import { digestOf } from '../../../beyond/store/links.ts';
 import type { VotersAndNonVoters } from '../../../beyond/store/members-link.ts';
@@ -12,14 +7,15 @@ import { MembersMasterReplica, MembersReplica } from '../../../beyond/store/repl
 import { combineDigests, type SnapshotSource } from '../../../beyond/store/snapshot.ts';
 import { quorumOf, type Uid } from '../../../composable-paxos.ts';
 import type { ClientAddress } from '../../../environment.ts';
+import { INVARIANT } from '../../checker/invariants/numbers.ts';
 import { SmallMembersStoreReplica } from '../replicas.ts';
 import { defineBugs } from './layers.ts';
 
-/** The membership breaks. Each lists the invariants that it may violate first. */
+/** In the simulator, each bug must cause a violation of one of its `invariants`. */
 export const MEMBERSHIP_BUGS = defineBugs(['members'], {
   'quorum-of-founders': {
-    breaks: 'a quorum is counted as before the members changed',
-    invariants: [10, 12],
+    description: 'a quorum is counted as before the members changed',
+    invariants: [INVARIANT.liveness, INVARIANT.adoptsAcceptedValue],
     replicaClass: class QuorumOfFounders extends MembersReplica {
       override get quorum(): number {
         return quorumOf(this.configuredServers.length);
@@ -27,12 +23,16 @@ export const MEMBERSHIP_BUGS = defineBugs(['members'], {
     },
   },
   'members-of-yesterday': {
-    breaks: 'a server reads once who may vote, and not again for each instance',
-    invariants: [5, 9, 10, 12],
+    description: 'a server caches the voters, instead of reading them for each instance',
+    invariants: [
+      INVARIANT.promisesOnlyGrow,
+      INVARIANT.correctReplies,
+      INVARIANT.liveness,
+      INVARIANT.adoptsAcceptedValue,
+    ],
     replicaClass: class MembersOfYesterday extends MembersReplica {
       #cachedMembers: VotersAndNonVoters | null = null;
 
-      /** The members of the open instance. Here they are cached forever. */
       protected override get votersAndNonVoters(): VotersAndNonVoters {
         this.#cachedMembers ??= super.votersAndNonVoters;
         return this.#cachedMembers;
@@ -40,18 +40,17 @@ export const MEMBERSHIP_BUGS = defineBugs(['members'], {
     },
   },
   'everybody-votes': {
-    breaks: 'servers that should only listen vote, and are counted',
-    invariants: [5],
+    description: 'non-voting members vote, and their votes are counted',
+    invariants: [INVARIANT.promisesOnlyGrow],
     replicaClass: class EverybodyVotes extends MembersReplica {
-      /** Returns whether a server's promises and acceptances count. */
       protected override isVoter(): boolean {
         return true;
       }
     },
   },
   'snapshot-without-members': {
-    breaks: 'a snapshot does not contain the members',
-    invariants: [11],
+    description: 'a snapshot does not contain the members',
+    invariants: [INVARIANT.sameState],
     replicaClass: class SnapshotWithoutMembers extends SmallMembersStoreReplica {
       protected override takeSnapshot(): SnapshotSource {
         const { head } = super.takeSnapshot();
@@ -66,10 +65,10 @@ export const MEMBERSHIP_BUGS = defineBugs(['members'], {
     store: true,
   },
   'lease-ends-with-member': {
-    breaks: 'when a master is removed, the others do not wait for the end of its lease',
-    invariants: [8, 9],
+    description: 'when a master is removed, the others do not wait for the end of its lease',
+    invariants: [INVARIANT.oneMaster, INVARIANT.correctReplies],
     replicaClass: class LeaseEndsWithMember extends MembersMasterReplica {
-      /** The holder of the lease that this server must honour, or null. */
+      /** Honours a lease only while its holder is a member. */
       protected override get activeLeaseHolder(): Uid | null {
         const holder = super.activeLeaseHolder;
         return holder !== null && this.uids.includes(holder) ? holder : null;
@@ -78,39 +77,39 @@ export const MEMBERSHIP_BUGS = defineBugs(['members'], {
     leases: true,
   },
   'name-given-twice': {
-    breaks: 'the name of a removed server is given to a new one, with an empty disk',
-    invariants: [5, 10],
+    description: 'the name of a removed server is given to a new one, with an empty disk',
+    invariants: [INVARIANT.promisesOnlyGrow, INVARIANT.liveness],
     replicaClass: class NameGivenTwice extends MembersReplica {
-      /** The current membership. `used` should list every name that was ever a member. */
+      /** Forgets the removed servers. `used` should list every name that was ever a member. */
       protected override get currentMembership() {
-        const { members, of } = super.currentMembership;
-        return { members, of, used: Object.keys(members) };
+        const { members, of: latestChangeInstance } = super.currentMembership;
+        return { members, of: latestChangeInstance, used: Object.keys(members) };
       }
     },
   },
   'answers-too-early': {
-    breaks: 'a change is reported as done before a quorum of the new members has it on disk',
-    invariants: [9],
+    description: 'a change is reported as done before a quorum of the new members has it on disk',
+    invariants: [INVARIANT.correctReplies],
     replicaClass: class AnswersTooEarly extends MembersReplica {
-      /** Returns whether a server has saved the change. */
+      /** Assumes that every server has already saved the change. */
       protected override hasAdvancedPast(): boolean {
         return true;
       }
     },
   },
   'change-without-asking': {
-    breaks: 'a change is made without asking whether the new members are running',
-    invariants: [10],
+    description: 'a change is made without asking whether the new members are running',
+    invariants: [INVARIANT.liveness],
     replicaClass: class ChangesWithoutAsking extends MembersReplica {
-      /** Returns why the change could stall the cluster. Null means that it is safe. */
+      /** Considers every change safe. */
       protected override reasonChangeIsUnsafe(): null {
         return null;
       }
     },
   },
   'refuses-by-itself': {
-    breaks: 'a server refuses a change permanently without reading the chain',
-    invariants: [9],
+    description: 'a server refuses a change permanently, although it may not be up to date',
+    invariants: [INVARIANT.correctReplies],
     replicaClass: class RefusesByItself extends MembersReplica {
       /** Refuses a change permanently, without first checking that this server is up to date. */
       protected override refusePermanently(

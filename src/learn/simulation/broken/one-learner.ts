@@ -1,20 +1,23 @@
 /**
- * Broken on purpose: stores whose master is the only learner, each with one bug in that layer.
+ * Broken on purpose: key-value stores with a distinguished learner, each with one bug.
  *
- * A *break* is a deliberate bug, and the field `breaks` describes it. With a single learner, the
- * master counts the acceptances, and announces only the id of the chosen proposal (`chosen_id`).
+ * The master is the only learner: it counts the acceptances, and announces only the id of the
+ * chosen proposal (`chosen_id`). Each bug extends `SmallMasterStoreReplica`, the correct replica
+ * with small limits for simulation. A `Link` is an entry of the replicated log.
  */
 import type { Link } from '../../../chain.ts';
 import type { Accept, PrepareOrAccept } from '../../../messages.ts';
+import { INVARIANT } from '../../checker/invariants/numbers.ts';
+import { FAULT } from '../fault-names.ts';
 import { SmallMasterStoreReplica } from '../replicas.ts';
 import { defineBugs } from './layers.ts';
 
-/** The single-learner breaks. Each lists the invariants that it may violate first. */
+/** Under the injected `faults`, each bug must cause a violation of one of its `invariants`. */
 export const SINGLE_LEARNER_BUGS = defineBugs(['leases', 'store'], {
   'chosen-under-any-id': {
-    breaks: 'a server treats its accepted value as chosen, although another id was chosen',
-    invariants: [2],
-    faults: ['loss', 'cuts', 'lateness'],
+    description: 'a server treats its accepted value as chosen, although another id was chosen',
+    invariants: [INVARIANT.stability],
+    faults: [FAULT.messageLoss, FAULT.partitions, FAULT.lateDatagrams],
     replicaClass: class AnyId extends SmallMasterStoreReplica {
       /** Should return the accepted value only if its id is the announced one. */
       protected override linkAcceptedUnder(): Link | null {
@@ -23,11 +26,11 @@ export const SINGLE_LEARNER_BUGS = defineBugs(['leases', 'store'], {
     },
   },
   'reports-uncounted': {
-    breaks: 'a server reports its own proposal as chosen, although another one was',
-    invariants: [2],
+    description: 'a server reports its own proposal as chosen, although another one was chosen',
+    invariants: [INVARIANT.stability],
     servers: 5,
-    faults: ['cuts'],
-    firstSeed: 412,
+    faults: [FAULT.partitions],
+    firstSeed: 412, // earlier seeds do not expose the bug
     replicaClass: class ReportsUncounted extends SmallMasterStoreReplica {
       #lastAccept: Accept | null = null;
 

@@ -1,9 +1,7 @@
 /**
- * Broken on purpose: small roles that each break one rule of Paxos, with the invariant that is
- * violated as a result. They show that the checkers detect bugs. They are also exercises: guess the
- * failing schedule before the explorer or the simulator prints it.
- *
- * Such a deliberate bug is called a *break*. The roles are proposer, acceptor and learner.
+ * Broken on purpose: proposers, acceptors and learners that each break one rule of Paxos, with the
+ * invariant that is violated as a result. They show that the checkers detect bugs. They are also
+ * exercises: guess the failing schedule before the model checker or the simulator prints it.
  */
 import type { Link } from '../../../chain.ts';
 import {
@@ -18,6 +16,7 @@ import {
   type Uid,
 } from '../../../composable-paxos.ts';
 import type { Environment } from '../../../environment.ts';
+import { INVARIANT } from '../../checker/invariants/numbers.ts';
 
 /** Creates the roles of one server for a fresh or a restored instance. */
 export type CreateInstance = (
@@ -32,13 +31,17 @@ export interface Rules {
   readonly environment: (environment: Environment) => Environment;
 }
 
+/** The parts of a server with one deliberate bug. */
 export interface BrokenRules extends Rules {
   readonly name: string;
-  /** What is wrong, in one sentence. */
+  /** The description of the bug, in one sentence. */
   readonly breaks: string;
-  /** The number of the first invariant violated, as listed in `src/trace/README.adoc`. */
+  /** The invariant whose violation the model checker reports. */
   readonly invariant: number;
-  /** The invariant that is violated earlier if the whole trace is checked, as in the simulator. */
+  /**
+   * The invariant that the simulator reports in its runs, if it is a different one. The simulator
+   * checks more invariants than the model checker, so it may detect the bug sooner.
+   */
   readonly inRuns?: number;
 }
 
@@ -48,7 +51,7 @@ export const CORRECT_RULES: Rules = {
   environment: (environment) => environment,
 };
 
-/** An acceptor that never refuses, even if it has promised to. */
+/** An acceptor that also accepts proposals below its promise. */
 class CarelessAcceptor extends Acceptor<Link> {
   protected override isBelowPromise(): boolean {
     return false;
@@ -89,7 +92,7 @@ function saveAfterSending(environment: Environment): Environment {
   return {
     clock: environment.clock,
     random: () => environment.random(),
-    trace: (decision) => environment.trace(decision),
+    trace: (event) => environment.trace(event),
     storage: {
       load: () => storage.load(),
       save: (state) => {
@@ -123,18 +126,19 @@ function withRoles({
   return { ...CORRECT_RULES, createInstance };
 }
 
+/** The deliberate bugs, each with a description of the rule that it `breaks`. */
 export const BROKEN_RULES: readonly BrokenRules[] = [
   {
     ...withRoles({ acceptor: (restored) => new CarelessAcceptor(restored) }),
     name: 'careless-acceptor',
     breaks: 'an acceptor accepts without checking what it has promised',
-    invariant: 5,
+    invariant: INVARIANT.promisesOnlyGrow,
   },
   {
     ...withRoles({ acceptor: (restored) => new LaxAcceptor(restored) }),
     name: 'lax-acceptor',
     breaks: 'accepting a value does not raise the promise',
-    invariant: 5,
+    invariant: INVARIANT.promisesOnlyGrow,
   },
   {
     ...withRoles({
@@ -142,41 +146,41 @@ export const BROKEN_RULES: readonly BrokenRules[] = [
     }),
     name: 'forgotten-promise',
     breaks: 'after a crash an acceptor remembers what it accepted, but not what it promised',
-    invariant: 5,
+    invariant: INVARIANT.promisesOnlyGrow,
   },
   {
     ...withRoles({
       proposer: (uid, quorum, { promisedId }) => new HastyProposer(uid, quorum, promisedId),
     }),
     name: 'first-value',
-    breaks: 'a proposer finishes the first accepted value that it hears of, not the highest',
-    invariant: 1,
-    inRuns: 12,
+    breaks: 'a proposer adopts the first accepted value that it hears of, not the highest',
+    invariant: INVARIANT.agreement,
+    inRuns: INVARIANT.adoptsAcceptedValue,
   },
   {
     ...withRoles({ proposer: (uid, _quorum, { promisedId }) => new Proposer(uid, 1, promisedId) }),
     name: 'quorum-of-one',
     breaks: 'a proposer needs only its own promise',
-    invariant: 1,
-    inRuns: 12,
+    invariant: INVARIANT.agreement,
+    inRuns: INVARIANT.adoptsAcceptedValue,
   },
   {
     ...withRoles({ proposer: (uid, quorum) => new Proposer(uid, quorum, null) }),
     name: 'reused-id',
     breaks: 'a restarted proposer starts again at its first number',
-    invariant: 4,
+    invariant: INVARIANT.oneValuePerId,
   },
   {
     ...withRoles({ learner: (quorum) => new DoubleCountingLearner(quorum) }),
     name: 'double-count',
     breaks: 'a learner counts an acceptor twice when its message arrives twice',
-    invariant: 2,
+    invariant: INVARIANT.stability,
   },
   {
     ...CORRECT_RULES,
     environment: saveAfterSending,
     name: 'save-after-sending',
     breaks: 'an answer is sent before it is saved',
-    invariant: 6,
+    invariant: INVARIANT.saveBeforeSend,
   },
 ];

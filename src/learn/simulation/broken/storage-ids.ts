@@ -1,16 +1,19 @@
 /**
- * Broken on purpose: servers that do not check storage ids.
- *
- * A *break* is a deliberate bug, and the field `breaks` describes it. A *storage id* is a random id
- * of a server's disk, by which its peers notice that it has started with an empty one.
+ * Broken on purpose: servers that do not check storage ids. A *storage id* is a random id of a
+ * server's disk, by which its peers notice that the server has started with an empty disk.
  */
-import { defineBugs } from './layers.ts';
 
-export const STORAGE_ID_BUGS = defineBugs([], {
+import { INVARIANT } from '../../checker/invariants/numbers.ts';
+import { FAULT } from '../fault-names.ts';
+import { BASIC_CLUSTER, defineBugs } from './layers.ts';
+
+/** Under the injected `faults`, the bug must cause a violation of one of its `invariants`. */
+export const STORAGE_ID_BUGS = defineBugs(BASIC_CLUSTER, {
   'no-storage-ids': {
-    breaks: 'the votes of a server that has started with an empty disk are counted',
-    invariants: [2, 3],
-    faults: ['wiped disks'],
+    description: 'the votes of a server that has started with an empty disk are counted',
+    invariants: [INVARIANT.stability, INVARIANT.validity],
+    faults: [FAULT.temporarilyEmptyDisks],
+    // This list also holds the integrity checks that the simulated server skips.
     skippedSaveSteps: ['storage ids'],
   },
 });
