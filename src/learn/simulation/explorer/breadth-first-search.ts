@@ -1,6 +1,6 @@
 /**
- * The breadth-first search that the explorers share. It visits the nearest states first, so it
- * finds a violation in the fewest steps. An explorer supplies only its states and transitions.
+ * The breadth-first search that the model checkers share. It visits the nearest states first, so it
+ * finds a violation in the fewest steps. A model checker supplies only its states and transitions.
  */
 
 export interface Progress {
@@ -18,13 +18,13 @@ export class BreadthFirstSearch<State> {
   readonly #maxStates: number;
   readonly #keys = new Set<string>();
   readonly #states: State[] = [];
-  /** The number of the state from which each was first reached. */
+  /** For each state, the index of its parent: the state from which it was first reached. */
   readonly #parents: number[] = [];
-  #expanded = 0;
+  #expandedCount = 0;
   #depth = 0;
-  #depthEndsAt = 1;
+  #firstIndexOfNextDepth = 1;
 
-  /** Two states with the same key are the same. */
+  /** `keyOf` defines equality: two states with the same key count as one. */
   constructor(first: State, keyOf: (state: State) => string, maxStates: number) {
     this.#keyOf = keyOf;
     this.#maxStates = maxStates;
@@ -33,7 +33,7 @@ export class BreadthFirstSearch<State> {
 
   get progress(): Progress {
     const states = this.#states.length;
-    return { states, depth: this.#depth, frontier: states - this.#expanded };
+    return { states, depth: this.#depth, frontier: states - this.#expandedCount };
   }
 
   has(state: State): boolean {
@@ -46,19 +46,19 @@ export class BreadthFirstSearch<State> {
     if (this.#keys.has(key)) return false;
     this.#keys.add(key);
     this.#states.push(state);
-    this.#parents.push(this.#expanded - 1);
+    this.#parents.push(this.#expandedCount - 1);
     return true;
   }
 
   /** Yields each state for expansion, including those that are added during the iteration. */
   *[Symbol.iterator](): Generator<State> {
-    while (this.#expanded < this.#states.length && this.#states.length < this.#maxStates) {
-      if (this.#expanded === this.#depthEndsAt) {
+    while (this.#expandedCount < this.#states.length && this.#states.length < this.#maxStates) {
+      if (this.#expandedCount === this.#firstIndexOfNextDepth) {
         this.#depth += 1;
-        this.#depthEndsAt = this.#states.length;
+        this.#firstIndexOfNextDepth = this.#states.length;
       }
-      this.#expanded += 1;
-      yield this.#states[this.#expanded - 1] as State;
+      this.#expandedCount += 1;
+      yield this.#states[this.#expandedCount - 1] as State;
     }
   }
 
@@ -67,7 +67,7 @@ export class BreadthFirstSearch<State> {
     stepsFrom: (state: State) => Iterable<Step>,
   ): Step[] {
     const path: Step[] = [];
-    for (let index = this.#expanded - 1; index > 0; index = this.#parents[index] as number) {
+    for (let index = this.#expandedCount - 1; index > 0; index = this.#parents[index] as number) {
       const key = this.#keyOf(this.#states[index] as State);
       for (const step of stepsFrom(this.#states[this.#parents[index] as number] as State)) {
         if (this.#keyOf(step.to) !== key) continue;

@@ -3,7 +3,10 @@ export class InternTable<T> {
   readonly #items: T[] = [];
   readonly #numbers = new Map<string, number>();
 
-  /** Returns the item's number. `key` defines equality. Throws if the numbers exceed 16 bits. */
+  /**
+   * Returns the item's number. `key` defines equality. Throws if the numbers exceed 16 bits,
+   * because the model checker packs each number into one character of a string.
+   */
   numberOf(item: T, key = JSON.stringify(item)): number {
     const existing = this.#numbers.get(key);
     if (existing !== undefined) return existing;

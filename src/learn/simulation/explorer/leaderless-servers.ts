@@ -15,10 +15,12 @@ import type { PeerMessage } from '../../../messages.ts';
 import type { ServerState } from '../../../state.ts';
 import { isRecord } from '../../../wire/shapes.ts';
 
-/** An event at one server. `begin` proposes a write, and `hurry` falls back to the slow path. */
+/** An event at one server. */
 export type Input =
+  /** The server proposes a write to `key`. */
   | { readonly do: 'begin'; readonly key: string }
   | { readonly do: 'receive'; readonly from: Uid; readonly message: PeerMessage }
+  /** A timeout: the server falls back to the slow path (`hurry`), or recovers the instance. */
   | { readonly do: 'hurry' | 'recover'; readonly instanceNumber: number }
   | { readonly do: 'crash' };
 
@@ -48,13 +50,7 @@ class InjectedCrashError extends Error {}
 class ExploredInstance extends LeaderlessInstance {
   /** Only the state that affects future behaviour, so that equivalent states compare equal. */
   get canonicalState(): unknown {
-    const {
-      state,
-      proposer,
-      learner,
-      reportedDependencies: answers,
-      preAcceptRecordsByPromiser: promised,
-    } = this;
+    const { state, proposer, learner, reportedDependencies, preAcceptRecordsByPromiser } = this;
     if (state.chosen !== null) return state.chosen;
     const sortedEntries = (map: ReadonlyMap<string, unknown> | null) => map && [...map].sort();
     const accepted = learner.state.acceptances
@@ -62,17 +58,20 @@ class ExploredInstance extends LeaderlessInstance {
       .sort();
     const { proposalId, highestNumber, proposedValue, highestAcceptedValue } = proposer.state;
     const isPreparing = proposalId !== null && proposedValue === null;
-    const round = isPreparing ? [sortedEntries(promised), highestAcceptedValue] : proposedValue;
-    const preAcceptReplies = this.hasPromised ? null : sortedEntries(answers);
+    const round = isPreparing
+      ? [sortedEntries(preAcceptRecordsByPromiser), highestAcceptedValue]
+      : proposedValue;
+    const preAcceptReplies = this.hasPromised ? null : sortedEntries(reportedDependencies);
     return [state, proposalId, highestNumber, round, accepted, preAcceptReplies];
   }
 }
 
-/** A replica without timers. The explorer triggers what its layers would do after a timeout. */
+/** A replica without timers. The model checker itself triggers what would follow a timeout. */
 export class ExploredReplica extends Leaderless {
   /** One line for each instance that this replica has seen chosen, or has executed. */
   readonly facts: string[] = [];
 
+  /** Returns a command id, `UID-RUN-NUMBER`. A constant will do: each server proposes only once. */
   protected override newLinkId(): string {
     return `${this.uid}-00000000-1`;
   }
@@ -83,6 +82,7 @@ export class ExploredReplica extends Leaderless {
   }
 
   protected override restore(stored: unknown): void {
+    // The instances are saved in groups, called pages.
     if (isRecord(stored)) this.restoreInstancePages(stored['instances'] as InstancePages);
   }
 
@@ -90,7 +90,6 @@ export class ExploredReplica extends Leaderless {
     return ExploredInstance;
   }
 
-  /** Called when an instance is committed. */
   protected override onCommitted(
     instanceNumber: number,
     { placed: command, after: dependencies }: EpaxosLink,
@@ -98,7 +97,6 @@ export class ExploredReplica extends Leaderless {
     this.facts.push(`#${instanceNumber} chosen ${JSON.stringify([command, dependencies])}`);
   }
 
-  /** Called to execute a command. */
   protected override executeCommand(instanceNumber: number, _: Command, version: number): void {
     this.facts.push(`#${instanceNumber} version ${version}`);
   }
@@ -117,7 +115,6 @@ export class ExploredReplica extends Leaderless {
     }
   }
 
-  /** The number of executed instances. */
   get executedInstanceCount(): number {
     return [...this.instancesInMemory.keys()].filter((number) => this.executedInstances.has(number))
       .length;
@@ -188,8 +185,8 @@ export class LeaderlessServers {
   readonly #unprunedUids: readonly Uid[];
 
   /**
-   * `crashableUids` lists the servers that may crash. `unprunedUids` lists those that also receive
-   * the messages that `mayCauseViolation` would prune.
+   * `crashableUids` lists the servers that may crash. `unprunedUids` lists those that receive every
+   * message; the others receive only the messages that may cause a violation.
    */
   constructor(
     uids: readonly Uid[],
@@ -215,7 +212,7 @@ export class LeaderlessServers {
 
   /** Returns the state of a server that has never run. */
   initialState(uid: Uid): number {
-    const replica = this.#start(uid, { disk: null }, () => {});
+    const replica = this.#startReplica(uid, { disk: null }, () => {});
     return this.#internState(replica, null, []);
   }
 
@@ -238,22 +235,22 @@ export class LeaderlessServers {
     const { uid, turns } = this.#states.items[state] as StateRecord;
     const storage: { disk: ServerState | null } = { disk: null };
     const sent: number[] = [];
-    let isLast = false;
+    let isNewTurn = false;
     let saves = 0;
     let crashBeforeSave = Number.POSITIVE_INFINITY;
     const send = (to: readonly Uid[], message: PeerMessage) => {
-      if (isLast) sent.push(...this.#internMessages(uid, to, message));
+      if (isNewTurn) sent.push(...this.#internMessages(uid, to, message));
     };
     const save = () => {
       if (saves === crashBeforeSave) throw new InjectedCrashError();
       saves += 1;
     };
-    let replica = this.#start(uid, storage, send, save);
+    let replica = this.#startReplica(uid, storage, send, save);
     for (const [index, { input, crashBeforeSave: crashPoint }] of [...turns, turn].entries()) {
-      isLast = index === turns.length;
+      isNewTurn = index === turns.length;
       saves = 0;
       crashBeforeSave = crashPoint;
-      if (isLast) replica.facts.length = 0;
+      if (isNewTurn) replica.facts.length = 0;
       try {
         replica.handleInput(input);
         if (input.do !== 'crash') continue;
@@ -262,7 +259,7 @@ export class LeaderlessServers {
       }
       crashBeforeSave = Number.POSITIVE_INFINITY;
       const { facts } = replica;
-      replica = this.#start(uid, storage, send, save);
+      replica = this.#startReplica(uid, storage, send, save);
       replica.facts.unshift(...facts);
     }
     const after = this.#internState(replica, storage.disk, [...turns, turn]);
@@ -281,15 +278,18 @@ export class LeaderlessServers {
       });
   }
 
-  /** Interns a state. The disk may lag behind memory, so it counts if the server may crash. */
+  /**
+   * Interns a state. The disk can differ from memory, so the key includes the contents of the disk
+   * if the server may crash.
+   */
   #internState(replica: ExploredReplica, disk: ServerState | null, turns: readonly Turn[]): number {
-    const { uid, executedInstanceCount: carriedOut } = replica;
+    const { uid, executedInstanceCount: executedCount } = replica;
     const stored = this.#crashableUids.includes(uid) ? JSON.stringify(disk?.kept) : '';
     const key = `${uid} ${replica.canonicalState} ${stored}`;
-    return this.#states.numberOf(key, () => ({ uid, turns, executedCount: carriedOut }));
+    return this.#states.numberOf(key, () => ({ uid, turns, executedCount }));
   }
 
-  #start(
+  #startReplica(
     uid: Uid,
     storage: { disk: ServerState | null },
     send: (to: readonly Uid[], message: PeerMessage) => void,
@@ -315,8 +315,9 @@ export class LeaderlessServers {
 }
 
 /**
- * Tests whether a message can contribute to a violation. A server that learns the chosen value, or
- * that its round is over, only stops answering, which equals losing its later messages.
+ * Tests whether a message can contribute to a violation. Commits, nacks, and `accepted` messages to
+ * servers other than the proposer cannot. They only make the receiver stop answering, and message
+ * loss already covers that.
  */
 function mayCauseViolation(message: PeerMessage, to: Uid): boolean {
   if (message.type === 'accepted') return message.proposalId.uid === to;

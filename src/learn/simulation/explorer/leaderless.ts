@@ -17,22 +17,23 @@ import {
   PairCache,
 } from './leaderless-servers.ts';
 
+/** The commands and the faults to explore. */
 export interface LeaderlessScenario {
   /** The key that each server writes, once; null if it proposes nothing. */
   readonly keys: readonly (string | null)[];
   /** A server that proposes only after it has executed the commands of all others. */
   readonly late?: Uid;
-  /** One of these may crash, once. */
+  /** The servers of which one may crash, once. */
   readonly mortal?: readonly Uid[];
   /** One of these servers may recover one of these instances, once. */
   readonly recovered?: { readonly by: readonly Uid[]; readonly instances: readonly number[] };
   /**
-   * Servers that also receive the messages that `mayCauseViolation` in `leaderless-servers.ts`
-   * prunes.
+   * The servers for which no messages are pruned. For the others, the search skips the messages
+   * that cannot cause a violation.
    */
   readonly told?: readonly Uid[];
   readonly maxStates?: number;
-  /** Makes the servers break a rule. */
+  /** A mixin that adds a deliberate bug to the servers. */
   readonly breaking?: LeaderlessBug['breaking'];
 }
 
@@ -46,9 +47,12 @@ export interface LeaderlessExploration {
 
 /** What any server has chosen or executed so far, and the violation in it, if any. */
 interface Facts {
-  /** Maps a subject, such as `#1 chosen` or `#1 version`, to its value. */
+  /**
+   * Maps `#1 chosen` to the value chosen in instance 1, and `#1 version` to the version of the
+   * store after executing that instance. All servers must agree on both.
+   */
   readonly all: ReadonlyMap<string, string>;
-  readonly why: string | null;
+  readonly violation: string | null;
 }
 
 /** A global state. */
@@ -86,12 +90,16 @@ const MAX_STATES = 4_000_000;
 const NO_CRASH = Number.POSITIVE_INFINITY;
 
 /** Explores until it finds a violation, runs out of new states, or reaches `maxStates`. */
-export function exploreLeaderless(world: LeaderlessScenario): LeaderlessExploration {
-  return new Exploration(world).explore();
+export function exploreLeaderless(scenario: LeaderlessScenario): LeaderlessExploration {
+  return new Exploration(scenario).explore();
 }
 
 class Exploration {
-  readonly #world: LeaderlessScenario;
+  readonly #keys: LeaderlessScenario['keys'];
+  readonly #lateProposer: Uid | undefined;
+  readonly #crashableUids: readonly Uid[];
+  readonly #allowedRecovery: LeaderlessScenario['recovered'];
+  readonly #maxStates: number;
   readonly #servers: LeaderlessServers;
   readonly #inboxes = new KeyedInternTable<readonly number[]>();
   readonly #facts = new KeyedInternTable<Facts>();
@@ -99,62 +107,54 @@ class Exploration {
   readonly #extendedInboxes = new PairCache<number>();
   readonly #receiveTurns = new PairCache<readonly Turn[]>();
 
-  constructor(world: LeaderlessScenario) {
-    this.#world = world;
-    const uids = 'ABCDE'.slice(0, world.keys.length).split('');
-    const broken = world.breaking?.(ExploredReplica) as typeof ExploredReplica | undefined;
-    const { mortal: crashableUids = [], told: unprunedUids = [] } = world;
-    this.#servers = new LeaderlessServers(
-      uids,
-      broken ?? ExploredReplica,
-      crashableUids,
-      unprunedUids,
-    );
+  constructor(scenario: LeaderlessScenario) {
+    this.#keys = scenario.keys;
+    this.#lateProposer = scenario.late;
+    this.#crashableUids = scenario.mortal ?? [];
+    this.#allowedRecovery = scenario.recovered;
+    this.#maxStates = scenario.maxStates ?? MAX_STATES;
+    const { breaking: addBug, told: unprunedUids = [] } = scenario;
+    const uids = 'ABCDE'.slice(0, scenario.keys.length).split('');
+    const replicaClass = (addBug?.(ExploredReplica) ?? ExploredReplica) as typeof ExploredReplica;
+    this.#servers = new LeaderlessServers(uids, replicaClass, this.#crashableUids, unprunedUids);
   }
 
   explore(): LeaderlessExploration {
-    const {
-      mortal: crashableUids = [],
-      recovered: allowedRecovery,
-      maxStates = MAX_STATES,
-    } = this.#world;
     const { uids } = this.#servers;
     const first: Node = {
       servers: uids.map((uid) => this.#servers.initialState(uid)),
       inboxes: uids.map(() => this.#inboxes.numberOf('', () => [])),
       facts: this.#internFacts(new Map()),
       proposedMask: 0,
-      crashes: Math.min(1, crashableUids.length),
-      recoveries: allowedRecovery === undefined ? 0 : 1,
+      crashes: Math.min(1, this.#crashableUids.length),
+      recoveries: this.#allowedRecovery === undefined ? 0 : 1,
     };
-    const search = new BreadthFirstSearch(first, keyOf, maxStates);
-    let executedCount = 0;
+    const search = new BreadthFirstSearch(first, keyOf, this.#maxStates);
+    let fullyExecutedStates = 0;
     for (const node of search) {
-      const { all, why } = this.#facts.items[node.facts] as Facts;
+      const { all, violation: why } = this.#facts.items[node.facts] as Facts;
       if (why !== null) {
-        // Reconstruct the shortest path to this state.
         const steps = search.pathToCurrent((from) => this.#stepsFrom(from)).map(describeStep);
         const { states } = search.progress;
         return {
           states,
           isComplete: false,
-          carriedOut: executedCount,
+          carriedOut: fullyExecutedStates,
           violation: { why, steps },
         };
       }
       // Each command yields two facts: it is chosen, and it is executed.
-      if (all.size > 0 && all.size === 2 * countBits(node.proposedMask)) executedCount += 1;
+      if (all.size > 0 && all.size === 2 * countBits(node.proposedMask)) fullyExecutedStates += 1;
       for (const { to } of this.#stepsFrom(node)) search.add(to);
     }
     const { states, frontier } = search.progress;
-    return { states, isComplete: frontier === 0, carriedOut: executedCount, violation: null };
+    return { states, isComplete: frontier === 0, carriedOut: fullyExecutedStates, violation: null };
   }
 
   *#stepsFrom(node: Node): Generator<Step> {
     for (const index of node.servers.keys()) {
       const uid = this.#servers.uids[index] as Uid;
-      // `mortal` lists the servers that may crash.
-      const mayCrash = node.crashes > 0 && this.#world.mortal?.includes(uid) === true;
+      const mayCrash = node.crashes > 0 && this.#crashableUids.includes(uid);
       const state = node.servers[index] ?? 0;
       const inbox = node.inboxes[index] ?? 0;
       const receiveTurns = this.#receiveTurns.getOrCreate(state, inbox, () => {
@@ -209,26 +209,26 @@ class Exploration {
    * Yields the inputs other than messages that are possible at a server, and the budget each uses.
    */
   *#localInputs(node: Node, index: number): Generator<readonly [Input, BudgetChange]> {
-    const {
-      keys,
-      recovered: allowedRecovery,
-      mortal: crashableUids = [],
-      late: lateProposer,
-    } = this.#world;
+    const keys = this.#keys;
+    const allowedRecovery = this.#allowedRecovery;
     const uid = this.#servers.uids[index] as Uid;
     const key = keys[index] ?? null;
     const bit = 1 << index;
     const hasProposed = (node.proposedMask & bit) !== 0;
     const otherCommandCount = keys.filter((candidate) => candidate !== null).length - 1;
     const mayPropose =
-      uid !== lateProposer ||
+      uid !== this.#lateProposer ||
       this.#servers.executedCountIn(node.servers[index] ?? 0) === otherCommandCount;
     if (key !== null && !hasProposed && mayPropose) {
-      yield [{ do: 'begin', key }, { proposedMask: node.proposedMask | bit }];
+      const propose: Input = { do: 'begin', key };
+      yield [propose, { proposedMask: node.proposedMask | bit }];
     }
-    // `hurry` makes the owner fall back to the slow path.
-    if (hasProposed) yield [{ do: 'hurry', instanceNumber: index + 1 }, {}];
-    if (node.crashes > 0 && crashableUids.includes(uid)) yield [{ do: 'crash' }, { crashes: 0 }];
+    // The first instance of the server at `index` has the number `index + 1`.
+    const fallBackToSlowPath: Input = { do: 'hurry', instanceNumber: index + 1 };
+    if (hasProposed) yield [fallBackToSlowPath, {}];
+    if (node.crashes > 0 && this.#crashableUids.includes(uid)) {
+      yield [{ do: 'crash' }, { crashes: 0 }];
+    }
     if (node.recoveries === 0 || !allowedRecovery?.by.includes(uid)) return;
     for (const instanceNumber of allowedRecovery.instances) {
       if ((node.proposedMask & (1 << (instanceNumber - 1))) === 0) continue;
@@ -259,8 +259,8 @@ class Exploration {
   }
 
   #addFacts(factsId: number, { facts }: Effect): number {
-    const { all, why } = this.#facts.items[factsId] as Facts;
-    if (why !== null) return factsId;
+    const { all, violation } = this.#facts.items[factsId] as Facts;
+    if (violation !== null) return factsId;
     const merged = new Map(all);
     for (const fact of facts) {
       // A fact is `#1 chosen VALUE` or `#1 version NUMBER`.
@@ -276,9 +276,9 @@ class Exploration {
       : this.#internFacts(merged, findMissingDependency(merged));
   }
 
-  #internFacts(all: ReadonlyMap<string, string>, why: string | null = null): number {
-    const text = `${[...all].map(String).sort().join(' ')} ${why}`;
-    return this.#facts.numberOf(text, () => ({ all, why }));
+  #internFacts(all: ReadonlyMap<string, string>, violation: string | null = null): number {
+    const text = `${[...all].map(String).sort().join(' ')} ${violation}`;
+    return this.#facts.numberOf(text, () => ({ all, violation }));
   }
 }
 
@@ -292,9 +292,9 @@ function countBits(mask: number): number {
 
 interface Chosen {
   /** The command, or null for a no-op. */
-  readonly placed: { readonly update: string } | null;
+  readonly command: { readonly update: string } | null;
   /** The instances that it depends on. */
-  readonly after: readonly number[];
+  readonly dependencies: readonly number[];
 }
 
 /** Checks that of two chosen commands on the same key, one depends (transitively) on the other. */
@@ -303,10 +303,11 @@ function findMissingDependency(facts: ReadonlyMap<string, string>): string | nul
   for (const [subject, value] of facts) {
     const [, number] = /^#(\d+) chosen$/.exec(subject) ?? [];
     if (number === undefined) continue;
-    const [placed, after] = JSON.parse(value);
-    chosen.set(Number(number), { placed, after });
+    const [command, dependencies] = JSON.parse(value);
+    chosen.set(Number(number), { command, dependencies });
   }
-  const storeKeyOf = (number: number) => chosen.get(number)?.placed?.update.split(' ')[1];
+  // Every command is `set KEY VALUE`.
+  const storeKeyOf = (number: number) => chosen.get(number)?.command?.update.split(' ')[1];
   for (const first of chosen.keys()) {
     for (const second of chosen.keys()) {
       if (
@@ -329,20 +330,22 @@ function hasDependencyPath(chosen: ReadonlyMap<number, Chosen>, from: number, to
   const visited = new Set([from]);
   for (const number of visited) {
     if (number === to || !chosen.has(number)) return true;
-    for (const next of chosen.get(number)?.after ?? []) visited.add(next);
+    for (const next of chosen.get(number)?.dependencies ?? []) visited.add(next);
   }
   return false;
 }
 
 function describeStep({ uid, turn: { input, crashBeforeSave } }: Step): string {
-  const end = crashBeforeSave === NO_CRASH ? '' : `, and dies before save ${crashBeforeSave + 1}`;
+  const end =
+    crashBeforeSave === NO_CRASH ? '' : `, and crashes before save ${crashBeforeSave + 1}`;
   return `${uid}: ${describeInput(input)}${end}`;
 }
 
 function describeInput(input: Input): string {
-  if (input.do === 'begin') return `begins to change ${input.key}`;
+  if (input.do === 'begin') return `proposes a write to ${input.key}`;
+  if (input.do === 'hurry') return `falls back to the slow path in #${input.instanceNumber}`;
   if (input.do === 'receive') {
     return `${input.message.type} #${input.message.instanceNumber} of ${input.from}`;
   }
-  return 'instanceNumber' in input ? `${input.do} #${input.instanceNumber}` : 'dies';
+  return 'instanceNumber' in input ? `recovers #${input.instanceNumber}` : 'crashes';
 }
