@@ -15,9 +15,10 @@ import type { Uid } from '../../../composable-paxos.ts';
 import type { ClientMessage } from '../../../messages.ts';
 import { ConsoleLines, NO_COLOURS } from '../../../trace/console.ts';
 import { INVARIANTS } from '../../checker/invariants/all.ts';
-import { Invariants, type Violation } from '../../checker/invariants/checker.ts';
+import type { Violation } from '../../checker/invariants/checker.ts';
+import { INVARIANT } from '../../checker/invariants/numbers.ts';
 import { describeClusterKind, findBug } from '../broken/all.ts';
-import { serversThatMayOutlastLease } from '../clock-assumptions.ts';
+import { createInvariants, serversThatMayOutlastLease } from '../clock-assumptions.ts';
 import { SAVE_STEPS } from '../disk.ts';
 import { FORGERIES } from '../forger.ts';
 import { CRASH_POINTS, type CrashPoint, type ReplicaClass } from '../machine.ts';
@@ -45,8 +46,8 @@ const MAX_COPIES = 1_000;
 /** Far more than a real cluster may have. The cost of a story is quadratic in this number. */
 const MAX_SERVERS = 100;
 
-/** The invariants about the state that the chain produces. An `edit` violates them. */
-const STATE_INVARIANTS = [2, 11];
+/** The invariants about the replicated state. An `edit` violates them. */
+const STATE_INVARIANTS: readonly number[] = [INVARIANT.stability, INVARIANT.sameState];
 
 /** A line of output. `stamp` identifies the server's turn, and is null for a note of the story. */
 export interface Line {
@@ -64,10 +65,10 @@ export class StoryActions {
   #world: World | null = null;
   #kind: Kind = {};
   /** The initial voters; null if the members are fixed. */
-  #founders: readonly Uid[] | null = null;
-  #preferred: Uid | null = null;
+  #initialVoters: readonly Uid[] | null = null;
+  #preferredMaster: Uid | null = null;
   #isEdited = false;
-  #setAside: Datagram[] = [];
+  #stashed: Datagram[] = [];
   #cuts: [Uid, Uid][] = [];
   #output: Line[] = [];
   readonly #clients: StoryClients;
@@ -85,7 +86,7 @@ export class StoryActions {
     this.#onTurnEnded = onTurnEnded;
     this.#clients = new StoryClients(
       () => this.#activeWorld.nowMs,
-      (why) => this.#reportViolation(9, why),
+      (why) => this.#reportViolation(INVARIANT.correctReplies, why),
     );
   }
 
@@ -97,7 +98,7 @@ export class StoryActions {
     return this.#world;
   }
 
-  /** Whether its servers are stores. */
+  /** Whether the servers run a key-value store. */
   get isStore(): boolean {
     return this.#kind.store === true;
   }
@@ -107,14 +108,14 @@ export class StoryActions {
     return this.#output.length;
   }
 
-  /** Whether its members can be changed. */
+  /** Whether the members of the cluster can change. */
   get hasMembers(): boolean {
-    return this.#founders !== null;
+    return this.#initialVoters !== null;
   }
 
-  /** The datagrams that were put aside and not brought back, oldest first. */
+  /** The datagrams that the story has put aside, to deliver them later or again. Oldest first. */
   get stashed(): readonly Datagram[] {
-    return this.#setAside;
+    return this.#stashed;
   }
 
   /** Executes one command and returns its output. */
@@ -176,7 +177,8 @@ export class StoryActions {
     });
     const leaderless = kind.includes('without a leader');
     // Server names are a capital letter and optional digits, as in `with members A B2`.
-    this.#founders = / with members((?: [A-Z]\d*)+)/.exec(kind)?.[1]?.trim().split(' ') ?? null;
+    this.#initialVoters =
+      / with members((?: [A-Z]\d*)+)/.exec(kind)?.[1]?.trim().split(' ') ?? null;
     this.#kind = {
       leaderless,
       store: leaderless || kind.includes('of stores'),
@@ -185,15 +187,14 @@ export class StoryActions {
       journal: kind.includes('with journals'),
     };
     // `with leases for B` names the preferred master.
-    this.#preferred = / for ([A-Z]\d*)/.exec(kind)?.[1] ?? null;
+    this.#preferredMaster = / for ([A-Z]\d*)/.exec(kind)?.[1] ?? null;
     const write = (text: string, stamp: Stamp) => this.#output.push({ text, stamp });
     const console = new ConsoleLines({ uids: cluster, verbose: false, paint: NO_COLOURS, write });
     this.#endTurn = () => console.endTurn();
-    const clocks = { rates: clockRates, overstayers: mayOutlastLease };
-    const invariants = new Invariants(cluster, cluster, [], clocks);
+    const invariants = createInvariants(cluster, clockRates, mayOutlastLease);
     this.#world = new World({
       uids: cluster,
-      founders: this.#founders ?? cluster,
+      founders: this.#initialVoters ?? cluster,
       replicaClass: this.#replicaClass,
       seed: seed === '' ? 'story' : seed,
       clockRates,
@@ -207,6 +208,7 @@ export class StoryActions {
         const violation = invariants.observe(event);
         if (violation !== null) this.#recordViolation(violation);
       },
+      // The callback for violations that the trace does not show.
       wrong: (invariant, why) => this.#reportViolation(invariant, why),
       turnEnded: (uid) => {
         recordMasterStatus(this.isMasterAfterEvent, this.events, this.machine(uid));
@@ -237,25 +239,25 @@ export class StoryActions {
     const correctClass = this.#addBug(
       leaderless ? LeaderlessReplica : replicaClassForKind(this.#kind),
     );
-    if (!leases || this.#preferred === null) return correctClass;
-    return withPreferredMaster(correctClass as typeof MasterReplica, this.#preferred);
+    if (!leases || this.#preferredMaster === null) return correctClass;
+    return withPreferredMaster(correctClass as typeof MasterReplica, this.#preferredMaster);
   }
 
-  /** Enables or disables leases for servers that start from now on. */
-  switchMode(layers: string): void {
-    this.#kind = { ...this.#kind, leases: layers === 'leases' };
+  /** Sets the mode, `leases` or `plain`, of the servers that start from now on. */
+  switchMode(mode: string): void {
+    this.#kind = { ...this.#kind, leases: mode === 'leases' };
     this.#activeWorld.replicaClass = this.#replicaClass;
   }
 
   /** Enables a deliberate bug in servers that start from now on. */
   injectBug(name: string): void {
-    const rule = findBug(name);
-    if (rule === null) throw new Error(`there is no break named "${name}"`);
-    if (describeClusterKind(rule) !== describeClusterKind(this.#kind)) {
-      throw new Error(`${name} can be broken in a cluster of ${describeClusterKind(rule)} only`);
+    const bug = findBug(name);
+    if (bug === null) throw new Error(`there is no bug named "${name}"`);
+    if (describeClusterKind(bug) !== describeClusterKind(this.#kind)) {
+      throw new Error(`${name} can be broken in a cluster of ${describeClusterKind(bug)} only`);
     }
-    this.#activeWorld.replicaClass = rule.replicaClass;
-    this.#activeWorld.skippedSaveSteps = rule.skippedSaveSteps;
+    this.#activeWorld.replicaClass = bug.replicaClass;
+    this.#activeWorld.skippedSaveSteps = bug.skippedSaveSteps;
   }
 
   get #activeWorld(): World {
@@ -274,22 +276,23 @@ export class StoryActions {
     const suffix = cluster === '' ? '' : ` of the cluster ${cluster}`;
     for (const machine of machines) {
       this.expandedCommands.push(`start ${machine.uid}${suffix}`);
+      // The members that the server's cluster file lists; by default, the initial voters.
       machine.members = cluster === '' ? this.#activeWorld.founders : cluster.split(' ');
       machine.start();
     }
   }
 
   deliver(selector: string): void {
-    this.#take(selector, (datagram) => this.#deliver(datagram));
+    this.#takeFromNetwork(selector, (datagram) => this.#deliver(datagram));
   }
 
   drop(selector: string): void {
-    this.#take(selector, (datagram) => this.#activeWorld.lose(datagram, 'on the way'));
+    this.#takeFromNetwork(selector, (datagram) => this.#activeWorld.lose(datagram, 'on the way'));
   }
 
-  /** Takes the matching datagrams out of the network, and puts them aside. */
+  /** Moves the matching datagrams from the network to the stash. */
   stash(selector: string): void {
-    this.#take(selector, (datagram) => this.#setAside.push(datagram));
+    this.#takeFromNetwork(selector, (datagram) => this.#stashed.push(datagram));
   }
 
   #deliver(datagram: Datagram): void {
@@ -298,11 +301,13 @@ export class StoryActions {
     this.#activeWorld.deliver(datagram);
   }
 
+  /** Overwrites the value in a server's state file, bypassing the protocol. */
   edit(uid: Uid, value: string): void {
     this.#isEdited = true;
     this.machine(uid).edit(value);
   }
 
+  /** Delivers a forged message to `to` that claims to come from `from`. */
   forge(from: Uid, to: Uid, typeName: string): void {
     const type = FORGERIES.find((candidate) => candidate === typeName);
     if (type === undefined) {
@@ -316,10 +321,10 @@ export class StoryActions {
   }
 
   /** Sends a client's operation. Repeating the same write or change reuses its request id. */
-  sendRequest(uid: Uid, client: string, inquiry: SessionRequest): void {
-    const isWrite = inquiry.type === 'request' || inquiry.type === 'change';
-    const requestId = this.#clients.requestId(client, isWrite ? JSON.stringify(inquiry) : null);
-    this.#fromClient(uid, { ...inquiry, requestId }, client);
+  sendRequest(uid: Uid, client: string, request: SessionRequest): void {
+    const isWrite = request.type === 'request' || request.type === 'change';
+    const requestId = this.#clients.requestId(client, isWrite ? JSON.stringify(request) : null);
+    this.#fromClient(uid, { ...request, requestId }, client);
   }
 
   #fromClient(uid: Uid, message: ClientMessage, client?: string): void {
@@ -333,7 +338,7 @@ export class StoryActions {
 
   deliverAll(): void {
     while (this.#activeWorld.inFlight.length > 0 && this.expandedCommands.length < MAX_DELIVERIES) {
-      this.#take('all', (datagram) => this.#deliver(datagram));
+      this.#takeFromNetwork('all', (datagram) => this.#deliver(datagram));
     }
     if (this.#activeWorld.inFlight.length > 0) {
       this.#note('(and so on: what is left stays in flight)');
@@ -341,7 +346,7 @@ export class StoryActions {
   }
 
   /** Removes the matching datagrams from those in flight, and calls `act` for each in turn. */
-  #take(selector: string, act: (datagram: Datagram) => void): void {
+  #takeFromNetwork(selector: string, act: (datagram: Datagram) => void): void {
     for (const datagram of this.#matching(selector)) {
       const { inFlight } = this.#activeWorld;
       inFlight.splice(inFlight.indexOf(datagram), 1);
@@ -412,25 +417,24 @@ export class StoryActions {
     this.machine(uid).saveMs = saveMs;
   }
 
-  /** Puts copies of the matching datagrams aside. */
+  /** Adds copies of the matching datagrams to the stash. */
   stashCopies(selector: string): void {
-    this.#setAside.push(...checkCopyLimit(this.#setAside, this.#matching(selector)));
+    this.#stashed.push(...checkCopyLimit(this.#stashed, this.#matching(selector)));
   }
 
-  /** Duplicates the matching datagrams. */
   duplicate(selector: string): void {
     const { inFlight } = this.#activeWorld;
     inFlight.push(...checkCopyLimit(inFlight, this.#matching(selector)));
   }
 
-  /** Returns matching datagrams that were put aside to the network. */
+  /** Puts the matching stashed datagrams back in flight. */
   unstash(selector: string): void {
-    const selected = parseSelector(selector)(this.#setAside);
+    const selected = parseSelector(selector)(this.#stashed);
     if (selected.size === 0) this.#note('(nothing like that was put aside)');
     const { inFlight } = this.#activeWorld;
-    const datagrams = this.#setAside.filter((_, index) => selected.has(index));
+    const datagrams = this.#stashed.filter((_, index) => selected.has(index));
     inFlight.push(...checkCopyLimit(inFlight, datagrams));
-    this.#setAside = this.#setAside.filter((_, index) => !selected.has(index));
+    this.#stashed = this.#stashed.filter((_, index) => !selected.has(index));
   }
 
   crash(uid: Uid, pointName: string, powerCut: string): void {
@@ -458,7 +462,8 @@ export class StoryActions {
 
   /** Prints a description of a server's disk. */
   showDisk(uid: Uid): void {
-    this.#note(`${uid} has ${this.machine(uid).disk.words}`);
+    const { words: description } = this.machine(uid).disk;
+    this.#note(`${uid} has ${description}`);
   }
 
   listInFlight(): void {
@@ -525,7 +530,11 @@ function parseSelector(selector: string): (datagrams: readonly Datagram[]) => Re
   const pattern =
     /^(?:all|(?:([A-Z\d]*)->([A-Z\d]*))?(?:^| |$)([a-z_]*))(?: ([1-9][0-9]*)[a-z]{2})?$/;
   const match = pattern.exec(selector);
-  if (match === null) throw new Error(`"${selector}" does not say which datagrams`);
+  if (match === null) {
+    throw new Error(
+      `invalid datagram selector "${selector}": expected something like "A->BC accept"`,
+    );
+  }
   const [, fromText = '', toText = '', type = '', ordinal] = match;
   const from = parseUids(fromText);
   const to = parseUids(toText);

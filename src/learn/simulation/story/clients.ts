@@ -1,7 +1,7 @@
 /**
  * The clients of a story (a scripted simulation run). Their operations form a history, which is
- * checked after every answer for linearizability as a single register. Compare `clients.ts`, whose
- * clients run automatically.
+ * checked after every answer for linearizability as a single register. Compare `../clients.ts`,
+ * whose clients run automatically.
  *
  * No time passes between the commands of a story, so each event gets a tiny time offset that
  * preserves their order.
@@ -14,9 +14,11 @@ import {
   type RecordOutcome,
 } from '../../checker/history.ts';
 import { UndecidedError } from '../../checker/linearizability.ts';
-import { FIRE_AND_FORGET_CLIENT, sessionIdOf } from '../clients.ts';
+import { FIRE_AND_FORGET_CLIENT, firstInstanceRequestId } from '../clients.ts';
 
 const TICK_MS = 1e-6;
+/** A story's history is always checked as that of a register, not of a key-value store. */
+const IS_STORE_HISTORY = false;
 
 interface LastOperation {
   readonly requestId: RequestId;
@@ -29,7 +31,7 @@ export class StoryClients {
   readonly #onContradiction: (contradiction: string) => void;
   /** Each client's last operation. `value` is null unless it was a write or a membership change. */
   readonly #lastOperations = new Map<string, LastOperation>();
-  readonly #recorder = new HistoryRecorder(false);
+  readonly #recorder = new HistoryRecorder(IS_STORE_HISTORY);
   readonly #completionCallbacks = new Map<RequestId, RecordOutcome>();
   #ticks = 0;
 
@@ -44,7 +46,7 @@ export class StoryClients {
     const last = this.#lastOperations.get(client);
     if (last !== undefined && value !== null && last.value === value) return last.requestId;
     const number = (last?.number ?? 0) + 1;
-    const requestId = `${sessionIdOf(client)}-1-${number}`;
+    const requestId = firstInstanceRequestId(client, number);
     this.#lastOperations.set(client, { requestId, number, value });
     return requestId;
   }
@@ -52,8 +54,9 @@ export class StoryClients {
   /** Records a client's message. `client` is null for a client that does not wait for an answer. */
   recordRequest(client: string | null, message: ClientMessage): void {
     const callMs = this.#nextTimestamp();
-    if (message.type === 'propose')
+    if (message.type === 'propose') {
       this.#recorder.recordFireAndForget(FIRE_AND_FORGET_CLIENT, message.value, callMs);
+    }
     if (client === null || (message.type !== 'request' && message.type !== 'read')) return;
     if (this.#completionCallbacks.has(message.requestId)) return;
     this.#completionCallbacks.set(

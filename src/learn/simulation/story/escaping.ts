@@ -17,7 +17,7 @@ const UNPRINTABLE = /(\\\\)|(\\?)([\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}])/gu;
 /** Escapes the characters in a story line that a terminal could interpret as controls. */
 export function escapeStoryLine(line: string): string {
   const text = line.trimEnd();
-  // A backslash before such a character must not swallow its escape.
+  // Double a preceding backslash, or it would pair with the backslash of the new escape.
   return text.replace(
     UNPRINTABLE,
     (_, pair: string | undefined, slash: string, character: string) =>
@@ -32,8 +32,9 @@ export function escapeStoryComment(line: string): string {
 
 /** Escapes a value for use in a command. `unescapeStoryValue` is its exact inverse. */
 export function escapeStoryValue(value: string): string {
-  // Plain spaces at the end of a line would be lost.
-  // Escape backslashes, and then leading and trailing whitespace.
+  // Escape backslashes, and then leading and trailing whitespace, which would otherwise be lost.
+  // The lookbehind makes a match start only at the beginning of a run, which keeps the search
+  // linear.
   const text = value
     .replaceAll('\\', '\\\\')
     .replace(/^\s+|(?<!\s)\s+$/gu, (spaces) =>

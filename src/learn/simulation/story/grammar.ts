@@ -15,8 +15,9 @@ export type Trait = 'stores' | 'leases' | 'members' | 'no journals';
 
 export interface Command {
   /**
-   * `A->BC accept` means all datagrams in flight from A to B or C of that type. Each part may be
-   * left out, `all` means everything, and `A->B accept 2nd` is the second of those.
+   * The syntax that the help shows. In it, a datagram selector such as `A->BC accept` means all
+   * datagrams of that type in flight from A to B or C. Each part may be left out, `all` selects
+   * everything, and `A->B accept 2nd` selects the second match.
    */
   readonly usage: string;
   /** The description in the help text. */
@@ -25,10 +26,12 @@ export interface Command {
   /** Executes the command. The strings are the pattern's capture groups, empty if unmatched. */
   readonly act: (story: StoryActions, a: string, b: string, c: string) => void;
   /**
-   * Completion templates for a prompt. Words in capitals are placeholders: `UP`, `DOWN`, `NEW`,
-   * `PAUSED` and `ASLEEP` are servers in that state, and `ANY` is any server. `FLIGHT` and `KEPT`
-   * are datagrams in flight or put aside, `LINK` is a connection, and `CUT` is one that is cut. `…`
-   * is free text.
+   * Completion templates for a prompt. `…` is free text, and words in capitals are placeholders:
+   *
+   *   - `UP`, `DOWN`, `NEW`, `PAUSED`, `ASLEEP`: a server in that state. `ANY`: any server.
+   *   - `FLIGHT`: a datagram in flight. `KEPT`: a datagram that was put aside.
+   *   - `LINK`: a network connection. `CUT`: a connection that is cut.
+   *   - `POINT`: a crash point. `STEP`: a step of a save. `RULE`: the name of a deliberate bug.
    */
   readonly offers: readonly string[];
   /** The feature without which the command is not offered. */
@@ -73,7 +76,7 @@ function datagramCommand(verb: string, description: string, act: Command['act'])
 const SETUP_COMMANDS: readonly Command[] = [
   {
     usage: 'cluster A B [of stores | without a leader] [with leases [for B]] [with journals] …',
-    does: '… [with members A] [clocks A 0.5 B 2] [seed 7]: servers, not yet running, and a seed',
+    does: '… [with members A] [clocks A 0.5 B 2] [seed 7]: creates servers, but starts none',
     pattern: new RegExp(CLUSTER_PATTERN_PARTS.join('')),
     act: (story, uids, kind, seed) => story.createCluster(uids, kind, seed),
     offers: [
@@ -120,7 +123,7 @@ const CLIENT_COMMANDS: readonly Command[] = [
   },
   {
     usage: 'query A c1 get color',
-    does: 'client c1 asks the store A',
+    does: 'client c1 sends this query to the key-value store at A',
     pattern: /^query ([A-Z]\d*) (c[0-9]) (.+)$/,
     act: (story, uid, client, query) =>
       story.sendRequest(uid, client, {
@@ -133,7 +136,7 @@ const CLIENT_COMMANDS: readonly Command[] = [
   },
   {
     usage: 'quorum-query A c1 get color',
-    does: '… as a quorum read',
+    does: '… the same, but as a quorum read',
     pattern: /^quorum-query ([A-Z]\d*) (c[0-9]) (.+)$/,
     act: (story, uid, client, query) =>
       story.sendRequest(uid, client, { type: 'quorum_query', query: unescapeStoryValue(query) }),
@@ -150,7 +153,7 @@ const CLIENT_COMMANDS: readonly Command[] = [
   },
   {
     usage: 'change A c1 remove B, vote B2',
-    does: 'client c1 asks A to change the members; also join D, follow E',
+    does: 'asks A to change the members (`join D` adds a future voter, `follow E` a non-voter)',
     pattern: /^change ([A-Z]\d*) (c[0-9]) (.+)$/,
     act: (story, uid, client, change) =>
       story.sendRequest(uid, client, { type: 'change', ...parseMembersChange(change) }),
@@ -240,14 +243,14 @@ const NETWORK_COMMANDS: readonly Command[] = [
   },
   {
     usage: 'forge C->A prepare',
-    does: 'sends A a forged message from C, with a huge number in it',
+    does: 'sends A a forged message from C, with a huge proposal or instance number',
     pattern: /^forge ([A-Z]\d*)->([A-Z]\d*) ([a-z]+)$/,
     act: (story, from, to, type) => story.forge(from, to, type),
     offers: ['forge LINK prepare'],
   },
   {
     usage: 'forge C->A leap',
-    does: '… or a prepare with the largest number that A trusts',
+    does: '… or a prepare with the highest proposal number that passes validation at A',
     pattern: /^forge ([A-Z]\d*)->([A-Z]\d*) (leap)$/,
     act: (story, from, to, type) => story.forge(from, to, type),
     offers: ['forge LINK leap'],
@@ -257,7 +260,7 @@ const NETWORK_COMMANDS: readonly Command[] = [
 const MACHINE_COMMANDS: readonly Command[] = [
   {
     usage: 'crash A [at POINT] [with power cut]',
-    does: 'kills A now, or at that point of its next turn',
+    does: 'kills A now, or when it next reaches POINT, such as `rename` or `half a broadcast`',
     pattern: /^crash ([A-Z]\d*)(?: at ([a-z ]+?))?( with power cut)?$/,
     act: (story, uid, point, powerCut) => story.crash(uid, point, powerCut),
     offers: [
@@ -289,14 +292,14 @@ const MACHINE_COMMANDS: readonly Command[] = [
   },
   {
     usage: 'fail save A [at STEP]',
-    does: 'the next save at A fails, at its first or at this step',
+    does: 'makes the next save at A fail at STEP (default: `write`, the first step)',
     pattern: /^fail save ([A-Z]\d*)(?: at ([a-z ]+))?$/,
     act: (story, uid, step) => story.failSave(uid, step),
     offers: ['fail save UP at STEP'],
   },
   {
     usage: 'break quorum-of-one',
-    does: 'servers that start from now on break this rule',
+    does: 'servers that start from now on have this deliberate bug',
     pattern: /^break ([a-z-]+)$/,
     act: (story, name) => story.injectBug(name),
     offers: ['break RULE'],
@@ -305,7 +308,7 @@ const MACHINE_COMMANDS: readonly Command[] = [
     usage: 'switch to leases / plain',
     does: 'servers that start from now on have, or do not have, leases',
     pattern: /^switch to (leases|plain)$/,
-    act: (story, layers) => story.switchMode(layers),
+    act: (story, mode) => story.switchMode(mode),
     offers: ['switch to leases', 'switch to plain'],
   },
   {
@@ -325,14 +328,14 @@ const MACHINE_COMMANDS: readonly Command[] = [
   serverCommand('wake ASLEEP', 'wakes a sleeping machine', (server) => server.wake()),
   {
     usage: 'save takes 2000 at A',
-    does: 'makes each save at A take this long, which delays its messages and its next turn',
+    does: 'makes each save at A take this long, which delays all that A does after the save',
     pattern: /^save takes ([0-9]+(?:\.[0-9]+)?) at ([A-Z]\d*)$/,
     act: (story, ms, uid) => story.setSaveDuration(uid, Number(ms)),
     offers: ['save takes 1000 at UP'],
   },
   {
     usage: 'set clock A by -5000',
-    does: "A's wall clock is set, in milliseconds",
+    does: "shifts A's wall clock by this many milliseconds",
     pattern: /^set clock ([A-Z]\d*) by (-?[0-9]+)$/,
     act: (story, uid, ms) => story.machine(uid).clock.shiftWallClock(Number(ms)),
     offers: ['set clock ANY by 1000'],
@@ -372,15 +375,15 @@ export const GRAMMAR: readonly Command[] = [
   ...INSPECTION_COMMANDS,
 ];
 
-/**
- * Parses a membership change: `remove B, vote D, join E, follow F`. The part `level or not` forces
- * it, even if a new voter has not caught up.
- */
+/** The clause that forces a change, whether or not a new voter has caught up. */
+const FORCE_CLAUSE = 'level or not';
+
+/** Parses a membership change, such as `remove B, vote D, join E, follow F`. */
 export function parseMembersChange(text: string): MembersChange {
-  const parts = text.split(', ');
+  const clauses = text.split(', ');
   const uidsOf = (verb: string) =>
-    parts.flatMap((part) => (part.startsWith(`${verb} `) ? part.split(' ').slice(1) : []));
-  const isForced = parts.includes('level or not');
+    clauses.flatMap((clause) => (clause.startsWith(`${verb} `) ? clause.split(' ').slice(1) : []));
+  const isForced = clauses.includes(FORCE_CLAUSE);
   const vote = isForced
     ? placeholderAddresses(uidsOf('vote'))
     : Object.fromEntries(uidsOf('vote').map((uid) => [uid, null]));

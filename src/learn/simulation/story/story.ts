@@ -27,7 +27,7 @@ export type { Line } from './actions.ts';
 
 /** The usage and description of each command, for help texts. */
 export const COMMANDS: readonly (readonly [usage: string, description: string])[] = GRAMMAR.map(
-  ({ usage, does }) => [usage, does],
+  ({ usage, does: description }) => [usage, description],
 );
 
 /** One command of a story, and what happened when it ran. */
@@ -51,7 +51,10 @@ export interface StoryResult {
   readonly violations: readonly Violation[];
   /** The trace events of all servers. */
   readonly events: readonly TraceEvent[];
-  /** For the last event of each turn: whether the server then considered itself master. */
+  /**
+   * For the last event that each datagram or timer caused: whether the server then considered
+   * itself master.
+   */
   readonly beliefs: ReadonlyMap<TraceEvent, boolean>;
 }
 
@@ -89,8 +92,9 @@ export function executeStory(
       violations: interpreter.violations.slice(violationsBefore),
     });
   }
-  const { violations, events, isMasterAfterEvent: beliefs } = interpreter;
-  return { text: `${lines.join('\n').trimEnd()}\n`, steps, violations, events, beliefs };
+  const { violations, events, isMasterAfterEvent } = interpreter;
+  const text = `${lines.join('\n').trimEnd()}\n`;
+  return { text, steps, violations, events, beliefs: isMasterAfterEvent };
 }
 
 /** Returns the lines from a `----` at `index` to the next empty line, or null without a `----`. */
@@ -118,15 +122,15 @@ export class StoryInterpreter extends StoryActions {
    */
   execute(command: string): readonly Line[] {
     try {
-      return this.#execute(command);
+      return this.#dispatch(command);
     } catch (error) {
-      // An error may quote any part of the command.
+      // An error may quote the command, which can be very long, so shorten the message.
       if (error instanceof Error) error.message = abridge(error.message);
       throw error;
     }
   }
 
-  #execute(command: string): readonly Line[] {
+  #dispatch(command: string): readonly Line[] {
     for (const { pattern, act } of GRAMMAR) {
       const match = pattern.exec(command);
       if (match === null) continue;
@@ -136,9 +140,13 @@ export class StoryInterpreter extends StoryActions {
   }
 }
 
+/** Matches a word that would be a server's name in capitals, such as `a` or `b2`. */
+const LOWER_CASE_UID = /\b[a-z]\d*\b/;
+
 /** Suggests the command with its servers in capitals, if that makes it valid. */
 function capitalisationHint(command: string): string {
-  const corrected = [/\b[a-z]\d*\b/, /\b[a-z]\d*\b/g]
+  // Try the first server name alone, because later one-letter words may be values. Then try all.
+  const corrected = [LOWER_CASE_UID, new RegExp(LOWER_CASE_UID, 'g')]
     .map((uidPattern) => command.replace(uidPattern, (uid) => uid.toUpperCase()))
     .find((line) => GRAMMAR.some(({ pattern }) => pattern.test(line)));
   return corrected === undefined ? '' : `; servers are written in capitals: ${corrected}`;

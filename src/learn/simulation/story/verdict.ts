@@ -13,13 +13,13 @@ const MAX_REASON_COLUMNS = 400;
 const MAX_OUTPUT_COLUMNS = 94;
 /** How many removed lines, and how many added ones, are shown for a step. */
 const MAX_CHANGED_LINES = 3;
-/** The current name of each layer that stories of version 1.2 record under another name. */
+/** The current name of each mixin layer that stories of version 1.2 record under another name. */
 const RENAMED_LAYERS = new Map([
   ['Pursuit', 'Recovery'],
   ['Forgetting', 'Compaction'],
   ['Levels', 'PeerProgress'],
 ]);
-/** Matches the indented lines below a start line, which list the layers: `Outer(Inner(Base))`. */
+/** Matches the list of layers that a server prints at startup: `Outer(Inner(Base))`, indented. */
 const LAYER_LIST = /^ +\w+\([\w()]*(?:\n +[\w()]+)*$/gm;
 
 /** Returns the lines of the verdict, or none if the run is correct and matches the story. */
