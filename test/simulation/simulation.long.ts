@@ -23,23 +23,23 @@ import { assertReached, collectSituations } from '../support/run-seeds.ts';
 /** Situations that are too rare to require, with or without leases. */
 const RARE: readonly Situation[] = [
   'a backoff of more than 100 ms',
-  'a nack to the reserved number',
+  'a nack to a master that skipped phase 1',
   'a value lost by a stop',
   'nobody running',
-  'a request let go of, of which nobody knows any more',
+  'a request dropped: too old to deduplicate',
 ];
 /** Situations that are too rare to require with leases, where proposers hardly ever compete. */
 const RARE_WITH_LEASES: readonly Situation[] = [
   ...RARE,
   'a duel of three',
   'a stale nack',
-  'nothing to propose at quorum',
+  'nothing to propose after phase 1',
   'five values waiting at once',
   'a master that learns of another',
   'a read through the chain',
   'reads that share a link',
-  'a request let go of, chosen by way of another server',
-  'a request let go of, for which nobody asks any more',
+  'a request dropped: already chosen through another server',
+  'a request dropped: abandoned by its client',
 ];
 
 /** Faults that make many clients wait at once, and make servers finish each other's proposals. */
@@ -54,7 +54,7 @@ const CROWDED: readonly Fault[] = [
   'switches',
 ];
 /** A situation so rare that it only has to occur in one of all the store runs. */
-const RARE_IN_STORES: StoreSituation = 'the reading of a snapshot started again';
+const RARE_IN_STORES: StoreSituation = 'a snapshot download restarted';
 const reachedByStores = new Set<string>();
 
 for (const leases of [false, true]) {

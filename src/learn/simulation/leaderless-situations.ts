@@ -12,7 +12,7 @@ import { type PredicateTable, SituationCounter, situationNames } from './situati
 
 /** Tests whether a server ignored a message because its instance has been compacted. */
 function isAboutCompactedInstance({ why }: EventOf<'ignore'>): boolean {
-  return why.includes('this was long ago');
+  return why.includes('compacted long ago');
 }
 
 const COMPACTION_PREDICATES = {
