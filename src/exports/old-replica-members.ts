@@ -146,9 +146,6 @@ export const RENAMED_REPLICA_MEMBERS: Record<string, Record<string, string>> = {
     carriedOut: 'executedInstanceCount',
     memory: 'canonicalState',
   },
-  'learn/simulation/explorer/server.ts': {
-    instance: 'getOrCreateInstance',
-  },
   'master-strategy.ts': {
     bind: 'startHonouringLease',
     binding: 'activeLeaseHolder',

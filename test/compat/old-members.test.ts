@@ -8,7 +8,15 @@ import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
 import { aliasMembers } from '../../src/exports/alias-members.ts';
 import '../../src/exports/hook-aliases.ts';
 import { RENAMED_REPLICA_MEMBERS } from '../../src/exports/old-replica-members.ts';
+import { OLD_LABELS } from '../../src/exports/simulation/old-situations.ts';
+import { LEADERLESS_SITUATIONS } from '../../src/learn/simulation/leaderless-situations.ts';
 import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
+import {
+  LEASE_SITUATIONS,
+  SITUATIONS,
+  SituationCounter,
+} from '../../src/learn/simulation/situations.ts';
+import { STORE_SITUATIONS } from '../../src/learn/simulation/store-situations.ts';
 import { writeForwarders } from '../lab/package/forwarders.ts';
 import { readRenamedMembers, withOldMemberTypes } from '../lab/package/member-aliases.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
@@ -141,4 +149,24 @@ test('every entry of the two tables names a member, whose old name gets a type',
       .map(([oldName]) => `${file}: ${oldName}`);
   });
   assert.deepEqual(missing, []);
+});
+
+test('the simulator counts a coverage point under its old label too', () => {
+  const counter = new SituationCounter<string>([], ['A']);
+  counter['reached']('a lease released');
+  assert.deepEqual(
+    [counter.count('a lease handed back'), counter.count('a lease released')],
+    [1, 1],
+  );
+
+  const labels = new Set<string>([
+    ...SITUATIONS,
+    ...LEASE_SITUATIONS,
+    ...STORE_SITUATIONS,
+    ...LEADERLESS_SITUATIONS,
+  ]);
+  assert.deepEqual(
+    Object.keys(OLD_LABELS).filter((label) => !labels.has(label)),
+    [],
+  );
 });

@@ -47,7 +47,7 @@ test('simulated clusters with journals keep all invariants under every disk faul
       assert.equal(violation, null, `seed ${seed} of ${JSON.stringify(variant)}`);
       for (const { disk } of (world as World | null)?.machines.values() ?? []) {
         assert.ok(disk instanceof JournalDisk);
-        assert.ok((disk.counts.get('a journal rewritten') ?? 0) > 0, `seed ${seed}`);
+        assert.ok((disk.counts.get('a journal begun anew') ?? 0) > 0, `seed ${seed}`);
         for (const [situation, count] of disk.counts)
           total.set(situation, (total.get(situation) ?? 0) + count);
       }
@@ -56,5 +56,5 @@ test('simulated clusters with journals keep all invariants under every disk faul
   const unreached = JOURNAL_SITUATIONS.filter((situation) => !total.has(situation));
   assert.deepEqual(unreached, [], JSON.stringify([...total]));
   const runs = SEEDS * VARIANTS.length;
-  assert.ok((total.get('a journal rewritten') ?? 0) > 10 * runs, JSON.stringify([...total]));
+  assert.ok((total.get('a journal begun anew') ?? 0) > 10 * runs, JSON.stringify([...total]));
 });

@@ -44,19 +44,19 @@ const SECTOR_LOSS_PROBABILITY = 0.3;
 
 /** Coverage points for journals. Each must occur in some run, or that case is untested. */
 export const JOURNAL_SITUATIONS = [
-  'a journal rewritten',
+  'a journal begun anew', // a rewrite has replaced the old file
   'a piece of a new journal',
   'a line lost',
   'a line torn',
-  'a line without its beginning',
+  'a line with a hole', // its beginning is missing
   'a line with some sectors missing',
   'a line lost that was written over zeros',
   'half a line written',
-  'space preallocated, but no line written',
-  'some preallocated space lost',
-  'preallocated space truncated',
-  'a torn line truncated',
-  'a journal loaded',
+  'room made, and no line in it', // a crash between preallocating space and writing
+  'some of the room lost', // a crash lost preallocated space
+  'room cut off', // preallocated space was truncated on load
+  'a torn line cut off',
+  'a journal read again',
   'a new journal lost',
 ] as const;
 export type JournalSituation = (typeof JOURNAL_SITUATIONS)[number];
@@ -185,7 +185,7 @@ export class JournalDisk implements VirtualDisk {
       Math.ceil(random.between(minLength, bytes.length)),
       bytes.length,
     ]);
-    if (length < bytes.length) this.#count('some preallocated space lost');
+    if (length < bytes.length) this.#count('some of the room lost');
     file.bytes = torn.subarray(0, length);
     const validBytes = hasLostData ? syncedOffset : length;
     file.states = file.states.filter(({ endsAt }) => endsAt <= validBytes);
@@ -208,7 +208,7 @@ export class JournalDisk implements VirtualDisk {
       this.#count('a line torn');
     } else if (fraction < 0.75 && offset > syncedOffset && random.chance(0.5)) {
       bytes.fill(0, syncedOffset, offset);
-      this.#count('a line without its beginning');
+      this.#count('a line with a hole');
     } else if (fraction < 0.75 && offset > syncedOffset) {
       const missing = overlappingSectors(syncedOffset, end).filter(() =>
         random.chance(SECTOR_LOSS_PROBABILITY),
@@ -235,17 +235,17 @@ export class JournalDisk implements VirtualDisk {
       : bytes;
     if (visibleBytes.length === 0 && visibleBytes !== bytes) return null;
     const { state, soundBytes: validBytes } = journal.load(visibleBytes);
-    this.#count('a journal loaded');
+    this.#count('a journal read again');
     const isTorn = dataLength(file.bytes) > validBytes;
     if (skipped.includes(JOURNAL_STEP.tolerateMissingSectors) && isTorn) {
       rejectLineWithMissingSectors(file.bytes.subarray(validBytes));
     }
     if (isTorn && !skipped.includes(JOURNAL_STEP.truncateTornLine)) {
-      this.#count('a torn line truncated');
+      this.#count('a torn line cut off');
       this.#flippedBit = null;
       this.#truncate(file, validBytes);
     } else if (!skipped.includes(JOURNAL_STEP.truncatePreallocation)) {
-      if (file.bytes.length > dataLength(file.bytes)) this.#count('preallocated space truncated');
+      if (file.bytes.length > dataLength(file.bytes)) this.#count('room cut off');
       this.#truncate(file, dataLength(file.bytes));
     } else {
       file.end = file.bytes.length;
@@ -276,7 +276,7 @@ export class JournalDisk implements VirtualDisk {
       const preallocatedFraction = 4 * positionInQuarter(fraction);
       const neededSpace = this.#preallocate(line.length, Math.min(1, preallocatedFraction));
       if (neededSpace && preallocatedFraction < 1) {
-        return this.#count('space preallocated, but no line written');
+        return this.#count('room made, and no line in it');
       }
       this.#append(line.subarray(0, Math.floor(fraction * line.length)), null);
       this.#count('half a line written');
@@ -298,7 +298,7 @@ export class JournalDisk implements VirtualDisk {
       if (this.#temporary !== null) fsync(this.#temporary);
     };
     const rename = () => {
-      if (this.#file !== null) this.#count('a journal rewritten');
+      if (this.#file !== null) this.#count('a journal begun anew');
       if (this.#temporary !== null) this.#pendingRenames.push(this.#temporary);
       this.#temporary = null;
       this.#flippedBit = null;

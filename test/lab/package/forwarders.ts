@@ -18,6 +18,12 @@ import { aliasCalls, readRenamedMembers } from './member-aliases.ts';
 
 const SOURCES = join(PROJECT, 'src');
 
+/** The file that adds the aliases of a source file, where no table can describe them. */
+const HAND_WRITTEN_ALIASES: Readonly<Record<string, string>> = {
+  'replicated-value.ts': 'src/exports/hook-aliases.ts',
+  'learn/simulation/situations.ts': 'src/exports/simulation/old-situations.ts',
+};
+
 /** An export that was renamed or moved. */
 export interface Alias {
   readonly oldName: string;
@@ -68,7 +74,7 @@ export function writeForwarders(): void {
     const path = `dist/paths/${oldPath}`;
     const loadedFiles = [...listLoadedFiles(target)];
     const aliasFiles = loadedFiles.filter((file) => renamedMembers.has(file)).map(membersPath);
-    if (loadedFiles.includes('replicated-value.ts')) aliasFiles.push('src/exports/hook-aliases.ts');
+    aliasFiles.push(...loadedFiles.flatMap((file) => HAND_WRITTEN_ALIASES[file] ?? []));
     writeIfChanged(path, [
       ...reexportLines(path, target, aliasesServedBy(target, aliases)),
       ...aliasFiles.map((file) => `import '${specifier(path, file)}';`),
