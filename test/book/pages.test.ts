@@ -155,7 +155,10 @@ test('writeOutputDirectory replaces the files of an earlier build, and no others
   writeFileSync(join(directory, 'CNAME'), 'mine');
   assert.equal(writeOutputDirectory(directory, new Map([['index.html', 'new']])), true);
   assert.equal(existsSync(join(directory, 'src/old.html')), false);
+  const colliding = new Map([['CNAME', 'generated']]);
+  assert.throws(() => writeOutputDirectory(directory, colliding), /CNAME is not from the earlier/);
   assert.equal(readFileSync(join(directory, 'CNAME'), 'utf8'), 'mine');
+  assert.equal(readFileSync(join(directory, 'index.html'), 'utf8'), 'new');
 });
 
 test('writeOutputDirectory refuses a file, and a directory that is no earlier build', (t) => {

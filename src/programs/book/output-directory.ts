@@ -30,12 +30,22 @@ export function checkOutputDirectory(directory: string): string[] {
   );
 }
 
-/** Writes the files, given by their site paths. Returns whether they replaced an earlier build. */
+/**
+ * Writes the files, given by their site paths. Returns whether they replaced an earlier build.
+ * Throws a `Failure`, and writes nothing, if one of them would replace a file that the user added.
+ */
 export function writeOutputDirectory(
   directory: string,
   files: ReadonlyMap<string, string | Buffer>,
 ): boolean {
   const earlier = checkOutputDirectory(directory);
+  const userFile = [...files.keys()]
+    .filter((path) => !earlier.includes(path))
+    .map((path) => join(directory, path))
+    .find(existsSync);
+  if (userFile !== undefined) {
+    throw new Failure(`${userFile} is not from the earlier build, and would be replaced: move it`);
+  }
   try {
     mkdirSync(directory, { recursive: true });
     for (const path of earlier) rmSync(join(directory, path), { force: true });
