@@ -168,6 +168,8 @@ suite('A diagram', () => {
     assert.ok(times.every((ms, index) => ms >= (times[index - 1] ?? 0)));
     assert.ok(diagram.clocksDifferMs > 7_000_000);
     assert.match(renderDiagramPage(diagram), /Clocks of these servers differ by 1:59:59/);
+    const shortRun = { ...diagram, endMs: 9_000, clocksDifferMs: 1_500 };
+    assert.match(renderDiagramPage(shortRun), /differ by 1500 ms or more/);
     const late = { ...last, at: run.last.at - 500 };
     assert.equal(buildDiagram([...run.events, late]).clocksDifferMs, 0);
     assert.doesNotMatch(

@@ -187,7 +187,7 @@ function renderPanel(layout: Layout, { notes = '', errors = '', notice }: PageMe
   const { diagram } = layout;
   const { uids, hued: colouredUids, violations, clocksDifferMs } = diagram;
   const skewNotice =
-    `Clocks of these servers differ by ${formatRunTime(diagram, clocksDifferMs)} or more. ` +
+    `Clocks of these servers differ by ${formatWithUnit(diagram, clocksDifferMs)} or more. ` +
     'The diagram uses the clock that is ahead.';
   const subject =
     violations.length === 1 ? 'An invariant is' : `${violations.length} invariants are`;
@@ -282,7 +282,7 @@ function buildRowData({ row, top, bottom, time: shortTime }: PlacedRow, diagram:
   return {
     number,
     server: uid,
-    time: diagram.endMs < LONG_RUN_MS ? `${Math.round(atMs)} ms` : formatRunTime(diagram, atMs),
+    time: formatWithUnit(diagram, atMs),
     short: shortTime,
     at: timestampMs,
     clock: formatTimeOfDay(timestampMs),
@@ -340,4 +340,10 @@ function describeRole(view: ServerView): string {
 /** Serializes JSON that is safe inside a `<script>` element. */
 export function toScriptSafeJson(value: unknown): string {
   return JSON.stringify(value).replaceAll('<', '\\u003c');
+}
+
+/** Formats a time for use outside the time column, whose heading would name the unit. */
+function formatWithUnit(diagram: Diagram, ms: number): string {
+  const text = formatRunTime(diagram, ms);
+  return diagram.endMs < LONG_RUN_MS ? `${text} ms` : text;
 }
