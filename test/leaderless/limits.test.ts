@@ -1,9 +1,11 @@
-/** Tests EPaxos at two limits: the number of locks, and the dependencies of one command. */
+/** Tests EPaxos at its limits: the numbers of locks, dependencies and retained instances. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Instances } from '../../src/beyond/leaderless/instances.ts';
 import { MAX_DEPENDENCIES } from '../../src/beyond/leaderless/messages.ts';
 import { MAX_LOCKS } from '../../src/beyond/store/locks.ts';
 import { Cluster } from '../support/leaderless-cluster.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 test('two EPaxos servers cannot both grant the last lock below the limit', () => {
   const cluster = new Cluster();
@@ -35,4 +37,15 @@ test('an EPaxos command with too many dependencies is retried after a barrier', 
   assert.deepEqual(cluster.answers, ['ok']);
   // A no-op, the barrier and the command: the retry does not loop.
   assert.deepEqual([...cluster.chosen].sort(), [1, 4, 7]);
+});
+
+test('an EPaxos server reports its first instance while it retains 200,000', () => {
+  class Retaining extends Instances {
+    retain(count: number) {
+      for (let number = 5; number < 5 + count; number += 1) this.getOrCreateInstance(number);
+    }
+  }
+  const replica = new ReplicaHarness(Retaining, ['A', 'B', 'C']).replica as Retaining;
+  replica.retain(200_000);
+  assert.equal(replica.firstKept, 5);
 });

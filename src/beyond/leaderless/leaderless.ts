@@ -382,7 +382,7 @@ export class Leaderless extends Instances {
       if (!this.executedInstances.has(number)) this.getOrCreateInstance(number);
     }
     const node = graphNode(dependencies, isBarrier(commandOf(link)));
-    this.#readyComponents.push(...this.#order.add(instanceNumber, node));
+    for (const ready of this.#order.add(instanceNumber, node)) this.#readyComponents.push(ready);
     if (this.#isExecuting) return; // re-entered from a layer: the running loop executes it
     this.#isExecuting = true;
     for (

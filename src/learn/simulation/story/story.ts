@@ -83,7 +83,7 @@ export function executeStory(
     if (isAfterBlankOrComment) continue;
     const violationsBefore = interpreter.violations.length;
     const printed = executeLine(index + 1, line, interpreter);
-    lines.push('----', ...printed);
+    for (const outputLine of ['----', ...printed]) lines.push(outputLine);
     steps.push({
       command: line,
       lineNumber: index + 1,
