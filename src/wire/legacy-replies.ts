@@ -4,14 +4,16 @@
  */
 import { isRecord } from './shapes.ts';
 
-/**
- * The fields that were added later. In a refusal, `isFinal` means that a retry is useless, and
- * `isFull` that the store is full. `isVersion` marks a leaderless answer, and `freeFrom` is the
- * first unused number for server names. In a status report, `reign` is the master's term, `rejoin`
- * the progress of a rejoin, and `log` describes a store's log.
- */
-type LaterField = 'isFinal' | 'isFull' | 'isVersion' | 'freeFrom' | 'reign' | 'rejoin' | 'log';
-/** A reply of any layer. `Reply` would not do: it is `never` until a layer adds a reply to it. */
+/** The fields that were added to replies later. Their names are part of the wire format. */
+type LaterField =
+  | 'isFinal' // in a refusal: a retry is useless
+  | 'isFull' // in a refusal: the server has no room for the request
+  | 'isVersion' // in an answer: `instanceNumber` holds the version of a key instead
+  | 'freeFrom' // in a list of members: the first number that no server name has used
+  | 'reign' // in a status report: the master's term of office
+  | 'rejoin' // in a status report: how far a server that has lost its disk has recovered
+  | 'log'; // in a status report: the size and range of the stored log
+/** Any reply. The type `Reply` would not do: it is `never` until another module extends it. */
 type AnyReply = { readonly type: string } & { readonly [Field in LaterField]?: unknown };
 
 /** The defaults of fields that older servers omit, by reply type. */
@@ -41,6 +43,7 @@ export function toLegacyReply(reply: AnyReply): object | null {
   }
   if (reply.type !== 'status_report') return null;
   const { rejoin: _, ...report } = reply;
+  // Early clients know `reign` and `log` only from servers that store a log.
   if (isRecord(report.log)) {
     const { firstKept, snapshotAt, digest, size } = report.log;
     return { ...report, log: { firstKept, snapshotAt, digest, size } };

@@ -17,7 +17,7 @@ export type Check = (value: unknown, uids: KnownServers) => boolean;
 export interface Mismatch {
   /** One line of bounded length that is safe to print. */
   readonly text: string;
-  /** The number of missing and unknown fields. It shows which of two shapes was probably meant. */
+  /** Shows which member of a union was probably meant: the one with the lowest count. */
   readonly missingOrUnknownFieldCount: number;
 }
 
@@ -38,8 +38,9 @@ export function withDescription<C extends Check>(check: C, description: Descript
 }
 
 /**
- * Says what a check expects, and returns the check. If the check only adds a condition to a `base`
- * check, a value that already fails `base` is explained by the parts of that one.
+ * Attaches the text that follows "expected" in an error to a check, and returns the check. If the
+ * check only adds a condition to another check, pass that one as `base`. When a value already fails
+ * `base`, the error then names the field that `base` rejects.
  */
 export function withExpectedText<C extends Check>(
   expected: string,
@@ -92,7 +93,7 @@ export function formatInvalidField(path: string, expected: string, value: unknow
 }
 
 const MAX_EXCERPT_LENGTH = 32;
-/** Characters that a terminal could obey, and that `JSON.stringify` does not escape. */
+/** Control and format characters that a terminal could interpret, and JSON leaves unescaped. */
 const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 /** Returns the beginning of untrusted JSON data as text that is safe to print. */

@@ -1,12 +1,13 @@
 /**
- * The decisions of a replica as events, which are plain data for terminals, pictures and checkers.
+ * The trace events that a replica emits. They are plain data for terminals, diagrams and checkers.
  *
  * A table of fields defines each event once. The type of the event and the check for lines of a
  * trace both come from this table. A file with events of its own has its own table, and adds their
  * types to `ReplicaEvents`.
  *
- * An event describes what has changed, not the whole state. It contains the chain only if a reader
- * could not compute it. Otherwise it contains a digest, so that a reader can compare its result.
+ * An event describes what has changed, not the whole state. It contains the state of the *chain*
+ * (the replicated log, whose entries are *links*) only if a reader could not compute it. Otherwise
+ * it contains a digest, so that a reader can compare its result.
  */
 import type { ChainState, Link } from '../chain.ts';
 import type { AcceptorState, Uid } from '../composable-paxos.ts';
@@ -36,8 +37,6 @@ import {
   validateFields,
 } from './shapes.ts';
 
-// Validators for field values.
-
 export const isText = (value: unknown): value is string => typeof value === 'string';
 /** The latest date that JavaScript can represent. */
 const MAX_MS = 8.64e15;
@@ -57,8 +56,7 @@ const isChain: Shape<ChainState> = (value, uids): value is ChainState => {
 };
 const isState: Shape<ServerState> = (value, uids): value is ServerState =>
   isRecord(value) && validateStateFields(value, uids) === null;
-/** Validates a prepare or accept message. */
-const isQuestion: Shape<PrepareOrAccept> = (value, uids): value is PrepareOrAccept => {
+const isPrepareOrAccept: Shape<PrepareOrAccept> = (value, uids): value is PrepareOrAccept => {
   if (!isRecord(value)) return false;
   const { type, ...fields } = value;
   if (type !== 'prepare' && type !== 'accept') return false;
@@ -71,13 +69,13 @@ withExpectedText('a positive integer', isPositive);
 withExpectedText('an array of one or more distinct servers', isUids, isUidList);
 withExpectedText('the fields of a chain', isChain);
 withExpectedText('the state of a server', isState);
-withExpectedText('a prepare or accept message', isQuestion);
+withExpectedText('a prepare or accept message', isPrepareOrAccept);
 
 const instanceFields = { instanceNumber: isLargePositiveInteger };
 const proposalFields = { ...instanceFields, proposalId: isLargeProposalId };
 /** `count` of the `servers` voters have answered. */
 const countFields = { ...proposalFields, count: isCount, servers: isPositive };
-/** The fields of a start event: the cluster, the layers (outermost first) and the stored state. */
+/** The fields of a start event: the cluster, the mixins (outermost first) and the stored state. */
 export const START_FIELDS = { uids: isUids, layers: isListOf<string>(isText), state: isState };
 /** The contents of an acceptor's disk. */
 export const ACCEPTOR_FIELDS = {
@@ -91,45 +89,46 @@ export const REPLICA_EVENTS = {
   start: { ...START_FIELDS, restored: isBoolean },
   /** The server has shut down cleanly. */
   stop: {},
-  /** Its acceptor promised. */
+  /** The server's acceptor has sent a promise. */
   promise: { ...proposalFields, to: isUid },
-  /** Its acceptor refused, because of an earlier promise. */
+  /** The server's acceptor has sent a nack, because of an earlier promise. */
   refuse: { ...proposalFields, to: isUid, promisedId: isLargeProposalId },
-  /** Its acceptor accepted. */
+  /** The server's acceptor has accepted a value. */
   accept: { ...proposalFields, from: isUid, value: isLink },
-  /** It received a promise or an acceptance that did not complete a quorum. */
+  /** The server has counted a promise or an acceptance that did not complete a quorum. */
   count: { ...countFields, of: isOneOf('promise', 'accepted') },
-  /**
-   * A quorum promised, or the number is reserved for this server, so now it may ask to accept.
-   * `bound` is a value that may be chosen already and must be finished; null if it may propose any
-   * value.
-   */
-  lead: { ...countFields, bound: orNull(isLink) },
-  /** It leads, found nothing to finish, and has nothing to propose. */
+  /** The server starts phase 2: a quorum has promised, or it is master and skips phase 1. */
+  lead: {
+    ...countFields,
+    /** The value that the promises bind the proposer to; null if it may propose any value. */
+    bound: orNull(isLink),
+  },
+  /** The proposer rests: no promise names an accepted value, and it has no value of its own. */
   rest: proposalFields,
-  /** A quorum accepted. */
+  /** A quorum has accepted the value. */
   chosen: { ...countFields, value: isLink },
   /** Another server is in the same instance with another state: one of the two is wrong. */
   differs: { ...instanceFields, from: isUid },
   /**
-   * It moved to the next instance by a `link`, or further by catch-up to a `chain`. The other is
-   * null.
+   * The server has moved to the next instance by applying `link`, or to a later one by copying a
+   * peer's `chain`. The other field is null.
    */
   advance: { ...instanceFields, link: orNull(isLink), chain: orNull(isChain), digest: isDigest },
-  /** Another server refused its round. */
+  /** The server's proposer has received a nack, which ends its round. */
   refused: { ...proposalFields, from: isUid, promisedId: isLargeProposalId },
-  /** It waits before it tries again. */
+  /** The proposer waits before it tries again. */
   backoff: { ...instanceFields, delayMs: isMs },
   /** A message changed nothing. */
   ignore: { ...instanceFields, why: isText },
-  /** It now handles a message that had arrived too early. */
-  recall: { from: isUid, question: isQuestion },
+  /** The server takes a prepare or accept (`question`) out of its buffer: it had come too early. */
+  recall: { from: isUid, question: isPrepareOrAccept },
   /** A timer ran out. */
   timer: { ...instanceFields, why: isText },
   /**
-   * What happened to a client's value. `chosen`: it is in the chain. `dropped`: it no longer needs
-   * an instance. `lost`: the server stopped. `id` is the id of its link; null if it is never
-   * proposed.
+   * What has happened to a client's value. `id` is the id of its link; null if it was refused.
+   * - `chosen`: the value is in the chain.
+   * - `dropped`: the value will not be proposed, for example because it is a duplicate.
+   * - `lost`: the server has stopped, or is no longer master.
    */
   update: {
     what: isOneOf('queued', 'refused', 'chosen', 'dropped', 'lost'),
@@ -139,10 +138,12 @@ export const REPLICA_EVENTS = {
     why: isText,
   },
   /**
-   * What happened to a fire-and-forget value at a server that is not master. `held`: it waits to be
-   * sent. `sent`: to the master `to`, which is otherwise null. `refused`: by the master.
-   * `abandoned`: the server stops trying, but the value may still be chosen. `lost`: it was never
-   * sent.
+   * What has happened to a fire-and-forget value at a server that is not master.
+   * - `held`: the value waits to be sent.
+   * - `sent`: the value was sent to the master `to`. In all other cases `to` is null.
+   * - `refused`: the master has refused the value.
+   * - `abandoned`: the server stops trying, but the value may still be chosen.
+   * - `lost`: the value was never sent.
    */
   forward: {
     what: isOneOf('held', 'sent', 'chosen', 'refused', 'abandoned', 'lost'),
@@ -151,8 +152,13 @@ export const REPLICA_EVENTS = {
     why: isText,
   },
   /**
-   * `wanted`: it asks for a lease. `ours`: it is master for `lastsMs` from now. `theirs`: another
-   * server may be. `unknown`: a server may be, and it cannot tell since when. `over`: none is.
+   * A change of the master's lease.
+   * - `wanted`: the server asks for a lease.
+   * - `handing back`: the server returns its lease early.
+   * - `ours`: the server is master for `lastsMs` from now.
+   * - `theirs`: another server holds the lease.
+   * - `unknown`: the chain names a holder, but the server cannot tell when that lease began.
+   * - `over`: the lease has ended.
    */
   lease: {
     ...instanceFields,

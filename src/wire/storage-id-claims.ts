@@ -1,31 +1,34 @@
 /**
- * Encodes the storage id claim of a datagram (`trouble/storage-ids.ts`) as white space.
+ * Encodes a *claim* as white space at the end of a datagram. A claim lists the storage ids of the
+ * sender and of its peers. A *storage id* is a random id of a server's saved state, by which peers
+ * notice a lost disk (`trouble/storage-ids.ts`).
  *
  * A field in the JSON would be easier to read, but earlier releases reject messages with unknown
  * fields. Every JSON parser skips white space after the closing brace, so a server that knows
  * nothing of storage ids needs no code to ignore them.
  *
- * A *storage id* is a random id of a server's saved state, by which peers notice a lost disk.
- *
  * The claim is first written as text, such as `A,1a2b3c4d,pC,B=5e6f7a8b,C=r7`. Its fields are:
  *
  *   - the sender's name, and its storage id;
- *   - `p` if the sender voted before it had an id (it *predates* the id), followed by the peers
- *     that it has heard without an id (its *older peers*);
+ *   - `p` if the sender voted before it had an id (it *predates* the id), followed by `olderPeers`:
+ *     the peers that run an earlier release, and have sent it a message without a claim;
  *   - `NAME=ID` for each peer whose id it knows.
  *
  * Each character then becomes six bits, with a space for 0 and a tab for 1. One more bit follows: a
- * space if the sender has a state.
+ * space if the sender has saved a state on disk.
  */
 import { type Claim, UNKNOWN_ID } from '../trouble/storage-ids.ts';
 
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789,=';
-const BITS = 6;
+const BITS_PER_CHARACTER = 6;
 const SPACE = 0x20;
 const TAB = 0x09;
 const NEWLINE = 0x0a;
 
-/** The pattern of an id: eight hex digits, or `r` and an instance number after a rejoin. */
+/**
+ * The pattern of an id: eight hex digits, or `r` and an instance number if the server has rejoined
+ * with an empty disk.
+ */
 export const STORAGE_ID = '(?:[0-9a-f]{8}|r[1-9][0-9]{0,15})';
 const NAME = '[A-Z][0-9]{0,4}';
 const PEER = `${NAME}=(?:${STORAGE_ID}|${UNKNOWN_ID})`;
@@ -34,11 +37,11 @@ const CLAIM = new RegExp(`^(${NAME}),(${STORAGE_ID}?),(p?)((?:${NAME}){0,9})((?:
 
 /** Returns the white space that stands for a claim. */
 export function encodeClaim({ uid, id, hasState, predatesId, olderPeers, peers }: Claim): string {
-  const knownWithoutId = (predatesId ? 'p' : '') + olderPeers.join('');
+  const legacyField = (predatesId ? 'p' : '') + olderPeers.join('');
   const entries = Object.entries(peers).map(([peer, peerId]) => `${peer}=${peerId}`);
-  const text = [uid, id ?? '', knownWithoutId, ...entries].join(',');
+  const text = [uid, id ?? '', legacyField, ...entries].join(',');
   const codes = Array.from(text, (character) => ALPHABET.indexOf(character));
-  const bits = codes.map((code) => code.toString(2).padStart(BITS, '0')).join('');
+  const bits = codes.map((code) => code.toString(2).padStart(BITS_PER_CHARACTER, '0')).join('');
   return bits.replaceAll('0', ' ').replaceAll('1', '\t') + (hasState ? ' ' : '\t');
 }
 
@@ -53,10 +56,10 @@ export function claimBytesOf(datagram: Uint8Array): Uint8Array {
 
 /** Parses the result of `claimBytesOf`. Returns null if it is only ordinary white space. */
 export function decodeClaim(bytes: Uint8Array): Claim | null {
-  if (bytes.length % BITS !== 1) return null;
+  if (bytes.length % BITS_PER_CHARACTER !== 1) return null;
   let text = '';
-  for (let start = 0; start + BITS < bytes.length; start += BITS) {
-    const bits = bytes.subarray(start, start + BITS);
+  for (let start = 0; start + BITS_PER_CHARACTER < bytes.length; start += BITS_PER_CHARACTER) {
+    const bits = bytes.subarray(start, start + BITS_PER_CHARACTER);
     text += ALPHABET[bits.reduce((code, byte) => 2 * code + Number(byte === TAB), 0)];
   }
   const match = CLAIM.exec(text);

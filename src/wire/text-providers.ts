@@ -1,9 +1,15 @@
-/** The types and the registry for the display text of messages and events, before line layout. */
+/**
+ * The registry through which extensions, such as the key-value store, supply the terminal text for
+ * their own messages and events. `trace/line.ts` lays the text out.
+ */
 import type { Link } from '../chain.ts';
 import type { Message, PeerMessage, Reply } from '../messages.ts';
 import type { TraceEvent } from './events.ts';
 
-/** The text of a line: a prefix, a value that may be shortened to fit, and a suffix. */
+/**
+ * A value that may be shortened to fit, with the text before and after it. Each of the three parts
+ * is optional.
+ */
 export interface LineText {
   readonly before?: string;
   readonly value?: Link | string;
@@ -27,21 +33,21 @@ export interface StyledText {
 export type OutcomeEvents = Partial<Record<Message['type'], readonly TraceEvent['event'][]>>;
 
 /**
- * The display texts that one part of the project provides for its own messages, events and links.
- * Each function returns null for those of other parts.
+ * The display texts that one extension provides for its own messages, events and links (log
+ * entries). Each function returns null for those of other extensions.
  */
 export interface TextProvider {
-  /** Display names for message types, where they differ from the type. */
+  /** The verb that a line shows for each message type, if it differs from the type's name. */
   readonly verbs: Partial<Record<Message['type'], string>>;
-  /** Messages that are shown only in verbose output. */
+  /** Routine messages, which are shown only in verbose output. */
   readonly chatter?: readonly Message['type'][];
   /** Requests that are sent periodically. */
   readonly polls?: readonly Message['type'][];
-  /** Messages that help a server catch up. */
+  /** Catch-up messages, which tell a server what it has missed. */
   readonly tells?: readonly Message['type'][];
-  /** For each message type, the events of its handler that show its effect. */
+  /** The events that report the outcome of each message type. */
   readonly consequences?: OutcomeEvents;
-  /** The text for a server with these layers that starts from a saved state. */
+  /** The text of the start line of a server with these mixins, if it has a saved state. */
   readonly ofStart?: (layers: readonly string[]) => LineText | null;
   /** The summary of a message, used on both the sender's and the receiver's line. */
   readonly ofMessage?: (message: Message) => LineText | null;
@@ -55,7 +61,7 @@ export interface TextProvider {
   readonly ofLink: (link: Link, format: (link: Link) => string) => string | null;
 }
 
-/** The registry of text providers. Parts II and III add theirs when they are imported. */
+/** The registry of text providers. Extensions add theirs when they are imported. */
 export const TEXT_PROVIDERS: TextProvider[] = [];
 
 /** Calls `format` for each provider, and returns the first result that is not null or undefined. */
@@ -68,3 +74,21 @@ export function queryTextProviders<Result>(
   }
   return null;
 }
+
+/** Looks up what the extensions have registered. A null result means that none has an entry. */
+export const registered = {
+  label: (type: Message['type']) => queryTextProviders(({ verbs }) => verbs[type]),
+  outcomeEvents: (type: Message['type']) =>
+    queryTextProviders(({ consequences }) => consequences?.[type]),
+  isVerboseOnly: (type: Message['type']) =>
+    TEXT_PROVIDERS.some(({ chatter }) => chatter?.includes(type)),
+  isPeriodic: (type: Message['type']) => TEXT_PROVIDERS.some(({ polls }) => polls?.includes(type)),
+  isCatchUp: (type: Message['type']) => TEXT_PROVIDERS.some(({ tells }) => tells?.includes(type)),
+  startText: (mixins: readonly string[]) => queryTextProviders(({ ofStart }) => ofStart?.(mixins)),
+  messageText: (message: Message) => queryTextProviders(({ ofMessage }) => ofMessage?.(message)),
+  sentText: (message: PeerMessage) => queryTextProviders(({ whenSent }) => whenSent(message)),
+  replyText: (message: Reply) => queryTextProviders(({ ofReply }) => ofReply?.(message)),
+  eventText: (event: TraceEvent) => queryTextProviders(({ ofEvent }) => ofEvent(event)),
+  linkText: (link: Link, format: (link: Link) => string) =>
+    queryTextProviders(({ ofLink }) => ofLink(link, format)),
+};
