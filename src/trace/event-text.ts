@@ -1,10 +1,12 @@
 /**
  * The terminal texts for trace events. `line.ts` lays them out.
  *
- * `wire/replica-events.ts` and `wire/events.ts` define the events. In a line's content, `words` is the
- * explanation, made of the text `before`, a quoted `value` and the text `after`. `mood` is its
- * colour, and `isChatter` hides the line without `--verbose`. Parts II and III register their own
- * texts as *text providers*.
+ * `wire/replica-events.ts` and `wire/events.ts` define the events. This file covers the basic
+ * server. Extensions, such as the key-value store, register their own texts in
+ * `wire/text-providers.ts`.
+ *
+ * A text is a string, or a quoted `value` with strings `before` and `after` it. The optional
+ * argument after a text is its colour: `trouble`, `quorum` (highlighted) or `dim`.
  */
 import { isLease, isUpdate, type Link } from '../chain.ts';
 import { NOT_CHOSEN_YET } from '../client/forwarding.ts';
@@ -12,22 +14,29 @@ import { quorumOf } from '../composable-paxos.ts';
 import type { Message } from '../messages.ts';
 import { IMPLAUSIBLE_PREFIX } from '../trouble/plausibility.ts';
 import type { EventOf, TraceEvent } from '../wire/events.ts';
-import { type LineTone, queryTextProviders, TEXT_PROVIDERS } from '../wire/text-providers.ts';
+import { type LineText, type LineTone, registered } from '../wire/text-providers.ts';
 import {
+  alwaysShown,
   currentValueText,
   formatId,
   instanceLineContent,
+  isVerboseOnlyLine,
   type LineContent,
-  lineContent,
+  styledLineContent,
+  textLineContent,
+  verboseOnly,
+  verboseOnlyIf,
+  withText,
 } from './line-content.ts';
 import { lastAcceptedText, MESSAGE_LABELS, messageContent } from './message-text.ts';
 
 export type { LineText } from '../wire/text-providers.ts';
 export { formatId } from './line-content.ts';
 
-/** The cause of a decision: a received message, or the server's answer to itself. */
+/** The cause of an event: a received message, or the server's answer to itself. */
 export type EventCause = Message | 'own answer' | null;
 
+type TextAndTone = readonly [text: LineText | string, tone?: LineTone];
 type EventFormatter<E> = (event: E, cause: EventCause) => LineContent | null;
 
 /** The text for each event. A function returns null if other lines already cover its event. */
@@ -46,8 +55,8 @@ const EVENT_FORMATTERS: { readonly [Name in TraceEvent['event']]?: EventFormatte
       if (votesFrom === null && instanceNumber === 1) {
         return instanceLineContent('start', { instanceNumber }, 'my state is lost');
       }
-      const registered = queryTextProviders(({ ofStart }) => ofStart?.(layers));
-      if (registered !== null) return lineContent('start', { words: registered });
+      const extensionText = registered.startText(layers);
+      if (extensionText !== null) return textLineContent('start', extensionText);
       if (promisedId === null) {
         const value = currentValueText(state.currentValue);
         return instanceLineContent(
@@ -58,16 +67,19 @@ const EVENT_FORMATTERS: { readonly [Name in TraceEvent['event']]?: EventFormatte
       }
       const accepted =
         acceptedId === null ? 'nothing accepted' : `accepted ${formatId(acceptedId)}`;
-      const before = `from disk: promised ${formatId(promisedId)}, ${accepted}`;
-      return instanceLineContent('start', { instanceNumber }, before);
+      const text = `from disk: promised ${formatId(promisedId)}, ${accepted}`;
+      return instanceLineContent('start', { instanceNumber }, text);
     },
+    /** A new trace file begins while the server is running. */
     resume: ({ state }) =>
       instanceLineContent('resume', state, 'what was before is in another trace'),
-    stop: () => lineContent('stop', { words: { before: 'in good order' } }),
+    /** The server has shut down gracefully. */
+    stop: () => textLineContent('stop', 'in good order'),
     promise(event) {
-      const before = `yes: I promise to ignore all below ${formatId(event.proposalId)}`;
-      return instanceLineContent('promise', event, before);
+      const text = `yes: I promise to ignore all below ${formatId(event.proposalId)}`;
+      return instanceLineContent('promise', event, text);
     },
+    /** This server's acceptor sends a nack. */
     refuse(event) {
       const promised = formatId(event.promisedId);
       if (event.to === event.server) {
@@ -87,11 +99,11 @@ const EVENT_FORMATTERS: { readonly [Name in TraceEvent['event']]?: EventFormatte
         after: ' is on my disk',
       }),
     count: describeCount,
+    /** The proposer starts phase 2. */
     lead(event) {
-      // `bound` is a previously accepted value that the proposer must finish. A master counts no
-      // promises.
-      const { count, servers, bound } = event;
-      if (count === 0) {
+      const { count: promiseCount, servers, bound: adoptedValue } = event;
+      const hasSkippedPhase1 = promiseCount === 0; // only a master does that
+      if (hasSkippedPhase1) {
         return instanceLineContent(
           'lead',
           event,
@@ -99,15 +111,16 @@ const EVENT_FORMATTERS: { readonly [Name in TraceEvent['event']]?: EventFormatte
           'quorum',
         );
       }
-      const before = `${count} of ${servers}: I LEAD`;
-      if (bound === null) return instanceLineContent('lead', event, before, 'quorum');
+      const tally = `${promiseCount} of ${servers}: I LEAD`;
+      if (adoptedValue === null) return instanceLineContent('lead', event, tally, 'quorum');
       return instanceLineContent(
         'lead',
         event,
-        { before: `${before}, bound to `, value: bound },
+        { before: `${tally}, bound to `, value: adoptedValue },
         'quorum',
       );
     },
+    /** The proposer has a quorum of promises, but no value to propose. */
     rest: (event) => instanceLineContent('rest', event, 'nothing to finish, nothing to propose'),
     chosen(event) {
       const before = `${event.count} of ${event.servers}: ★ `;
@@ -118,52 +131,57 @@ const EVENT_FORMATTERS: { readonly [Name in TraceEvent['event']]?: EventFormatte
         'quorum',
       );
     },
-    /** Reports only catch-ups. An advance by one link is covered by the `chosen` line. */
+    /** Reports only catch-ups. An advance by one instance is covered by the `chosen` line. */
     advance({ instanceNumber, chain }) {
       if (chain === null) return null;
-      const words = {
+      const text = {
         before: `I jump to #${instanceNumber}: `,
         ...currentValueText(chain.currentValue),
       };
-      return instanceLineContent('catch-up', { instanceNumber }, words, 'quorum');
+      return instanceLineContent('catch-up', { instanceNumber }, text, 'quorum');
     },
+    /** A peer in the same instance has a different state. */
     differs: (event) =>
       instanceLineContent('differs', event, 'one of us has a wrong state', 'trouble'),
-    /** Skips a server's refusal of its own proposal, which the `refuse` line covers. */
+    /** This server's proposer has received a nack. A nack from itself already has a line. */
     refused(event) {
       if (event.from === event.server) return null;
-      const before = `refused, they promised ${formatId(event.promisedId)}: I step down`;
-      return instanceLineContent('nack', event, before, 'trouble');
+      const text = `refused, they promised ${formatId(event.promisedId)}: I step down`;
+      return instanceLineContent('nack', event, text, 'trouble');
     },
     backoff(event) {
       const waitMs = event.delayMs.toFixed(event.delayMs < 10 ? 1 : 0);
-      const before = `wait ${waitMs} ms (random), then try again`;
-      return instanceLineContent('back-off', event, before, 'trouble');
+      const text = `wait ${waitMs} ms (random), then try again`;
+      return instanceLineContent('back-off', event, text, 'trouble');
     },
     ignore: describeIgnore,
     timer: (event) => instanceLineContent('timer', event, event.why),
-    update({ what, value, waiting, why }, cause) {
-      const positionText = waiting > 1 ? ` waits, number ${waiting} in line` : '';
-      const texts: Readonly<Record<typeof what, Partial<LineContent>>> = {
-        queued: { words: { value, after: positionText }, isChatter: cause === null },
-        refused: { words: { before: `no, ${why}: `, value }, mood: 'trouble' },
-        chosen: { words: { before: 'done: ', value, after: ' is in the chain' } },
-        dropped: { words: { value, after: ` waits no more: ${why}` } },
-        lost: { words: { value, after: ` is lost: ${why}` }, mood: 'trouble' },
+    /** Something has happened to a client's value in this server's queue. */
+    update({ what: step, value, waiting: queueLength, why }, cause) {
+      const positionText = queueLength > 1 ? ` waits, number ${queueLength} in line` : '';
+      const texts: Readonly<Record<typeof step, TextAndTone>> = {
+        queued: [{ value, after: positionText }],
+        refused: [{ before: `no, ${why}: `, value }, 'trouble'],
+        chosen: [{ before: 'done: ', value, after: ' is in the chain' }],
+        dropped: [{ value, after: ` waits no more: ${why}` }],
+        lost: [{ value, after: ` is lost: ${why}` }, 'trouble'],
       };
-      return lineContent('update', texts[what]);
+      const isRoutine = step === 'queued' && cause === null;
+      return verboseOnlyIf(isRoutine, textLineContent('update', ...texts[step]));
     },
-    forward({ what, value, to, server, why }) {
-      const sent = to === server ? 'I am the master now' : why;
-      const texts: Readonly<Record<typeof what, Partial<LineContent>>> = {
-        held: { words: { value, after: ` waits: ${why}` } },
-        sent: { words: { value, after: `: ${sent}` }, isChatter: why === NOT_CHOSEN_YET },
-        chosen: { words: { before: 'done: ', value, after: ' is in the chain' }, isChatter: true },
-        refused: { words: { before: `no, ${why}: `, value }, mood: 'trouble' },
-        abandoned: { words: { value, after: ` may be lost: ${why}` }, mood: 'trouble' },
-        lost: { words: { value, after: ` is lost: ${why}` }, mood: 'trouble' },
+    /** Something has happened to a value that this server forwards to the master. */
+    forward({ what: step, value, to, server, why }) {
+      const sentText = to === server ? 'I am the master now' : why;
+      const texts: Readonly<Record<typeof step, TextAndTone>> = {
+        held: [{ value, after: ` waits: ${why}` }],
+        sent: [{ value, after: `: ${sentText}` }],
+        chosen: [{ before: 'done: ', value, after: ' is in the chain' }],
+        refused: [{ before: `no, ${why}: `, value }, 'trouble'],
+        abandoned: [{ value, after: ` may be lost: ${why}` }, 'trouble'],
+        lost: [{ value, after: ` is lost: ${why}` }, 'trouble'],
       };
-      return lineContent('forward', texts[what]);
+      const isRoutine = step === 'chosen' || (step === 'sent' && why === NOT_CHOSEN_YET);
+      return verboseOnlyIf(isRoutine, textLineContent('forward', ...texts[step]));
     },
     lease: (event) =>
       instanceLineContent(
@@ -172,39 +190,36 @@ const EVENT_FORMATTERS: { readonly [Name in TraceEvent['event']]?: EventFormatte
         formatLease(event),
         event.what === 'ours' ? 'quorum' : 'plain',
       ),
+    /** A server that has lost its disk takes a step towards voting again. */
     rejoin(event) {
-      const { what, votesFrom, answers, quorum } = event;
-      const texts: Readonly<Record<typeof what, readonly [string, LineTone?]>> = {
+      const { what: step, votesFrom, answers, quorum } = event;
+      const texts: Readonly<Record<typeof step, TextAndTone>> = {
         asking: ['I have lost my votes: I listen, and ask', 'trouble'],
         counting: [`${answers} of the ${quorum} others that I need`],
         waiting: [`I shall vote from #${votesFrom} on`],
         voting: ['I have a VOTE again', 'quorum'],
         stuck: ['too many of us have lost our state: we cannot rejoin', 'trouble'],
       };
-      const [before, mood] = texts[what];
-      return instanceLineContent('rejoin', event, before, mood);
+      return instanceLineContent('rejoin', event, ...texts[step]);
     },
     /** Adds the sender if it is an address. A peer's name is in the direction column already. */
     reject({ from, why }) {
-      const before = from.length === 1 ? why : `${from}: ${why}`;
-      return lineContent('reject', { words: { before }, mood: 'trouble' });
+      const isServerName = from.length === 1;
+      return textLineContent('reject', isServerName ? why : `${from}: ${why}`, 'trouble');
     },
     address: ({ address, why }) =>
-      lineContent('address', {
-        words: { before: why },
-        mood: address === null ? 'trouble' : 'plain',
-      }),
+      textLineContent('address', why, address === null ? 'trouble' : 'plain'),
     save({ instanceNumber, promisedId, acceptedId }) {
       const promised = promisedId === null ? 'nothing' : formatId(promisedId);
       const accepted = acceptedId === null ? 'nothing' : formatId(acceptedId);
-      const words = { before: `on disk: promised ${promised}, accepted ${accepted}` };
-      return lineContent('save', { instanceNumber, words, isChatter: true });
+      const text = `on disk: promised ${promised}, accepted ${accepted}`;
+      return verboseOnly(instanceLineContent('save', { instanceNumber }, text));
     },
-    fail: ({ why }) => lineContent('FAIL', { words: { before: why }, mood: 'trouble' }),
-    crash({ where, lost }) {
-      const before = where === 'now' ? '' : `at ${where}: `;
-      const words = { before: `${before}${CRASH_TEXTS[lost ?? 'no power cut']}` };
-      return lineContent('CRASH', { words, mood: 'trouble' });
+    fail: ({ why }) => textLineContent('FAIL', why, 'trouble'),
+    crash({ where: crashPoint, lost: diskLoss }) {
+      // Only a simulation names a point in the code. Any other crash happens `now`.
+      const prefix = crashPoint === 'now' ? '' : `at ${crashPoint}: `;
+      return textLineContent('CRASH', prefix + CRASH_TEXTS[diskLoss ?? 'no power cut'], 'trouble');
     },
   };
 
@@ -223,7 +238,9 @@ export function eventContent(event: TraceEvent, cause: EventCause): LineContent 
   return format === undefined ? describeRegisteredEvent(event) : format(event, cause);
 }
 
-/** Formats the layers as the expression that composes them: `Outer(Inner(Base))`. */
+/**
+ * Formats a server's layers (mixins) as the expression that composes them: `Outer(Inner(Base))`.
+ */
 export function formatLayers(layers: readonly string[]): string {
   // Classes named `…Replica` only name a stack of layers, and add no behaviour.
   const named = layers.filter((name) => !name.endsWith('Replica'));
@@ -231,77 +248,79 @@ export function formatLayers(layers: readonly string[]): string {
   return names.join('(') + ')'.repeat(Math.max(0, names.length - 1));
 }
 
-/** Describes an event of part II or III, by the texts that those parts register. */
+/** Describes an event of an extension, with the text that the extension has registered. */
 function describeRegisteredEvent(event: TraceEvent): LineContent | null {
-  const text = queryTextProviders(({ ofEvent }) => ofEvent(event));
+  const text = registered.eventText(event);
   if (text === null || !('instanceNumber' in event)) return null;
-  const { words, mood, isChatter = false } = text;
-  return { ...instanceLineContent(event.event, event, words, mood), isChatter };
+  return styledLineContent(event.event, event, text);
 }
 
+/** Describes the tally after a promise or an acceptance that has not completed a quorum. */
 function describeCount(event: EventOf<'count'>, cause: EventCause): LineContent {
-  const { of, proposalId, count, servers } = event;
+  const { of: voteType, proposalId, count, servers } = event;
+  const line = (...textAndTone: TextAndTone) =>
+    instanceLineContent(voteType, event, ...textAndTone);
   const tally = `${count} of ${servers}`;
   if (cause === 'own answer') {
-    const own = of === 'promise' ? 'on disk before I ask' : 'on disk before I say it';
-    return instanceLineContent(of, event, { before: `${tally}: my own, ${own}` });
+    // A server saves its own vote before it sends the prepare or the accepted message.
+    const saved = voteType === 'promise' ? 'on disk before I ask' : 'on disk before I say it';
+    return line(`${tally}: my own, ${saved}`);
   }
-  if (of === 'promise') {
-    if (count >= quorumOf(servers))
-      return instanceLineContent(of, event, 'late: I lead already', 'dim');
-    if (cause?.type !== 'promise') return instanceLineContent(of, event, tally);
-    return instanceLineContent(of, event, lastAcceptedText(`${tally}: it has accepted`, cause));
+  if (voteType === 'promise') {
+    if (count >= quorumOf(servers)) return line('late: I lead already', 'dim');
+    if (cause?.type !== 'promise') return line(tally);
+    return line(lastAcceptedText(`${tally}: it has accepted`, cause));
   }
-  if (count === 0) {
-    const before = `late: nobody stands by ${formatId(proposalId)} now`;
-    return instanceLineContent(of, event, before, 'dim');
-  }
-  return instanceLineContent(of, event, `${tally} have accepted it`);
+  // The learner has counted no acceptance of this proposal.
+  if (count === 0) return line(`late: nobody stands by ${formatId(proposalId)} now`, 'dim');
+  return line(`${tally} have accepted it`);
 }
 
 function describeIgnore(event: EventOf<'ignore'>, cause: EventCause): LineContent {
   if (cause === null || cause === 'own answer') {
     return instanceLineContent('quiet', event, `not now: ${event.why}`);
   }
-  const message = messageContent(cause);
-  if (event.why.startsWith(IMPLAUSIBLE_PREFIX)) {
-    return { ...message, words: { before: event.why }, mood: 'trouble', isChatter: false };
+  const messageLine = messageContent(cause);
+  const hasImplausibleNumbers = event.why.startsWith(IMPLAUSIBLE_PREFIX);
+  if (hasImplausibleNumbers) {
+    return alwaysShown(withText(messageLine, event.why, 'trouble'));
   }
-  const content = {
-    ...message,
-    words: { before: formatIgnoreReason(event, message) },
-    mood: 'dim',
-  } as const;
-  if (!isCatchUpMessage(cause)) return content;
-  // `first` is the instance of the first link in a `links` message.
+  if (!isCatchUpMessage(cause)) {
+    return withText(messageLine, formatIgnoreReason(event, messageLine), 'dim');
+  }
+  // A catch-up message with a range of log entries begins at the instance `first`.
   const isEarly = 'first' in cause && Number(cause.first) > event.instanceNumber;
-  const before = `${isEarly ? 'early' : 'late'}: ${event.why}`;
-  return { ...content, words: { before }, isChatter: false };
+  const text = `${isEarly ? 'early' : 'late'}: ${event.why}`;
+  return alwaysShown(withText(messageLine, text, 'dim'));
 }
 
 /** Returns whether this message brings a lagging server up to date. */
 function isCatchUpMessage({ type }: Message): boolean {
-  // `tells` lists the catch-up messages of parts II and III.
-  return type === 'catchup' || TEXT_PROVIDERS.some(({ tells }) => tells?.includes(type));
+  return type === 'catchup' || registered.isCatchUp(type);
 }
 
-/** `event.instanceNumber` is the instance that is open here. */
+/** The label of the key-value store's answer to a quorum read. */
+const QUORUM_READ_ANSWER_LABEL = 'so far';
+
 function formatIgnoreReason(
-  { instanceNumber: open, why }: EventOf<'ignore'>,
-  message: LineContent,
+  { instanceNumber: ownInstance, why }: EventOf<'ignore'>,
+  messageLine: LineContent,
 ): string {
-  const instanceNumber = message.instanceNumber ?? open;
-  // Answers to polls report another instance on purpose. `so far` answers a quorum read.
-  const isPolled = message.verb === MESSAGE_LABELS.rejoin_answer || message.verb === 'so far';
-  if (message.isChatter || isPolled) return why;
-  if (instanceNumber > open) return `I am behind: my open instance is #${open}`;
-  const isAnswer = message.verb === 'promise' || message.verb === 'nack';
-  return instanceNumber < open || isAnswer ? `late: ${why}` : `no answer: ${why}`;
+  const { verb: label } = messageLine;
+  const instanceNumber = messageLine.instanceNumber ?? ownInstance;
+  // These two answers report their sender's own instance, so a mismatch is normal.
+  const reportsOwnInstance =
+    label === MESSAGE_LABELS.rejoin_answer || label === QUORUM_READ_ANSWER_LABEL;
+  if (isVerboseOnlyLine(messageLine) || reportsOwnInstance) return why;
+  if (instanceNumber > ownInstance) return `I am behind: my open instance is #${ownInstance}`;
+  const isAnswer = label === 'promise' || label === 'nack';
+  return instanceNumber < ownInstance || isAnswer ? `late: ${why}` : `no answer: ${why}`;
 }
 
-function formatLease({ server, what, holder, lastsMs }: EventOf<'lease'>): string {
+/** Describes a change of the master's lease. To "stand" is to be a candidate in an election. */
+function formatLease({ server, what: status, holder, lastsMs }: EventOf<'lease'>): string {
   const isMine = holder === server;
-  switch (what) {
+  switch (status) {
     case 'wanted':
       if (holder === null) return 'nobody is master: stand for it';
       return isMine
@@ -313,7 +332,7 @@ function formatLease({ server, what, holder, lastsMs }: EventOf<'lease'>): strin
       return `I am MASTER for ${(lastsMs / 1_000).toFixed(1)} s`;
     case 'theirs':
       return `${holder} holds the lease`;
-    case 'unknown':
+    case 'unknown': // there is a lease, but this server cannot tell when it began
       return isMine
         ? 'I was master, and may not be now: ask again'
         : `${holder} may hold a lease: wait it out`;
@@ -324,14 +343,14 @@ function formatLease({ server, what, holder, lastsMs }: EventOf<'lease'>): strin
 }
 
 /**
- * Formats a value or link for display: an update as quoted text, other links by a description.
- * `quoted` formats the text, and may return an empty string.
+ * Formats a value or a link (a log entry) for display: an update as quoted text, other links by a
+ * description. `quoted` formats the text, and may return an empty string.
  */
 export function formatValue(value: Link | string, quoted: (text: string) => string): string {
   if (typeof value === 'string') return quoted(value);
   const format = (link: Link) => formatValue(link, quoted);
-  const registered = queryTextProviders(({ ofLink }) => ofLink(value, format));
-  if (registered !== null) return registered;
+  const extensionText = registered.linkText(value, format);
+  if (extensionText !== null) return extensionText;
   if (isUpdate(value)) return quoted(value.update);
   if ('read' in value) return 'a read';
   if (!isLease(value)) return '';

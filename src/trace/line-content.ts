@@ -1,17 +1,21 @@
-/** The content of a terminal line, without its time, server and direction. */
+/**
+ * The content of a terminal line, without its time, server and direction, and helpers that build
+ * it. In `promise 3.A #3 2 of 3: I LEAD`, the verb is followed by a proposal id, an instance and
+ * the words that explain the event.
+ */
 import type { ProposalId } from '../composable-paxos.ts';
-import type { LineText, LineTone } from '../wire/text-providers.ts';
+import type { LineText, LineTone, StyledText } from '../wire/text-providers.ts';
 
 export interface LineContent {
   /** The message type or event name that the line shows. */
   readonly verb: string;
   readonly proposalId: ProposalId | null;
   readonly instanceNumber: number | null;
-  /** The explanation at the end of the line. */
+  /** The words at the end of the line: a quoted value, with text `before` and `after` it. */
   readonly words: LineText;
-  /** The style in which the explanation is printed. */
+  /** Sets the colour of the words, for example red for trouble. */
   readonly mood: LineTone;
-  /** Whether the line is shown only with `--verbose`. */
+  /** Whether the line is routine chatter, which is shown only with `--verbose`. */
   readonly isChatter: boolean;
 }
 
@@ -38,10 +42,60 @@ export function instanceLineContent(
   verb: string,
   event: { readonly instanceNumber: number; readonly proposalId?: ProposalId },
   text: LineText | string,
-  mood: LineTone = 'plain',
+  tone: LineTone = 'plain',
 ): LineContent {
   const { instanceNumber, proposalId = null } = event;
-  return lineContent(verb, { instanceNumber, proposalId, words: toLineText(text), mood });
+  return lineContent(verb, { instanceNumber, proposalId, words: toLineText(text), mood: tone });
+}
+
+/** Builds the content of a line that belongs to no instance. */
+export function textLineContent(
+  verb: string,
+  text: LineText | string,
+  tone: LineTone = 'plain',
+): LineContent {
+  return lineContent(verb, { words: toLineText(text), mood: tone });
+}
+
+/** Returns a copy of a line with another text, and optionally another tone. */
+export function withText(
+  content: LineContent,
+  text: LineText | string,
+  tone = content.mood,
+): LineContent {
+  return { ...content, words: toLineText(text), mood: tone };
+}
+
+/** Returns a copy of a line whose text begins with `prefix`. */
+export function withPrefix(prefix: string, content: LineContent): LineContent {
+  const { words } = content;
+  return withText(content, { ...words, before: prefix + (words.before ?? '') });
+}
+
+/** Returns a copy of a line that needs `--verbose` if, and only if, `condition` is true. */
+export function verboseOnlyIf(condition: boolean, content: LineContent): LineContent {
+  return { ...content, isChatter: condition };
+}
+
+export function verboseOnly(content: LineContent): LineContent {
+  return { ...content, isChatter: true };
+}
+
+export function alwaysShown(content: LineContent): LineContent {
+  return { ...content, isChatter: false };
+}
+
+export function isVerboseOnlyLine(content: LineContent): boolean {
+  return content.isChatter;
+}
+
+/** Builds the content of a line from the text that an extension has registered for an event. */
+export function styledLineContent(
+  verb: string,
+  event: { readonly instanceNumber: number; readonly proposalId?: ProposalId },
+  { words, mood, isChatter = false }: StyledText,
+): LineContent {
+  return verboseOnlyIf(isChatter, instanceLineContent(verb, event, words, mood));
 }
 
 /** Converts a plain string to `LineText` without a value. */
@@ -49,6 +103,7 @@ export function toLineText(text: LineText | string): LineText {
   return typeof text === 'string' ? { before: text } : text;
 }
 
+/** Describes the replicated value. The caller may add text before it. */
 export function currentValueText(value: string | null): LineText {
   return value === null ? { after: 'there is no value yet' } : { value, after: ' is the value' };
 }

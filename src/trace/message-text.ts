@@ -1,50 +1,53 @@
 /**
  * The terminal texts for messages, at the sender and at the receiver.
  *
- * In a line's content, `words` is the explanation, made of the text `before`, a quoted `value` and
- * the text `after`. `mood` is its colour, and `isChatter` hides the line without `--verbose`. Parts
- * II and III register their own texts as *text providers*.
+ * This file covers the basic server. Extensions, such as the key-value store, register the texts
+ * for their own messages in `wire/text-providers.ts`.
  */
 import type {} from '../client/messages.ts'; // declares the messages that it handles
 import type { Message, PeerMessage, Reply } from '../messages.ts';
 import type {} from '../trouble/rejoin-strategy.ts'; // declares the messages that it handles
-import { type LineText, queryTextProviders, TEXT_PROVIDERS } from '../wire/text-providers.ts';
+import { type LineText, registered } from '../wire/text-providers.ts';
 import {
   currentValueText,
   formatId,
   type LineContent,
   lineContent,
+  textLineContent,
   toLineText,
+  verboseOnlyIf,
+  withText,
 } from './line-content.ts';
 
-/** Describes a message by its verb, id and instance, which are the same at both ends. */
+/** Describes a message by its label, proposal id and instance, which are the same at both ends. */
 export function messageContent(message: Message): LineContent {
-  return lineContent(verbOf(message), {
+  const content = lineContent(labelOf(message), {
     proposalId: 'proposalId' in message ? message.proposalId : null,
     instanceNumber: 'instanceNumber' in message ? message.instanceNumber : null,
-    words: summarizeMessage(message),
-    isChatter: isVerboseOnly(message),
   });
+  return verboseOnlyIf(isVerboseOnly(message), withText(content, summarizeMessage(message)));
 }
 
 function summarizeMessage(message: Message): LineText {
-  if (message.type === 'reach') return { before: 'how far is the chain?' };
-  const registered = queryTextProviders(({ ofMessage }) => ofMessage?.(message));
-  if (registered !== null) return registered;
+  // With `reach`, a client asks which instance the server has reached.
+  if (message.type === 'reach') return toLineText('how far is the chain?');
+  const extensionText = registered.messageText(message);
+  if (extensionText !== null) return extensionText;
   return 'value' in message && message.value !== null ? { value: message.value } : {};
 }
 
-type TextFormatter<M> = (message: M, isBound: boolean) => LineText | string;
+/** `isAdoptedValue`: the sender must propose this value, because a promise has reported it. */
+type TextFormatter<M> = (message: M, isAdoptedValue: boolean) => LineText | string;
 
-/** The texts for sent messages of part I. `isBound`: a promise forced this value on the sender. */
+/** The texts for sent messages. `before` and `after` surround the quoted `value`. */
 const SENT_TEXTS: {
   readonly [Type in PeerMessage['type']]?: TextFormatter<Extract<PeerMessage, { type: Type }>>;
 } = {
   prepare: ({ proposalId }) => `will you promise to ignore all below ${formatId(proposalId)}?`,
   promise: (message) => lastAcceptedText('I have accepted', message),
   nack: ({ promisedProposalId }) => `refused: I promised ${formatId(promisedProposalId)}`,
-  accept: ({ proposalValue: value }, isBound) =>
-    isBound
+  accept: ({ proposalValue: value }, isAdoptedValue) =>
+    isAdoptedValue
       ? { value, after: ' may be chosen already: finish it' }
       : { before: 'please accept ', value },
   accepted: ({ proposalValue: value }) => ({ before: 'I accepted ', value }),
@@ -62,8 +65,8 @@ const REPLY_TEXTS: {
 } = {
   chosen: () => 'your value was chosen here',
   value({ isCurrent, value }) {
-    const before = isCurrent ? 'the value is ' : 'the value may still be ';
-    return value === null ? `${before}none` : { before, value };
+    const prefix = isCurrent ? 'the value is ' : 'the value may still be ';
+    return value === null ? `${prefix}none` : { before: prefix, value };
   },
   reached: () => 'the chain has come this far here',
   refused: ({ why }) => `no: ${why}`,
@@ -72,12 +75,11 @@ const REPLY_TEXTS: {
 };
 
 /** Describes a message that is sent to a peer. */
-export function sentMessageContent(message: PeerMessage, isBound: boolean): LineContent {
+export function sentMessageContent(message: PeerMessage, isAdoptedValue: boolean): LineContent {
   const format = SENT_TEXTS[message.type] as TextFormatter<PeerMessage> | undefined;
-  const text =
-    format?.(message, isBound) ?? queryTextProviders(({ whenSent }) => whenSent(message)) ?? {};
-  const mood = message.type === 'nack' ? 'trouble' : 'plain';
-  return { ...messageContent(message), words: toLineText(text), mood, isChatter: isPoll(message) };
+  const text = format?.(message, isAdoptedValue) ?? registered.sentText(message) ?? {};
+  const tone = message.type === 'nack' ? 'trouble' : 'plain';
+  return verboseOnlyIf(isPeriodic(message), withText(messageContent(message), text, tone));
 }
 
 /** Describes a lost datagram. `message` is undefined if its content is not known. */
@@ -87,22 +89,20 @@ export function lostMessageContent(
   why: string,
 ): LineContent {
   if (message === undefined) {
-    return lineContent('lost', { words: { before: `datagram ${seq}: ${why}` }, mood: 'trouble' });
+    return textLineContent('lost', `datagram ${seq}: ${why}`, 'trouble');
   }
-  const words = { before: `lost: ${why}` };
   // A lost catch-up leaves its receiver behind, so it is shown even without `--verbose`.
   const isHidden = isVerboseOnly(message) && message.type !== 'catchup';
-  return { ...messageContent(message), words, mood: 'trouble', isChatter: isHidden };
+  return verboseOnlyIf(isHidden, withText(messageContent(message), `lost: ${why}`, 'trouble'));
 }
 
 /** Describes a reply to a client. */
 export function replyContent(message: Reply): LineContent {
   const format = REPLY_TEXTS[message.type] as TextFormatter<Reply> | undefined;
-  const words = toLineText(
-    format?.(message, false) ?? queryTextProviders(({ ofReply }) => ofReply?.(message)) ?? {},
-  );
-  const content = { ...messageContent(message), words };
-  // A leaderless server replies with a version, which must not be shown as an instance.
+  const isAdoptedValue = false;
+  const text = format?.(message, isAdoptedValue) ?? registered.replyText(message) ?? {};
+  const content = withText(messageContent(message), text);
+  // A leaderless server puts a key's version in `instanceNumber`. Do not show it as an instance.
   const isVersion = 'isVersion' in message && message.isVersion === true;
   return isVersion ? { ...content, instanceNumber: null } : content;
 }
@@ -114,7 +114,7 @@ export function lastAcceptedText(
 ): LineText {
   const { lastAcceptedId, lastAcceptedValue } = message;
   if (lastAcceptedId === null || lastAcceptedValue === null) {
-    return { before: `${prefix} nothing here yet` };
+    return toLineText(`${prefix} nothing here yet`);
   }
   return {
     before: `${prefix} `,
@@ -128,14 +128,12 @@ const VERBOSE_ONLY: ReadonlySet<Message['type']> = new Set(['catchup', 'status',
 
 function isVerboseOnly(message: Message): boolean {
   const { type } = message;
-  // `chatter` lists a provider's routine messages.
-  const isRegistered = TEXT_PROVIDERS.some(({ chatter }) => chatter?.includes(type));
-  return VERBOSE_ONLY.has(type) || isPoll(message) || isRegistered;
+  return VERBOSE_ONLY.has(type) || isPeriodic(message) || registered.isVerboseOnly(type);
 }
 
 /** Returns whether servers send this message periodically. */
-function isPoll({ type }: Message): boolean {
-  return type === 'sync_request' || TEXT_PROVIDERS.some(({ polls }) => polls?.includes(type));
+function isPeriodic({ type }: Message): boolean {
+  return type === 'sync_request' || registered.isPeriodic(type);
 }
 
 /** The display names of messages, where they differ from the message type. */
@@ -153,6 +151,6 @@ export const MESSAGE_LABELS: Partial<Record<Message['type'], string>> = {
   transferred: 'answer',
 };
 
-function verbOf({ type }: Message): string {
-  return MESSAGE_LABELS[type] ?? queryTextProviders(({ verbs }) => verbs[type]) ?? type;
+function labelOf({ type }: Message): string {
+  return MESSAGE_LABELS[type] ?? registered.label(type) ?? type;
 }

@@ -1,7 +1,7 @@
 /**
  * Terminal output that hides retransmissions. A server without a quorum retransmits every second,
  * for as long as it takes. Its terminal shows the first retransmission, names the servers that have
- * not answered, and stays quiet until something changes. Traces and stories show every
+ * not answered, and stays quiet until something changes. Trace files and simulations show every
  * retransmission.
  *
  * A *turn* is one run of an event handler. Its events are shown or hidden together.
@@ -11,7 +11,7 @@ import type { Message } from '../messages.ts';
 import type { EventOf, TraceEvent } from '../wire/events.ts';
 import type { LineTone } from '../wire/text-providers.ts';
 import { ConsoleLines, type ConsoleOptions } from './console.ts';
-import { formatId, lineContent } from './line-content.ts';
+import { formatId, textLineContent } from './line-content.ts';
 import { RecentMap } from './recent.ts';
 
 /** The messages that a server repeats until a quorum has answered, and their answers. */
@@ -23,9 +23,20 @@ const ANSWERS: Readonly<Record<string, readonly string[]>> = {
 };
 const RETRANSMITTED_TYPES = new Set(Object.entries(ANSWERS).flat(2));
 /** A turn that has only these events has changed nothing. */
-const ROUTINE_EVENTS = new Set('timer promise accept count heard ignore refuse lost'.split(' '));
-/** The messages and events of duelling proposers that are too few for a quorum. */
-const DUEL_STEPS = new Set('prepare promise nack refused backoff save'.split(' '));
+const ROUTINE_EVENTS = new Set([
+  'timer',
+  'promise',
+  'accept',
+  'refuse',
+  'count', // a vote was counted, without completing a quorum
+  'heard', // a leaderless server has received an answer
+  'ignore',
+  'lost',
+]);
+/**
+ * The messages and events of proposers that keep preempting each other while there is no quorum.
+ */
+const DUEL_STEPS = new Set(['prepare', 'promise', 'nack', 'refused', 'backoff', 'save']);
 /** A message is shown when it is new, and at its first retransmission. */
 const MAX_TIMES_SHOWN = 2;
 /** How long a message must go unanswered before its retransmission reports a missing quorum. */
@@ -126,20 +137,20 @@ export class RetransmissionFilter {
   #reportQuorum(event: TraceEvent): void {
     if (provesQuorum(event))
       this.#showQuorumLine(event, 'back: enough servers answer again', 'quorum');
-    // After a catch-up the question is obsolete. The next one shows whether there is a quorum.
+    // After a catch-up the pending request is obsolete. The next request will show whether there is
+    // a quorum.
     if (provesQuorum(event) || event.event === 'advance') this.#missing = null;
   }
 
-  #showQuorumLine(event: TraceEvent, before: string, mood: LineTone): void {
+  #showQuorumLine(event: TraceEvent, text: string, tone: LineTone): void {
     this.#release();
-    // Prints a line of its own, with the text `before` in the colour `mood`.
-    this.#lines.showLine(event, lineContent('quorum', { words: { before }, mood }));
+    this.#lines.showLine(event, textLineContent('quorum', text, tone));
   }
 }
 
 /** Returns a key for the message of this sender and type in the same round as `message`. */
 function keyOf(sender: Uid | null, type: string, message: Message): string {
-  // A rejoin request and its answers share a unique id, `question`.
+  // A rejoin request and its answers share a nonce, in their field `question`.
   if ('question' in message) return `${sender} ${type} ${message.question}`;
   const instance = 'instanceNumber' in message ? message.instanceNumber : '';
   const id = 'proposalId' in message ? formatId(message.proposalId) : '';
@@ -147,7 +158,8 @@ function keyOf(sender: Uid | null, type: string, message: Message): string {
 }
 
 function provesQuorum(event: TraceEvent): boolean {
-  if (event.event === 'lead') return event.count > 0; // a master leads without asking
+  // `lead` starts phase 2. A master skips phase 1, so it counts no promises and proves no quorum.
+  if (event.event === 'lead') return event.count > 0;
   // A rejoining server starts `waiting` once a quorum has answered it.
   if (event.event === 'rejoin') return event.what === 'waiting';
   return event.event === 'chosen';
