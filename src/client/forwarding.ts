@@ -1,11 +1,11 @@
 /**
- * `Forwarder`: forwards fire-and-forget ("fired") values from a non-master server to the master.
+ * `Forwarder`: forwards fire-and-forget values from a non-master server to the master.
  *
- * A client that waits for an answer is sent on to the master. A client that fires a value has gone,
- * so the server becomes the master's client in its place. It gives the value a request id and
- * repeats the request until it sees that id in its own chain. The chain remembers requests, so the
- * value is chosen at most once, even if datagrams are duplicated or delayed, the master restarts,
- * or another server becomes master.
+ * A client that waits for an answer is redirected to the master. A fire-and-forget client does not
+ * wait for a reply, so the server becomes the master's client in its place. The server gives the
+ * value a request id, and repeats the request until it sees that id in its own chain (the
+ * replicated log). The chain remembers requests, so the value is chosen at most once, even if
+ * datagrams are duplicated or delayed, the master restarts, or another server becomes master.
  *
  * The chain remembers only the latest request of each client, so values go one at a time, in order.
  * They wait in memory, also during an election, and a crash loses them. A server never passes on a
@@ -21,13 +21,21 @@ import type { ReplicaEvents } from '../wire/replica-events.ts';
 /** Time between two attempts. A master drops a request that is not repeated for ten seconds. */
 export const FORWARD_RETRY_MS = 2_000;
 /**
- * Maximum number of attempts at one master, or without any. They last longer than two leases, so a
- * dead master is replaced before they end. A value that waited longer could replace much newer
- * ones.
+ * Maximum number of attempts with the same master, or while there is no master. Together they take
+ * longer than two leases, which is enough to replace a dead master. The limit keeps a very old
+ * value from overwriting newer values.
  */
 export const MAX_FORWARD_ATTEMPTS = 15;
 
-/** The reason in the trace for every attempt at a master after the first. */
+/** The size of a character in a JavaScript string. */
+const BYTES_PER_CHARACTER = 2;
+/** The radix in which a server name, such as `D2`, can be read as a number. */
+const ALPHANUMERIC_RADIX = 36;
+
+/** What has happened to a forwarded value, such as `sent` or `chosen`. */
+type ForwardStep = ReplicaEvents['forward']['what'];
+
+/** The reason that the trace gives when a value is sent to the same master again. */
 export const NOT_CHOSEN_YET = 'not chosen yet';
 
 /** The server functions that a `Forwarder` uses. */
@@ -37,6 +45,7 @@ export interface ForwardingServer {
   /** The current master, which may be this server; null if it knows of none. */
   master(): Uid | null;
   isMaster(): boolean;
+  /** Returns a new unique id of the form `UID-PROCESS-COUNTER`. */
   newLinkId(): LinkId;
   /** Returns the instance in which the request was chosen, or else a status such as `new`. */
   requestStatus(request: RequestId): RequestStatus;
@@ -55,16 +64,16 @@ interface InFlight {
   readonly isQueuedHere: boolean;
 }
 
-/** The fired values that a server forwards, oldest first. */
+/** The values that a server forwards, oldest first. */
 export class Forwarder {
   readonly #server: ForwardingServer;
   readonly #values: string[] = [];
-  /** The memory that they take, at two bytes a character. */
+  /** The memory that the values take. */
   #bytes = 0;
   #inFlight: InFlight | null = null;
   #timer: Timer | null = null;
   #attemptsWithoutMaster = 0;
-  /** Set during a clean stop: called once no value is left to forward. */
+  /** Set during a graceful shutdown: called once no value is left to forward. */
   #whenEmpty: (() => void) | null = null;
 
   constructor(server: ForwardingServer) {
@@ -76,7 +85,10 @@ export class Forwarder {
     return this.#values.length;
   }
 
-  /** Whether a value that this server queues as master would overtake one that waits here. */
+  /**
+   * Whether values wait here that are not in the server's own queue yet. A server that has become
+   * master must not let a new value overtake them.
+   */
   get hasValuesOutsideOwnQueue(): boolean {
     return this.waitingCount > (this.#inFlight?.isQueuedHere ? 1 : 0);
   }
@@ -92,7 +104,7 @@ export class Forwarder {
   /** Takes a value, and sends it at once if it is next. Call `reasonToRefuse` first. */
   add(value: string): void {
     this.#values.push(value);
-    this.#bytes += 2 * value.length;
+    this.#bytes += BYTES_PER_CHARACTER * value.length;
     if (this.waitingCount === 1 && this.#server.master() !== null) return this.#send();
     if (this.waitingCount === 1) this.#scheduleSend(FORWARD_RETRY_MS);
     const why = this.waitingCount > 1 ? `number ${this.waitingCount} in line` : 'no master yet';
@@ -107,8 +119,7 @@ export class Forwarder {
     else if (status !== 'new') this.#removeHead('abandoned', 'the chain has forgotten its request');
     if (this.waitingCount === 0) return;
     const master = this.#server.master();
-    // Send from a timer, not from this call: this server may be the master, and is still applying a
-    // link.
+    // Send from a timer: this server may be the master, and is still applying a chosen value.
     if (master !== null && master !== this.#inFlight?.master) this.#scheduleSend(0);
     else if (status !== 'new') this.#scheduleSend(FORWARD_RETRY_MS);
   }
@@ -123,10 +134,10 @@ export class Forwarder {
   /** Takes no more values, and calls `done` once all are chosen. Without a master, calls it now. */
   shutDownGracefully(done: () => void): void {
     this.#whenEmpty = done;
-    if (this.waitingCount === 0 || this.#server.master() === null) this.#finishRetiring();
+    if (this.waitingCount === 0 || this.#server.master() === null) this.#finishShutdown();
   }
 
-  /** Drops all values, and cancels a clean stop that still waits for them. */
+  /** Drops all values, and cancels a graceful shutdown that still waits for them. */
   stop(): void {
     this.#whenEmpty = null;
     this.dropAll('the server stops before it is chosen');
@@ -175,16 +186,16 @@ export class Forwarder {
    */
   #queueUnsent(): void {
     const values = this.#values.splice(this.#inFlight === null ? 0 : 1);
-    this.#bytes = 2 * (this.#values[0]?.length ?? 0);
+    this.#bytes = BYTES_PER_CHARACTER * (this.#values[0]?.length ?? 0);
     if (this.waitingCount === 0) this.#timer?.cancel();
     for (const value of values) this.#server.submit(value);
-    if (this.waitingCount === 0) this.#finishRetiring();
+    if (this.waitingCount === 0) this.#finishShutdown();
   }
 
-  #finishRetiring(): void {
+  #finishShutdown(): void {
     const done = this.#whenEmpty;
     if (done === null) return;
-    this.#whenEmpty = () => {};
+    this.#whenEmpty = () => {}; // not null, so that new values are still refused
     done();
   }
 
@@ -193,27 +204,29 @@ export class Forwarder {
     this.#timer = this.#server.environment.clock.after(delayMs, () => this.#send());
   }
 
-  /** Each run of a server is a client of its own, named after the uid and the run in a link id. */
+  /**
+   * Builds a request id, `CLIENT-INSTANCE-COUNTER`. The client part has 16 hex digits: 8 for this
+   * server's name, and 8 for its process. So a restarted server counts as a new client.
+   */
   #newRequestId(): RequestId {
-    // A link id is `UID-RUN-NUMBER`, and a request id is `CLIENT-INSTANCE-NUMBER`, where the client
-    // is 16 hexadecimal digits.
-    const [uid = '', run, number] = this.#server.newLinkId().split('-');
-    const client = Number.parseInt(uid, 36).toString(16).padStart(8, '0') + run;
-    return `${client}-${this.#server.instanceNumber()}-${number}`;
+    const [uid = '', processId, counter] = this.#server.newLinkId().split('-');
+    const uidInHex = Number.parseInt(uid, ALPHANUMERIC_RADIX).toString(16).padStart(8, '0');
+    const client = uidInHex + processId;
+    return `${client}-${this.#server.instanceNumber()}-${counter}`;
   }
 
-  #removeHead(what: ReplicaEvents['forward']['what'], why: string): void {
+  #removeHead(step: ForwardStep, why: string): void {
     const value = this.#values.shift() ?? '';
-    this.#bytes -= 2 * value.length;
+    this.#bytes -= BYTES_PER_CHARACTER * value.length;
     this.#inFlight = null;
     this.#timer?.cancel();
     this.#attemptsWithoutMaster = 0;
-    this.#trace(what, value, why);
-    if (this.waitingCount === 0) this.#finishRetiring();
+    this.#trace(step, value, why);
+    if (this.waitingCount === 0) this.#finishShutdown();
   }
 
-  #trace(what: ReplicaEvents['forward']['what'], value: string, why: string): void {
-    const to = what === 'sent' ? (this.#inFlight?.master ?? null) : null;
-    this.#server.environment.trace({ event: 'forward', what, value, to, why });
+  #trace(step: ForwardStep, value: string, why: string): void {
+    const to = step === 'sent' ? (this.#inFlight?.master ?? null) : null;
+    this.#server.environment.trace({ event: 'forward', what: step, value, to, why });
   }
 }

@@ -1,5 +1,6 @@
 /**
- * `LeaderTracking`: records who is master and since when, for status reports.
+ * `LeaderTracking`: a mixin that records which server is master (the leader) and since when, for
+ * status reports.
  *
  * A failed master is replaced within seconds, so a later status report would not show the failover.
  * Every server therefore records when the current master's term began: the instance,
@@ -19,17 +20,19 @@ import type { MasterTermReport } from './messages.ts';
 
 interface Term {
   readonly holder: Uid;
-  /** When this server first heard of it. It may have begun long before. */
-  readonly atMs: number;
-  /** The instance that began it; null if this server was not there, or cannot tell. */
-  readonly since: number | null;
+  /** When this server learned of the term, which may have begun long before. */
+  readonly learnedAtMs: number;
+  /** The Paxos instance that began the term; null if this server did not see it begin. */
+  readonly startInstance: number | null;
 }
 
-/** Adds the master's term to `status` replies. Sits above `MasterLeases` and `ClientAnswers`. */
+/**
+ * Adds the master's term to `status` replies. Compose it after `MasterLeases` and `ClientAnswers`.
+ */
 export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base: TBase) {
   return class LeaderTracking extends Base {
     #term: Term | null = null;
-    /** The latest lease in the chain. */
+    /** The id of the latest lease in the chain (the replicated log). */
     #leaseId: LinkId | undefined;
 
     override start(): void {
@@ -39,14 +42,13 @@ export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base
     }
 
     /**
-     * Called when a new instance opens, after `link` or (if null) a catch-up. Starts a new term
-     * unless the previous one continues.
+     * Called when the chain has advanced: by the entry `link`, or by a catch-up if `link` is null.
+     * Starts a new term unless the previous one continues.
      */
     protected override advanced(link: Link | null): void {
       const { lease } = this.chain;
       const isSameHolder = lease?.holder === this.#term?.holder;
-      // `activeLeaseHolder` is the holder of the unexpired lease, or null. Before `super.advanced`, it still
-      // refers to the previous lease.
+      // Until `super.advanced` has run, `activeLeaseHolder` refers to the previous lease.
       const isRenewedInTime = this.activeLeaseHolder !== null;
       const termContinues =
         isSameHolder && (link === null ? lease?.id === this.#leaseId : isRenewedInTime);
@@ -54,17 +56,18 @@ export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base
       const mayChangeLease = link === null || isLease(link);
       super.advanced(link);
       if (!mayChangeLease || termContinues) return;
-      // The holder itself knows that its lease had ended.
+      // If the holder is the same, only the holder itself can be sure that there was a gap.
       const isStartKnown = link !== null && (!isSameHolder || lease?.holder === this.uid);
       this.#term = this.#newTerm(isStartKnown ? this.instanceNumber - 1 : null);
     }
 
-    #newTerm(since: number | null): Term | null {
+    #newTerm(startInstance: number | null): Term | null {
       const holder = this.chain.lease?.holder ?? null;
-      return holder === null ? null : { holder, since, atMs: this.environment.clock.now() };
+      if (holder === null) return null;
+      return { holder, startInstance, learnedAtMs: this.environment.clock.now() };
     }
 
-    /** Sends a reply to a client. A status report gets the term, in its field `reign`. */
+    /** Sends a reply to a client. Adds the master's term to a status report. */
     protected override reply(client: ClientAddress, message: Reply): void {
       const isStatus = message.type === 'status_report';
       super.reply(client, isStatus ? { ...message, reign: this.masterTerm } : message);
@@ -73,8 +76,8 @@ export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base
     /** The term of the current master; null if this server knows no master. */
     get masterTerm(): MasterTermReport | null {
       if (this.#term === null || this.master !== this.#term.holder) return null;
-      const { since, atMs } = this.#term;
-      return { since, forMs: this.environment.clock.now() - atMs };
+      const { startInstance, learnedAtMs } = this.#term;
+      return { since: startInstance, forMs: this.environment.clock.now() - learnedAtMs };
     }
   };
 }
