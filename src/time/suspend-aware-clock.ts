@@ -31,7 +31,8 @@ export class SuspendAwareClock {
     const nowMs = this.#clock.now();
     const offsetMs = this.#clock.wallNow() - nowMs;
     this.#sleptMs += Math.max(0, offsetMs - this.#offsetMs);
-    // Follow a rise at once, and a fall only beyond the jitter, or jitter would add up as sleep.
+    // Track an increase of the offset at once, but a decrease only as far as it exceeds
+    // `JITTER_MS`. Otherwise the jitter would be counted as sleep.
     this.#offsetMs = Math.max(offsetMs, Math.min(this.#offsetMs, offsetMs + JITTER_MS));
     return nowMs + this.#sleptMs;
   }

@@ -20,8 +20,8 @@ export class TimerQueue {
     return this.#heap[0]?.atMs ?? Number.POSITIVE_INFINITY;
   }
 
-  add(atMs: number, act: () => void): TimerEntry {
-    const entry: TimerEntry = { atMs, order: this.#order, act };
+  add(atMs: number, action: () => void): TimerEntry {
+    const entry: TimerEntry = { atMs, order: this.#order, act: action };
     this.#order += 1;
     this.#siftUp(this.#heap.length, entry);
     return entry;

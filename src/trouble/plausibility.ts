@@ -16,8 +16,9 @@ type ProposalMessage = Extract<PeerMessage, { readonly proposalId: ProposalId }>
  */
 export const MAX_NUMBER_LEAP = 2 ** 20;
 /**
- * The maximum by which a message's instance may be ahead of ours. At a thousand links per second, a
- * chain needs two years to grow that much. A server that was away for longer needs a new disk.
+ * The maximum by which a message's instance may be ahead of ours. At a thousand instances per
+ * second, a cluster needs two years to get that far. A server that was away for longer must discard
+ * its state and rejoin.
  */
 export const MAX_INSTANCE_LEAP = 2 ** 36;
 
@@ -36,13 +37,14 @@ export function highestNumberIn(message: ProposalMessage): number {
 
 /** Detects messages with implausibly high numbers. */
 export class PlausibilityCheck {
-  /** The open instance, and the limit that a rejected proposal number last exceeded in it. */
+  /** The instance to which `#exceededLimit` applies. */
   #instanceNumber = 0;
+  /** The limit that a rejected proposal number last exceeded. */
   #exceededLimit = 0;
 
   /**
-   * Returns why a message is implausible, or null if it is plausible. `openInstance` is our open
-   * instance, and `highestNumber` the highest proposal number seen in it.
+   * Returns why a message is implausible, or null if it is plausible. `openInstance` is our first
+   * undecided instance, and `highestNumber` the highest proposal number seen in it.
    *
    * Each rejected proposal number raises the limit by one leap. Forged messages may have pushed a
    * peer's number far above ours. That peer keeps sending requests and nacks, so the limit

@@ -29,17 +29,23 @@
  * the two apart, because they may have chosen different values. An old *copy* of a state is not
  * caught either, since it has the right id.
  *
- * **Replacing an id.** A server without a vote claims no id. After `--rejoin` it votes only in
- * instances that are new to it (`rejoin-strategy.ts`). Its id is then the first such instance. That
- * number grows with each rejoin, so every server can tell that this id replaces the earlier ones.
- * Rule 3 therefore lets a newer id pass. If `x` came from a rejoin, a server that has missed that
- * rejoin may count a vote under `y` before it learns of `x`.
+ * **Replacing an id.** A server that may not vote yet sends no id. After `--rejoin` it votes only
+ * in instances that are new to it (`rejoin-strategy.ts`). Its id is then the number of the first
+ * instance in which it may vote. That number grows with each rejoin, so every server can tell that
+ * this id replaces the earlier ones. Rule 3 therefore lets a newer id pass. If `x` came from a
+ * rejoin, a server that has missed that rejoin may count a vote under `y` before it learns of `x`.
  *
- * **Peers that send no claim,** such as earlier releases, are counted unchecked, and the argument
- * does not cover them. The receiver records only that they have a state. When such a peer begins to
- * send claims, it passes if its state is older than its id, or if it has heard the receiver without
- * a claim. So an empty disk is refused, unless it met the receiver while that was still older.
- * An intact new state is refused too, if an older receiver heard it and was never heard by it.
+ * **Legacy peers** run an earlier release, and send no claim. Their messages are counted unchecked,
+ * so the argument does not cover them. The receiver records only that such a peer has a state.
+ * After an upgrade the peer sends claims, and the receiver accepts its id in two cases:
+ *
+ *   - The peer saved its state before it had an id (`predatesId`).
+ *   - The peer has received a message from the receiver while the receiver was a legacy peer itself
+ *     (`olderPeers`).
+ *
+ * So a peer with an empty disk is refused, unless it exchanged messages with the receiver before
+ * the receiver was upgraded. A healthy new peer is refused too if, before that upgrade, the
+ * receiver got a message from the peer but the peer got none from the receiver.
  */
 import type { Uid } from '../composable-paxos.ts';
 import { FatalStateError } from './cluster-check.ts';
@@ -51,7 +57,7 @@ export type StorageIds = Readonly<Record<Uid, StorageId>>;
 /** Recorded in place of an id: the peer has a state, but has never sent its id. */
 export const UNKNOWN_ID = 'unknown';
 
-/** The messages that an idle server sends, which no one counts as a vote. Layers add theirs. */
+/** The messages that an idle server sends, which never count as a vote. Mixins add theirs. */
 export const POLL_MESSAGE_TYPES = new Set<string>(['sync_request']);
 
 /** What one server keeps on disk about storage ids. */
@@ -61,13 +67,13 @@ export interface IdRecord {
   readonly hasState: boolean;
   /** Whether any peer may know this server without its id, because it voted before it had one. */
   readonly predatesId: boolean;
-  /** The peers that were heard without a claim. They may know this state without its id. */
+  /** The legacy peers that have sent this server a message. They may know it without its id. */
   readonly olderPeers: readonly Uid[];
   /** The id that is recorded for each peer. */
   readonly peers: StorageIds;
 }
 
-/** What a datagram says about storage ids. `id` is null while the sender has no vote. */
+/** What a datagram says about storage ids. `id` is null while the sender may not vote. */
 export interface Claim extends Omit<IdRecord, 'id'> {
   readonly uid: Uid;
   readonly id: StorageId | null;
@@ -107,7 +113,7 @@ export class WrongStorageError extends FatalStateError {
   readonly peer: Uid;
 
   constructor(peer: Uid) {
-    super(`it has voted, as ${peer} knows, but not with the state that it has now`);
+    super(`its state was lost or replaced: ${peer} has recorded votes from it with another state`);
     this.peer = peer;
   }
 }
@@ -120,7 +126,7 @@ export class StorageIdCheck {
   #savedRecord: IdRecord | null;
   /** The latest claim of this server, and what it was made from. */
   #cached: { claim: Claim; record: IdRecord; voters: readonly Uid[] } | null = null;
-  /** The latest claim of each peer that has passed. Claims rarely change. */
+  /** The latest claim of each peer that has passed the check. Claims rarely change. */
   readonly #verifiedClaims = new Map<Uid, Claim>();
   /** The peers that refuse this server while it refuses them. */
   readonly #mutuallyRefusing = new Set<Uid>();
@@ -172,24 +178,24 @@ export class StorageIdCheck {
    * Applies all four rules to a message. Returns null if the replica may count it. If the conflict
    * is about the sender, the caller sends it `claimAbout(from)`. Throws a `WrongStorageError`.
    *
-   * A poll does not bind a server that has no state yet: a server that was started once and never
-   * used may start again from another directory.
+   * The id in a periodic poll is not recorded if the sender has no state yet. So a server that was
+   * started once and never used may start again from another directory.
    */
   admit(from: Uid, claim: Claim, messageType: string): Conflict | null {
     if (this.#verifiedClaims.get(from) === claim) return null;
     const conflict = this.verify(from, claim) ?? this.#conflictAboutOthers(claim);
     if (conflict !== null) return conflict;
 
-    const isBinding = claim.hasState || !POLL_MESSAGE_TYPES.has(messageType);
-    if (claim.id !== null && isBinding) this.#learn(from, claim.id);
+    const shouldRecordId = claim.hasState || !POLL_MESSAGE_TYPES.has(messageType);
+    if (claim.id !== null && shouldRecordId) this.#learn(from, claim.id);
     for (const [uid, id] of Object.entries(claim.peers)) {
-      // Only a server itself can show that it is the one that was recorded without an id.
+      // Only a server's own claim can replace `UNKNOWN_ID`, never the report of a third server.
       const needsOwnClaim = id === UNKNOWN_ID || this.#record.peers[uid] === UNKNOWN_ID;
       if (uid !== this.#voter.uid && !needsOwnClaim) this.#learn(uid, id);
     }
     this.#save();
-    // A server without a vote skips rule 2, and must apply it once it votes.
-    if (isBinding && this.#voter.canVote) this.#verifiedClaims.set(from, claim);
+    // A server that may not vote yet skips rule 2, so it must check this claim again later.
+    if (shouldRecordId && this.#voter.canVote) this.#verifiedClaims.set(from, claim);
     return null;
   }
 
@@ -222,14 +228,14 @@ export class StorageIdCheck {
     this.#save();
   }
 
-  /** Notes a peer that was heard without a claim, in this run or by an earlier release. */
+  /** Records a peer that has sent a message without a claim, now or before our own upgrade. */
   addLegacyPeer(uid: Uid, hasState: boolean): void {
     const { olderPeers, peers } = this.#record;
     if (!olderPeers.includes(uid)) this.#update({ olderPeers: [...olderPeers, uid] });
     if (hasState && peers[uid] === undefined) this.#setPeer(uid, UNKNOWN_ID);
   }
 
-  /** Lets this server pass at all peers that have recorded its name without an id. */
+  /** Makes peers that have recorded `UNKNOWN_ID` for this server accept its id. */
   markAsPredatingId(): void {
     if (!this.#record.predatesId) this.#update({ predatesId: true });
   }
@@ -282,7 +288,9 @@ function matches(claim: Claim, recorder: Uid, recorded: StorageId | undefined): 
   return claim.predatesId || claim.olderPeers.includes(recorder);
 }
 
-/** Returns the first instance in which the state with this id may vote. */
+/**
+ * Returns the first instance in which the state with this id may vote. Later ids have higher ones.
+ */
 function generationOf(id: StorageId): number {
   return id.startsWith('r') ? Number(id.slice(1)) : 1;
 }
