@@ -12,8 +12,9 @@ import { RECOVERY_GUIDE } from './runtime/failure.ts';
 import { commandLine, rewriteCommandsForNpx, shellQuote } from './runtime/invocation.ts';
 import { readRegularFile } from './storage/state-directory.ts';
 
-/** A server's options, with those of parts II and III that change the advice. */
+/** A server's options, including the flags of extensions that change the advice. */
 export interface AdviceOptions extends PlainOptions {
+  /** Whether `--members` was given, so that servers can be added and removed. */
   readonly hasMembers?: boolean;
   readonly isLeaderless?: boolean;
   /** The server named by `--join`. */
@@ -53,28 +54,29 @@ export function adviceToUseNewDirectory({ stateDirectory }: AdviceOptions): stri
 
 /** Explains how the cluster keeps its data without the state of this server. */
 export function adviceToReplaceLostState(options: AdviceOptions, peer?: Uid): string[] {
-  const { uid, cluster, stateDirectory, hasMembers, isLeaderless } = options;
+  const { uid, cluster, stateDirectory, hasMembers: canChangeMembers, isLeaderless } = options;
   const survivors = [...cluster.keys()].filter(
     (other) => other !== uid && !hasLostState(options, other),
   );
-  // A server that has joined knows only the member that it asks, and not the size of the cluster.
+  // A server that was started with `--join` knows only that one member, so it cannot compute the
+  // quorum.
   const hasJoined = (options.join ?? null) !== null;
   if (!hasJoined && survivors.length < quorumOf(cluster.size)) {
     return [
-      `If it is lost, too few other servers have a state to take ${uid} back.`,
+      `If the state is lost, ${uid} cannot rejoin: too few other servers still have theirs.`,
       ...adviceForLostQuorum(),
     ];
   }
   if (isLeaderless) {
     return [
-      `If it is lost, the others can go on without ${uid}, but nothing can replace it. To move the`,
-      `keys to a new cluster, see "Export and import keys" in ${RECOVERY_GUIDE}.`,
+      `If the state is lost, the others can go on without ${uid}, but cannot replace it. To move`,
+      `the keys to a new cluster, see "Export and import keys" in ${RECOVERY_GUIDE}.`,
     ];
   }
-  if (hasMembers) return adviceToReplaceMember(options, peer ?? survivors[0] ?? uid);
+  if (canChangeMembers) return adviceToReplaceMember(options, peer ?? survivors[0] ?? uid);
   const ownFiles = listFiles(stateDirectory).filter((name) => isStateFileOf(uid, name));
   return [
-    `If it is lost, start the other servers, and let ${uid} rejoin them:`,
+    `If the state is lost, start the other servers, and let ${uid} rejoin them:`,
     ...indent(
       ...ownFiles.map((name) => renameCommand(stateDirectory, name)),
       restartCommand(['--rejoin']),
@@ -98,11 +100,12 @@ function adviceToReplaceMember({ uid, cluster }: AdviceOptions, peer: Uid): stri
     rewriteCommandsForNpx(
       ['node --import tsx client.ts', ...[peer, ...args, ...sharedFlags].map(shellQuote)].join(' '),
     );
+  // Remove the old server name from the arguments, unless it is the value of a flag.
   const flags = argumentsWithout(['--join', '--listen']).filter(
     (arg, index, args) =>
       normalizeUid(arg) !== uid || FLAGS_WITH_NAME_VALUE.includes(args[index - 1] ?? ''),
   );
-  const join = [
+  const joinArguments = [
     name,
     ...flags,
     '--join',
@@ -111,10 +114,10 @@ function adviceToReplaceMember({ uid, cluster }: AdviceOptions, peer: Uid): stri
     addressText(uid),
   ];
   return [
-    `If it is lost, start the other servers, and replace ${uid} by a new member:`,
+    `If the state is lost, start the other servers, and replace ${uid} by a new member:`,
     ...indent(
       clientCommand('--remove', uid),
-      commandLine('server.ts', join),
+      commandLine('server.ts', joinArguments),
       clientCommand('--add', name),
     ),
   ];
@@ -152,14 +155,17 @@ function hasLostState({ stateDirectory }: AdviceOptions, uid: Uid): boolean {
 export function hasJsonState(path: string): boolean {
   try {
     const bytes = readRegularFile(path, fs);
-    // Such a pointer names the journal in its field `see`.
+    // A pointer looks like `{"uid": …, "see": "A.journal"}`.
     return bytes !== null && !('see' in JSON.parse(String(bytes)));
   } catch {
     return true; // it exists, but is damaged
   }
 }
 
-/** Formats a command that renames a file. It may turn out to be the only copy of the data. */
+/**
+ * Formats a command that renames a file. The file is not deleted, because it may be the only copy
+ * of the data.
+ */
 function renameCommand(directory: string, name: string): string {
   const path = join(directory, name);
   return `mv ${shellQuote(path)} ${shellQuote(unusedPath(`${path}.old`))}`;

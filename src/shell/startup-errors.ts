@@ -29,6 +29,8 @@ import { describeError, Failure, FailureWithAdvice, RECOVERY_GUIDE } from './run
 import { readJsonState } from './storage/json-state-file.ts';
 import type { StateFile } from './storage/state-directory.ts';
 
+const MAX_QUOTED_NAME_LENGTH = 20;
+
 /** Formats the part of an error message that says that no state was found, and where to look. */
 export function describeMissingState({
   stateDirectory,
@@ -58,9 +60,9 @@ export function explainUnusableState(error: unknown, file: StateFile, options: O
     return failure(why, [fix], newClusterAdvice);
   }
   if (error instanceof FatalStateError) return failure(why, newClusterAdvice);
-  if (file.isIntact) return failure(`${why}; it is what was saved, so ${NEWER_VERSION_MESSAGE}`);
+  if (file.isIntact) return failure(`${why}; its checksum is valid, so ${NEWER_VERSION_MESSAGE}`);
   if (isIrregularFile(options)) {
-    return failure(`${why}; put the file itself there, or name its directory with --state-dir`);
+    return failure(`${why}; move the real file there, or name its directory with --state-dir`);
   }
   const keepDataAdvice =
     why === STATE_IS_MISSING
@@ -104,7 +106,7 @@ export function adviceAfterStop(error: unknown, options: Options): string[] {
   ];
 }
 
-/** Returns the advice for a server that has heard one with other flags or another server list. */
+/** Returns the advice for a message from a server with other flags or another server list. */
 export function adviceForOtherCluster(source: string, { uid, cluster }: Options): string[] {
   const sender = UID.test(source) ? `Server ${source}` : `The server at ${source}`;
   return [
@@ -115,17 +117,17 @@ export function adviceForOtherCluster(source: string, { uid, cluster }: Options)
 }
 
 /** Returns the advice for a server that has learned from which instance on it may vote again. */
-export function adviceWhileRejoining({ uid, isMaster }: Options): string[] {
-  const when = isMaster ? 'in about ten seconds' : 'after two more values';
+export function adviceWhileRejoining({ uid, isMaster: usesLeases }: Options): string[] {
+  const when = usesLeases ? 'in about ten seconds' : 'after two more values are chosen';
   return [`${uid} votes again ${when}. Keep the other servers running until then.`];
 }
 
-/** Returns the advice for servers that wait to rejoin, when too few others can take them back. */
+/** Returns the advice for servers that wait to rejoin, when too few others can still vote. */
 export function adviceForStuckRejoin(options: Options): string[] {
   return [...adviceForLostQuorum(), ...adviceToStartOver(options)];
 }
 
-/** Returns the advice for two servers that have counted different states of server `uid`. */
+/** Returns the advice for two servers that have recorded different storage ids for server `uid`. */
 export function adviceForDisagreement(peer: Uid, uid: Uid, options: Options): string[] {
   return [
     `${options.uid} and ${peer} ignore each other: ${uid} has voted with two different states.`,
@@ -140,7 +142,7 @@ function existingPath({ path }: StateFile, { stateDirectory, uid }: Options): st
   return !fs.existsSync(path) && hasJsonState(jsonPath) ? jsonPath : path;
 }
 
-/** Returns the state on disk if it is what was saved, or else null. */
+/** Returns the state on disk, or null if it cannot be read or its checksum is not verified. */
 function readIntactState(
   file: StateFile,
   { stateDirectory, uid }: Options,
@@ -154,18 +156,20 @@ function readIntactState(
 }
 
 function describeWrongOwner(state: Record<string, unknown>, { stateDirectory }: Options): string {
-  const owner = String(state['uid']).slice(0, 20);
+  const owner = String(state['uid']).slice(0, MAX_QUOTED_NAME_LENGTH);
   const isMisnamed = UID.test(owner) && !hasState(stateDirectory, owner);
-  const start = isMisnamed ? `start that one, and give the file its name back` : 'start that one';
-  return `it belongs to server ${JSON.stringify(owner)}: ${start}, or choose another --state-dir`;
+  const advice = isMisnamed
+    ? `start that server, after you have renamed the file for ${owner}`
+    : 'start that server';
+  return `it belongs to server ${JSON.stringify(owner)}: ${advice}, or choose another --state-dir`;
 }
 
 function describeMissingFlag(state: Record<string, unknown>, options: Options): string | null {
-  // `kept` is the data that the layers save. Only a leaderless server has `instances` there.
-  const { kept } = state;
-  const isLeaderlessState = isRecord(kept) && isRecord(kept['instances']);
+  // Only the mixins of a leaderless server save `instances`.
+  const { kept: mixinState } = state;
+  const isLeaderlessState = isRecord(mixinState) && isRecord(mixinState['instances']);
   if (isLeaderlessState && !options.isLeaderless) {
-    return 'it is of a server without a leader: start it with --leaderless';
+    return 'a leaderless server wrote it: start it with --leaderless';
   }
   if (options.hasMembers || state['membership'] === undefined) return null;
   return 'the members of its cluster have changed: start it with --members';
@@ -198,7 +202,7 @@ function isIrregularFile({ stateDirectory, uid }: Options): boolean {
 export function explainLostState(peer: Uid, options: Options): Failure {
   const directory = resolve(options.stateDirectory);
   const { uid } = options;
-  const why = `server ${uid} has voted, as ${peer} knows, and it has no state in ${directory}`;
+  const why = `server ${uid} has no state in ${directory}, but ${peer} has recorded votes from it`;
   return new FailureWithAdvice(why, adviceForWrongStorage(peer, options));
 }
 
@@ -221,12 +225,12 @@ export function explainMissingAddress(state: StateWithNames | null, options: Opt
   const { uid } = options;
   const why = `server ${uid} is not in the cluster file`;
   if (state === null) {
-    const advice = 'if it was no member before, start it with --join and --listen';
+    const advice = 'if it is a new member, start it with --join and --listen';
     return new Failure(`${why}, and ${describeMissingState(options)}; ${advice}`);
   }
   const { membership, members = [uid] } = state; // an old state does not name its cluster
   if (membership === undefined) {
-    return new Failure(`${why}: start it with the one of its cluster, ${members.join(' ')}`);
+    return new Failure(`${why}: start it with the cluster file that lists ${members.join(' ')}`);
   }
   const name = newNameFor(uid, membership.used);
   const advice = `it can come back under a new name: server.ts ${name} with --join and --listen`;

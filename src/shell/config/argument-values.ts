@@ -17,8 +17,8 @@ const HOME_OF_USER = /^~[\w.-]+[/\\]/;
 
 /**
  * Trims a path and expands a leading `~` or `$HOME`. A path that exists exactly as written is
- * returned unchanged, with a warning: it may hold a server's votes. Throws a `UsageError` for
- * `~user/`.
+ * returned unchanged, with a warning: an earlier run may have saved a server's state there. Throws
+ * a `UsageError` for `~user/`.
  */
 export function expandPath(input: string): string {
   const path = input.trim();
@@ -48,10 +48,13 @@ export function locatePath(input: string): string {
 }
 
 /** Matches the placeholder of an option or operand that takes a path, like `<FILE>`. */
-const PATH = /<(?:file|files|dir|traces|chapters)(?:\.\.\.)?>/i;
-/** A program is a path, or a name that is looked up in PATH. */
-const PROGRAM = /<PROGRAM>/;
-/** Values that are user data, in which whitespace and dashes count. */
+const PATH_PLACEHOLDER = /<(?:file|files|dir|traces|chapters)(?:\.\.\.)?>/i;
+/** Matches an option that takes a program: a path, or a name that is looked up in `$PATH`. */
+const PROGRAM_PLACEHOLDER = /<PROGRAM>/;
+/**
+ * Matches the options whose values are user data, in which whitespace and dashes count: the keys of
+ * the key-value store, and the name of the lock that the client's `--hold` acquires.
+ */
 export const VERBATIM_OPTION = /<KEY>|--hold /;
 
 /** Resolves the paths and trims the other values of a parsed command. Returns its operands. */
@@ -62,8 +65,8 @@ export function normalizeValues(command: Command): readonly string[] {
     if (!option.required || source === undefined || VERBATIM_OPTION.test(option.flags)) continue;
     const normalize = (text: unknown) => {
       if (typeof text !== 'string') return text;
-      if (PROGRAM.test(option.flags)) return expandPath(text);
-      if (!PATH.test(option.flags)) return text.trim();
+      if (PROGRAM_PLACEHOLDER.test(option.flags)) return expandPath(text);
+      if (!PATH_PLACEHOLDER.test(option.flags)) return text.trim();
       if (text.trim() === '' && source === 'cli') {
         throw new UsageError(`${option.long} needs a path, and got an empty one`);
       }
@@ -75,6 +78,6 @@ export function normalizeValues(command: Command): readonly string[] {
     command.setOptionValueWithSource(name, normalized, source);
   }
   const [first] = command.registeredArguments;
-  const arePaths = first !== undefined && PATH.test(`<${first.name()}>`);
+  const arePaths = first !== undefined && PATH_PLACEHOLDER.test(`<${first.name()}>`);
   return arePaths ? command.args.map(locatePath).map(resolveInputPath) : command.args;
 }

@@ -24,6 +24,8 @@ export type Cluster = ReadonlyMap<Uid, Address>;
 
 const MAX_SERVERS = 9;
 const MAX_PORT = 65_535;
+/** An error message quotes at most this many characters of invalid input. */
+const MAX_QUOTED_LENGTH = 60;
 /**
  * Captures an IPv6 address in brackets or another host, and the port. An IPv6 address may include a
  * zone, which names its network interface: `fe80::1%eth0`.
@@ -90,7 +92,7 @@ export function parseCluster(config: unknown): Cluster {
 function parseEntry(key: string, text: unknown, parsedSoFar: Cluster): readonly [Uid, Address] {
   const uid = normalizeUid(key);
   if (!UID.test(uid)) {
-    const name = JSON.stringify(key.slice(0, 60));
+    const name = JSON.stringify(key.slice(0, MAX_QUOTED_LENGTH));
     const example = '{"A": "127.0.0.1:1234", "B": "127.0.0.1:1235"}';
     throw new Error(`invalid server name ${name}: expected a name like A or D2, as in ${example}`);
   }
@@ -118,7 +120,7 @@ export function parseServerName(text: string): Uid {
   const uid = normalizeUid(text);
   if (UID.test(uid)) return uid;
   throw new UsageError(
-    `a server name must be like D or D2, not ${JSON.stringify(text.slice(0, 60))}`,
+    `a server name must be like D or D2, not ${JSON.stringify(text.slice(0, MAX_QUOTED_LENGTH))}`,
   );
 }
 
@@ -158,7 +160,7 @@ export function isWildcardAddress({ host }: Address): boolean {
   return WILDCARD_HOSTS.includes(host);
 }
 
-/** Parses `host:port`. Throws an `Error` if it is invalid; `subject` is that message's subject. */
+/** Parses `host:port`. If the text is invalid, throws an `Error` that starts with `subject`. */
 export function parseAddress(subject: string, text: unknown): Address {
   // Tolerates a space on either side of the colon before the port.
   const normalized = typeof text === 'string' ? text.trim().replace(/\s?:\s?(?=[0-9]+$)/, ':') : '';
@@ -167,7 +169,7 @@ export function parseAddress(subject: string, text: unknown): Address {
   const port = Number(digits);
   const isHost = host !== undefined && (ipv6 === undefined || isIP(ipv6) === 6);
   if (!isHost || port < 1 || port > MAX_PORT) {
-    const quoted = JSON.stringify(text)?.slice(0, 60);
+    const quoted = JSON.stringify(text)?.slice(0, MAX_QUOTED_LENGTH);
     const range = isHost ? `: a port is a number from 1 to ${MAX_PORT}` : '';
     throw new Error(`${subject} must be like 10.0.0.1:1234 or [::1]:1234, not ${quoted}${range}`);
   }

@@ -1,7 +1,8 @@
 /**
- * What a part I server tells users about parts II and III: their flags, and why it refuses their
- * requests. These are plain strings, because part I imports nothing from `src/beyond/`. Tests
- * compare them with the definitions there.
+ * What the basic server tells users about its extensions (the key-value store, membership changes
+ * and leaderless mode): their flags, and why it refuses their requests. These are plain strings,
+ * because the basic server imports nothing from `src/beyond/`, where the extensions are. Tests
+ * compare the strings with the definitions there.
  */
 
 type FlagHelp = readonly [flags: string, help: string];
@@ -20,7 +21,7 @@ export const SHORT_HELP: readonly FlagHelp[] = [
   ['--help all', 'all flags, with examples'],
 ];
 
-/** The flags for members and stores. */
+/** The flags that configure the key-value store and membership changes. */
 export const STORE_AND_MEMBERSHIP_FLAGS: readonly FlagHelp[] = [
   ['--prefer <UID>', 'with --master: hand the lease to this server once it has caught up'],
   ['--keep-links <N>', 'with --store: keep at least this many links (default: 10000)'],
@@ -28,7 +29,10 @@ export const STORE_AND_MEMBERSHIP_FLAGS: readonly FlagHelp[] = [
   ['--passive', 'with --join: replicate, but never vote'],
 ];
 
-/** All flags that part I does not have, so that it can recognise them in a mistyped command. */
+/**
+ * All flags of the extensions, so that the basic server can recognise them in a mistyped command.
+ * The help texts in this list are never printed, so some are empty.
+ */
 export const EXTENSION_FLAGS: readonly FlagHelp[] = [
   ...MODE_FLAGS,
   ...STORE_AND_MEMBERSHIP_FLAGS,
@@ -43,7 +47,7 @@ const NOT_A_STORE =
   'this server is not a store: start all of them with --store, and with an empty --state-dir';
 const FIXED_MEMBERS = 'the members of this cluster never change: start all servers with --members';
 
-/** The reason for refusing each type of client request that only part II defines. */
+/** The reason for refusing each type of client request that only an extension handles. */
 export const EXTENSION_REQUEST_REFUSALS: ReadonlyMap<string, string> = new Map([
   ['query', NOT_A_STORE],
   ['quorum_query', NOT_A_STORE],

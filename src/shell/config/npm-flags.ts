@@ -20,7 +20,7 @@ const ABBREVIATIONS: Readonly<Record<string, Readonly<Record<string, string>>>> 
   '--read': { read_only: 'true' },
   '--verbose': { loglevel: 'verbose' },
 };
-/** npm settings that result from such an abbreviated flag with a value, and that flag. */
+/** The same for flags with a value, by npm setting: npm expands `--to` to `--token-description`. */
 const RENAMED: Readonly<Record<string, string>> = {
   replace_registry_host: '--replace',
   token_description: '--to',
@@ -106,7 +106,7 @@ function readSettingNames(file: string): readonly string[] {
 }
 
 /**
- * Rebuilds the arguments as they were typed. The order is lost, so a value is put back behind its
+ * Rebuilds the arguments as they were typed. The order is lost, so a value is put back after its
  * flag only if no other word can be that value. Otherwise the result has placeholders.
  */
 function withFlagsRestored(args: readonly string[], flags: readonly SwallowedFlag[]): string[] {
@@ -137,13 +137,14 @@ function candidatesFor(flag: SwallowedFlag, args: readonly string[]): readonly n
   const isPath = (arg: string) => isWord(arg) && /[./\\]/.test(arg);
   const placeholder = placeholderOf(flag);
   const wantsPath = /^(?:FILES?|DIR)$/.test(placeholder);
+  // Help texts name a server by UID, or by an example such as B.
   const wantsServer = /^(?:UID|[A-E])$/.test(placeholder);
   let tests = [isNumber, isWord];
   if (wantsPath) tests = [isPath, isWord];
   if (wantsServer) tests = [isServer];
   const matches = tests.map((fits) => args.flatMap((arg, index) => (fits(arg) ? index : [])));
   const best = matches.find(({ length }) => length > 0) ?? [];
-  // The first server is the one that is started or asked.
+  // Skip the first server name: it is the program's positional argument.
   return best.length > 1 && tests[0] === isServer ? best.slice(1) : best;
 }
 

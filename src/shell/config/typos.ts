@@ -14,6 +14,8 @@ export interface Correction {
 const DASHES = /^[-\u2010-\u2015\u2212]+/;
 /** Shorter names are within one edit of too many others. */
 const MIN_FUZZY_LENGTH = 4;
+/** A shorter prefix is not completed to a flag. */
+const MIN_PREFIX_LETTERS = 3;
 
 /**
  * Returns the name that `typed` most likely stands for, or null if there is no single such name.
@@ -88,15 +90,18 @@ export function fixFlagSpelling(command: Command, args: readonly string[]): read
 function guessOption(command: Command, typed: string): Option | undefined {
   const flags = optionsOf(command).flatMap(({ long }) => long ?? []);
   if (!DASHES.test(typed)) return findOption(command, `--${typed}`);
-  const long = `--${typed.replace(DASHES, '')}`;
-  // A prefix of at least three letters may stand for a flag, if it is unambiguous.
-  const [completed, second] = flags.filter((flag) => long.length > 4 && flag.startsWith(long));
+  const name = typed.replace(DASHES, '');
+  const long = `--${name}`;
+  const short = `-${name}`;
+  // A prefix may stand for a flag, if it is unambiguous.
+  const isLongEnough = name.length >= MIN_PREFIX_LETTERS;
+  const [completed, second] = flags.filter((flag) => isLongEnough && flag.startsWith(long));
   const intended = closestName(long, flags) ?? (second === undefined ? completed : undefined);
-  return findOption(command, typed) ?? findOption(command, intended ?? long.slice(1));
+  return findOption(command, typed) ?? findOption(command, intended ?? short);
 }
 
 /**
- * Removes what scripts and package managers add: whitespace behind a flag, such as the CR of a
+ * Removes what scripts and package managers add: whitespace after a flag, such as the CR of a
  * script saved on Windows, and the `--` that pnpm passes on. Throws a `UsageError` if commander
  * would silently take one flag for the value of another, or `-output` for `-o utput`.
  */
@@ -146,8 +151,9 @@ export function classifyArguments(command: Command, args: readonly string[]) {
   const rest = [...args];
   for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
     const option = findOption(command, word);
+    const valueCount = option?.required ? 1 : 0;
     if (word === '--') groups.operands.push(...rest.splice(0));
-    else if (option !== undefined) groups.options.push(word, ...rest.splice(0, +option.required));
+    else if (option !== undefined) groups.options.push(word, ...rest.splice(0, valueCount));
     else groups[looksLikeFlag(word) ? 'unknown' : 'operands'].push(word);
   }
   return groups;

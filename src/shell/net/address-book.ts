@@ -25,6 +25,7 @@ export type Lookup = (host: string) => Promise<readonly string[]>;
 export interface LookupReport {
   readonly peer: Uid;
   readonly address: string | null;
+  /** Describes the new address or the failure, for the user. */
   readonly why: string;
   /** The delay until a failed lookup is retried; null if the lookup succeeded. */
   readonly againMs: number | null;
@@ -33,8 +34,8 @@ export interface LookupReport {
 export interface AddressBookOptions {
   readonly after: (delayMs: number, callback: () => void) => Timer;
   readonly now: () => number;
-  /** Called when an address changes or a lookup fails, so that the user can be told. */
-  readonly tell: (news: LookupReport) => void;
+  /** Tells the user that an address has changed, or that a lookup has failed. */
+  readonly tell: (report: LookupReport) => void;
   readonly lookup?: Lookup;
 }
 
@@ -138,7 +139,7 @@ export class AddressBook {
   }
 
   /**
-   * Resolves all names again, subject to a rate limit. Call it when a server-to-server message
+   * Resolves all host names again, subject to a rate limit. Call it when a server-to-server message
    * arrives from an unknown address: the sender may have moved.
    */
   refreshAll(): void {
@@ -191,8 +192,8 @@ export class AddressBook {
     if (!isNew) return;
     const address = formatAddress(first);
     const previously = before.length === 0 ? '' : `, no longer at ${before.join(' ')}`;
-    const why = `server ${uid} is at ${address}${previously}`;
-    this.#options.tell({ peer: uid, address, why, againMs: null });
+    const message = `server ${uid} is at ${address}${previously}`;
+    this.#options.tell({ peer: uid, address, why: message, againMs: null });
   }
 
   /** Reports a failed lookup. The entry keeps its previous addresses. */

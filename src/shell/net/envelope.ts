@@ -21,7 +21,7 @@ export interface Envelope {
 export type OpenedDatagram =
   /** Accepted. `from` is the authenticated sender, or null if there is no authentication. */
   | { readonly from: string | null; readonly body: Uint8Array }
-  /** A handshake step: there is nothing to deliver, but these datagrams must be sent back. */
+  /** A handshake step: there is nothing to deliver, but the caller must send these answers back. */
   | { readonly answers: readonly Uint8Array[] }
   /** Rejected, with a short reason. */
   | { readonly rejected: string };

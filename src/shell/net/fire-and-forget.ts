@@ -57,7 +57,7 @@ export async function fireAndForget(
     }
     const source = address.origin === undefined ? '' : ` (the address is from ${address.origin})`;
     throw new Failure(
-      `nobody listens on ${target}: start that server, or ask another one${source}`,
+      `no server listens on ${target}: start that server, or ask another one${source}`,
     );
   }
 }
@@ -95,7 +95,6 @@ async function waitForHandshake(
   try {
     for await (const [bytes] of on(socket, 'message', { signal })) {
       const opened = envelope.open(bytes, (name) => name === uid);
-      // `answers` are the datagrams that complete the handshake.
       if ('answers' in opened && opened.answers.length > 0) return opened.answers;
     }
   } catch (error) {

@@ -7,7 +7,7 @@
  * this class splits a long message into *fragments* that fit any network, until the peer has
  * acknowledged a *probe*: a datagram as long as the message. Probes are repeated periodically.
  *
- * Version 1.0 does not support fragments. It does not acknowledge probes, so it gets whole
+ * Release 1.0 does not support fragments. It does not acknowledge probes, so it gets whole
  * datagrams.
  *
  * Clients that wait for replies use the same protocol. A server sends fragments to a client only if
@@ -15,7 +15,7 @@
  */
 import type { OnSendError } from './udp-socket.ts';
 
-/** IPv6 guarantees an MTU of 1,280 bytes. IP and UDP headers and the envelope need the rest. */
+/** IPv6 guarantees an MTU of 1,280 bytes. The IP, UDP and authentication headers need the rest. */
 export const SAFE_DATAGRAM_BYTES = 1_100;
 /** The first byte gives the kind of datagram. A JSON message never begins with these bytes. */
 const FRAGMENT = 1;
@@ -23,8 +23,12 @@ const PROBE = 2;
 const PROBE_ACK = 3;
 /** The header: kind (1 byte), message number (4), fragment index (2), fragment count (2). */
 const HEADER_BYTES = 9;
+const NUMBER_OFFSET = 1;
+const INDEX_OFFSET = 5;
+const COUNT_OFFSET = 7;
 /**
- * How long a peer is assumed to support fragments after it showed so. It may be downgraded later.
+ * How long a peer is assumed to support fragments after it last showed that it does. The time is
+ * limited because an older release may replace the peer.
  */
 const SUPPORT_TTL_MS = 30_000;
 const PROBE_INTERVAL_MS = 1_000;
@@ -38,6 +42,14 @@ const MAX_FRAGMENTS = 64;
 /** The maximum number of incomplete messages kept for each sender. */
 const MAX_INCOMPLETE = 8;
 
+interface Header {
+  readonly kind: number;
+  /** The message number of a fragment, or the length of the probe that is acknowledged. */
+  readonly number?: number;
+  readonly index?: number;
+  readonly count?: number;
+}
+
 interface Peer {
   /** When the peer last showed that it supports fragments. */
   supportSeenAtMs: number;
@@ -46,6 +58,7 @@ interface Peer {
   /** The length of the longest probe that the peer acknowledged, and when it did. */
   maxAckedBytes: number;
   maxAckedAtMs: number;
+  /** The fragments received so far, by message number. */
   readonly incomplete: Map<number, (Uint8Array | undefined)[]>;
 }
 
@@ -131,7 +144,7 @@ export class Fragmenter {
     // A short probe fits any network, so it tests only whether the peer still supports probes.
     const isSupportRecent = now < peer.supportSeenAtMs + SUPPORT_TTL_MS / 2;
     const payload = new Uint8Array(isSupportRecent ? length - HEADER_BYTES : 0);
-    return { datagrams, probe: withHeader(PROBE, 0, 0, 0, payload) };
+    return { datagrams, probe: withHeader({ kind: PROBE }, payload) };
   }
 
   /** Handles a received datagram: a whole message, a fragment, a probe or an acknowledgement. */
@@ -144,13 +157,14 @@ export class Fragmenter {
     const [kind] = datagram;
     peer.supportSeenAtMs = now;
     const view = new DataView(datagram.buffer, datagram.byteOffset, HEADER_BYTES);
-    const number = view.getUint32(1);
+    const number = view.getUint32(NUMBER_OFFSET);
     if (kind === PROBE)
-      return { whole: null, answer: withHeader(PROBE_ACK, datagram.length, 0, 0) };
+      return { whole: null, answer: withHeader({ kind: PROBE_ACK, number: datagram.length }) };
     if (kind === FRAGMENT) {
       const fragment = datagram.subarray(HEADER_BYTES);
-      const whole = addFragment(peer, number, view.getUint16(5), view.getUint16(7), fragment);
-      return { whole, answer: null };
+      const index = view.getUint16(INDEX_OFFSET);
+      const count = view.getUint16(COUNT_OFFSET);
+      return { whole: addFragment(peer, number, index, count, fragment), answer: null };
     }
     // This is an acknowledgement, whose number field holds the length of the probe.
     if (number >= peer.maxAckedBytes || now >= peer.maxAckedAtMs + PROBE_RESULT_TTL_MS) {
@@ -167,7 +181,7 @@ export class Fragmenter {
     const count = Math.ceil(message.length / payloadBytes);
     return Array.from({ length: count }, (_, index) => {
       const fragment = message.subarray(index * payloadBytes, (index + 1) * payloadBytes);
-      return withHeader(FRAGMENT, this.#messageNumber, index, count, fragment);
+      return withHeader({ kind: FRAGMENT, number: this.#messageNumber, index, count }, fragment);
     });
   }
 
@@ -196,22 +210,19 @@ export function isFragmentationDatagram(datagram: Uint8Array): boolean {
   return kind >= FRAGMENT && kind <= PROBE_ACK && datagram.length >= HEADER_BYTES;
 }
 
-/** A probe that fits any network. Version 1.0 does not acknowledge it. */
-export const SHORT_PROBE = withHeader(PROBE, 0, 0, 0);
+/** A probe that fits any network. Release 1.0 does not acknowledge it. */
+export const SHORT_PROBE = withHeader({ kind: PROBE });
 
 function withHeader(
-  kind: number,
-  number: number,
-  index: number,
-  count: number,
+  { kind, number = 0, index = 0, count = 0 }: Header,
   payload: Uint8Array = new Uint8Array(),
 ): Uint8Array {
   const bytes = new Uint8Array(HEADER_BYTES + payload.length);
   const view = new DataView(bytes.buffer);
   view.setUint8(0, kind);
-  view.setUint32(1, number);
-  view.setUint16(5, index);
-  view.setUint16(7, count);
+  view.setUint32(NUMBER_OFFSET, number);
+  view.setUint16(INDEX_OFFSET, index);
+  view.setUint16(COUNT_OFFSET, count);
   bytes.set(payload, HEADER_BYTES);
   return bytes;
 }

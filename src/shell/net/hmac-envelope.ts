@@ -41,7 +41,8 @@ export function createEnvelope(key: KeyObject | null, name = randomHex()): Envel
   return key === null ? NO_AUTHENTICATION : new HmacEnvelope(key, name);
 }
 
-// magic, kind, sender's session, receiver's session, counter, length of names, names | body | seal
+// The layout of a datagram: magic, kind, sender's session, receiver's session, counter, length of
+// the names, names of sender and receiver, body, seal.
 const MAGIC = Buffer.from('PXS1');
 const KIND_OFFSET = 4;
 const SENDER_SESSION_OFFSET = 5;
@@ -72,7 +73,6 @@ interface Header {
   readonly senderSession: string;
   readonly receiverSession: string;
   readonly counter: number;
-  /** The offset of the body. */
   readonly bodyOffset: number;
 }
 
@@ -116,7 +116,7 @@ export class HmacEnvelope implements Envelope {
     if (header.to !== this.#name) return { rejected: 'it is sealed for another receiver' };
     if (!isAllowedSender(from))
       return { rejected: 'its authenticated sender does not match its source address' };
-    // `answers` are datagrams that the caller must send back; nothing is delivered.
+    // A datagram for another session is not delivered, but answered with a handshake.
     if (header.receiverSession !== this.#session)
       return { answers: [this.#buildHandshake(header)] };
 

@@ -2,15 +2,16 @@
  * Connects the storage id check (`trouble/storage-ids.ts`) to real datagrams.
  *
  * A *storage id* is a random id of a server's saved state, by which peers notice a lost disk. A
- * *claim* lists the sender's id and those that it has recorded for its peers. Claims travel at the
- * end of every message. Two short datagrams, which are not JSON, add to that:
+ * *claim* lists the sender's id and those that it has recorded for its peers. A claim is appended
+ * to every message, encoded as white space so that the JSON parsers of earlier releases ignore it.
+ * Two short datagrams, which are not JSON, add to that:
  *
  *   - A *query* (the byte 4) asks "have you recorded a state for me?". A server without a state
  *     sends it when it starts, so that it is refused at once and not only when it first votes.
  *   - A *reply* (the byte 5, then 1 for yes or 0 for no, then the claim if yes) answers a query, or
  *     a message whose sender has the wrong id.
  *
- * Versions 1.1 and 1.2 send and understand both, without the claim.
+ * Releases 1.1 and 1.2 send and understand both, without the claim.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { PeerMessage } from '../../messages.ts';
@@ -26,11 +27,14 @@ import { claimBytesOf, decodeClaim, encodeClaim } from '../../wire/storage-id-cl
 
 const QUERY = 4;
 const REPLY = 5;
+/** The second byte of a reply. */
+const YES = 1;
+const NO = 0;
 
 const QUERY_INTERVAL_MS = 100;
 /** A new server starts after this time even if some peers have not replied: they may be down. */
 const MAX_START_DELAY_MS = 500;
-/** After its start it repeats the query at doubling intervals, up to this one. */
+/** After the server has started, it repeats the query at doubling intervals, up to this one. */
 const MAX_QUERY_INTERVAL_MS = 8_000;
 
 /** Sends a datagram, which may be lost. */
@@ -38,7 +42,7 @@ export type SendDatagram = (to: Uid, datagram: Uint8Array) => void;
 
 /** The check that a messenger applies to datagrams between servers. */
 export interface PeerCheck {
-  /** Returns the white space to append to an outgoing message. */
+  /** Returns this server's claim, encoded as white space, to append to an outgoing message. */
   messageSuffix(): string;
   /** Handles a query or a reply. Returns false if the datagram is neither. */
   receiveControl(from: Uid, datagram: Uint8Array): boolean;
@@ -90,7 +94,7 @@ export class StorageIdExchange implements PeerCheck {
       };
       this.#query(QUERY_INTERVAL_MS);
     });
-    // A refused server goes on ignoring replies, so that it reports the refusal only once.
+    // After a refusal `#endDelay` stays set, so that later replies do not throw the error again.
     if (error !== null) throw error;
     this.#endDelay = null;
   }
@@ -133,7 +137,7 @@ export class StorageIdExchange implements PeerCheck {
     const { check, storage } = this.#options;
     const claim = decodeClaim(claimBytesOf(datagram));
     // Without a claim, a "yes" may be about the state that this server has saved since it asked.
-    const isRefused = datagram[1] === 1 && this.#unanswered.has(from) && !storage.hasState;
+    const isRefused = datagram[1] === YES && this.#unanswered.has(from) && !storage.hasState;
     this.#unanswered.delete(from);
     try {
       if (claim !== null) check.verify(from, claim);
@@ -147,7 +151,7 @@ export class StorageIdExchange implements PeerCheck {
 
   #sendReply(to: Uid): void {
     const claim = this.#options.check.claimAbout(to);
-    const head = Uint8Array.of(REPLY, Number(claim !== null));
+    const head = Uint8Array.of(REPLY, claim === null ? NO : YES);
     const tail = Buffer.from(claim === null ? '' : encodeClaim(claim));
     this.#options.send(to, Buffer.concat([head, tail]));
   }

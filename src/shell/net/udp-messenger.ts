@@ -7,9 +7,8 @@
  * a client, and may only send client messages. A datagram between servers names the sender's
  * cluster, and is rejected if that cluster is a different one.
  *
- * `Turns` runs each event handler as one *turn*, and traces its events. The transport's `book` is
- * its address book. A *probe* is a small datagram that newer peers acknowledge (see
- * `fragmentation.ts`).
+ * `Turns` runs each event handler as one *turn*, and traces its events. The `PeerCheck` detects a
+ * peer that has lost its disk, by a *storage id* that is appended to each datagram.
  */
 
 import type { KeyObject } from 'node:crypto';
@@ -67,7 +66,7 @@ export interface Receiver {
   readonly cluster: string;
   /** The servers that a message may name. The default is those in the cluster file. */
   readonly knownServers?: KnownServers;
-  /** The membership in the chain, if the cluster supports reconfiguration. */
+  /** The membership in the chain (the replicated log), if the cluster supports reconfiguration. */
   readonly members?: Members | null;
   receive(from: Uid, message: PeerMessage): void;
   receiveFromClient(client: ClientAddress, message: ClientMessage): void;
@@ -99,18 +98,18 @@ export interface MessengerOptions {
 const NOT_UNDERSTOOD = 'this server does not understand the request';
 /** Maximum number of datagrams that wait until the server has started. */
 const MAX_EARLY_ARRIVALS = 256;
-/** Version 1.2 sends this single byte to find out whether a port is open. It needs no answer. */
+/** Release 1.2 sends this single byte to find out whether a port is open. It needs no answer. */
 const PORT_PROBE = 6;
 /** An upper bound for the other fields of an accept message plus its envelope. */
 const ACCEPT_OVERHEAD_BYTES = 512;
 const STARTUP_LOOKUP_TIMEOUT_MS = 1_000;
 /** A server that has not answered probes for this long is assumed to be down. */
 const PROBE_TIMEOUT_MS = 3_000;
-/** The first protocol version that supports fragments and probes. */
+/** The first protocol version that supports fragments and probes (see `fragmentation.ts`). */
 const FIRST_VERSION_WITH_FRAGMENTS = 2;
 
 export class UdpMessenger implements Messenger {
-  /** Called when a server with other flags, or with another list of servers, is heard. */
+  /** Called when a message comes from a server with other flags or another list of servers. */
   onOtherCluster: (source: string) => void = () => {};
   protected readonly transport: UdpTransport;
   readonly #uid: Uid;
@@ -134,7 +133,7 @@ export class UdpMessenger implements Messenger {
   readonly #listenAddresses: readonly Address[];
   /** The protocol version of each peer from which a datagram has arrived. */
   readonly #peerVersions = new Map<Uid, number>();
-  /** When `unheard` first probed the peers, or null if it never has. */
+  /** When the peers of unknown version were first probed, or null if they never were. */
   #firstProbeAtMs: number | null = null;
 
   protected constructor(
@@ -152,6 +151,11 @@ export class UdpMessenger implements Messenger {
     this.#isLoopbackOnly = options.isLoopbackOnly ?? false;
     // A server does not send to itself over the network.
     const peers = new Map([...cluster].filter(([peer]) => peer !== uid));
+    const onLookupResult = (report: LookupReport) => turns.run(() => this.#traceLookup(report));
+    // A peer that sends a fragment or a probe reveals its minimum version.
+    const onFragmentOrProbe = (peer: Uid) => {
+      if (!this.#peerVersions.has(peer)) this.#peerVersions.set(peer, FIRST_VERSION_WITH_FRAGMENTS);
+    };
     this.transport = new UdpTransport(peers, {
       ...this.listener,
       own: listenAddresses,
@@ -159,13 +163,8 @@ export class UdpMessenger implements Messenger {
       envelope: createEnvelope(options.protection?.key ?? null, uid),
       isLoopbackOnly: this.#isLoopbackOnly,
       after: turns.after.bind(turns),
-      // Called with the result of each DNS lookup.
-      tell: (result) => turns.run(() => this.#traceLookup(result)),
-      // Called when a peer sends a fragment or a probe, which reveals its minimum version.
-      heardParts: (peer) => {
-        if (!this.#peerVersions.has(peer))
-          this.#peerVersions.set(peer, FIRST_VERSION_WITH_FRAGMENTS);
-      },
+      tell: onLookupResult,
+      heardParts: onFragmentOrProbe,
     });
   }
 
@@ -191,14 +190,13 @@ export class UdpMessenger implements Messenger {
     const messenger = new this(uid, cluster, listenAddresses, turns, options);
     const transport = messenger.transport;
     await transport.openSockets();
-    // `whyUnreachable` returns the reason if the socket could not be bound.
-    const why =
+    const bindError =
       listenAddresses[0] === undefined
         ? 'no address to listen on'
         : transport.whyUnreachable(listenAddresses[0]);
-    if (why !== null) {
+    if (bindError !== null) {
       messenger.close();
-      throw new Failure(why);
+      throw new Failure(bindError);
     }
     // Slower lookups finish in the background while the server runs.
     await Promise.race([
@@ -274,7 +272,7 @@ export class UdpMessenger implements Messenger {
     this.#isClosed = true;
   }
 
-  /** Returns whether this system can send an accept message with this link. */
+  /** Returns whether this system can send an accept message with this link (log entry). */
   canCarry(link: Link): boolean {
     if (this.#isLoopbackOnly) return true;
     const { maxDatagramBytes: maxBytes } = this.transport;
@@ -289,18 +287,19 @@ export class UdpMessenger implements Messenger {
   }
 
   /**
-   * Returns the peers whose version is still unknown, and probes them; after a timeout, returns
-   * none. Version 1.0 ignores probes, so the caller must also send a message that it answers.
+   * Returns the peers that this server has not heard from, so that their protocol version is
+   * unknown, and sends each a probe. After a timeout, returns none. Release 1.0 ignores probes, so
+   * the caller must also send a message that release 1.0 answers.
    */
   unheard(): readonly Uid[] {
     const members = this.#members;
     const voters = members === null ? [...this.#servers.keys()] : Object.keys(members);
-    const unheard = voters.filter((uid) => uid !== this.#uid && !this.#peerVersions.has(uid));
-    if (unheard.length === 0) return [];
+    const silentPeers = voters.filter((uid) => uid !== this.#uid && !this.#peerVersions.has(uid));
+    if (silentPeers.length === 0) return [];
     this.#firstProbeAtMs ??= performance.now();
     if (performance.now() > this.#firstProbeAtMs + PROBE_TIMEOUT_MS) return [];
-    for (const uid of unheard) this.transport.send(uid, SHORT_PROBE);
-    return unheard;
+    for (const uid of silentPeers) this.transport.send(uid, SHORT_PROBE);
+    return silentPeers;
   }
 
   /** Adds or updates the addresses of these servers, as learned from a peer or from the chain. */
@@ -332,25 +331,25 @@ export class UdpMessenger implements Messenger {
    * each other.
    */
   #findStaleAddresses(members: Members): ReadonlyMap<Uid, string> {
-    const peer = this.#uid;
-    const chainAddress = members[peer]?.address;
-    const fileAddress = this.#servers.get(peer);
+    const ownUid = this.#uid;
+    const chainAddress = members[ownUid]?.address;
+    const fileAddress = this.#servers.get(ownUid);
     const isUnchanged = [fileAddress, ...this.#listenAddresses].some(
       (candidate) => candidate && formatAddress(candidate) === chainAddress,
     );
     if (chainAddress === undefined || fileAddress === undefined || isUnchanged) return new Map();
     const address = formatAddress(fileAddress);
-    const advice = `register with --add ${peer}=${address}`;
+    const advice = `register with --add ${ownUid}=${address}`;
     const why = `moved: ${advice} (the membership has ${chainAddress})`;
-    this.#turns.trace({ event: 'address', peer, address, why });
+    this.#turns.trace({ event: 'address', peer: ownUid, address, why });
     const moved = Object.entries(members).filter(([uid]) => this.#servers.has(uid));
     return new Map(moved.map(([uid, member]) => [uid, member.address]));
   }
 
   /** Traces a lookup result. Before the server starts it is dropped; a failed lookup is retried. */
-  #traceLookup({ peer, address, why, againMs }: LookupReport): void {
+  #traceLookup({ peer, address, why, againMs: retryInMs }: LookupReport): void {
     if (this.#receiver === null) return;
-    const retryNote = againMs === null ? '' : `; it is looked up again in ${againMs / 1_000} s`;
+    const retryNote = retryInMs === null ? '' : `; it is looked up again in ${retryInMs / 1_000} s`;
     this.#turns.trace({ event: 'address', peer, address, why: `${why}${retryNote}` });
   }
 
@@ -361,8 +360,8 @@ export class UdpMessenger implements Messenger {
 
   /** Records the sender of a server-to-server message. `peer` is null if it is unknown. */
   protected recordSender(peer: Uid | null, body: Uint8Array): void {
-    if (peer === null) return this.transport.addressBook.refreshAll(); // resolves the names again
-    this.transport.addressBook.recordMessageFrom(peer); // confirms the peer's address
+    if (peer === null) return this.transport.addressBook.refreshAll(); // a peer may have moved
+    this.transport.addressBook.recordMessageFrom(peer);
     this.#peerVersions.set(peer, protocolVersionOf(body));
   }
 
@@ -395,13 +394,14 @@ export class UdpMessenger implements Messenger {
     if (source.port === 0) {
       return this.#reject(formatAddress(source), 'cannot reply to source port 0');
     }
-    // `open` authenticates and reassembles. It returns null if there is nothing to deliver yet.
+    // Opening a datagram authenticates it, and reassembles fragments.
     const arrival = this.transport.open(bytes, source);
-    if (arrival === null) return;
+    if (arrival === null) return; // a handshake, or an incomplete message
     if ('rejected' in arrival) return this.#reject(arrival.source, arrival.rejected);
     const { peer, body } = arrival;
     if (peer !== null && this.#peerCheck?.receiveControl(peer, body)) return;
-    // Only a starting server sends this query, and this one is not in our cluster.
+    // Only a starting server sends this query. A query from a peer was handled above, so the sender
+    // belongs to another cluster.
     if (isStorageIdQuery(body)) return this.onOtherCluster(arrival.source);
     this.#deliverOrQueue(arrival);
   }
@@ -417,7 +417,7 @@ export class UdpMessenger implements Messenger {
     const decoded = decodeDatagram(body, knownServers, this.#cluster);
     if ('rejected' in decoded) {
       const { rejected, asked: requestId } = decoded;
-      if (rejected.startsWith(UNKNOWN_TYPE) && this.#rejectForOtherPart(arrival, requestId)) return;
+      if (rejected.startsWith(UNKNOWN_TYPE) && this.#rejectForExtension(arrival, requestId)) return;
       if (decoded.isOtherCluster) this.onOtherCluster(source);
       if (peer === null && requestId !== undefined) this.#refuse(client, requestId, rejected);
       return this.#reject(source, rejected);
@@ -444,10 +444,10 @@ export class UdpMessenger implements Messenger {
   }
 
   /**
-   * Rejects a message of an unknown type with a specific reason, if it is meant for a server of
-   * part II or III. Returns false if nothing suggests that.
+   * Rejects a message of an unknown type with a specific reason, if it is meant for a server with
+   * an extension that this one lacks, such as `--store`. Returns false if nothing suggests that.
    */
-  #rejectForOtherPart({ body, peer, client, source }: Arrival, requestId?: string): boolean {
+  #rejectForExtension({ body, peer, client, source }: Arrival, requestId?: string): boolean {
     const { type, cluster } = JSON.parse(new TextDecoder().decode(body));
     const refusal = EXTENSION_REQUEST_REFUSALS.get(type);
     if (refusal !== undefined && peer === null && requestId !== undefined) {
@@ -463,7 +463,7 @@ export class UdpMessenger implements Messenger {
     return true;
   }
 
-  /** Refuses a request, but not finally: another server may run a version that understands it. */
+  /** Refuses a request as retryable: another server may run a version that understands it. */
   #refuse(client: ClientAddress, requestId: string, rejected: string): void {
     const why = `${NOT_UNDERSTOOD}: ${rejected}`;
     this.reply(client, { type: 'refused', requestId, why, master: null, isFinal: false });

@@ -14,7 +14,7 @@ import {
   splitAddress,
 } from '../config/cluster.ts';
 import { describeError, errorCodeOf } from '../runtime/failure.ts';
-import { AddressBook, type AddressBookOptions } from './address-book.ts';
+import { AddressBook, type AddressBookOptions, type LookupReport } from './address-book.ts';
 import { type Envelope, isClientName } from './envelope.ts';
 import { Fragmenter, isFragmentationDatagram } from './fragmentation.ts';
 import {
@@ -45,14 +45,14 @@ export interface TransportListener {
 
 export interface TransportOptions extends Omit<AddressBookOptions, 'now'>, TransportListener {
   readonly envelope: Envelope;
-  /** A server's listen addresses, at most one per IP family. Clients use an ephemeral port. */
+  /** A server's own listen addresses, at most one per IP family. Clients use an ephemeral port. */
   readonly own?: readonly Address[];
   /**
    * Whether all servers are on this machine, where no network drops long datagrams. A message is
    * then fragmented only if the operating system refuses to send it whole.
    */
   readonly isLoopbackOnly?: boolean;
-  /** Called when a server sends a fragment or probe datagram, which version 1.0 never does. */
+  /** Called when a server sends a fragment or probe datagram, which release 1.0 never does. */
   readonly heardParts?: (peer: Uid) => void;
 }
 
@@ -63,6 +63,9 @@ export class UdpTransport {
   /** The servers' resolved addresses. */
   readonly addressBook: AddressBook;
   readonly #options: TransportOptions;
+  /** The addresses on which a server listens; undefined for a client. */
+  readonly #listenAddresses: readonly Address[] | undefined;
+  readonly #onFragmentOrProbe: ((peer: Uid) => void) | undefined;
   /** The socket for each family, or why there is none. */
   readonly #sockets = new Map<Family, Socket | string>();
   /** The smallest send buffer of the sockets. Some systems refuse to send a longer datagram. */
@@ -73,30 +76,33 @@ export class UdpTransport {
 
   constructor(servers: Cluster, options: TransportOptions) {
     this.#options = options;
+    this.#listenAddresses = options.own;
+    this.#onFragmentOrProbe = options.heardParts;
     const now = () => performance.now();
-    // The address book calls `tell` after a DNS lookup, which may need another IP family.
-    const onLookup: AddressBookOptions['tell'] = (result) => {
-      options.tell(result);
-      void this.openSockets();
+    const onLookupResult = (report: LookupReport) => {
+      options.tell(report);
+      void this.openSockets(); // the new address may be of another IP family
     };
-    this.addressBook = new AddressBook(servers, { ...options, now, tell: onLookup });
+    this.addressBook = new AddressBook(servers, { ...options, now, tell: onLookupResult });
   }
 
   /** Opens a socket for each IP family that a listen address or a known server uses. */
   async openSockets(): Promise<void> {
-    const { own = [], failed } = this.#options;
-    const hosts = [...own, ...this.addressBook.allAddresses].map(({ host }) => host);
+    const { failed: onError } = this.#options;
+    const listenAddresses = this.#listenAddresses ?? [];
+    const hosts = [...listenAddresses, ...this.addressBook.allAddresses].map(({ host }) => host);
     for (const family of new Set(hosts.map(familyOf))) {
       if (this.#sockets.has(family)) continue;
       this.#sockets.set(family, 'the socket is still being opened');
       const address =
-        own.find(({ host }) => familyOf(host) === family) ?? bindAddressFor(own[0], family);
+        listenAddresses.find(({ host }) => familyOf(host) === family) ??
+        bindAddressFor(listenAddresses[0], family);
       try {
         this.#sockets.set(family, this.#attachListeners(await openSocket(address)));
       } catch (error) {
         const why = describeBindError(error, address);
         this.#sockets.set(family, why);
-        failed(why);
+        onError(why);
       }
     }
   }
@@ -112,8 +118,9 @@ export class UdpTransport {
     const reachable = this.addressBook
       .addressesOf(uid)
       .filter((candidate) => this.whyUnreachable(candidate) === null);
-    const [own] = this.#options.own ?? [];
-    const isOwnFamily = ({ host }: Address) => familyOf(host) === familyOf(own?.host ?? host);
+    const [ownAddress] = this.#listenAddresses ?? [];
+    const isOwnFamily = ({ host }: Address) =>
+      familyOf(host) === familyOf(ownAddress?.host ?? host);
     return reachable.find(isOwnFamily) ?? reachable[0] ?? null;
   }
 
@@ -139,10 +146,10 @@ export class UdpTransport {
       unreachable === undefined
         ? `the host of server ${to} is not resolved`
         : this.whyUnreachable(unreachable);
-    setImmediate(onError, why ?? '', false);
+    failLater(onError, why ?? '');
   }
 
-  /** Sends a message to the `client` address of an `Arrival`. */
+  /** Sends a reply to the sender of an `Arrival`, at its `client` address. */
   answer(client: ClientAddress, body: Uint8Array, onError: OnSendError = () => {}): void {
     // A client is `host:port`, followed by `/name` if it is authenticated.
     const [address = '', name = ''] = client.split('/');
@@ -158,8 +165,9 @@ export class UdpTransport {
   }
 
   /**
-   * Authenticates a received datagram and identifies its sender, or returns why it is rejected.
-   * Returns null if there is nothing to deliver, as for a handshake or an incomplete message.
+   * Opens the envelope of a received datagram: authenticates it and identifies its sender, or
+   * returns why it is rejected. Returns null if there is nothing to deliver, as for a handshake or
+   * an incomplete message.
    */
   open(bytes: Uint8Array, from: Address): Arrival | { source: string; rejected: string } | null {
     const { addressBook: book } = this;
@@ -170,9 +178,9 @@ export class UdpTransport {
       return book.has(name) || (owner === null && isClientName(name));
     });
     if ('rejected' in opened) return { source, ...opened };
-    // `answers` are handshake datagrams to send back.
     if ('answers' in opened) {
-      // Send errors are ignored: the next datagram triggers the handshake again.
+      // This is a handshake. Send errors are ignored: the next datagram triggers the handshake
+      // again.
       for (const answer of opened.answers) this.#sendTo(from, answer, () => {});
       return null;
     }
@@ -184,16 +192,15 @@ export class UdpTransport {
   /** Reassembles fragments. Returns the complete message, or null if there is none yet. */
   #reassemble(arrival: Arrival): Arrival | null {
     const { body, peer, client } = arrival;
-    const hasClients = this.#options.own !== undefined;
-    if (peer === null && !(hasClients && isFragmentationDatagram(body))) return arrival;
-    // `whole` is the complete message, if any. `answer` acknowledges a probe of the path's MTU.
-    const { whole, answer } =
+    const isServer = this.#listenAddresses !== undefined;
+    if (peer === null && !(isServer && isFragmentationDatagram(body))) return arrival;
+    const { whole: message, answer: probeAck } =
       peer === null
         ? this.#clientFragmenter.receive(client, body)
         : this.#peerFragmenter.receive(peer, body);
-    if (answer !== null) this.answer(client, answer);
-    if (whole !== null) return { ...arrival, body: whole };
-    if (peer !== null) this.#options.heardParts?.(peer);
+    if (probeAck !== null) this.answer(client, probeAck);
+    if (message !== null) return { ...arrival, body: message };
+    if (peer !== null) this.#onFragmentOrProbe?.(peer);
     return null;
   }
 
@@ -208,7 +215,7 @@ export class UdpTransport {
   #sendTo(to: Address, bytes: Uint8Array, onError: OnSendError): void {
     const socket = this.#sockets.get(familyOf(to.host));
     if (socket === undefined || typeof socket === 'string') {
-      setImmediate(onError, this.whyUnreachable(to) ?? '', false);
+      failLater(onError, this.whyUnreachable(to) ?? '');
       return;
     }
     socket.send(bytes, to.port, to.host, (error) => {
@@ -221,21 +228,27 @@ export class UdpTransport {
       socket.close();
       return 'it is closed';
     }
-    const { receive, failed } = this.#options;
+    const { receive, failed: onError } = this.#options;
     this.maxDatagramBytes = Math.min(this.maxDatagramBytes, socket.getSendBufferSize());
     socket.on('message', (bytes, { address: host, port }) => receive(bytes, { host, port }));
-    socket.on('error', (error) => failed(describeError(error)));
+    socket.on('error', (error) => onError(describeError(error)));
     return socket;
   }
 }
 
+/** Reports a failed send asynchronously, as a socket would. */
+function failLater(onError: OnSendError, why: string): void {
+  const isTooLong = false;
+  setImmediate(onError, why, isTooLong);
+}
+
 /**
- * Returns the address to bind in the other IP family: loopback if `own` is, and otherwise the
- * wildcard address. A client, which has no `own`, gets an ephemeral port.
+ * Returns the address to bind in the other IP family: loopback if the listen address is, and
+ * otherwise the wildcard address. A client has no listen address, and gets an ephemeral port.
  */
-function bindAddressFor(own: Address | undefined, family: Family): Address {
+function bindAddressFor(listenAddress: Address | undefined, family: Family): Address {
   const loopback = family === 6 ? '::1' : '127.0.0.1';
   const wildcard = family === 6 ? '::' : '0.0.0.0';
-  if (own === undefined) return { host: wildcard, port: 0 };
-  return { host: isLoopback(own) ? loopback : wildcard, port: own.port };
+  if (listenAddress === undefined) return { host: wildcard, port: 0 };
+  return { host: isLoopback(listenAddress) ? loopback : wildcard, port: listenAddress.port };
 }

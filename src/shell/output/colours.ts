@@ -22,14 +22,15 @@ const HUES: readonly Hue[] = [
   { text: '#8a8a8a', background: '#5a5a5a' },
 ];
 
-/** Creates a `ColourScheme` with one colour per server. Chalk detects what the terminal supports. */
+/** Creates a scheme with one colour per server. Chalk detects what the terminal supports. */
 export function createColourScheme(uids: readonly Uid[]): ColourScheme {
   const hues = new Map([...uids].sort().map((uid, index) => [uid, HUES[index % HUES.length]]));
   return {
-    // `tag` is the printing server's name, and `id` is text that belongs to a proposer.
+    // The name tag of the server that prints the line.
     tag: (uid, text) => chalk.white.bgHex(hues.get(uid)?.background ?? '#444444').bold(text),
-    id: (uid, text) => {
-      const hue = hues.get(uid);
+    // A proposal id, in the colour of its proposer.
+    id: (proposer, text) => {
+      const hue = hues.get(proposer);
       return hue === undefined ? text : chalk.hex(hue.text)(text);
     },
     // Problems, reached quorums, and events that came too late to matter.

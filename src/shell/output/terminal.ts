@@ -14,6 +14,7 @@ import { createColourScheme } from './colours.ts';
 
 export interface TerminalOptions {
   readonly isVerbose: boolean;
+  /** False if `--no-color` was given. */
   readonly isColoured: boolean;
   readonly time: TimeStyle;
 }
@@ -36,14 +37,13 @@ export function createTerminalSink(
   options: TerminalOptions,
   lines: LineWriter,
 ): Sink {
-  const paint = wantsColour(options) ? createColourScheme(uids) : NO_COLOURS;
+  const colours = wantsColour(options) ? createColourScheme(uids) : NO_COLOURS;
   const { isVerbose: verbose, time } = options;
-  // `RetransmissionFilter` formats the events, and hides repeated retransmissions.
   return new RetransmissionFilter({
     uids,
     verbose,
     time,
-    paint,
+    paint: colours,
     write: (line) => lines.write(line),
   });
 }

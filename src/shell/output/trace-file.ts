@@ -1,7 +1,7 @@
 /**
  * `--trace FILE`: one line of JSON for each event, for the checker and for the diagram.
  *
- * A *turn* is one run of an event handler. A new file begins with a `resumeEvent` event, which contains
+ * A *turn* is one run of an event handler. A new file begins with a `resume` event, which contains
  * the server's state.
  */
 import {
@@ -27,8 +27,16 @@ import { retryWhileLocked } from '../storage/retry-while-locked.ts';
 /** The suffix of a rotated trace file. */
 export const ROTATED_SUFFIX = '.1';
 
-/** More than two lines of maximum length, so the tail has a whole line even if the last is cut. */
-const TAIL_BYTES = 1 << 18;
+/**
+ * How many bytes to read from the end of a file. This covers two lines of maximum length, so it
+ * includes a complete line even if the last one is truncated.
+ */
+const TAIL_BYTES = 256 * 1_024;
+
+/** Only a simulation can name the point in the code at which a server has crashed. */
+const NO_CRASH_POINT = 'now';
+/** Killing a process, unlike a power cut, loses nothing on disk. */
+const NO_DISK_LOSS = null;
 
 /**
  * Appends a `crash` event to the trace of a killed server, which could not write it itself. Call it
@@ -40,8 +48,8 @@ export function appendCrashEvent(path: string, server: Uid, nowMs: number): void
   if (last === null || ['stop', 'fail', 'crash'].includes(last.event)) return;
   const trace = new TraceFile(path);
   const at = Math.max(nowMs, last.at);
-  // `where: 'now'` is a crash outside a simulation, and `lost: null` means no power cut.
-  trace.show({ at, server, turn: last.turn + 1, event: 'crash', where: 'now', lost: null });
+  const turn = last.turn + 1;
+  trace.append({ at, server, turn, event: 'crash', where: NO_CRASH_POINT, lost: NO_DISK_LOSS });
   trace.close();
 }
 
@@ -76,7 +84,7 @@ export class TraceFile implements Sink {
   /** The file is gone and cannot be created again, and the user was told. */
   #isLost = false;
   #bytes = 0;
-  /** Tracks the state for the `resumeEvent` event with which a new file must begin. */
+  /** Tracks the state for the `resume` event with which a new file must begin. */
   readonly #resumeTracker = new ResumeTracker();
   #latestEvent: TraceEvent | null = null;
 
@@ -97,8 +105,13 @@ export class TraceFile implements Sink {
     }
   }
 
-  /** Writes the event synchronously, so that the trace is complete even if the server is killed. */
+  /** Implements `Sink`, through which a server passes on each of its events. */
   show(event: TraceEvent): void {
+    this.append(event);
+  }
+
+  /** Writes the event synchronously, so that the trace is complete even if the server is killed. */
+  append(event: TraceEvent): void {
     try {
       if (event.turn !== this.#latestEvent?.turn) this.#reopenIfGone();
       this.#latestEvent = event;

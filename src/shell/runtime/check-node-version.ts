@@ -2,7 +2,8 @@
  * Exits with a clear error if Node is too old. Import this module first, before any module that may
  * need a newer Node.
  */
-if (import.meta.dirname === undefined) {
+const isNodeTooOld = import.meta.dirname === undefined; // a feature that old versions lack
+if (isNodeTooOld) {
   const why = `this needs Node 20.19 or later, and you run ${process.version}`;
   process.stderr.write(`error: ${why}: see https://nodejs.org\n`);
   process.exit(1);

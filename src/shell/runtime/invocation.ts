@@ -6,8 +6,8 @@ import './check-node-version.ts';
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, sep } from 'node:path';
 
-const PACKAGE = join(import.meta.dirname, '..', '..', '..');
-const IS_INSTALLED = PACKAGE.split(sep).includes('node_modules');
+const PACKAGE_DIRECTORY = join(import.meta.dirname, '..', '..', '..');
+const IS_INSTALLED = PACKAGE_DIRECTORY.split(sep).includes('node_modules');
 /** Longer arguments are left out of a suggested command. */
 const MAX_ECHOED_LENGTH = 200;
 
@@ -23,7 +23,7 @@ export function rewriteCommandsForNpx(text: string): string {
 
 /** Reads the version number from `package.json`. */
 export function readPackageVersion(): string {
-  return JSON.parse(readFileSync(join(PACKAGE, 'package.json'), 'utf8')).version;
+  return JSON.parse(readFileSync(join(PACKAGE_DIRECTORY, 'package.json'), 'utf8')).version;
 }
 
 /**
@@ -31,7 +31,7 @@ export function readPackageVersion(): string {
  * in the installed package, such as `test/stories/02-duel.txt`.
  */
 export function resolveInputPath(path: string): string {
-  const pathInPackage = join(PACKAGE, path);
+  const pathInPackage = join(PACKAGE_DIRECTORY, path);
   return IS_INSTALLED && !existsSync(path) && existsSync(pathInPackage) ? pathInPackage : path;
 }
 
@@ -54,11 +54,13 @@ export function commandLine(name: string, args: readonly string[]): string {
   if (script === null && name.endsWith('.ts')) {
     // The user may be running a modified copy, such as my-server.ts.
     const [, scriptPath = ''] = process.argv;
-    const isCopy = scriptPath.endsWith('.ts') && !(IS_INSTALLED && dirname(scriptPath) === PACKAGE);
+    const isCopy =
+      scriptPath.endsWith('.ts') && !(IS_INSTALLED && dirname(scriptPath) === PACKAGE_DIRECTORY);
     const start = `node --import tsx ${isCopy ? shellQuote(relative('', scriptPath)) : name}`;
     return [isCopy ? start : rewriteCommandsForNpx(start), ...words].join(' ');
   }
-  const run = script === 'start' ? 'start' : `run ${script ?? name.replace(/^npm run | --$/g, '')}`;
+  const scriptInName = name.replace(/^npm run | --$/g, ''); // `simulate` in `npm run simulate --`
+  const run = script === 'start' ? 'start' : `run ${script ?? scriptInName}`;
   const dashes = args.some((arg) => arg.startsWith('-')) ? ' --' : '';
   const start = `npm ${run}${dashes}`;
   return [script === null ? rewriteCommandsForNpx(start) : start, ...words].join(' ');
@@ -82,5 +84,5 @@ function toNpxCommand(_call: string, program?: string, script?: string): string 
 export function isScriptOfThisPackage(): boolean {
   const manifest = process.env['npm_package_json'];
   if (manifest === undefined || !existsSync(manifest)) return false;
-  return realpathSync.native(dirname(manifest)) === realpathSync.native(PACKAGE);
+  return realpathSync.native(dirname(manifest)) === realpathSync.native(PACKAGE_DIRECTORY);
 }

@@ -7,7 +7,7 @@ import { TextDecoder } from 'node:util';
 import { describeError } from './failure.ts';
 
 const NEWLINE = 10;
-/** The limit for a line of a story, which may spell out the largest value in escapes. */
+/** The default limit for a line: enough for the largest value with every character escaped. */
 const MAX_LINE_BYTES = 1 << 20;
 
 /** Decodes a text that arrives in pieces, according to its byte order mark, or as UTF-8. */
@@ -112,7 +112,8 @@ export async function* readStreamLines(
 /** Splits a chunk after each newline, so that the lines before an invalid one are still decoded. */
 function* splitAfterNewlines(bytes: Uint8Array): Generator<Uint8Array> {
   for (let from = 0; from < bytes.length; ) {
-    const end = bytes.indexOf(NEWLINE, from) + 1 || bytes.length;
+    const newlineAt = bytes.indexOf(NEWLINE, from);
+    const end = newlineAt < 0 ? bytes.length : newlineAt + 1;
     yield bytes.subarray(from, end);
     from = end;
   }
@@ -171,7 +172,7 @@ export function parseJson(text: string): unknown {
       'names and strings need straight double quotes, as in {"A": "text"}',
     );
   }
-  throw syntaxError(errorAt, why.replace(EXCERPT, ''));
+  throw syntaxError(errorAt, why.replace(ERROR_LOCATION_SUFFIX, ''));
 }
 
 /** Blanks out comments, trailing commas and non-breaking spaces. Offsets stay the same. */
@@ -183,7 +184,7 @@ function toStrictJson(text: string): string {
     .replace(anyOf(STRING, TRAILING_COMMA), blankUnlessString);
 }
 
-/** Finds the first character that no JSON text can have there, or else the end of the text. */
+/** Returns the length of the longest prefix that could begin valid JSON, by binary search. */
 function errorOffset(text: string): number {
   let valid = 0;
   let invalid = text.length + 1;
@@ -211,7 +212,8 @@ export function lineOfKey(text: string, key: string): number {
 }
 
 /** How `JSON.parse` describes the place of an error, which may span lines. */
-const EXCERPT = /(?: in JSON)? at position.*|, (?:\.\.\.)?".*"(?:\.\.\.)? is not valid JSON$/s;
+const ERROR_LOCATION_SUFFIX =
+  /(?: in JSON)? at position.*|, (?:\.\.\.)?".*"(?:\.\.\.)? is not valid JSON$/s;
 /** Matches an object key (captured), any other string (so that it is skipped), or a brace. */
 const KEYS_AND_BRACES = /("(?:[^"\\]|\\.)*")\s*:|"(?:[^"\\]|\\.)*"|[{}]/g;
 

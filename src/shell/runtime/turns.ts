@@ -14,6 +14,7 @@ import { Throttle } from './throttle.ts';
 
 /** A consumer of trace events, such as the terminal or a trace file. */
 export interface Sink {
+  /** Prints or records one event. */
   show(event: TraceEvent): void;
   /** Called at the end of each turn. */
   endTurn(): void;
@@ -68,7 +69,7 @@ export class Turns {
     return new Alarm(delayMs, () => this.run(handler));
   }
 
-  /** Whether there is a sink for events. If not, they need not be computed. */
+  /** If there are no sinks, callers need not compute events. */
   get hasSinks(): boolean {
     return this.#sinks.length > 0;
   }

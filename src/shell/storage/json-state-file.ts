@@ -6,11 +6,11 @@
  * continue from a promise or a value that it did not save. To edit the file on purpose, remove the
  * checksum.
  *
- * When a server has migrated to a journal, the file becomes a stub that points to the
- * journal. Releases before version 1.0 do not know journals. If the file were missing, they would
- * start with no promises; the stub makes them refuse to start.
+ * When a server has migrated to a *journal* (an append-only state file), the file becomes a stub
+ * that points to the journal. Releases before version 1.0 do not know journals. If the file were
+ * missing, they would start with no promises; the stub makes them refuse to start.
  *
- * A separate *marker file*, created by `createMarkerFile`, records that a state has existed.
+ * A separate *marker file* records that a state has existed.
  */
 
 import { createHash } from 'node:crypto';
@@ -33,7 +33,7 @@ const CHECKSUM_DIGITS = 16;
 
 export class JsonStateFile implements StateFile {
   readonly path: string;
-  /** The file that this one migrates from: never any. */
+  /** Always null: a JSON file never takes over the state from a file in another format. */
   readonly takesOver = null;
   /** Whether the loaded state was verified by a checksum. */
   isIntact = false;
@@ -53,6 +53,7 @@ export class JsonStateFile implements StateFile {
     this.path = join(directory, `${uid}.json`);
     this.#journalPath = join(directory, `${uid}.journal`);
     this.#uid = uid;
+    // Old releases print the unexpected `uid` in their error, so it is worded as an explanation.
     const stub = { uid: `${uid} of a newer version`, see: `${uid}.journal` };
     this.#journalStub = Buffer.from(`${JSON.stringify(stub)}\n`);
     this.#directory = new StateDirectory(directory, uid, fs, platform);
@@ -80,7 +81,7 @@ export class JsonStateFile implements StateFile {
     if (bytes.length === 0) throw new Error('it is empty');
     // The previous process may have been killed after its rename, but before it fsynced the
     // directory or created the marker file.
-    withFileErrors(this.path, 'kept', () => {
+    withFileErrors(this.path, 'fsynced', () => {
       directory.sync();
       directory.createMarkerFile();
     });
@@ -99,10 +100,13 @@ export class JsonStateFile implements StateFile {
     });
   }
 
-  /** Does nothing: a JSON file never replaces a journal. */
+  /** Finishes a migration from another file format. Does nothing, because none leads to JSON. */
   settle(): void {}
 
-  /** Saves an initial state for `--rejoin`. Throws a `Failure` if a state still exists. */
+  /**
+   * Saves an initial state which records that the earlier state is lost, for `--rejoin`. Throws a
+   * `Failure` if a state still exists.
+   */
   saveAsLost(members: readonly Uid[]): void {
     if (this.exists) this.#directory.checkNoStateFile(this.path);
     this.#directory.checkNoStateFile(this.#journalPath);
@@ -130,11 +134,12 @@ export class JsonStateFile implements StateFile {
 
 /** Reads a JSON state, changing nothing. Returns null if it has none; throws if corrupt. */
 export function readJsonState(directory: string, uid: Uid): ServerState | null {
-  const file = readRegularFile(join(directory, `${uid}.json`), nodeFs, true);
+  const followSymlinks = true;
+  const file = readRegularFile(join(directory, `${uid}.json`), nodeFs, followSymlinks);
   if (file === null) return null;
   const { state } = parseStateFile(file);
-  // This is only a stub that points to a journal, which is missing.
-  return 'see' in state ? null : (state as ServerState);
+  const isJournalStub = 'see' in state;
+  return isJournalStub ? null : (state as ServerState);
 }
 
 /**

@@ -48,6 +48,7 @@ export interface FileSystem
 
 const { O_RDONLY, O_WRONLY, O_CREAT, O_EXCL } = constants;
 const { O_NOFOLLOW, O_NONBLOCK, O_DIRECTORY } = constants;
+/** For people who open the marker file. "It" is the state, and "its next start" the server's. */
 const MARKER_TEXT =
   'This server has kept a state here. If it is missing, its next start says what to do.\n';
 const DIRECTORY_MODE = 0o700;
@@ -56,9 +57,9 @@ const FILE_MODE = 0o600;
 /** A server's state on disk: a JSON file or a journal. */
 export interface StateFile extends Storage {
   readonly path: string;
-  /** The path of a file in the other format that the next save migrates from, or null. */
+  /** The path of a file in the other format whose state the next save takes over, or null. */
   readonly takesOver: string | null;
-  /** Whether the loaded state was verified by a checksum. */
+  /** Whether a checksum has verified the loaded state. False also if the file has none. */
   readonly isIntact: boolean;
   /** Reads a journal's state without changing anything, for an error message. May throw. */
   peek?(): unknown;
@@ -169,7 +170,7 @@ export class StateDirectory {
 
   /**
    * Replaces the file atomically: write a temporary file, fsync, rename, fsync the directory. The
-   * caller must also call `mark()`.
+   * caller must also call `createMarkerFile`.
    */
   replace(path: string, bytes: Uint8Array): void {
     this.#writeAndClose(this.createTemporary(path), bytes);
@@ -266,19 +267,19 @@ export class StateDirectory {
 }
 
 /**
- * Runs `operation`, and converts a system error into a `Failure` that says that the file cannot be
- * `participle` (for example "read"). Other errors are rethrown unchanged.
+ * Runs `operation`, and converts a system error into a `Failure` that says what could not be done
+ * with the file: `action` is a word like "read" or "written". Other errors are rethrown unchanged.
  */
 export function withFileErrors<Result>(
   path: string,
-  participle: string,
+  action: string,
   operation: () => Result,
 ): Result {
   try {
     return operation();
   } catch (error) {
     if (errorCodeOf(error) === null) throw error;
-    const why = `cannot be ${participle}: ${describeError(error)}`;
+    const why = `cannot be ${action}: ${describeError(error)}`;
     throw new Failure(`the state file ${path} ${why}; fix that, then restart the server`);
   }
 }

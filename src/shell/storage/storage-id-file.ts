@@ -1,7 +1,7 @@
 /**
  * The file `<uid>.ids`, in which a server keeps its storage id and those of its peers
  * (`trouble/storage-ids.ts`). They are not in the state file, because earlier releases refuse a
- * state with unknown fields, and a server must be able to go back to one of them.
+ * state with unknown fields, and a server must be able to be downgraded to such a release.
  *
  * A *storage id* is a random id of a saved state, by which peers notice a lost disk. The *marker*
  * is the file `<uid>.mark`, which records that a state has existed.
@@ -28,13 +28,16 @@ const isIdRecord = isObjectOf({
   hasState: isBoolean,
   /** Whether peers may know this server without its id, because it voted before it had one. */
   predatesId: isBoolean,
-  /** The peers that this server has heard without a storage id. */
+  /** The peers of earlier releases, whose messages to this server carried no storage id. */
   olderPeers: isListOf(isUid),
   /** The id that is recorded for each peer. */
   peers: isRecordByUid(isStringMatching(new RegExp(`^(?:${STORAGE_ID}|${UNKNOWN_ID})$`))),
 });
 
-/** Versions 1.1 and 1.2 append such a line to the marker for each peer that has a state. */
+/**
+ * Releases 1.1 and 1.2 append a line like `B has voted` to the marker for each peer that has a
+ * state.
+ */
 const MARKER_NOTE = /^([A-Z][0-9]*) has voted$/gm;
 
 export class StorageIdFile implements IdStorage {
