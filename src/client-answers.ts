@@ -1,2 +1,2 @@
-/** Forwarder for servers written against an earlier release. The code has moved. */
+/** Re-exports a moved file, for code that was written against an earlier release. */
 export * from './client/answers.ts';

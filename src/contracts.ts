@@ -1,13 +1,14 @@
 /**
- * The contracts between layers. A layer names the contract that it needs below it, not a class, so
- * any strategy that implements the contract can take the place of the default one.
+ * The contracts between *layers*, the mixins that make up a replica. A layer names the contract
+ * that its base class must implement, not a class, so any strategy that implements the contract can
+ * take the place of the default one.
  *
- *   - `Resolution`  starts rounds until the open instance ends; by default `BackoffResolution`
- *   - `Queue`       keeps links until they are in the chain; by default `UpdateQueue`
+ *   - `Resolution`  starts Paxos rounds until a value is chosen; by default `BackoffResolution`
+ *   - `Queue`       keeps clients' values until they are chosen; by default `UpdateQueue`
  *   - `Leases`      elects a master; by default `MasterLeases`
  *   - `Answers`     replies to clients; by default `ClientAnswers`
  *
- * Catching up needs no contract, because no other layer of part I calls it.
+ * Catching up needs no contract, because no other layer of the basic server calls it.
  *
  * This file contains only types. The contracts are declared classes because an interface cannot
  * have protected members.
@@ -19,20 +20,23 @@ import type { Reply } from './messages.ts';
 import type { ReplicatedValue } from './replicated-value.ts';
 
 /**
- * A replica that drives the open instance to its end. After `pursue`, it calls `drive` for as long
- * as `nextLink` returns a link, and its `drive` calls `prepare`. It retries after a lost message or
- * a refusal, and finishes a round whose proposer has died.
+ * A replica that gets a value chosen in the *open instance*, the first one that is undecided. It
+ * retries after a lost message or a refusal, and finishes a round whose proposer has died.
+ *
+ * Other layers call the hook `pursue` to signal new work. As long as the hook `nextLink` has
+ * something to propose, the replica must then start rounds. It starts each one through the hook
+ * `drive`, which must call `prepare`.
  */
 export declare class Resolution extends ReplicatedValue {
   /** True while this server itself works on the open instance. */
   protected get isBusy(): boolean;
-  /** True if a silence in the open instance is a reason to take over. */
+  /** True if another server may have left a round unfinished: then take over after a timeout. */
   protected get mayBeUnfinished(): boolean;
   /** An estimate of the time from a prepare or accept to a quorum's answer. */
   protected get roundTripMs(): number;
 }
 
-/** Why a server turns a client away, and the master, if it knows one. */
+/** Why a server refuses a client's request, and the master, if it knows one. */
 export interface Refusal {
   readonly why: string;
   readonly master: Uid | null;
@@ -43,13 +47,14 @@ export interface Refusal {
 }
 
 /**
- * A replica that keeps the links of clients, and offers them in order through `nextLink`. Each link
- * leaves the queue once, with a call to either `onChosen` or `dropped`.
+ * A replica that queues clients' *links* (entries for the chain, the replicated log), and offers
+ * them in order through `nextLink`. Each link leaves the queue once, with a call to either
+ * `onChosen` or `dropped`.
  */
 export declare class Queue extends ReplicatedValue {
   /** Returns why the queue refuses new links at the moment, or null if it accepts them. */
   protected reasonToRefuse(): Refusal | null;
-  /** Records in the trace that a value was refused. */
+  /** Traces that a client's value is turned away. The caller replies to the client, if needed. */
   protected turnAway(value: string, why: string): void;
   /** Adds a link. Call `reasonToRefuse` first. */
   protected enqueue(link: ClientLink): void;
@@ -67,7 +72,7 @@ export declare class Queue extends ReplicatedValue {
 
 /** A replica that elects a master. It also overrides `isMaster` and the related `Hooks`. */
 export declare class Leases extends ReplicatedValue {
-  /** The holder of the lease that binds this server now, or null. */
+  /** The holder of the lease that this server must still honour, or null. */
   protected get activeLeaseHolder(): Uid | null;
 }
 

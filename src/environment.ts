@@ -18,11 +18,11 @@ export interface Timer {
   cancel(): void;
 }
 
-/** Two clocks, and timers on the first of them. */
+/** A monotonic clock with timers, and a wall clock. */
 export interface Clock {
-  /** Milliseconds that never go backwards, for durations. They may stop during sleep. */
+  /** Monotonic time in milliseconds. It may pause while the machine is suspended. */
   now(): number;
-  /** Milliseconds of the wall clock. They continue during sleep, and may jump either way. */
+  /** Wall-clock time in milliseconds. It includes suspends, and may jump either way. */
   wallNow(): number;
   /** Calls `callback` in a turn of its own, after `delayMs` milliseconds or later. */
   after(delayMs: number, callback: () => void): Timer;
@@ -35,7 +35,7 @@ export type ClientAddress = string;
 export interface Messenger {
   /** Sends one datagram to each of `to`. Each may be lost, delayed, repeated or reordered. */
   send(to: readonly Uid[], message: PeerMessage): void;
-  /** Whether an accept with this link is short enough to send. Without this method, any link is. */
+  /** Whether an accept message with this log entry is short enough to send. Default: true. */
   canCarry?(link: Link): boolean;
   /** Sends one datagram to a client, which may have left by now. */
   reply(to: ClientAddress, message: Reply): void;
@@ -44,8 +44,9 @@ export interface Messenger {
 /** The disk of one replica. */
 export interface Storage {
   /**
-   * The state saved last, or null if there never was one. It survives a power cut once this
-   * returns, even if `save` was killed. Throws if it cannot be read, or has gone missing.
+   * Returns the state that was saved last, or null if there never was one. The returned state is
+   * durable, even if the process was killed during `save`. Throws if the state cannot be read, or
+   * has gone missing.
    */
   load(): unknown;
   /** Returns only once the state would survive a power cut. Throws if it cannot promise that. */
@@ -59,10 +60,10 @@ export interface Environment {
   random(): number;
   readonly messenger: Messenger;
   readonly storage: Storage;
-  /** The `host:port` address of each server in the cluster file. */
+  /** Where the servers are: the `host:port` address of each one in the cluster file. */
   readonly places?: Readonly<Record<Uid, string>>;
   /** The memory available for data, in bytes. If it is left out, there is no limit. */
   readonly memoryBytes?: number;
-  /** Records a decision in the trace. The environment itself traces sends, receives and saves. */
-  trace(decision: ReplicaEvent): void;
+  /** Records an event in the trace. The environment itself traces sends, receives and saves. */
+  trace(event: ReplicaEvent): void;
 }

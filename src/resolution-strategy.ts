@@ -1,15 +1,16 @@
 /**
- * `BackoffResolution`: makes sure that the open instance ends. A refused proposer waits a random
- * time; another strategy would let the servers propose in turns.
+ * `BackoffResolution`: a mixin that makes sure that a value is eventually chosen in the *open
+ * instance*, the first one that is undecided. A refused proposer waits a random time. (An
+ * alternative is to let the servers propose in turns.)
  *
  * Paxos is always safe, but a round ends only if a proposer keeps asking. Three things go wrong:
  *
- *   - A message is *lost*. The proposer sends its *question* (prepare or accept) again.
+ *   - A message is *lost*. The proposer sends its prepare or accept again.
  *   - Two proposers *duel*, each overtaking the other with a higher id. The refused one waits a
  *     round trip and a random time, up to twice as long each time, until the other has finished.
  *   - A proposer *dies* or is cut off. After a silence another server starts a round, and Paxos
- *     makes it finish the value that it finds. Silence means that nothing *new* arrives: a server
- *     that only repeats itself may be reaching no other server.
+ *     makes it finish the value that it finds. Silence means that nothing *new* arrives.
+ *     Retransmissions do not count, because their sender may be unable to reach a quorum.
  *
  * A round that takes over may find nothing to finish. The others then hear a prepare and a silence,
  * just as if its proposer had died, and the servers could take over from each other forever. So
@@ -17,7 +18,8 @@
  * is enough: if a value is chosen, every quorum contains a server that has accepted it.
  *
  * A round trip takes half a millisecond in one data centre, half a second around the world, and
- * two seconds on slow disks. So a server measures its own rounds, and waits for at least one.
+ * two seconds on slow disks. So a server measures its own rounds, and waits at least one round trip
+ * before it retries.
  */
 
 import type { Link } from './chain.ts';
@@ -36,8 +38,8 @@ const SILENCE_MS = 3_000;
 const MAX_ROUND_TRIP_MS = 5_000;
 
 /**
- * Drives the open instance to its end: it retransmits, backs off when refused, and takes over when
- * other servers fall silent. Needs only the base below it.
+ * Retransmits, backs off when refused, and takes over when other servers fall silent. Depends on no
+ * other mixin.
  *
  * At any time a server is asking (`#retransmitTimer` is set), waiting after a refusal
  * (`#backoffTimer`), listening to others (`#silenceTimer`), or idle. `isBusy` means one of the
@@ -50,13 +52,13 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
     #silenceTimer: Timer | null = null;
     /** Maximum random part of the next wait after a refusal. */
     #backoffMs = FIRST_BACKOFF_MS;
-    /** When the current question was first sent. */
+    /** When the current prepare or accept was first sent. */
     #askedAtMs: number | null = null;
     #roundTripMs = 0;
     /** True once a round of ours has found nothing to finish in the open instance. */
     #foundNothing = false;
 
-    /** The measured time from a question to a quorum's answer, or to a refusal. */
+    /** The measured time from a prepare or accept to a quorum's answer, or to a refusal. */
     protected get roundTripMs(): number {
       return this.#roundTripMs;
     }
@@ -66,14 +68,14 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       return this.#retransmitTimer !== null || this.#backoffTimer !== null;
     }
 
-    /** True if a silence in the open instance is a reason to take over. */
+    /** True if another server may have left a round unfinished: then take over after a silence. */
     protected get mayBeUnfinished(): boolean {
       return !this.#foundNothing || this.#hasAccepted;
     }
 
     override start(): void {
       super.start();
-      if (this.#hasAccepted) this.#listen();
+      if (this.#hasAccepted) this.#restartSilenceTimer();
     }
 
     override stop(): void {
@@ -81,36 +83,39 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       super.stop();
     }
 
-    /** Starts a round if there is something to propose and no round is in progress. */
+    /** Called when there may be something to propose. Starts a round, unless one is running. */
     protected override pursue(): void {
       super.pursue();
       if (!this.isBusy && !this.isCatchingUp && this.nextLink() !== null) this.drive();
     }
 
+    /** Starts a round with phase 1. */
     protected override drive(): void {
       super.drive();
       this.prepare();
     }
 
-    protected override ask(question: PrepareOrAccept): void {
+    /** Sends a prepare or an accept to all acceptors, and repeats it until a quorum answers. */
+    protected override ask(request: PrepareOrAccept): void {
       this.#cancelAll();
       this.#askedAtMs = this.environment.clock.now();
-      this.#retransmitLater(question);
-      super.ask(question);
+      this.#retransmitLater(request);
+      super.ask(request);
     }
 
+    /** Starts phase 2, once a quorum has promised. */
     protected override lead(): void {
       this.#measureRoundTrip();
       super.lead();
     }
 
-    /** Restarts the silence timer, since another server is working on the open instance. */
+    /** Called when a message shows progress in the open instance. Postpones our takeover. */
     protected override heard(from: Uid): void {
       super.heard(from);
-      if (from !== this.uid && !this.isBusy && this.mayBeUnfinished) this.#listen();
+      if (from !== this.uid && !this.isBusy && this.mayBeUnfinished) this.#restartSilenceTimer();
     }
 
-    /** Stops asking, and tries again later. Each time the wait may be twice as long. */
+    /** Called when our round is refused. Retries after a wait that may double each time. */
     protected override preempted(from: Uid): void {
       super.preempted(from);
       if (from !== this.uid) this.#measureRoundTrip();
@@ -128,15 +133,19 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       });
     }
 
+    /** Called when our round has found nothing to propose. Stops retransmitting. */
     protected override rested(): void {
       super.rested();
       this.#cancelAll();
       this.#foundNothing = true;
       // We may have accepted a higher proposal while we were waiting for promises.
-      if (this.#hasAccepted) this.#listen();
+      if (this.#hasAccepted) this.#restartSilenceTimer();
     }
 
-    /** The same proposers may duel again in the next instance, so the wait shrinks only by half. */
+    /**
+     * Called when the next instance opens. The same proposers may duel again there, so the backoff
+     * shrinks only by half.
+     */
     protected override advanced(link: Link | null): void {
       this.#measureRoundTrip();
       this.#cancelAll();
@@ -150,12 +159,12 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       return this.acceptorState.acceptedValue !== null;
     }
 
-    /** Repeats exactly this question: an id must never carry a second value. */
-    #retransmitLater(question: PrepareOrAccept): void {
+    /** Repeats exactly this request: an id must never carry a second value. */
+    #retransmitLater(request: PrepareOrAccept): void {
       this.#retransmitTimer = this.environment.clock.after(this.#retransmitIntervalMs, () => {
-        this.#traceTimer(`no quorum has answered: send ${question.type} again`);
-        this.#retransmitLater(question);
-        this.sendToPeers(question);
+        this.#traceTimer(`no quorum has answered: send ${request.type} again`);
+        this.#retransmitLater(request);
+        this.sendToPeers(request);
       });
     }
 
@@ -165,8 +174,8 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
 
     /**
      * Updates the round-trip estimate after an answer. The estimate grows at once and shrinks
-     * slowly. If we had to ask twice, the answer was slow or the question was lost, and we cannot
-     * tell which. Then the estimate only grows enough to give the next question more time.
+     * slowly. If we had to ask twice, the answer was slow or the request was lost, and we cannot
+     * tell which. Then the estimate only grows enough to give the next request more time.
      */
     #measureRoundTrip(): void {
       if (this.#askedAtMs === null) return;
@@ -176,8 +185,8 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       this.#roundTripMs = Math.max(sampleMs, (sampleMs + this.#roundTripMs) / 2);
     }
 
-    /** Restarts the silence timer. If it fires, this server takes over the open instance. */
-    #listen(): void {
+    /** If the timer fires, this server takes over the open instance. */
+    #restartSilenceTimer(): void {
       this.#silenceTimer?.cancel();
       const silenceMs = Math.max(SILENCE_MS, 2 * this.roundTripMs);
       const delayMs = silenceMs * (1 + this.environment.random());
@@ -203,5 +212,5 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
   };
 }
 
-/** The layer has no members beyond its contract, so a layer that needs it accepts any strategy. */
+/** An alias of `Resolution`, so that mixins that depend on it work with any implementation. */
 export type BackoffResolution = Resolution;
