@@ -44,7 +44,7 @@ suite('The client', () => {
 
   test('reports that no server listens', async (t) => {
     const cluster = await prepareCluster(t);
-    assertFails(await client(cluster, 'A', 'hello'), 1, /nobody listens on 127\.0\.0\.1:/);
+    assertFails(await client(cluster, 'A', 'hello'), 1, /no server listens on 127\.0\.0\.1:/);
   });
 
   test('names the known servers if one is unknown', async () => {

@@ -366,7 +366,7 @@ suite('A shared key', () => {
     server.close();
     const dead = await run('client.ts', 'A', 'fired', ...clientFlags);
     assert.equal(dead.code, 1);
-    assert.match(dead.stderr, /^error: nobody listens on 127\.0\.0\.1:[0-9]+: .*\n$/);
+    assert.match(dead.stderr, /^error: no server listens on 127\.0\.0\.1:[0-9]+: .*\n$/);
   });
 });
 

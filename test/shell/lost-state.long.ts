@@ -60,11 +60,11 @@ for (const [index, flags] of KINDS.entries()) {
     await cluster.server('C').start(...key);
     const refusedFirst = await first.end();
     assert.equal(refusedFirst.code, 1, refusedFirst.stdout);
-    assert.match(refusedFirst.stderr, /^error: server B.* has voted, as C knows/);
+    assert.match(refusedFirst.stderr, /^error: server B.* C has recorded votes from it/);
 
     const refusedLast = await startEmpty(t, cluster, 'A', ...key).end();
     assert.equal(refusedLast.code, 1, refusedLast.stdout);
-    assert.match(refusedLast.stderr, /^error: server A.* has voted, as C knows/);
+    assert.match(refusedLast.stderr, /^error: server A.* C has recorded votes from it/);
   });
 }
 
@@ -86,7 +86,7 @@ for (const { what: description, before, peer } of MIXED) {
     await cluster.server('A').start();
     const { code, stderr } = await startEmpty(t, cluster, 'B').end();
     assert.equal(code, 1);
-    assert.match(stderr, /has voted, as A knows/);
+    assert.match(stderr, /A has recorded votes from it/);
   });
 }
 
@@ -110,5 +110,8 @@ test('after a server has rejoined, its earlier state is refused', async (t) => {
   await b.kill();
   const { code, stderr } = await run('server.ts', ...b.commandLine('--state-dir', earlier));
   assert.equal(code, 1);
-  assert.match(stderr, /^error: server B stops: it has voted, as A knows/);
+  assert.match(
+    stderr,
+    /^error: server B stops: its state was lost or replaced: A has recorded votes/,
+  );
 });

@@ -75,7 +75,7 @@ test('a server that lost its files rejoins with the commands that it prints', as
   removeState(cluster, 'B', 'json', 'mark');
   const b = await runCommands(
     t,
-    commandsAfter(await startAndExpectRefusal(cluster, 'B'), /^If it is lost/),
+    commandsAfter(await startAndExpectRefusal(cluster, 'B'), /^If the state is lost/),
   );
   await b.waitForOutput(/I shall vote from/);
   assert.match((await client(cluster, 'B', '--status')).stdout, /rejoining, and votes from/);
@@ -89,7 +89,10 @@ test('a member that lost its state is replaced with the commands it prints', asy
   const cluster = await startClusterWithData(t, '--members');
   await cluster.server('B').kill();
   removeState(cluster, 'B', 'json');
-  await runCommands(t, commandsAfter(await startAndExpectRefusal(cluster, 'B'), /^If it is lost/));
+  await runCommands(
+    t,
+    commandsAfter(await startAndExpectRefusal(cluster, 'B'), /^If the state is lost/),
+  );
   await cluster.server('C').kill();
   await set(cluster, 'A', 'with-B2');
 });

@@ -91,13 +91,13 @@ suite('A server that cannot start from its state', () => {
       'its own file',
       (directory) => save(directory, { uid: 'B' }),
       [],
-      /belongs to server "B": start that one/,
+      /belongs to server "B": start that server/,
     ],
     [
       'its own old file',
       (directory) => write(directory, { ...state, uid: 'B' }),
       [],
-      /"B": start that one/,
+      /"B": start that server/,
     ],
     [
       'its cluster file',
@@ -119,13 +119,13 @@ suite('A server that cannot start from its state', () => {
         symlinkSync(join(directory, 'there.json'), join(directory, 'A.json'));
       },
       [],
-      /it is a symbolic link; put the file itself there/,
+      /it is a symbolic link; move the real file there/,
     ],
     [
       'the file in place of a pipe',
       (directory) => execFileSync('mkfifo', [join(directory, 'A.json')]),
       [],
-      /it is not a regular file; put the file itself there/,
+      /it is not a regular file; move the real file there/,
     ],
   ];
   const options = new Map([
@@ -151,9 +151,12 @@ suite('A server that cannot start from its state', () => {
   test('is told to rename the file of another server, if that server has no state', (t) => {
     const directory = temporaryDirectory(t);
     save(directory, { uid: 'B' });
-    assert.match(start(directory, []), /start that one, and give the file its name back, or/);
+    assert.match(
+      start(directory, []),
+      /start that server, after you have renamed the file for B, or/,
+    );
     new JsonStateFile(directory, 'B').save({ ...state, uid: 'B' });
-    assert.match(start(directory, []), /"B": start that one, or choose another --state-dir$/);
+    assert.match(start(directory, []), /"B": start that server, or choose another --state-dir$/);
   });
 
   test('is told why if neither the cluster file nor its state has its address', () => {
@@ -166,7 +169,7 @@ suite('A server that cannot start from its state', () => {
     );
     assert.equal(
       why(state),
-      'server D is not in the cluster file: start it with the one of its cluster, A B C',
+      'server D is not in the cluster file: start it with the cluster file that lists A B C',
     );
     const afterRemoval = {
       ...state,

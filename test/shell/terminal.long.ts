@@ -102,7 +102,7 @@ suite('Closing the terminal', { skip }, () => {
     await server.waitForEvent('the value to be queued', ({ event }) => event === 'update');
     program.type('READ\n');
     process.kill(pid, 'SIGHUP');
-    await program.waitForOutput(/stopping in good order/);
+    await program.waitForOutput(/shutting down gracefully/);
     process.kill(pid, 'SIGHUP');
     await program.waitForOutput(/^ended with 0$/m);
     assert.equal(server.events.at(-1)?.event, 'stop');

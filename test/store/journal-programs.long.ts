@@ -57,7 +57,7 @@ suite('A server with a journal', () => {
     copyFileSync(journalPath(cluster, 'B'), path);
     assert.match(
       await startAndGetError(cluster, 'A'),
-      /A\.journal cannot be used: it belongs to server "B": start that one/,
+      /A\.journal cannot be used: it belongs to server "B": start that server/,
     );
 
     const other = join(cluster.directory, 'other.json');
@@ -82,7 +82,7 @@ suite('A server with a journal', () => {
     const path = server.stateFile;
     const before = readFileSync(path);
     await server.start('--journal');
-    const expected = /the state in .*A\.json goes over to .*A\.journal with the next save\n/;
+    const expected = /the next save migrates the state from .*A\.json to .*A\.journal\n/;
     await server.waitFor('the migration notice', () => expected.test(server.program.stdout));
     await cluster.propose('A', 'once more');
     await server.waitFor('its journal', () => existsSync(journalPath(cluster, 'A')));

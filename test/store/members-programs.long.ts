@@ -61,7 +61,7 @@ test('--replace swaps a lost server C for a new server C2 in one step', async (t
   await cluster.server('C').start();
   const { code, stdout } = await cluster.server('C').program.end();
   assert.equal(code, 0);
-  assert.match(stdout, /server C is no longer a member, and ends\n/);
+  assert.match(stdout, /server C is no longer a member, and exits\n/);
 });
 
 test('a passive server follows the chain, and cannot be given a vote', async (t) => {

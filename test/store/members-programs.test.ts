@@ -40,7 +40,7 @@ test('a cluster keeps working after a join, the removal of its master, and a cra
   assertPrints(await client(cluster, 'A', '--remove', master.uid), /^done in instance/);
   const exit = await master.program.end();
   assert.deepEqual([exit.code, exit.stderr], [0, '']);
-  assert.match(exit.stdout, new RegExp(`server ${master.uid} is no longer a member, and ends\n`));
+  assert.match(exit.stdout, new RegExp(`server ${master.uid} is no longer a member, and exits\n`));
 
   const [killed, survivor] = cluster.servers.filter((server) => server !== master);
   assert.ok(killed !== undefined && survivor !== undefined);

@@ -145,7 +145,7 @@ function normalizeOutput(text: string): string {
     .replaceAll(/ reached(?: at least 100 times|; more seeds reach more.*)/g, ' reached')
     .replaceAll(/\b[0-9a-f]{8,16}(?:-[0-9]+-[0-9]+)?\b/g, '0')
     .replaceAll(/answered by [A-Z]/g, 'answered by a server')
-    .replaceAll(/as [A-Z] knows/g, 'as a server knows')
+    .replaceAll(/\b[A-Z] has recorded votes/g, 'a server has recorded votes')
     .replaceAll(/[0-9][0-9,.]*/g, '0')
     .replaceAll(/\s+/g, ' ')
     .trim();
