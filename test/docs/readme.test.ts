@@ -66,6 +66,7 @@ test('refreshListingPart finds the new text of a listing after its source has ch
   assert.equal(refreshListingPart('b {\n  c\n  old\n}', text), 'b {\n  c\n  d\n}');
   assert.equal(refreshListingPart('old {\n  c\n  d\n}', text), 'b {\n  c\n  d\n}');
   assert.equal(refreshListingPart('b {\n  c\n}', text), 'b {\n  c\n  d\n}');
+  assert.equal(refreshListingPart('b {\n}\n\nold {\n}', text), 'b {\n  c\n  d\n}\n\nx {\n}');
   assert.equal(refreshListingPart('was\nhere\nonce\n}', text), null);
 });
 

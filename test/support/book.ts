@@ -90,8 +90,14 @@ export function refreshListingPart(part: string, text: string): string | null {
   const old = part.split('\n');
   const lines = text.split('\n');
   const from = lines.indexOf(old[0] ?? '');
-  const to = from === -1 ? -1 : lines.indexOf(old.at(-1) ?? '', from + 1);
-  if (to !== -1 && to - from < 2 * old.length) return lines.slice(from, to + 1).join('\n');
+  if (from !== -1) {
+    // The last line, often a closing brace, may also occur earlier in the part: skip those.
+    let to = from;
+    for (const line of old.slice(1)) {
+      if (line === old.at(-1) && to !== -1) to = lines.indexOf(line, to + 1);
+    }
+    if (to > from && to - from < 2 * old.length) return lines.slice(from, to + 1).join('\n');
+  }
 
   let matches: readonly number[] = [];
   for (let start = 0; start < lines.length; start += 1) {
