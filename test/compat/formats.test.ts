@@ -29,6 +29,7 @@ import { NEWER_VERSION_MESSAGE } from '../../src/wire/version.ts';
 import { writeForwarders } from '../lab/package/forwarders.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
+import { releaseName } from '../support/release-names.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const EARLIER = join(PROJECT, 'test', 'earlier');
@@ -85,7 +86,8 @@ suite('From an earlier release, this version reads', () => {
     ['627b37e/plain', JournalFile],
   ] as const;
   for (const [name, File] of FIXTURES) {
-    test(`the state in ${name}, using ${File.name}`, (t) => {
+    const format = name.endsWith('journal') ? 'journal' : 'JSON state file';
+    test(`a ${format} of ${releaseName(name)}, using ${File.name}`, (t) => {
       const directory = copyFixture(t, name);
       for (const _ of ['the first time', 'after it was saved by this version']) {
         const { replica } = startAndStop(new File(directory, 'A'));
@@ -293,7 +295,7 @@ writeForwarders();
 const { resolve } = createRequire(import.meta.url);
 
 for (const release of ['627b37e', '80536e9']) {
-  test(`every module of ${release} keeps its import path and its exports`, async (t) => {
+  test(`every module of ${releaseName(release)} keeps its path and exports`, async (t) => {
     t.after(register());
     const missing: string[] = [];
     const modules = readFileSync(join(EARLIER, release, 'imports.txt'), 'utf8').trim();

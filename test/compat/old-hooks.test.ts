@@ -130,7 +130,7 @@ test('an override under an old hook name is called in the order of the layers', 
   assert.equal(server.decisions.filter(({ event }) => event === 'backoff').length, 1);
 });
 
-test('an override under an old hook name that skips super stops the lower layers', () => {
+test('an override under an old hook name that omits super bypasses the lower layers', () => {
   class Replica extends UpdateQueue(BaseReplica) {
     protected override refused(): void {}
   }
@@ -148,7 +148,7 @@ test('the layer template of version 1.0 still works and changes nothing', () => 
   assert.equal(server.replica.chain.currentValue, 'hello');
 });
 
-test('an environment from an earlier version still works', () => {
+test('a replica still works with an Environment object of an earlier version', () => {
   const server = new ReplicaHarness(class extends ClientAnswers(UpdateQueue(BaseReplica)) {}, [
     'A',
   ]);
@@ -262,7 +262,7 @@ test('a layer above Leaderless can answer a peer with `reply`', () => {
   assert.deepEqual([server.sentTo, server.sent], [['B'], [progress]]);
 });
 
-test('the `applyChosenLinks` hook is not called for a link that the server saw chosen itself', () => {
+test('`applyChosenLinks` is not called for a link that the server saw chosen itself', () => {
   const closedLinks: unknown[] = [];
   class Recording extends UpdateQueue(BaseReplica) {
     protected override applyChosenLinks(

@@ -5,6 +5,7 @@ import { relative, sep } from 'node:path';
 import { test } from 'node:test';
 import { readAliases, writeForwarders } from '../lab/package/forwarders.ts';
 import { PROJECT } from '../support/project.ts';
+import { releaseName } from '../support/release-names.ts';
 import { readCodeWithoutComments, readSourceFile } from '../support/sources.ts';
 
 writeForwarders();
@@ -23,7 +24,7 @@ function isPacked(path: string): boolean {
 }
 
 for (const release of ['627b37e', '80536e9', '3fe5297']) {
-  test(`every source path of ${release} resolves to a file of the package`, () => {
+  test(`every source path of ${releaseName(release)} resolves to a file of the package`, () => {
     const paths = readSourceFile(`test/earlier/${release}/paths.txt`).trim().split('\n');
     assert.deepEqual(
       paths.filter((path) => !isPacked(path)),

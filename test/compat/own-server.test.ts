@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { Program, prepareCluster, run } from '../support/processes.ts';
+import { releaseName } from '../support/release-names.ts';
 
 suite('A server with the example layers of the book', () => {
   for (const release of ['b0a1f58', '627b37e']) {
-    test(`still runs as written for ${release}`, async (t) => {
+    test(`still runs as written for ${releaseName(release)}`, async (t) => {
       const { clusterFile, stateDirectory } = await prepareCluster(t, { uids: ['A'] });
       const files = ['--cluster', clusterFile, '--state-dir', stateDirectory];
       const server = new Program(`test/earlier/${release}/book/server.ts`, ['A', ...files]);

@@ -1,5 +1,6 @@
 /** Tests rolling upgrades from earlier releases, for several kinds of cluster. */
 import { test } from 'node:test';
+import { releaseName } from '../support/release-names.ts';
 import { upgradeUnderLoad } from '../support/rolling-upgrade.ts';
 
 const CLUSTER_KINDS: readonly (readonly [servers: string, ...flags: string[]])[] = [
@@ -13,7 +14,8 @@ const CLUSTER_KINDS: readonly (readonly [servers: string, ...flags: string[]])[]
 ];
 
 for (const [servers, ...flags] of CLUSTER_KINDS) {
-  test(`${servers.length} servers are upgraded one at a time ${flags.join(' ')}`, (t) =>
+  const cluster = `a ${servers.length}-server cluster with ${flags.join(' ') || 'no flags'}`;
+  test(`${cluster} keeps choosing values during a rolling upgrade`, (t) =>
     upgradeUnderLoad(t, [...servers], flags));
 }
 
@@ -26,6 +28,7 @@ const CLUSTER_KINDS_BY_RELEASE: readonly (readonly [release: string, ...flags: s
 ];
 
 for (const [release, ...flags] of CLUSTER_KINDS_BY_RELEASE) {
-  test(`servers of ${release} are upgraded one at a time ${flags.join(' ')}`, (t) =>
+  const cluster = `a cluster of ${releaseName(release)} with ${flags.join(' ') || 'no flags'}`;
+  test(`${cluster} keeps choosing values during a rolling upgrade`, (t) =>
     upgradeUnderLoad(t, ['A', 'B', 'C'], flags, release));
 }

@@ -93,7 +93,7 @@ suite('invalid HTTP', () => {
   };
 
   for (const [description, [status, text]] of Object.entries(cases)) {
-    test(`${description} gets ${status}, and the connection is closed`, async (t) => {
+    test(`the server answers ${status} and closes the connection on ${description}`, async (t) => {
       const server = await startHttpFixture(t);
       const response = await server.raw(text, put('smuggled', 'x'), CLOSING_REQUEST);
       assert.deepEqual(parseStatuses(response), [status], response);
@@ -110,9 +110,9 @@ suite('slow and incomplete requests', () => {
 
   for (const [description, start, chunk] of [
     ['a silent client', '', ''],
-    ['headers byte by byte', 'GET /kv/a HTTP/1.1\r\nx: ', 'x'],
-    ['a body byte by byte', `${PUT_A}content-length: 1000\r\n\r\n`, 'x'],
-    ['a chunked body byte by byte', `${PUT_A}${CHUNKED}\r\n`, '1\r\nx\r\n'],
+    ['headers sent byte by byte', 'GET /kv/a HTTP/1.1\r\nx: ', 'x'],
+    ['a body sent byte by byte', `${PUT_A}content-length: 1000\r\n\r\n`, 'x'],
+    ['a chunked body sent byte by byte', `${PUT_A}${CHUNKED}\r\n`, '1\r\nx\r\n'],
   ] as const) {
     test(`the server times out with 408 on ${description}`, async (t) => {
       const server = await startHttpFixture(t, { limits });

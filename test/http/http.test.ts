@@ -488,7 +488,7 @@ suite('the client pool of the HTTP server', () => {
   const pickServer = () => 'A';
   const getOpenInstance = () => 1;
 
-  test('reuses client ids until the members change, to spare the client table', async () => {
+  test('reuses client ids until the members change, to keep the client table small', async () => {
     const clientIds = new Set<string>();
     let uids = ['A'];
     const send = (to: Uid, message: ClientMessage) => {

@@ -175,7 +175,7 @@ suite('a watcher', () => {
     await (await watch(server, '/watch', watcher.lastId)).expectEvents('set a 2');
   });
 
-  test('that uses plain fetch misses no change if it reconnects before the first', async (t) => {
+  test('that uses plain fetch misses nothing if it reconnects before any change', async (t) => {
     const server = await startHttpFixture(t);
     await server.set(['a', '1']);
     const response = await server.open('GET', '/watch');

@@ -15,7 +15,7 @@ const FIRST_SEED = 3;
 const LAST_SEED = 40;
 
 for (const brokenRule of COMPACTION_BUGS) {
-  test(`a few simulated EPaxos runs detect a broken compaction rule: ${brokenRule.name}`, () => {
+  test(`EPaxos simulation detects an injected compaction bug: ${brokenRule.breaks}`, () => {
     for (let seed = FIRST_SEED; seed <= LAST_SEED; seed += 1) {
       const { violation } = run(generateLeaderlessSchedule(seed, 3, SECONDS), brokenRule);
       if (violation === null) continue;

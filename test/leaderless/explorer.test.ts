@@ -19,8 +19,9 @@ for (const [name, expectedMessage] of [
   ['names-nothing', /^neither of #1 and #2 comes after the other one$/],
   ['proposes-what-it-saw', /^#1 chosen \[null,\[\]\], and it was \[\{"update":"set a A"/],
 ] as const) {
-  test(`the explorer finds a short counterexample for a broken rule: ${name}`, () => {
-    const breaking = LEADERLESS_BUG_MIXINS.find((rule) => rule.name === name)?.breaking;
+  const bug = LEADERLESS_BUG_MIXINS.find((rule) => rule.name === name);
+  test(`the EPaxos model checker finds a short counterexample if ${bug?.breaks}`, () => {
+    const breaking = bug?.breaking;
     assert.ok(breaking !== undefined);
     const { violation } = exploreLeaderless({ keys: KEYS, recovered: RECOVERED, breaking });
     assert.match(violation?.why ?? '', expectedMessage);

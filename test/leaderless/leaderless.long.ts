@@ -23,8 +23,9 @@ const CRASH_SCENARIO = {
 };
 
 for (const name of ['owner-goes-on', 'unsaved-choice', 'unsaved-answers']) {
-  test(`exploring a crash and a recovery detects a broken EPaxos rule: ${name}`, () => {
-    const breaking = LEADERLESS_BUG_MIXINS.find((rule) => rule.name === name)?.breaking;
+  const bug = LEADERLESS_BUG_MIXINS.find((rule) => rule.name === name);
+  test(`the EPaxos model checker detects an injected bug after a crash: ${bug?.breaks}`, () => {
+    const breaking = bug?.breaking;
     assert.ok(breaking !== undefined);
     assert.notEqual(exploreLeaderless({ ...CRASH_SCENARIO, breaking }).violation, null);
   });

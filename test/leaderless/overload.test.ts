@@ -36,7 +36,7 @@ function sendQuery(server: ReplicaHarness, client: number, queryText: string): v
 }
 
 suite('An EPaxos server that cannot reach a quorum', () => {
-  test('begins no instance while one is overdue, and then sends its queue as one batch', () => {
+  test('starts no instance while one is stalled, then proposes its queue as one batch', () => {
     const cluster = new Cluster();
     cluster.isolate(['A']);
     for (let count = 0; count < 10; count += 1) {

@@ -24,7 +24,7 @@ for (const [description, injectFault] of [
   ['has died', ({ world }: Cluster) => world.machine('B').crash('now', false)],
   ['has become slow', ({ world }: Cluster) => world.network.slowUids.add('B')],
 ] as const) {
-  test(`a thrifty owner waits once for a server that ${description}, then asks another`, () => {
+  test(`thrifty EPaxos waits once for a peer that ${description}, then asks another`, () => {
     const cluster = new Cluster(ThriftyReplica);
     const answersWithin = (ms: number) => {
       cluster.answers.length = 0;
@@ -41,7 +41,7 @@ for (const [description, injectFault] of [
   });
 }
 
-test('a thrifty owner with a conflict does not wait for servers it never asked', () => {
+test('a thrifty EPaxos server with a conflict does not wait for servers it never asked', () => {
   const cluster = new Cluster(ThriftyReplica);
   for (const uid of ['A', 'B', 'C']) cluster.ask(uid, 'request', 'set a 1');
   cluster.run(10);

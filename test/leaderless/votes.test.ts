@@ -96,7 +96,7 @@ suite('An EPaxos server that receives a snapshot', () => {
     assert.equal(restarted.sent.at(-1)?.type, 'snapshot_chunk');
   });
 
-  test('ignores it if its own state is already newer', () => {
+  test('ignores the snapshot if its own state is already newer', () => {
     const server = startServer(['A', 'B', 'C']);
     for (const message of [FIRST_BARRIER, ...LATER_COMMITS]) server.replica.receive('C', message);
     server.replica.receive('C', commit(9, { update: 'set a 2', id }, [6]));
@@ -105,7 +105,7 @@ suite('An EPaxos server that receives a snapshot', () => {
     assert.equal(server.replica.digest, digest);
   });
 
-  test('asks the peer that is not its source to keep the instances after the snapshot', () => {
+  test('asks the other peer, not the sender, to retain the instances after the snapshot', () => {
     const server = startDownloadFromB();
     server.wait(300);
     assert.equal(server.sent.at(-1)?.type, 'snapshot_request');
@@ -121,7 +121,7 @@ suite('An EPaxos server that receives a snapshot', () => {
   });
 
   for (const piece of ['["done",null]', '["done",[[1],"x"]]', '["floor",{"number":6}]']) {
-    test(`rejects it if it contains the malformed entry ${piece}`, () => {
+    test(`rejects the snapshot if it contains the malformed entry ${piece}`, () => {
       const server = startServer(['A', 'B', 'C']);
       const snapshot = snapshotOfB();
       const [name] = JSON.parse(piece);

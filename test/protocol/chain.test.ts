@@ -23,7 +23,7 @@ function applyRequest(chain: ChainState, instance: number, request: RequestId): 
   );
 }
 
-test('a request does not take effect if a later one of its client is already chosen', () => {
+test('a request has no effect if a later request of the same client is already chosen', () => {
   const chain = applyRequest(EMPTY_CHAIN, 1, requestId(1, 1, 2));
   assert.equal(requestStatusOf(chain, requestId(1, 1, 1)), 'overtaken');
   assert.equal(applyRequest(chain, 2, requestId(1, 1, 1)).currentValue, 'value 1');

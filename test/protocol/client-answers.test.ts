@@ -124,7 +124,7 @@ const valueReplyTo = (client: string, instanceNumber: number, value: string | nu
   return [client, { type: 'value', requestId, instanceNumber, value, isCurrent: true }];
 };
 
-suite('A waiting request', () => {
+suite('A queued client request', () => {
   test('leaves the queue when a later request of its client is chosen', () => {
     const requests = [{ client: CLIENT, number: 2, instanceNumber: 4 }];
     const server = restoredServer().ask('c1', request).jump(9, { requests });
@@ -163,7 +163,7 @@ suite('A read', () => {
     assert.equal(server.read('1').waiting, 1, 'a copy that comes after the answer waits again');
   });
 
-  test('that is retried after its link was proposed does not let new reads join that link', () => {
+  test('that is retried after its link was proposed gets no new reads batched with it', () => {
     const server = new Harness().read('1').promise().read('1').read('2');
     assert.equal(server.waiting, 2);
     server.accept();
@@ -266,7 +266,7 @@ suite('A master', () => {
     assert.ok(retrying.replica.isMaster);
   });
 
-  test('confirms no request after its lease expires: the next master may not know it', () => {
+  test('confirms no request after its own lease has expired', () => {
     const server = startAsMaster().ask('c1', newRequest).advance(9_500);
     assert.equal(server.replica.isMaster, false);
     const proposalValue = { update: 'x', id: 'A-00000000-1', request: newRequest.requestId };
@@ -294,7 +294,7 @@ test('A transfer request is refused if the cluster runs without --master', () =>
   ]);
 });
 
-test('A request that needs a missing layer gets a final refusal', () => {
+test('A request for a feature that the server lacks gets a final refusal', () => {
   const requestId = `${CLIENT}-1-1`;
   const change = { remove: ['B'], vote: {}, join: {}, follow: {}, isForced: false };
   const cases: readonly (readonly [RegExp, ClientMessage])[] = [

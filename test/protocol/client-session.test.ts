@@ -327,11 +327,11 @@ suite('ClientSession ignores', () => {
       assert.deepEqual([client.serverOrder, client.outcomes.length], ['A', 0]);
     });
   }
+});
 
-  test('no reply to a local read: even a possibly stale value is accepted', () => {
-    for (const isCurrent of [true, false]) {
-      const client = new Harness().ask(LOCAL_READ);
-      assert.equal(client.session.receive('A', valueReply(isCurrent)), true);
-    }
-  });
+test('ClientSession accepts a possibly stale value in reply to a local read', () => {
+  for (const isCurrent of [true, false]) {
+    const client = new Harness().ask(LOCAL_READ);
+    assert.equal(client.session.receive('A', valueReply(isCurrent)), true);
+  }
 });

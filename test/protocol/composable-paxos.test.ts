@@ -31,12 +31,12 @@ const promise = (
   return { type: 'promise', proposalId, lastAcceptedId, lastAcceptedValue };
 };
 
-test('a quorum is more than half', () => {
+test('a quorum is more than half of the servers', () => {
   const quorums = [1, 2, 3, 4, 5, 6, 7, 8, 9].map(quorumOf);
   assert.deepEqual(quorums, [1, 2, 2, 3, 3, 4, 4, 5, 5]);
 });
 
-test('acceptor: a duplicate gets the same answer, and nothing needs to be saved', () => {
+test('acceptor: a duplicate message gets the same answer, and needs no save', () => {
   const acceptor = new Acceptor<string>();
   const promised = acceptor.receivePrepare(prepare(id(2, 'A')));
   const afterPrepare = acceptor.state;
@@ -56,7 +56,7 @@ function preparedProposer(): Proposer<string> {
   return proposer;
 }
 
-test('proposer: the next number is above everything seen', () => {
+test('proposer: the next proposal number is higher than every number seen', () => {
   const proposer = new Proposer('A', 2, null);
   proposer.observe(id(6, 'B'));
   proposer.observe(id(4, 'C'));
@@ -81,7 +81,7 @@ test('proposer: promises of another round do not count', () => {
   assert.equal(proposer.receivePromise('C', promise(id(3, 'A'))), true);
 });
 
-test('proposer: a value without the id under which it was accepted does not count', () => {
+test('proposer: a value in a promise is ignored if its accepted id is missing', () => {
   const proposer = preparedProposer();
   for (const from of ['A', 'B']) {
     proposer.receivePromise(from, { ...promise(id(2, 'A')), lastAcceptedValue: 'of nobody' });

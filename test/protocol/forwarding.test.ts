@@ -50,7 +50,7 @@ function startCluster(replicaClass: ReplicaClass = MasterReplica, seed = 1, uids
   };
 }
 
-test('forwarded values are chosen in order, and equal values once each', () => {
+test('values forwarded to the master are chosen in order, even equal ones, once each', () => {
   const { fire: submitAtFollower, wait, chosen, follower } = startCluster();
   for (const value of ['x', 'y', 'x', 'x']) submitAtFollower(value);
   wait(1_000);
@@ -58,7 +58,7 @@ test('forwarded values are chosen in order, and equal values once each', () => {
   assert.equal(follower.replica?.waitingCount, 0);
 });
 
-test('a late copy of a forward has no effect at any server, even after all have restarted', () => {
+test('a late duplicate of a `forward` message has no effect, even after a full restart', () => {
   const { world, fire: submitAtFollower, wait, chosen, forwards, follower } = startCluster();
   submitAtFollower('x');
   wait(1_000);
@@ -77,7 +77,7 @@ test('a late copy of a forward has no effect at any server, even after all have 
   assert.deepEqual(chosen(), ['x', 'y']);
 });
 
-test('a value that is forwarded to a dead master is chosen under the next one', () => {
+test('a value that is forwarded to a dead master is chosen under the next master', () => {
   const { fire: submitAtFollower, wait, chosen, master } = startCluster();
   master.crash('now', false);
   submitAtFollower('x');
@@ -242,7 +242,7 @@ test('a nearly full store takes values held during a failover, until it is full'
   assert.ok(outcomes().some(({ what, why }) => what === 'refused' && why.includes('full')));
 });
 
-test('a server bounds the bytes that it holds, and frees them when values leave', () => {
+test('the forwarding queue is limited in bytes, and has room again once values leave', () => {
   const small = withEnvironment(MasterReplica, (original) => ({ ...original, memoryBytes: 8_000 }));
   const { fire: submitAtFollower, wait, chosen } = startCluster(small);
   for (const round of ['a', 'b']) {
@@ -283,7 +283,7 @@ test('a stopping server that wins the lease while it forwards hands the lease ba
   }
 });
 
-test('the remaining values expire if the first one is chosen while there is no master', () => {
+test('values waiting to be forwarded expire without a master, even if the first is chosen', () => {
   const outcomes: string[] = [];
   const harness = new ReplicaHarness(MasterReplica, UIDS);
   let master: Uid | null = 'B';

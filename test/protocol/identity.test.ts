@@ -100,7 +100,7 @@ suite('A cluster', () => {
   });
 });
 
-suite('A digest', () => {
+suite('The state digest', () => {
   test('is the same for servers that have reached an instance in different ways', () => {
     const { world } = start(['A', 'B']);
     world.submit('A', 'one');
@@ -212,7 +212,7 @@ suite('A server whose state differs', () => {
   });
 });
 
-suite('An implausibly high number', () => {
+suite('An implausibly high proposal or instance number', () => {
   const highest = 5 + MAX_NUMBER_LEAP;
   const promised = { A: { promisedId: id(5, 'B') } };
   const promiseAt = ({ world }: ReturnType<typeof start>) =>
@@ -277,7 +277,7 @@ suite('An implausibly high number', () => {
 
 suite('Servers whose saved state has a forged number', () => {
   const forgedIds = { A: id(FORGED_NUMBER + 2, 'A'), B: id(FORGED_NUMBER, 'C') };
-  test('make progress if it is a proposal number', () => {
+  test('make progress if the forged number is a proposal number', () => {
     const forgedState = { A: { promisedId: forgedIds.A }, B: { promisedId: forgedIds.B } };
     const { world, valueAt } = start(UIDS, forgedState);
     for (const uid of UIDS) world.submit(uid, `from ${uid}`);
@@ -286,7 +286,7 @@ suite('Servers whose saved state has a forged number', () => {
     assert.equal(world.machine('C').replica?.instanceNumber, 4);
   });
 
-  test('make progress if it is an instance number', () => {
+  test('make progress if the forged number is an instance number', () => {
     const forgedState = { instanceNumber: FORGED_NUMBER, currentValue: 'forged' };
     const { world, valueAt } = start(['A', 'B'], { A: forgedState, B: forgedState });
     world.submit('A', 'new');

@@ -90,7 +90,7 @@ for (const replicaClass of [TrackingReplica, TrackingStore]) {
   });
 }
 
-test('a server that missed the start of a leadership reports a lower bound', () => {
+test('a server that missed an election reports a lower bound for the leadership duration', () => {
   const { world, leases, reignAt: termAt } = startCluster(3, TrackingReplica);
   world.runUntil(MINUTE_MS);
   const other = UIDS.find((uid) => uid !== leases.at(-1)?.holder) ?? '';
@@ -104,7 +104,7 @@ test('a server that missed the start of a leadership reports a lower bound', () 
 });
 
 for (const replicaClass of [TrackingReplica, TrackingStore]) {
-  test(`a paused server reports a lower bound for the leadership: ${replicaClass.name}`, () => {
+  test(`a paused server reports a lower bound for the term length: ${replicaClass.name}`, () => {
     const { world, leases, reignAt: termAt } = startCluster(3, replicaClass);
     world.runUntil(MINUTE_MS);
     const holder = leases.at(-1)?.holder;
@@ -121,7 +121,7 @@ for (const replicaClass of [TrackingReplica, TrackingStore]) {
   });
 }
 
-test('an idle master costs twelve links a minute, and no extra kind of message', () => {
+test('an idle master adds twelve links a minute, and needs no extra message type', () => {
   const events: TraceEvent[] = [];
   const world = new World({
     uids: UIDS,

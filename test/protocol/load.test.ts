@@ -130,7 +130,7 @@ function costOfAChange(replicaClass: ReplicaClass, saveMs = 0) {
   return { messages, saves, tookMs: (chosen?.at ?? Number.NaN) - 2_000 };
 }
 
-test('a change costs two round trips, and one with a master', () => {
+test('choosing a value takes two round trips without a master, and one with a master', () => {
   const plain = costOfAChange(PlainReplica);
   assert.deepEqual(plain.messages, { prepare: 2, promise: 2, accept: 2, accepted: 6 });
   assert.deepEqual(plain.saves, [2, 2, 2]);
@@ -139,7 +139,7 @@ test('a change costs two round trips, and one with a master', () => {
   assert.deepEqual(withMaster.saves, [1, 1, 1]);
 });
 
-test('a change waits for three sequential disk writes, and for one with a master', () => {
+test('choosing a value takes three sequential disk writes, but only one with a master', () => {
   const sequentialWrites = (replicaClass: ReplicaClass) => {
     return Math.round(costOfAChange(replicaClass, 100).tookMs / 100);
   };

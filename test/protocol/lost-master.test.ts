@@ -20,8 +20,17 @@ const WINDOWS: Readonly<Record<MasterLoss, number>> = {
   'it is connected to one server only': 3,
 };
 
+/** How the test titles describe each loss. */
+const DESCRIPTIONS: Readonly<Record<MasterLoss, string>> = {
+  'it is stopped in good order': 'shuts down gracefully',
+  'it is killed': 'is killed',
+  'it is killed when half of its renewal is sent': 'is killed while broadcasting a lease renewal',
+  'it reaches one server, and hears none': 'can send to only one peer, and receives nothing',
+  'it is connected to one server only': 'is connected to only one peer',
+};
+
 for (const loss of MASTER_LOSSES) {
-  test(`another server takes over in time as master if ${loss}`, () => {
+  test(`failover ends before a client times out if the master ${DESCRIPTIONS[loss]}`, () => {
     for (const servers of loss.includes('only') ? [4, 5] : [3, 4, 5]) {
       const longestMs = Math.max(...SEEDS.map((seed) => measureFailoverMs(loss, servers, seed)));
       const limitMs = WINDOWS[loss] * LEASE_WINDOW_MS + 2_000;

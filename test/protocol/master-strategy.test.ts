@@ -153,7 +153,7 @@ test('a server that gave up its lease accepts values when it is master again', (
   assert.equal(server.replica.chain.currentValue, 'x');
 });
 
-test('a lease that is chosen after its window has passed makes no master', () => {
+test('a candidate does not become master if its lease is chosen after it has expired', () => {
   const server = new ReplicaHarness(MasterReplica, UIDS);
   server.replica.start();
   server.wait(0);
@@ -165,7 +165,7 @@ test('a lease that is chosen after its window has passed makes no master', () =>
   assert.equal(lease?.what, 'unknown');
 });
 
-test('a lease that is chosen just before its window ends makes a master', () => {
+test('a candidate becomes master if its lease is chosen just before it expires', () => {
   const server = new ReplicaHarness(MasterReplica, UIDS);
   server.replica.start();
   server.wait(0);

@@ -351,7 +351,7 @@ test('a reply with unknown fields is accepted, and the fields are dropped', () =
   assertTextRejected(JSON.stringify({ seq: 1, ...refused, why: 7, extra: 1 }));
 });
 
-test('replies of the first release are accepted, and its clients can read current ones', () => {
+test('replies in the oldest wire format are decoded, and current replies convert to it', () => {
   const { refused, status_report, chosen, answered } = SAMPLES;
   const { isFinal: _, ...legacyRefusal } = refused;
   assert.deepEqual(decodeText(JSON.stringify({ seq: 1, ...legacyRefusal })), {
@@ -372,7 +372,7 @@ test('replies of the first release are accepted, and its clients can read curren
   assert.deepEqual(toLegacyReply({ ...answered, isVersion: true }), answered);
 });
 
-test('a batch may be as long as a value, and not a byte longer', () => {
+test('a batch has the same maximum length in bytes as a single value', () => {
   for (const character of WORST_CHARACTERS) {
     const largest = largestBatch(character);
     assert.equal(encodedBytes(largest.batch), MAX_BATCH_BYTES);
@@ -441,7 +441,7 @@ function wrapWords(words: readonly string[], gap: string, indent: string): strin
   return lines.join(indent);
 }
 
-test('every field accepts exactly the values listed in `odd-values.txt`', () => {
+test('every message field accepts exactly the values listed in `odd-values.txt`', () => {
   const file = projectUrl('test/protocol/odd-values.txt');
   const before = readFileSync(file, 'utf8');
   const [comment = '', ...groups] = before.trimEnd().split('\n\n');

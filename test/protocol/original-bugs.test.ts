@@ -25,7 +25,7 @@ type InjectBug = (Base: ReplicaClass) => ReplicaClass;
 /** Looks up a deliberately broken replica class in `BASIC_SERVER_BUGS`. */
 function findBreak(name: string): InjectBug {
   const found = BASIC_SERVER_BUGS.find((known) => known.name === name);
-  assert.ok(found, `there is a break ${name}`);
+  assert.ok(found, `BASIC_SERVER_BUGS has no bug named ${name}`);
   return () => found.replicaClass;
 }
 
@@ -112,21 +112,21 @@ const BUGS: readonly {
 }[] = [
   {
     number: 1,
-    description: 'an accept leaves the old promise in place',
+    description: 'an acceptor does not raise its promise when it accepts a proposal',
     story: '06-stale-promise',
     broken: findBreak('lax-acceptor'),
     isDetected: violates(5),
   },
   {
     number: 2,
-    description: 'a restarted proposer starts again at its first number',
+    description: 'a restarted proposer reuses proposal numbers',
     story: '07-no-id-twice',
     broken: findBreak('reused-id'),
     isDetected: violates(4, 2),
   },
   {
     number: 3,
-    description: 'a retransmission reads what is current when its timer fires',
+    description: 'a retransmission is rebuilt from newer state instead of resent',
     story: '14-retransmission',
     broken: findBreak('rebuilt-retransmission'),
     isDetected: violates(9),
@@ -147,21 +147,21 @@ const BUGS: readonly {
   },
   {
     number: 6,
-    description: 'any server uses number 1',
+    description: 'any server may use proposal number 1, reserved for the master',
     story: '08-reserved-number',
     broken: (Base) => class Broken extends NumberOneForAll(Base) {},
     isDetected: violates(4),
   },
   {
     number: 7,
-    description: 'a lease counts from the attempt to renew it',
+    description: 'a lease is extended when its renewal is attempted, not chosen',
     story: '09-cut-off-master',
     broken: findBreak('lease-from-attempt'),
     isDetected: violates(8),
   },
   {
     number: 8,
-    description: 'a lease of unknown age does not bind',
+    description: 'a server does not honour a lease of unknown age',
     story: '10-restarted-servers-keep-quiet',
     broken: findBreak('unknown-lease-is-free'),
     isDetected: violates(8),
@@ -175,7 +175,7 @@ const BUGS: readonly {
   },
   {
     number: 10,
-    description: 'only a poll notices that others are ahead',
+    description: 'a lagging server notices that it is behind only by polling',
     story: '05-laggard',
     broken: pollOnly,
     isDetected: endsDifferently,
@@ -189,7 +189,7 @@ const BUGS: readonly {
   },
   {
     number: 13,
-    description: 'leases cannot finish a plain value',
+    description: 'a server with leases cannot complete a value proposed without them',
     story: '18-leases-over-an-unfinished-value',
     broken: plainValueStalls,
     isDetected: endsDifferently,

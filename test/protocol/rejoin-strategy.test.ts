@@ -9,7 +9,7 @@ import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const UIDS = ['A', 'B', 'C'];
 
-suite('A server that has lost its votes', () => {
+suite('A server that rejoins after losing its acceptor state', () => {
   function startWithLostState(): ReplicaHarness {
     const server = new ReplicaHarness(PlainReplica, UIDS, stateAfterDiskLoss('A', UIDS));
     server.replica.start();
@@ -47,7 +47,7 @@ suite('A server that has lost its votes', () => {
     assert.equal(reports.length, 1);
   });
 
-  test('asks again every second until enough servers have answered', () => {
+  test('repeats its rejoin request every second until enough servers have answered', () => {
     const server = startWithLostState();
     assert.equal(countRequests(server.wait(999)), 0);
     assert.equal(countRequests(server.wait(1)), 1);
@@ -69,7 +69,7 @@ suite('A server that has lost its votes', () => {
     assert.equal(deliverAnswers(server, question, 4, 2), 6);
   });
 
-  test('rejects an answer that is too far ahead', () => {
+  test('rejects an answer with an implausibly high instance number', () => {
     const server = startWithLostState();
     assert.equal(deliverAnswers(server, nonceOf(server), 2 ** 48, 2), null);
     assert.equal(deliverAnswers(server, nonceOf(server), 2, 2), 4);

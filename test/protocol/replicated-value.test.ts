@@ -14,7 +14,7 @@ import { Rejoin } from '../../src/trouble/rejoin-strategy.ts';
 import { UpdateQueue } from '../../src/update-queue.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
-test('jump throws unless it moves the chain forward', () => {
+test('ReplicatedValue.jump throws unless its target is a later instance', () => {
   class Jumping extends PlainReplica {
     jumpTo(instanceNumber: number, chain: ChainState): void {
       this.jump(instanceNumber, chain);

@@ -162,7 +162,7 @@ const HIGHER_ACCEPT = {
   proposalValue: LINK,
 } as const;
 
-test('after a round that finds no value, a prepare causes no takeover in that instance', () => {
+test('a server does not take over an instance again after its phase 1 found no value', () => {
   const server = startServer();
   assert.ok(takeOver(server));
   promiseNothing(server);
@@ -172,7 +172,7 @@ test('after a round that finds no value, a prepare causes no takeover in that in
 });
 
 for (const when of ['during', 'after']) {
-  test(`a server that accepts a value ${when} a round that finds none takes over again`, () => {
+  test(`a server retries a stalled instance if it accepts a value ${when} an empty phase 1`, () => {
     // Two acceptances are no quorum.
     const server = new ReplicaHarness(PlainReplica, [...UIDS, 'D']);
     server.replica.start();

@@ -77,12 +77,12 @@ test('a server reads the state that it has saved', () => {
   }
 });
 
-test('an old state without votesFrom votes from the first instance', () => {
+test('a state saved without votesFrom lets its server vote from the first instance', () => {
   const { votesFrom: _, ...old } = FULL;
   assert.deepEqual(readServerState(old, 'A', UIDS), { ...FULL, votesFrom: 1 });
 });
 
-test('the largest state can be read', () => {
+test('a saved state of maximum size can be loaded', () => {
   const uids = [...'ABCDEFGHI'];
   const value = '\0'.repeat((MAX_VALUE_BYTES - 2) / 6);
   const linkId = (uid: Uid) => `${uid}-ffffffff-9999999999999999`;

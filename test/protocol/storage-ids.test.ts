@@ -162,7 +162,7 @@ suite('StorageIdCheck', () => {
     }
   });
 
-  test('rejects a claim that it has admitted before, once the sender has rejoined', () => {
+  test('rejects a previously accepted storage id once its server has rejoined', () => {
     const a = new Server('A');
     const original = new Server('B');
     const claim = original.check.claim();
@@ -199,7 +199,7 @@ suite('StorageIdCheck', () => {
     );
   });
 
-  test('refuses an empty disk, but not an upgraded state, of a peer that sent no id', () => {
+  test('refuses a peer from before storage ids if it was wiped, but not if upgraded', () => {
     const a = new Server('A');
     const c = new Server('C');
     a.check.admitWithoutClaim('B', true);
@@ -330,7 +330,7 @@ suite('StorageIdExchange', () => {
     assert.doesNotThrow(() => exchange.receiveControl('C', Uint8Array.of(5, 1)));
   });
 
-  test('ignores the "I know you" of an older peer once this server has saved a state', async () => {
+  test('lets a server with a saved state start even if an older peer knows it', async () => {
     const b = new Server('B', { hasState: false });
     const { exchange } = exchangeOf(b);
     const started = exchange.queryPeers(['A']);
@@ -343,7 +343,8 @@ suite('StorageIdExchange', () => {
 suite('The simulator with wiped disks', () => {
   const KINDS = [{}, { leases: true }, { store: true }, { members: true }, { leaderless: true }];
   for (const kind of KINDS) {
-    test(`refuses the wiped servers and finds no violation: ${JSON.stringify(kind)}`, () => {
+    const name = Object.keys(kind)[0] ?? 'basic';
+    test(`refuses the wiped servers and finds no violation in mode "${name}"`, () => {
       const variant = { leases: false, ...kind };
       let refusals = 0;
       for (let seed = 1; refusals === 0; seed += 1) {

@@ -29,7 +29,7 @@ test('story commands need no empty line between them', () => {
   assert.equal(executeStory(executeStory(together).text).text, executeStory(apart).text);
 });
 
-/** Returns a story teller whose cluster has two messages in flight. */
+/** Returns a story interpreter whose cluster has two messages in flight. */
 function tellerWith(kind = ''): StoryInterpreter {
   const teller = new StoryInterpreter();
   for (const command of [`cluster A B C${kind}`, 'start A B C', 'deliver all', 'submit A x']) {

@@ -69,7 +69,7 @@ suite('UpdateQueue accepts', () => {
     ]);
   });
 
-  test('new values again after it has given up on all waiting ones', () => {
+  test('new values again after it has dropped all waiting ones', () => {
     const server = new Harness();
     Object.assign(server.environment, { memoryBytes: 8_000 });
     server.submit('x'.repeat(500), 'one too many');
@@ -81,13 +81,13 @@ suite('UpdateQueue accepts', () => {
 });
 
 suite('UpdateQueue shuts down', () => {
-  test('permanently: the retire callback cannot submit a value', () => {
+  test('permanently: even the shutdown callback cannot submit a value', () => {
     const server = new Harness();
     server.replica.retire(() => server.submit('late'));
     assert.deepEqual(server.updateEvents('refused'), [['late', 0, 'this server is stopping']]);
   });
 
-  test('once all waiting values are given up', () => {
+  test('once all waiting values are dropped', () => {
     const server = new Harness().submit('mine');
     let ended = 0;
     server.replica.retire(() => {
@@ -113,7 +113,7 @@ suite('UpdateQueue shuts down', () => {
     ]);
   });
 
-  test('last in its event handler, so that its callback can safely stop the server', () => {
+  test('at the end of an event handler, so its callback can safely stop the server', () => {
     const round = { instanceNumber: 1, proposalId: { number: 2, uid: 'A' } };
     const nothingAccepted = { lastAcceptedId: null, lastAcceptedValue: null };
     const laterRound = { ...round, instanceNumber: 2, proposalId: { number: 2, uid: 'B' } };

@@ -163,7 +163,7 @@ suite('A flag that npm consumed because -- was missing', () => {
     [{ o: 'true' }, ['a.txt', 'x.svg'], '… --output FILE'],
     [{ master: 'true', loglevel: 'verbose' }, [], '--master --verbose'],
   ] as const) {
-    test(`as ${JSON.stringify(settings)} is refused with the corrected command`, (t) => {
+    test(`as npm config ${JSON.stringify(settings)} is refused with the corrected command`, (t) => {
       startByNpm(t, settings);
       const [, advice] = catchUsageError(() => parse(...args)).split(', as in: ');
       assert.equal(advice, `npm run x -- ${corrected}`);
@@ -176,7 +176,7 @@ suite('A flag that npm consumed because -- was missing', () => {
     [{ all: 'true', yes: 'true' }, 'A --any'],
     [{ 5: 'true' }, 'A -5'],
   ] as const) {
-    test(`as ${JSON.stringify(settings)} is recognised by the client`, (t) => {
+    test(`as npm config ${JSON.stringify(settings)} is recognised by the client`, (t) => {
       startByNpm(t, settings);
       assert.ok(
         catchUsageError(() => readClientOptions(['A'], 'keys')).endsWith(`-- ${corrected}`),

@@ -15,7 +15,7 @@ import { UsageError } from '../../src/shell/runtime/failure.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 import { projectUrl } from '../support/project.ts';
 
-suite('A cluster', () => {
+suite('A cluster configuration', () => {
   test('from config.ts has three servers on this machine', () => {
     const cluster = parseCluster(DEFAULT_CLUSTER);
     assert.deepEqual([...cluster.keys()], ['A', 'B', 'C']);

@@ -214,7 +214,8 @@ const LINE_CASES: readonly (readonly [string, readonly EventBody[], readonly str
 ];
 
 for (const [description, events, lines] of LINE_CASES) {
-  test(`terminal line: ${description}`, () => assert.deepEqual(shortLines(...events), lines));
+  test(`the server prints the expected line for ${description}`, () =>
+    assert.deepEqual(shortLines(...events), lines));
 }
 
 const chosen: ChosenReply = { type: 'chosen', requestId, instanceNumber: 3 };
@@ -273,7 +274,7 @@ const VERBOSE_ONLY_CASES: readonly (readonly [string, readonly EventBody[], read
   ];
 
 for (const [description, events, lines] of VERBOSE_ONLY_CASES) {
-  test(`only with --verbose: ${description}`, () => {
+  test(`the server prints a line only with --verbose for ${description}`, () => {
     assert.deepEqual(renderLines(events), []);
     assert.deepEqual(
       renderLines(events, { verbose: true }).map((line) => line.slice(12)),
@@ -282,7 +283,7 @@ for (const [description, events, lines] of VERBOSE_ONLY_CASES) {
   });
 }
 
-test('the terminal shows the restored state at startup, and below it the layers', () => {
+test('the terminal shows the restored state at startup, and then the list of layers', () => {
   const layers = ['PlainReplica', 'UpdateQueue', 'CatchUp', 'ReplicatedValue'];
   const restored = { ...state, promisedId: id(3, 'A') };
   const accepted = { ...restored, acceptedId: id(2, 'B'), acceptedValue: hello };

@@ -208,7 +208,7 @@ suite('A server that cannot start from its state', () => {
     }
   });
 
-  test('is told to rename a damaged state, and to rejoin peers of another file format', (t) => {
+  test('is told to rename a damaged journal and rejoin, even if peers use JSON files', (t) => {
     const directory = temporaryDirectory(t);
     for (const uid of ['B', 'C']) new JsonStateFile(directory, uid).save({ ...state, uid });
     writeFileSync(join(directory, 'A.journal'), 'damaged\n'.repeat(3));
@@ -242,7 +242,7 @@ suite('A server that cannot start from its state', () => {
     }
   });
 
-  test('names the JSON file if the journal that it would keep does not exist yet', (t) => {
+  test('names the JSON state file in its error if its journal does not exist yet', (t) => {
     const directory = temporaryDirectory(t);
     save(directory);
     assert.match(start(directory, ['--store']), /^its state file .*A\.json cannot be used/);

@@ -39,7 +39,7 @@ suite('StorageIdFile', () => {
   });
 });
 
-test('StorageIdExchange stops a new server if a peer says late that it knew it', async (t) => {
+test('StorageIdExchange stops an empty server if a late reply shows it had a state', async (t) => {
   const storage = new StorageIdFile(temporaryDirectory(t), 'B');
   const voter = { uid: 'B', uids: ['A', 'B'], quorum: 2, canVote: true, votesFrom: 1 };
   const check = new StorageIdCheck(voter, storage, Math.random);

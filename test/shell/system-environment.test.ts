@@ -37,7 +37,7 @@ test('the memory for data is a little less than the heap that Node was given', (
   assert.ok(bytes > 80_000_000 && bytes < 100_000_000, `${bytes}`);
 });
 
-test('oldSpaceBytes follows the flags and the container, for any young generation', () => {
+test('oldSpaceBytes derives the V8 old-space size from Node flags and container memory', () => {
   const MIB = 2 ** 20;
   const cases: [flags: string, heap: number, system: number, old: number][] = [
     ['--max-old-space-size=64', 112, 16_000, 64], // Node 20 and 22

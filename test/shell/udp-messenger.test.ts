@@ -465,7 +465,7 @@ test('a messenger with isLoopbackOnly sends a long message as one datagram of JS
   assert.deepEqual(types, ['accept', 'sync_request']);
 });
 
-test('a messenger blames the other cluster for a peer message of an unknown type', async (t) => {
+test('a messenger reports a cluster mismatch even if the message type is unknown', async (t) => {
   const peer = await openPeer(t);
   const { port, messenger, waitForEvents } = await openA(t, `${HOST}:${peer.port}`);
   const sources: string[] = [];

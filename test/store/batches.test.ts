@@ -232,7 +232,7 @@ suite('A batch contains', () => {
   });
 });
 
-test('a master reads pending requests after one instance before it proposes the next', () => {
+test('a master batches requests that arrive just after a choice into its next proposal', () => {
   const server = new TestServer(MasterStoreReplica);
   const proposedCommands = () => commandsIn(server.lastSent('accept').proposalValue);
   server.wait(1_000);
@@ -307,7 +307,7 @@ suite('A batch in the chain', () => {
     id: 'B-00000000-3',
   };
 
-  test('has the effect of its single links, with many clients and old or repeated requests', () => {
+  test('has the same effect as its links one by one, even with stale or duplicate requests', () => {
     const random = new Random(7);
     let batched = EMPTY_CHAIN;
     let unbatched = EMPTY_CHAIN;
@@ -361,7 +361,7 @@ suite('A batch in the chain', () => {
     assert.deepEqual(requestLinksFrom(2), [[batch, secondBatch]]);
   });
 
-  test('means the same to a replica without a store, which rejects messages from stores', () => {
+  test('is also applied by a replica without a store, which rejects datagrams of stores', () => {
     const server = new ReplicaHarness(PlainReplica, UIDS);
     server.replica.start();
     for (const from of ['A', 'B']) {

@@ -14,7 +14,8 @@ const VALUES = 6;
 const LENGTH = 30_000;
 
 for (const master of [false, true]) {
-  test(`repeated kills with --journal violate no invariant (masters: ${master})`, async (t) => {
+  const mode = master ? 'with a master' : 'without a master';
+  test(`repeated kills with --journal violate no invariant, ${mode}`, async (t) => {
     const cluster = await startCluster(t, { master, flags: ['--journal'] });
     const { uids } = cluster;
     let compactedCount = 0;

@@ -3,7 +3,8 @@ import { test } from 'node:test';
 import { assertPreferenceIsSafe } from '../support/preferred-master.ts';
 
 for (const isStore of [false, true]) {
-  test(`no violation with a preferred master (store: ${isStore})`, () => {
+  const kind = isStore ? 'store' : 'single-value';
+  test(`a simulated ${kind} cluster with a preferred master violates no invariant`, () => {
     assertPreferenceIsSafe(isStore, isStore ? 20 : 60);
   });
 }

@@ -108,7 +108,7 @@ suite('The preferred master', () => {
     }
   });
 
-  test('is offered the lease less and less often if it is heard but cannot lead', () => {
+  test('is offered the lease less and less often if it can send but not receive', () => {
     const { world, masters } = startWorld(1);
     world.network.setCuts(UIDS.map((uid): [Uid, Uid] => [uid, PREFERRED]));
     world.runUntil(60 * MINUTE_MS);
@@ -118,7 +118,8 @@ suite('The preferred master', () => {
 });
 
 for (const isStore of [false, true]) {
-  test(`no violation with a preferred master (store: ${isStore})`, () => {
+  const kind = isStore ? 'store' : 'single-value';
+  test(`a simulated ${kind} cluster with a preferred master violates no invariant`, () => {
     assertPreferenceIsSafe(isStore, isStore ? 4 : 10);
   });
 }

@@ -406,7 +406,7 @@ suite('A received snapshot', () => {
     assert.equal(server.replica.digest, sender.replica.digest);
   });
 
-  test('is abandoned if links overtake it, so that a later one can be installed', () => {
+  test('is abandoned if the server catches up by links, and a later one still installs', () => {
     const server = startC();
     server.replica.receive('A', splitIntoChunks(text, 100)[0] as SnapshotChunk);
     server.replica.receive('B', links(1, 8));
@@ -433,7 +433,7 @@ function snapshotsTaken(server: ReplicaHarness): (string | number | null)[][] {
 }
 
 suite('Writing a snapshot', () => {
-  test('is spread over several turns, and captures the state at its start', () => {
+  test('is spread over several event handlers, and captures the state at its start', () => {
     const server = startC();
     const longLink = (number: number) => link(number, `set k${number % 100} "${'x'.repeat(150)}"`);
     const deliverLinks = (first: number, last: number) => {

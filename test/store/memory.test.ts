@@ -137,7 +137,7 @@ suite('A store at its memory limit', () => {
     assert.equal(server.replica.waitingCount, 4);
   });
 
-  test('refuses to overwrite a value whose room a waiting transaction will use', () => {
+  test('refuses to overwrite a value whose memory a queued transaction will reuse', () => {
     const server = new LimitedServer(MEMORY_BYTES, null, ['A', 'B', 'C']);
     const links = Array.from({ length: 40 }, (_, n) => ({
       update: `set k${n} ${VALUE}`,

@@ -75,7 +75,7 @@ suite('A quorum read', () => {
     assert.ok(reply?.type === 'found' && reply.found === 'blue' && reply.isCurrent);
   });
 
-  test('keeps the same question id if the client retries', () => {
+  test('reuses the id of its extent_request if the client retries', () => {
     const server = startServer();
     read(server);
     const { question } = server.lastSent('extent_request');
@@ -128,7 +128,7 @@ suite('A quorum read', () => {
     assert.ok(server.decisions.length >= decisionCount);
   });
 
-  test('ignores replies with a different question id', () => {
+  test('ignores replies to a different extent_request', () => {
     const server = startServer();
     read(server);
     for (const from of ['B', 'C', 'D']) {

@@ -1,0 +1,14 @@
+/** The names of earlier releases, as in `src/docs/compatibility.adoc`, for test titles. */
+
+const RELEASE_NAMES: Readonly<Record<string, string>> = {
+  '627b37e': 'the preview release',
+  b0a1f58: 'version 1.0',
+  '80536e9': 'version 1.1',
+  '3fe5297': 'version 1.2',
+};
+
+/** Returns the name of the release that a folder or path in `test/earlier/` belongs to. */
+export function releaseName(path: string): string {
+  const [commit = path] = path.split('/');
+  return RELEASE_NAMES[commit] ?? commit;
+}
