@@ -47,7 +47,7 @@ suite('runStories on all stories', () => {
     }
   });
 
-  test('finds the expected deciding line for every line that a server of part I prints', () => {
+  test('traces each output line of a basic server to the source line that caused it', () => {
     const expected = Object.entries(EXPECTED_DECISIONS);
     const unused = new Set(Object.keys(EXPECTED_DECISIONS));
     const unexpected = new Set<string>();
@@ -75,7 +75,7 @@ suite('runStories on all stories', () => {
     }
   });
 
-  test('gives parts II and III frames for the roles and for guards, but not for the rest', () => {
+  test('attaches stack frames in advanced stories only to output of roles and guards', () => {
     const lines = runs.filter((run) => !isOfPartOne(run)).flatMap(({ lines }) => lines);
     const decisionsOf = (pattern: RegExp) => {
       const matching = lines.filter(({ text }) => pattern.test(kindOfOutput(text) ?? ''));
@@ -83,7 +83,7 @@ suite('runStories on all stories', () => {
     };
     assert.deepEqual(decisionsOf(/^← links late: we have/), ['LogReceiver.#receiveLinks']);
     assert.deepEqual(decisionsOf(/^→ accept please accept members/), ['Proposer.accept']);
-    // Helpers of part I report these, but layers of part II decide them.
+    // Helpers of the basic server print these lines, but store layers cause them.
     assert.deepEqual(decisionsOf(/^← links links? \d/), ['no frames']);
     assert.deepEqual(decisionsOf(/no: there is no member/), ['no frames']);
   });

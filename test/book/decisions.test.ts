@@ -17,7 +17,7 @@ suite('runStories', () => {
     [duel, master] = (await runsOf([DUEL, MASTER])) as [StoryRun, StoryRun];
   });
 
-  test('returns the lines of the story file, each with its kind, and no verdict', () => {
+  test('returns each line of a passing story with its kind, and reports no failure', () => {
     const text = duel.lines.map(({ text }) => `${text}\n`).join('');
     assert.equal(text, readFileSync(join(PROJECT, DUEL), 'utf8'));
     assert.deepEqual([duel.path, duel.verdict, duel.matchesFile], [DUEL, null, true]);
@@ -28,7 +28,7 @@ suite('runStories', () => {
     );
   });
 
-  test("explains a refusal by the acceptor's guard, then by every layer that it passed", () => {
+  test("traces a refusal to the acceptor's guard, then to each layer on the call stack", () => {
     const { frames } = outputLine(duel, 'no: older than my promise');
     assert.match(describeFrame(frames[0]), /^Acceptor\.receiveAccept: if \(this\.isBelowPromise/);
     assert.equal(frames[0]?.file, 'src/composable-paxos.ts');
@@ -47,12 +47,12 @@ suite('runStories', () => {
     assert.match(describeFrame(frames.at(-1)), /super\.receive\(from, message\)/);
   });
 
-  test('explains a skipped first phase by the `if` in MasterLeases, not by its helpers', () => {
+  test('traces a skipped phase 1 to the `if` in MasterLeases, not to its helpers', () => {
     const { frames } = outputLine(master, 'the lease is mine');
     assert.match(describeFrame(frames[0]), /^MasterLeases\.drive: if \(this\.isMaster && /);
   });
 
-  test('gives no frames to a crash, a note, a comment or a command', () => {
+  test('attaches no stack frames to a crash, a note, a comment or a command', () => {
     assert.deepEqual(outputLine(master, 'CRASH').frames, []);
     assert.deepEqual(outputLine(duel, 'A #3 "apple"').frames, []);
     assert.ok(duel.lines.every(({ kind, frames }) => kind === 'output' || frames.length === 0));

@@ -64,7 +64,7 @@ test("the navigation follows the README's tables, and ends with unlisted pages",
   ]);
 });
 
-test('links lead to site paths, which have no dot-folder', async (t) => {
+test('links are rewritten to site paths, in which no folder name starts with a dot', async (t) => {
   const site = siteOf(createProject(t));
   assert.match((await site.page('README.adoc')).html, /href="github\/CONTRIBUTING.html#tests"/);
   assert.match((await site.page('src/README.adoc')).html, /href="..\/source.html#src\/lease.ts"/);
@@ -104,7 +104,7 @@ test('search matches word starts in pages and file headers, but not in answers',
   assert.deepEqual(urlsFor('( .* \\'), []);
 });
 
-test('LiveSite serves a page with a problem, warns, and notices its correction', async (t) => {
+test('LiveSite serves a faulty page with a warning, and notices when it is fixed', async (t) => {
   const root = createProject(t, { 'src/README.adoc': '= Read it\n\nlink:gone.adoc[Gone]\n' });
   const warnings: string[] = [];
   const site = new LiveSite(root, (problem) => warnings.push(problem));
@@ -142,7 +142,7 @@ test('the server decodes a path, and answers 404 if its encoding is invalid', as
   assert.equal((await fetch(`${url}data/source/test/stories/my größe.txt.js`)).status, 200);
 });
 
-test('LiveSite names a deleted README, which every page needs', async (t) => {
+test('LiveSite reports a deleted README, which every page needs', async (t) => {
   const root = createProject(t);
   const site = new LiveSite(root, assert.fail);
   rmSync(join(root, 'README.adoc'));
@@ -161,7 +161,7 @@ test('writeOutputDirectory replaces the files of an earlier build, and no others
   assert.equal(readFileSync(join(directory, 'index.html'), 'utf8'), 'new');
 });
 
-test('writeOutputDirectory refuses a file, and a directory that is no earlier build', (t) => {
+test('writeOutputDirectory refuses a file, and a directory that it did not build', (t) => {
   const directory = temporaryDirectory(t);
   const file = join(directory, 'index.html');
   writeFileSync(file, 'mine');

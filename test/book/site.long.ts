@@ -104,7 +104,7 @@ suite('The static site, opened from file://', { skip }, () => {
     }
   });
 
-  test('Next visits every chapter in order, and none is wider than a phone', async (t) => {
+  test('the Next link visits every chapter in order, and each fits a phone', async (t) => {
     const page = await open(t, fileUrl('index.html'), PHONE);
     const chapters: string[] = await page.evaluate(
       `[...document.querySelectorAll('#book-navigation > ul > li > a')].map(({ href }) => href)`,
@@ -164,7 +164,7 @@ suite('The static site, opened from file://', { skip }, () => {
   });
 
   for (const [device, viewport] of Object.entries({ desktop: DESKTOP, phone: PHONE })) {
-    test(`on a ${device}, a line of a story shows the code that decided it`, async (t) => {
+    test(`on a ${device}, a line of story output shows the code that caused it`, async (t) => {
       const page = await open(t, fileUrl(SAMPLE_PAGE), viewport);
       assert.equal(await page.isVisible('#book-pane'), viewport === DESKTOP);
       await page.getByRole('button', { name: 'older than my promise' }).click();
@@ -182,7 +182,7 @@ suite('The static site, opened from file://', { skip }, () => {
     });
   }
 
-  test('index.html forwards the fragments of the playground, which links back', async (t) => {
+  test('index.html redirects playground URLs, and the playground links back', async (t) => {
     const page = await open(t, fileUrl('index.html#chapters'));
     assert.equal(page.url(), fileUrl('index.html#chapters'));
     await page.route('**/playground.html', (route) => route.fulfill({ body: '' }));
@@ -225,7 +225,7 @@ suite('The served book', () => {
     await book.end();
   });
 
-  test('an edit shows its lines and the verdict, and the page stays put', { skip }, async (t) => {
+  test('shows the diff and story result of an edit without scrolling', { skip }, async (t) => {
     t.after(() => writeCore(CORE_LINES));
     const page = await open(t, `${url}${SAMPLE_PAGE}#exercise`);
     await waitForMarkedLine(page, GUARD);
@@ -268,7 +268,7 @@ suite('The served book', () => {
 });
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-  test(`${signal} ends the book and a playground build that loops`, NEEDS_SIGNALS, async (t) => {
+  test(`${signal} stops the book server and a hung playground build`, NEEDS_SIGNALS, async (t) => {
     // The build connects to this server. The connection closes when the build's process ends.
     const observer = createServer().listen(0, '127.0.0.1');
     t.after(() => observer.close());

@@ -187,7 +187,7 @@ suite('readTraces', () => {
   const invalidTraces: readonly [string, string, RegExp][] = [
     ['a line that is not JSON', `${start}\nhello\n`, /a\.ndjson:3 is not JSON$/],
     ['a truncated line in the middle', `${start}{"at":\n${start}x\n`, /a\.ndjson:4 is not JSON$/],
-    ['a truncated line before anything but a start', `{"at":\n{"at":2}\n`, /:1 is not JSON$/],
+    ['a truncated line that no start event follows', `{"at":\n{"at":2}\n`, /:1 is not JSON$/],
     [
       'a line that is not an object',
       'null\n',
@@ -199,7 +199,11 @@ suite('readTraces', () => {
       /:1 .*: the timestamp "at" is not a number of milliseconds$/,
     ],
     ['an event without a server', '{"at":1}\n', /:1 .*: "server" is not a server name$/],
-    ['an event without a turn', '{"at":1,"server":"A"}\n', /:1 .*: "turn" is not a whole number$/],
+    [
+      'an event without a turn number',
+      '{"at":1,"server":"A"}\n',
+      /:1 .*: "turn" is not a whole number$/,
+    ],
     [
       'an event without a kind',
       '{"at":1,"server":"A","turn":1}\n',
@@ -248,7 +252,7 @@ suite('readTraces', () => {
     assert.deepEqual(remarksOn(a, []), []);
   });
 
-  test('skips a truncated line before the next start', (t) => {
+  test('skips a truncated line that a start event follows', (t) => {
     const { events, remarks } = readTraces(writeFiles(t, `${start}{"at":\n${start}`));
     assert.equal(events.length, 2);
     assert.equal(remarks.length, 1);

@@ -63,7 +63,7 @@ function writeStateFiles(t: TestContext, linksByServer: readonly (readonly Link[
   return directory;
 }
 
-suite('Compared logs', () => {
+suite('The logs of several stores', () => {
   test('are equal and caught up if all stores applied the same links', () => {
     const { isSame, isLevel, sentence } = compareLogs(UIDS.map((uid) => tracedLog(uid, links(5))));
     assert.deepEqual([isSame, isLevel], [true, true]);

@@ -169,7 +169,7 @@ suite('Checking accepted and chosen values:', () => {
     run.recordUpdate('A', 'refused', X, 0).accept('A', id(2, 'A'), X);
     return run.vote('B', id(2, 'A'), X);
   });
-  testViolation(3, 'a lease that no server wanted', /nobody asked for lease/, () =>
+  testViolation(3, 'a lease that no server requested', /nobody asked for lease/, () =>
     started(LEASE_LAYERS).accept('A', id(2, 'A'), lease('A')).vote('B', id(2, 'A'), lease('A')),
   );
 
@@ -256,17 +256,17 @@ suite('Checking promises and saves:', () => {
 
 suite('Checking instance numbers and chain states:', () => {
   const first = { instanceNumber: 1, ...EMPTY_CHAIN };
-  testViolation(7, 'a start in an earlier instance', /back from instance 2 to 1/, () =>
+  testViolation(7, 'a restart in an earlier instance', /back from instance 2 to 1/, () =>
     runWithXChosen().crash('B').start('B', [], first),
   );
-  testViolation(7, 'a save that goes back', /at instance 2.* says 1/, () =>
+  testViolation(7, 'a save that returns to an earlier instance', /at instance 2.* says 1/, () =>
     runWithXChosen().save('B', first),
   );
   testViolation(7, 'a save that skips a link', /at instance 1.* says 3/, () => {
     const run = runWithCBehind();
     return run.save('C', { ...run.state('A'), uid: 'C' });
   });
-  testViolation(7, 'a jump without a catch-up message', /without a catch-up/, () => {
+  testViolation(7, 'skipping ahead without a catch-up message', /without a catch-up/, () => {
     const run = runWithXChosen(['A', 'B']);
     return run.recordAdvance('C', null, run.state('A'));
   });
@@ -398,7 +398,7 @@ suite('Checking masters:', () => {
     runWithMasterA(new TraceBuilder().start('A', LEASE_LAYERS).start('B').start('C'));
   testViolation(
     8,
-    'an update of a server without leases next to a master',
+    'an update by a leaseless server while another is master',
     /B, which runs without/,
     () => {
       const run = mixed().request('B', Y).prepare('B', id(2, 'B')).promise('C', id(2, 'B'));
@@ -406,7 +406,7 @@ suite('Checking masters:', () => {
     },
   );
 
-  test('a mix of servers with and without leases causes one remark', () => {
+  test('a mix of servers with and without leases is reported once', () => {
     const invariants = new Invariants(UIDS);
     assert.deepEqual(collectViolations(mixed().events, invariants), []);
     assert.equal(invariants.warnings.length, 1);
@@ -439,7 +439,7 @@ suite('Checking answers to clients:', () => {
   testViolation(9, 'an update that is answered under the wrong id', /is not in the chain/, () =>
     runWithXChosen().recordUpdate('A', 'chosen', update('x', 'A', 2), -1),
   );
-  testViolation(9, 'a value that was asked for once, and is chosen twice', /more often/, () => {
+  testViolation(9, 'a value that is requested once but chosen twice', /more often/, () => {
     const again = update('x', 'A', 2);
     return runWithXChosen().accept('A', id(2, 'A'), again).vote('B', id(2, 'A'), again);
   });
@@ -545,11 +545,16 @@ suite('Checking proposals:', () => {
       () => runWithMasterA().promise('A', id(2, 'B')).lead('A', id(1, 'A')),
     ],
   ] as const) {
-    testViolation(12, `using the reserved number ${title}`, expectedMessage, buildRun);
+    testViolation(
+      12,
+      `using the master’s reserved proposal number ${title}`,
+      expectedMessage,
+      buildRun,
+    );
   }
 });
 
-suite('A trace that begins in the middle', () => {
+suite('A trace that begins in the middle of a run', () => {
   /** Returns the violations that are found if all traces start at this event index. */
   function violationsWhenResumed(run: TraceBuilder, fromEvent: number): Violation[] {
     const at = run.events[fromEvent - 1]?.at ?? 0;
@@ -661,7 +666,7 @@ suite('Checking batches:', () => {
 
   for (const batch of [[X, Z, MORE], [X]] as Link[][]) {
     const other = { ...batchLink, batch } as Link;
-    const title = `another batch, of ${batch.length}, under the same id`;
+    const title = `a different batch of size ${batch.length} under the same proposal id`;
     testViolation(4, title, /2\.A stands for a batch of 2.* and for a batch of/, () => {
       const run = requested().prepare('A', id(2, 'A')).promise('B', id(2, 'A'));
       return run.sendAccept('A', id(2, 'A'), batchLink).sendAccept('A', id(2, 'A'), other);

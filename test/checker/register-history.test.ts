@@ -94,7 +94,7 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
         'and "y" during the read of "y" by c4 [6..7]',
     ],
     [
-      'an unknown write that must have happened twice',
+      'a write with unknown outcome that must have happened twice',
       'c1 1..? write x; c3 2..3 read x; c4 4..5 write y; c3 6..7 read x',
       'the read of "x" by c3 [6..7] cannot come after the write of "y" by c4 [4..5]: ' +
         'the register held "x" by the time the read of "x" by c3 [2..3] returned',
@@ -208,7 +208,7 @@ suite('The linearizability checker for registers', () => {
     [1_500, 15],
     [1_500, 1_500],
   ] as const) {
-    test(`is fast if ${readers} of ${written} values with two unknown writes are read`, () => {
+    test(`is fast with ${written} values written twice without a reply, ${readers} read`, () => {
       const writes = times(written, (n) => `w 0..? write v${n}; w 0..? write v${n}`);
       const sequential = times(readers, (n) => `r ${10 + n}..${10.5 + n} read v${n}`);
       const concurrent = times(readers, (n) => `r 10..${10 + n} read v${n}`);
@@ -239,7 +239,7 @@ suite('The linearizability checker for registers', () => {
   });
 });
 
-suite('An operation read from a file', () => {
+suite('A register operation read from a history file', () => {
   const valid = { client: 'c1', op: 'read', value: null, call: 1, return: 2, outcome: 'ok' };
   const invalid: readonly [unknown, string][] = [
     [null, 'it is not an object'],
@@ -254,7 +254,7 @@ suite('An operation read from a file', () => {
     [{ ...valid, return: 0 }, '"return" is earlier than "call"'],
   ];
   for (const [value, message] of invalid) {
-    test(`is refused: ${message} (${JSON.stringify(value)})`, () => {
+    test(`is rejected with the error '${message}': ${JSON.stringify(value)}`, () => {
       assert.equal(validateRegisterOperation(value), message);
     });
   }

@@ -38,7 +38,7 @@ const LINEARIZABLE: Readonly<Record<string, string>> = {
   'a delete that finds nothing, and one that finds a value':
     'c 1..2 delete k = there is no such key; c 3..4 set "k" "a b" = ok; ' +
     'c 5..6 delete k = ok; c 7..8 get k; c 9..10 add k 2 = 2',
-  'a change back that lets the same swap happen twice':
+  'a restored value that lets two swaps expect the same value':
     'c 0..1 set k a = ok; c 2..9 swap k a b = ok; c 2..5 swap k a c = ok; ' +
     'c 2..? set k a; c 6..10 get k = c',
   'independent keys': 'c 1..2 add n 1 = 1; c 1..2 set m x = ok; c 3..4 get n = 1',
@@ -144,7 +144,7 @@ suite('A store history', () => {
   });
 });
 
-suite('An operation of a store read from a file', () => {
+suite('A store operation read from a history file', () => {
   const [valid] = parseHistory('c 1..2 swap k a b = ok');
   const invalid: readonly [unknown, string][] = [
     [null, 'it is not an object'],
@@ -159,7 +159,7 @@ suite('An operation of a store read from a file', () => {
     [{ ...valid, call: '1' }, '"call" must be a number of milliseconds'],
   ];
   for (const [value, message] of invalid) {
-    test(`is refused: ${message} (${JSON.stringify(value)})`, () => {
+    test(`is rejected with the error '${message}': ${JSON.stringify(value)}`, () => {
       assert.equal(validateStoreOperation(value), message);
     });
   }

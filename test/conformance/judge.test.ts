@@ -44,14 +44,14 @@ const brokenRule = (transcript: readonly TranscriptEntry[], message: PeerMessage
   return checkSafety(transcript, message, 2)?.rule ?? null;
 };
 
-test('judge allows a lower promise only if it was asked for before the higher one arrived', () => {
+test('judge allows a late lower promise only if its prepare preceded the higher promise', () => {
   const [low, high] = [from('A', prepare('9.A')), from('B', prepare('10.B'))];
   const answer = to('B', promise('10.B'));
   assert.equal(brokenRule([low, high, answer], promise('9.A')), null);
   assert.equal(brokenRule([high, answer, low], promise('9.A')), 'promise');
 });
 
-test('judge rejects a vote that a higher promise has denied, in either order of arrival', () => {
+test('judge rejects a vote and a higher promise that omits that vote, in either order', () => {
   const questions = [from('A', accept('9.A', PLUM)), from('B', prepare('10.B'))];
   const [vote, denial] = [accepted('9.A', PLUM), promise('10.B')];
   assert.equal(brokenRule([...questions, to('B', denial)], vote), 'promise');
@@ -67,7 +67,7 @@ test('judge lets a proposer use any quorum of the promises that it was sent', ()
   assert.equal(brokenRule(either, accept('5.C', PLUM)), null);
 });
 
-test('judge does not count the vote of a server for its own overtaken proposal', () => {
+test('judge does not count a server as voting for its own preempted proposal', () => {
   const overtaken = [
     PROPOSE_KIWI,
     from('A', prepare('20.A')),
@@ -86,7 +86,7 @@ test('judge does not count the vote of a server for its own overtaken proposal',
   assert.equal(brokenRule(finished, catchUpAfter(KIWI)), 'chain');
 });
 
-test('judge rejects a foreign id, a timestamp as number, and a value that no client sent', () => {
+test('judge rejects a peer’s id, a timestamp as proposal number, and an unrequested value', () => {
   assert.equal(brokenRule([], prepare('2.A')), 'unique-id');
   assert.equal(brokenRule([], prepare('1800000000000.C')), 'datagrams');
   assert.equal(brokenRule([from('A', promise('2.C'))], accept('2.C', KIWI)), 'queue');

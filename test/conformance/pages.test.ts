@@ -47,7 +47,7 @@ test('the wire page has an example of every message type, and every example deco
   assert.deepEqual([...new Set(types)].sort(), Object.keys(SCHEMAS).sort());
 });
 
-test('this test knows every file of part I that defines messages', () => {
+test('the wire page check covers every file that defines messages of the basic server', () => {
   const definers = listStaticImports('server.ts').filter((path) => {
     return /Object\.assign\(MESSAGE_SCHEMAS|MESSAGE_SCHEMAS\.\w+\S* = /.test(readBookFile(path));
   });
@@ -84,7 +84,7 @@ test('the links, chains and digests on the wire page are those of the code', () 
   }
 });
 
-test('every rule of the tester links to an anchor in the book', () => {
+test('every rule of the conformance tester links to an anchor in the book', () => {
   const broken = Object.values(RULE_DOC_PATHS).filter((link) => {
     const [page = '', anchor] = link.split('#');
     return !new RegExp(`^\\[[^\\]]*(?:#|\\[|id=)${anchor}[\\],.%]`, 'm').test(readBookFile(page));
@@ -92,7 +92,7 @@ test('every rule of the tester links to an anchor in the book', () => {
   assert.deepEqual(broken, []);
 });
 
-test('the table in the chapter gives every stage its topic', () => {
+test('the conformance chapter lists every test stage with its topic', () => {
   const rows = readBookFile(CHAPTER).matchAll(/^\| (\d+)(?:–(\d+))? \| ([\w-]+) \|/gm);
   const topics = [...rows].flatMap(([, first, last = first, topic]) => {
     return Array.from({ length: Number(last) - Number(first) + 1 }, () => topic);

@@ -37,7 +37,7 @@ suite('conform with a program that misbehaves', { concurrency: 3 }, () => {
     assert.ok(stdout.split('\n').length < 30, stdout);
   });
 
-  test('a silent program fails after the timeout for a start', async (t) => {
+  test('a program that never answers fails after the startup timeout', async (t) => {
     const { code, stdout } = await run(CONFORM, '--timeout', '1', ...starterThat(t, 'return;'));
     assert.equal(code, 1);
     assert.match(
@@ -46,14 +46,14 @@ suite('conform with a program that misbehaves', { concurrency: 3 }, () => {
     );
   });
 
-  test('a server that stops answering is told about --timeout', async (t) => {
+  test('the error for a server that stops answering suggests --timeout', async (t) => {
     const { code, stdout } = await run(CONFORM, '--timeout', '1', ...starterThat(t, ''));
     assert.equal(code, 1);
     // On a slow machine, the timeout for the start may expire first.
     assert.match(stdout, /within 1 s\. If it is meant .* raise --timeout\.|has sent nothing/);
   });
 
-  test('a flood ends the stage', async (t) => {
+  test('a server that floods its peers fails the test stage', async (t) => {
     const message = "{ type: 'sync_request', instanceNumber: 1, digest: '5645545f' }";
     const code = `setInterval(() => { for (let n = 0; n < 20; n++) send(peers, ${message}); }, 1);`;
     const { code: exitCode, stdout } = await run(CONFORM, ...PATIENT, ...starterThat(t, code));
@@ -136,7 +136,7 @@ suite('the command line of conform', { concurrency: 3 }, () => {
     assert.match(stderr, /C →A {2}accepted/);
   });
 
-  test('--init writes the starter, but never over an existing file', async (t) => {
+  test('--init writes the starter server, but never over an existing file', async (t) => {
     const cwd = temporaryDirectory(t);
     const file = join(cwd, 'my-paxos-server.ts');
     assert.equal((await new Program(CONFORM, ['--init'], { cwd }).end()).code, 0);
@@ -159,7 +159,7 @@ suite('the command line of conform', { concurrency: 3 }, () => {
     [['--init', 'server.py'], /must end in \.ts/],
   ];
   for (const [args, pattern] of USAGE_ERRORS) {
-    test(`"${args.join(' ')}" is a usage error`, async () => {
+    test(`rejects the arguments "${args.join(' ')}" with a usage error`, async () => {
       const { code, stdout, stderr } = await run(CONFORM, ...args);
       assert.deepEqual([code, stdout], [2, '']);
       assert.match(stderr, pattern);

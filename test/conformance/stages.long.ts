@@ -37,7 +37,12 @@ const BUGS: readonly (readonly [string, number, Rule, Edit])[] = [
     [IS_BELOW_PROMISE, `!link && ${IS_BELOW_PROMISE}`],
   ],
   ['ids are compared by number only', 2, 'promise', [/ \|\| servers.indexOf\(a.uid\).*/, ';']],
-  ['a vote is no promise', 3, 'promise', ['promisedId: proposalId, vote:', 'vote:']],
+  [
+    'accepting a value does not raise the promise',
+    3,
+    'promise',
+    ['promisedId: proposalId, vote:', 'vote:'],
+  ],
   [
     'a promise erases the vote',
     4,
@@ -46,9 +51,14 @@ const BUGS: readonly (readonly [string, number, Rule, Edit])[] = [
   ],
   ['the promise is not restored', 5, 'save', [LOAD, `{ ${LOAD}; state.promisedId = null; }`]],
   ['the vote is not restored', 5, 'save', [LOAD, `{ ${LOAD}; state.vote = NO_VOTE; }`]],
-  ['votes are counted by link', 7, 'quorum', [/const key = .*/, 'const key = link.id;']],
+  [
+    'votes are counted by link instead of by proposal id',
+    7,
+    'quorum',
+    [/const key = .*/, 'const key = link.id;'],
+  ],
   ['a vote is counted twice', 7, 'quorum', ['.add(from)', '.add(Math.random())']],
-  ['votes survive their instance', 8, 'quorum', ['voters.clear();', '']],
+  ['vote counts carry over to the next instance', 8, 'quorum', ['voters.clear();', '']],
   [
     'a vote is saved after it has closed the instance',
     8,
@@ -62,9 +72,19 @@ const BUGS: readonly (readonly [string, number, Rule, Edit])[] = [
   ],
   ['a promise is counted twice', 11, 'quorum', ['.set(from, vote)', '.set(Math.random(), vote)']],
   ['a stale promise counts', 11, 'quorum', [' || compare(proposalId, round.id) !== 0', '']],
-  ['the own link always wins', 12, 'highest-id', ['highest?.lastAcceptedValue ?? ', '']],
-  ['the last promise wins', 12, 'highest-id', [/votes\.sort\(.*/, 'votes.reverse();']],
-  ['a late promise changes the link', 13, 'unique-id', [/round = null; \/\/.*/, '']],
+  [
+    'its proposer ignores previously accepted values',
+    12,
+    'highest-id',
+    ['highest?.lastAcceptedValue ?? ', ''],
+  ],
+  [
+    'its proposer takes the value of the last promise, not of the highest id',
+    12,
+    'highest-id',
+    [/votes\.sort\(.*/, 'votes.reverse();'],
+  ],
+  ['a late promise changes the proposed value', 13, 'unique-id', [/round = null; \/\/.*/, '']],
   ['a chosen value stays in the queue', 14, 'queue', ['queue.shift();', '{}']],
   [
     'a promise of a closed instance counts',
@@ -83,14 +103,19 @@ const BUGS: readonly (readonly [string, number, Rule, Edit])[] = [
     ],
   ],
   [
-    'no client is evicted',
+    'old clients are not evicted from the client table',
     18,
     'datagrams',
     ['REMEMBERED_CLIENTS = 100', 'REMEMBERED_CLIENTS = 200'],
   ],
   ['a new server is told that it has voted', 19, 'binary', ['of(5, 0)', 'of(5, 1)']],
-  ['any value is queued', 20, 'datagrams', [' && isValidValue(message.value)', '']],
-  ['any port may speak for A', 19, 'quorum', [/(?<=const from = peers.find.*);/, " ?? 'A';"]],
+  ['invalid values are queued', 20, 'datagrams', [' && isValidValue(message.value)', '']],
+  [
+    'a datagram from an unknown port is attributed to server A',
+    19,
+    'quorum',
+    [/(?<=const from = peers.find.*);/, " ?? 'A';"],
+  ],
 ];
 
 /** Correct servers that behave differently, and the stages to which the difference matters. */
@@ -111,7 +136,7 @@ const VARIANTS: readonly (readonly [string, readonly number[], ...Edit[]])[] = [
   ],
 ];
 
-suite('the stages', { concurrency: 3 }, () => {
+suite('The stages of the conformance test', { concurrency: 3 }, () => {
   test('server.ts passes every stage', async () => {
     await assertPasses([process.execPath, ...nodeArgumentsFor('server.ts')], ALL_STAGES);
   });
@@ -132,7 +157,7 @@ suite('the stages', { concurrency: 3 }, () => {
   }
 
   for (const [bug, number, rule, edit] of BUGS) {
-    test(`stage ${number} names the rule "${rule}" if ${bug}`, async (t) => {
+    test(`stage ${number} fails a server on the rule "${rule}" if ${bug}`, async (t) => {
       const words = buildServer(temporaryDirectory(t), ONE_FILE_SERVER, edit);
       const { mistake } = await runStageNumber(number, words);
       assert.equal(mistake?.rule, rule, mistake?.message);
@@ -151,7 +176,7 @@ suite('the stages', { concurrency: 3 }, () => {
   });
 
   const needsRename = skipOnWindows('Windows may refuse to move the state directory');
-  test('stage 6 names the rule "save" if a failed save is ignored', needsRename, async (t) => {
+  test('stage 6 fails a server that ignores a failed save', needsRename, async (t) => {
     const edit: Edit = [
       'state = { ...state, ...changes };',
       'state = { ...state, ...changes }; if (!fs.existsSync(stateFile) && hasSaved) return;' +
@@ -163,7 +188,7 @@ suite('the stages', { concurrency: 3 }, () => {
   });
 });
 
-test('the starter with the code of the chapter passes stage 1 and fails stage 2', async (t) => {
+test('the starter server plus the chapter’s code passes stage 1, but not stage 2', async (t) => {
   const listing = (name: string) => LISTINGS.find(({ title }) => title === name)?.text ?? '';
   const edit: Edit = [/^function receive[\s\S]*?^}/m, listing('Stage 1')];
   const words = buildServer(temporaryDirectory(t), STARTER, edit);
@@ -174,7 +199,7 @@ test('the starter with the code of the chapter passes stage 1 and fails stage 2'
   assert.equal(normalize(output), normalize(listing('Stage 2 fails')));
 });
 
-test('the one-file server votes beside the real A and B, and in place of B', async (t) => {
+test('the one-file server forms quorums with real servers, also if one is down', async (t) => {
   const cluster = await prepareCluster(t);
   const [, file = ''] = buildServer(temporaryDirectory(t), ONE_FILE_SERVER);
   const flags = ['--cluster', cluster.clusterFile, '--state-dir', cluster.stateDirectory];

@@ -61,7 +61,7 @@ function crosses(from: Point, to: Point, line: PlacedLine, { side }: Lane, sizeP
 }
 
 suite('A diagram', () => {
-  test('can show a server as master while it acts as one after its lease expired', () => {
+  test('shows a server as master if it still acts as one after its lease expired', () => {
     const { events, beliefs, violations } = executeStory(TWO_MASTERS);
     assert.ok(violations.some(({ invariant }) => invariant === 8));
     const fromTrace = buildDiagram(events, { violations });

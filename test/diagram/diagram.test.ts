@@ -98,7 +98,7 @@ suite('The SVG diagram', () => {
     });
   }
 
-  test('files in diagrams/ all belong to an existing story', () => {
+  test('is stored in diagrams/ only for stories that exist', () => {
     const pictures = readdirSync(projectUrl('test/diagrams/'));
     const others = pictures.filter((file) => !STORY_NAMES.includes(file.replace(/-\w+\.svg$/, '')));
     assert.deepEqual(others, []);
@@ -165,7 +165,7 @@ suite('An arrow in a diagram', () => {
       ['A4>B5 prepare lost'],
     ],
     [
-      'is lost if its receiver is down, and is a stub if no trace records its fate',
+      'is drawn as lost if its receiver is down, and as a stub if delivery is unknown',
       (run) => run.record('B', { event: 'stop' }).record('A', sent(2, 'B', 'C')),
       ['A5>B5 prepare lost', 'A5>C5 prepare unknown'],
     ],
@@ -350,12 +350,12 @@ suite('The server colours of a diagram', () => {
   for (const theme of ['light', 'dark'] as const) {
     const { hues, background, ink, quiet, trouble } = THEMES[theme];
 
-    test(`are distinguishable with every type of colour blindness: ${theme}`, () => {
+    test(`are distinguishable with every type of colour blindness (${theme} theme)`, () => {
       assert.equal(hues.length, MAX_HUES);
       assert.ok(minPairwiseColourDistance(hues) >= 40);
     });
 
-    test(`and its text have enough contrast against the background: ${theme}`, () => {
+    test(`have enough contrast with the ${theme} background, as does the text`, () => {
       for (const hue of hues) assert.ok(contrast(hue, background) >= 3, hue);
       for (const text of [ink, quiet, trouble]) assert.ok(contrast(text, background) >= 4.5, text);
       const { onHue } = literalPalette(THEMES[theme]);

@@ -92,7 +92,7 @@ const BREAKS = BREAK_IT_LISTINGS.map(({ title, text }) => {
   return { title, story, said: expected, path };
 });
 
-suite('After a "Break it" change, the story prints what the book shows', () => {
+suite('A story prints the output shown in the book after this exercise injects a bug', () => {
   const builder = new StoryRunnerBuilder(BREAKS.map(({ path }) => basename(path)));
   after(() => builder.dispose());
 

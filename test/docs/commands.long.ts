@@ -215,7 +215,7 @@ suite('The commands in the book print what their page shows', { concurrency: 3 }
     const shell = await ShellSession.create(t);
     for (const page of READING_ORDER) {
       const steps = stepsOf(page).filter((step) => !isSelfContained(step));
-      if (steps.length > 0) await t.test(page, (t) => runSteps(t, shell, page, steps));
+      if (steps.length > 0) await t.test(`on ${page}`, (t) => runSteps(t, shell, page, steps));
     }
   });
 
@@ -224,7 +224,7 @@ suite('The commands in the book print what their page shows', { concurrency: 3 }
       return isSelfContained(step) || !READING_ORDER.includes(page);
     });
     if (steps.length > 0)
-      test(page, async (t) => runSteps(t, await ShellSession.create(t), page, steps));
+      test(`on ${page}`, async (t) => runSteps(t, await ShellSession.create(t), page, steps));
   }
 });
 

@@ -66,7 +66,7 @@ function runningWorld(replicaClass: ReplicaClass, servers = 3) {
   return { world, events, valueAt };
 }
 
-test('Tally counts the updates of each server, and NoShouting refuses capitals', () => {
+test('the example layer Tally counts updates, and NoShouting refuses capitals', () => {
   const { world, events } = runningWorld(Tally(NoShouting(PlainReplica)));
   for (const value of ['one', 'TWO', 'three']) world.submit('A', value);
   world.submit('B', 'four');
@@ -89,7 +89,7 @@ test('Tally counts the updates of each server, and NoShouting refuses capitals',
   assert.equal(eventsOfA.indexOf('stop'), eventsOfA.length - 1);
 });
 
-test('History keeps the links that a server has seen', () => {
+test('the example layer History keeps the links that a server has seen', () => {
   const { world } = runningWorld(History(PlainReplica));
   world.submit('A', 'one');
   world.runUntil(500);
@@ -138,7 +138,7 @@ async function importModifiedSilent(t: TestContext, before: string, after: strin
   return (await import(pathToFileURL(path).href)).Silent;
 }
 
-test('Flexible lets the master of four servers make progress with only one peer', () => {
+test('Flexible Paxos lets the master of four servers proceed with only one peer', () => {
   const survives = (replicaClass: ReplicaClass) => {
     const { world, valueAt } = runningWorld(replicaClass, 4);
     world.runUntil(3_000);

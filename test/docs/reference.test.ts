@@ -132,13 +132,13 @@ const DOCUMENTED_CONSTANTS = [...readBookFile(TIMERS).matchAll(/^\[#(.+)\]$/gm)]
     return { file: posix.join(posix.dirname(TIMERS), path), name, value };
   });
 
-test('each timer and limit has the value of its constant', () => {
+test('each documented timer and limit has the value of its constant in the code', () => {
   for (const { file, name, value } of DOCUMENTED_CONSTANTS) {
     assert.equal(parseQuantity(value), evaluateConstant(file, name), `${name} in ${file}`);
   }
 });
 
-test('the timers page lists every timer and limit of part I', () => {
+test('the timers page lists every timer and limit of the basic server', () => {
   const documented = DOCUMENTED_CONSTANTS.map(({ file, name }) => `${name} in ${file}`);
   const defined = ['src', 'src/client', 'src/trouble'].flatMap(sourcesIn).flatMap((file) => {
     const names = readBookFile(file).match(/(?<=^(?:export )?const )(?:MAX_\w+|\w+_MS)\b/gm) ?? [];

@@ -555,7 +555,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.match(await copyStoryFromPage(page), /^resume A$/m);
   });
 
-  test('shows the rule that a command broke, and rejects a non-numeric seed', async (t) => {
+  test('shows the bug that a command injected, and rejects a non-numeric seed', async (t) => {
     const { page } = await openPlayground(t);
     await page.fill('#value', 'break quorum-of-one');
     await page.click(key('command'));

@@ -65,7 +65,7 @@ const SOLUTIONS: Readonly<Record<string, string>> = {
 
 suite('An exercise', () => {
   for (const [name, moves] of Object.entries(SOLUTIONS)) {
-    test(`${name} can be solved with the available buttons`, () => {
+    test(`with the goal "${name}" can be solved with the available buttons`, () => {
       const exercise = startExercise(name);
       assert.equal(exercise.progress, 'open');
       play(exercise, moves);
@@ -130,11 +130,12 @@ function pressUntilSolved(exercise: Exercise): string[] {
 suite('The main button of an exercise', () => {
   const lessonGoals = Object.values(LESSON_FOLLOW_UPS).map(({ goal }) => goal);
   for (const name of [...lessonGoals, ...Object.values(NEXT_GOAL_BY_GOAL)]) {
-    test(`leads to the goal "${name}"`, () => void pressUntilSolved(startExercise(name)));
+    test(`solves the exercise "${name}" if clicked repeatedly`, () =>
+      void pressUntilSolved(startExercise(name)));
   }
 
   for (const { name } of GOALS.filter(({ whyLost }) => whyLost !== undefined)) {
-    test(`never suggests a move that loses "${name}"`, () => {
+    test(`never suggests a move that makes the goal "${name}" unreachable`, () => {
       for (const opening of ['go', 'ask A, ask B', 'ask A, A->B prepare, B->A promise']) {
         // A cluster with leases sends no prepare for a client's value.
         if (name === 'new-master' && opening.includes('->')) continue;
@@ -149,12 +150,12 @@ suite('The main button of an exercise', () => {
     });
   }
 
-  test('solves "without-one" without a message to D or E, and without a hint', () => {
+  test('solves the exercise "without-one" without a message to D or E, and without a hint', () => {
     const labels = pressUntilSolved(startExercise('without-one'));
     assert.doesNotMatch(labels.join('\n'), /to [DE]$|hint|solution/m);
   });
 
-  test('sets up two competing rounds in "broken-word", and then offers help', () => {
+  test('starts two competing rounds in the forgotten-promise exercise, then offers help', () => {
     const exercise = startExercise('broken-word');
     const labels = pressUntilSolved(exercise);
     assert.deepEqual(labels.slice(3, 6), [
@@ -165,7 +166,7 @@ suite('The main button of an exercise', () => {
     assert.equal(exercise.hasPlayedSolution, true);
   });
 
-  test('does not claim a solution that the user has found', () => {
+  test('does not mark a solution that the user found as played automatically', () => {
     const exercise = startExercise('broken-word');
     play(exercise, 'go, go, go, go, go, crash C, start C, A->C accept, C->B promise, B->C accept');
     assert.deepEqual([exercise.progress, exercise.hasPlayedSolution], ['reached', false]);
@@ -207,7 +208,7 @@ suite('The main button of an exercise', () => {
     assert.equal(exercise.mainAction.kind, 'expert');
   });
 
-  test('leaves no sync requests behind after a wait, which is undone as one move', () => {
+  test('leaves no sync request in flight after a wait, and one undo reverts the wait', () => {
     const exercise = startExercise('first-value');
     play(exercise, 'wait, wait');
     assert.deepEqual([exercise.moveCount, exercise.scene?.messages], [2, []]);

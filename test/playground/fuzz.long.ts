@@ -64,7 +64,7 @@ suite('Random clicks in the playground cause no error, and can be replayed', { s
     ['9', 'plain'],
   ] as const) {
     for (let seed = 1; seed <= 2; seed += 1) {
-      test(`${servers} servers, ${kind}, seed ${seed}`, (t) =>
+      test(`with ${servers} servers in mode "${kind}" (seed ${seed})`, (t) =>
         fuzzAndReplay(t, servers, kind, seed));
     }
   }

@@ -43,7 +43,7 @@ async function playUntil(page: Page, selector: string): Promise<void> {
   }
 }
 
-suite('Invent it in a browser', { skip }, () => {
+suite('The "Invent it" tutorial in a browser', { skip }, () => {
   before(openBrowser);
   after(closeBrowser);
 
@@ -118,7 +118,7 @@ suite('Invent it in a browser', { skip }, () => {
     assert.equal(await readTitle(page), 'Two customers, one seat');
   });
 
-  test('counts every press and Back while a message is in flight', async (t) => {
+  test('handles every forward and back key while a message is animated', async (t) => {
     const { page } = await openPlayground(t, { hash: '#invent=tour/promise' });
     const pressAtOnce = (...keys: string[]) =>
       page.evaluate(`for (const key of ${JSON.stringify(keys)}) {
@@ -130,7 +130,7 @@ suite('Invent it in a browser', { skip }, () => {
     await page.waitForURL(/tour\/promise:3$/);
   });
 
-  test('opens a shared protocol, and "Change an answer" asks the question at fault', async (t) => {
+  test('opens a shared protocol, and "Change an answer" reopens the faulty choice', async (t) => {
     const hash = '#invent=promise,unless,majority,highest';
     const { page } = await openPlayground(t, { ...PHONE, ...REDUCED_MOTION, hash });
     await page.waitForSelector('#invent-stage .server');
@@ -174,7 +174,7 @@ suite('Invent it in a browser', { skip }, () => {
     }
   });
 
-  test('draws every failing protocol with a striped strip, and no success', async (t) => {
+  test('marks the result of every failing protocol with stripes, but not of Paxos', async (t) => {
     const { page } = await openPlayground(t, { ...PHONE, ...REDUCED_MOTION, hash: '#invent' });
     const readPicture = () =>
       page.evaluate<string>(`(() => {
@@ -208,7 +208,7 @@ suite('Invent it in a browser', { skip }, () => {
     [667, 375],
     [667, 331], // with the browser's own bar
   ] as const) {
-    test(`shows whole cards and the message on ${width}×${height} pixels`, async (t) => {
+    test(`shows servers and message unclipped on ${width}×${height} pixels`, async (t) => {
       const viewport = { width, height };
       const hash = '#invent=yes,always,majority,accepted';
       const { page } = await openPlayground(t, { ...PHONE, ...REDUCED_MOTION, viewport, hash });

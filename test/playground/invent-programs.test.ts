@@ -69,9 +69,9 @@ const MISTAKES: readonly (readonly [string, string, number | null, RegExp])[] = 
   ],
 ];
 
-suite('npm run invent reports the mistake in', () => {
+suite('npm run invent reports an error for a protocol file', () => {
   for (const [original, replacement, line, expectedMessage] of MISTAKES) {
-    test(replacement, async (t: TestContext) => {
+    test(`that has \`${replacement}\` in place of \`${original}\``, async (t: TestContext) => {
       const text = editedTemplate({ [original]: replacement });
       const [report, ...others] = await (NEEDS_THREAD.test(replacement)
         ? checkInWorker

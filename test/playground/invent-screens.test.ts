@@ -72,7 +72,7 @@ function assertTextMatchesPicture(screen: Screen, label: string): void {
   if (answers.length === 0) assert.equal(tone, ending === 'agreed' ? 'good' : 'bad', context);
 }
 
-test('the panel ends with two values in one slot, or with a server down and none', () => {
+test('a failing protocol ends with two chosen values, or with none and a server down', () => {
   const endings = FAILING.map((name) => {
     const { screens, outcomes } = openPanel(name);
     const { scene, ending } = stageOf(screens.at(-1));
@@ -87,7 +87,7 @@ test('the panel ends with two values in one slot, or with a server down and none
   assert.equal(endings.filter((ending) => ending === 'stuck').length, 40);
 });
 
-test('after any change of an answer, the panel shows where the old failure is stopped', () => {
+test('after a design answer changes, the panel shows where the old failure is stopped', () => {
   for (const name of FAILING) {
     for (const { decision, answers } of DESIGN_QUESTIONS) {
       for (const { key } of answers) {
@@ -111,7 +111,7 @@ test('after any change of an answer, the panel shows where the old failure is st
   }
 });
 
-test("the panel's main button alone leads from any protocol to Paxos", () => {
+test("the design panel's main button alone leads from any protocol to Paxos", () => {
   for (const name of FAILING) {
     const panel = openPanel(name);
     for (let presses = 0; panel.urlPosition !== formatDesign(PAXOS_DESIGN); presses += 1) {
@@ -121,7 +121,7 @@ test("the panel's main button alone leads from any protocol to Paxos", () => {
   }
 });
 
-test('the first, the last and the longest answer are each wrong for most questions', () => {
+test('always picking the first, last or longest answer fails most quiz questions', () => {
   const questions = [
     ...DESIGN_QUESTIONS.map(({ decision, answers }) => ({
       answers,
@@ -143,7 +143,7 @@ test('the first, the last and the longest answer are each wrong for most questio
   }
 });
 
-test("the tour's solutions add up to Paxos", () => {
+test('the correct answers of the guided tour together define Paxos', () => {
   assert.deepEqual(rulesAfterChapters(CHAPTERS.length).protocol, buildProtocol(PAXOS_DESIGN));
 });
 
@@ -166,7 +166,7 @@ function assertModelFails(protocol: Protocol, failure: (typeof CHAPTERS)[number]
   );
 }
 
-test("every failure of the tour is a failure in the checker's model", () => {
+test('the model checker confirms every failure that the guided tour shows', () => {
   for (const [index, { failure, answers }] of CHAPTERS.entries()) {
     const { protocol } = rulesAfterChapters(index);
     assertModelFails(protocol, failure);
@@ -246,7 +246,7 @@ function screenAt(address: string): Screen {
   return screens[index] as Screen;
 }
 
-test('a question about an earlier moment shows the cards of that moment', () => {
+test('a question about an earlier step shows the state of the servers at that step', () => {
   const cardsAt = (address: string) =>
     stageOf(screenAt(address)).scene.servers.map(({ chain: [slot] }) =>
       `${slot?.value} ${slot?.id}`.trim(),
@@ -275,11 +275,11 @@ test('a screen that shows a nack defines the term', () => {
   }
 });
 
-test('the finale lists one rule for each chapter of the tour', () => {
+test('the last screen lists one rule for each chapter of the tour', () => {
   assert.equal(INVENTED_RULES.length, CHAPTERS.length);
 });
 
-test('the finale shows Paxos choosing one value in all eight schedules of the tour', () => {
+test('the last screen shows Paxos choosing one value in all eight schedules of the tour', () => {
   const rematches = compareAllSchedules();
   assert.equal(rematches.length, 8);
   for (const rematch of rematches) {
@@ -290,7 +290,7 @@ test('the finale shows Paxos choosing one value in all eight schedules of the to
   }
 });
 
-test('an address that names no position is rejected, and changes nothing', () => {
+test('an invalid URL fragment is rejected, and the current screen is kept', () => {
   const tour = openTour('tour/ask:2');
   const panel = openPanel('yes,first,all,own:1');
   const addresses = ['', 'tour', 'tour/x', 'tour/ask/x', 'tour/end/all', 'tour/ask:-1', 'yes:1'];

@@ -53,13 +53,13 @@ function extraMemoryAcrossCrash(protocol: Protocol): (Memory | undefined)[] {
   return [before, extraMemory()];
 }
 
-test('ByMyRules restores an own field after a crash, and saves nothing extra without one', () => {
+test('ByMyRules restores a custom acceptor field after a crash, and saves no unused one', () => {
   const memory = { promised: 0, accepted: null, newest: 21 };
   assert.deepEqual(extraMemoryAcrossCrash(WITH_OWN_FIELD), [memory, memory]);
   assert.deepEqual(extraMemoryAcrossCrash(paxos), [undefined, undefined]);
 });
 
-test('ByMyRules is safe under loss and crashes if the promise is in an own field', () => {
+test('ByMyRules is safe under loss and crashes if the promise is in a custom field', () => {
   const broken = (Base: ReplicaClass) => ByMyRules(Base, WITH_OWN_FIELD);
   for (let seed = 1; seed <= 3; seed += 1) {
     const schedule = generateSchedule(seed, 3, 30, ['loss', 'crashes']);

@@ -5,7 +5,7 @@ import { checkText, paxosWith, type VerdictCase } from '../support/learner-proto
 
 const CASES: readonly VerdictCase[] = [
   [
-    'calls it Paxos if the promise is in an own field, and the arguments are mutated',
+    'recognises Paxos that keeps its promise in a custom field and mutates its arguments',
     {
       prepare: 'if (id < (memory.newest ?? 0)) return null; memory.newest = id; return memory;',
       accept: `console.log(new Date());

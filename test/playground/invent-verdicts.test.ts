@@ -91,7 +91,7 @@ suite('npm run invent gives no verdict, and names the cause, for', () => {
   }
 });
 
-test('the file that version 1.2 wrote is checked as before', async (t) => {
+test('a protocol file created by version 1.2 still gets the same verdict', async (t) => {
   const text = readFileSync(join(PROJECT, 'test/earlier/3fe5297/my-paxos.ts.txt'), 'utf8');
   assert.match(
     await checkText(t, text),
@@ -144,25 +144,29 @@ test('a phase that needs all servers fails on liveness, although quorums interse
 
 const DISJOINT_QUORUMS: readonly (readonly [string, Protocol['quorum'], number])[] = [
   ['half of the servers, rounded up', (servers) => Math.ceil(servers / 2), 4],
-  ['always two', () => 2, 4],
+  ['always two servers', () => 2, 4],
   ['a majority, but at most four', (servers) => Math.min(4, paxos.quorum(servers)), 8],
-  ['a majority, and then two', (servers, phase) => (phase === 1 ? paxos.quorum(servers) : 2), 5],
+  [
+    'a majority in phase 1 and two servers in phase 2',
+    (servers, phase) => (phase === 1 ? paxos.quorum(servers) : 2),
+    5,
+  ],
 ];
 
 for (const [title, quorum, servers] of DISJOINT_QUORUMS) {
-  test(`quorums of ${title} choose two values with ${servers} servers`, () => {
+  test(`${servers} servers can choose two values if a quorum is ${title}`, () => {
     const problem = findQuorumProblem({ ...paxos, quorum });
     assert.equal(problem?.description, `with ${servers} servers, two quorums need not intersect`);
     assert.deepEqual(problem.counterexample?.chosen, ['plum', 'pear']);
   });
 }
 
-test('a quorum of all servers is reported, even if only larger clusters use it', () => {
+test('a quorum that needs every server is reported, even if only larger clusters use it', () => {
   const problem = findQuorumProblem({ ...paxos, quorum: (n) => (n === 3 ? 2 : n) });
   assert.equal(problem?.description, 'with 4 servers, one crash blocks the others');
 });
 
-test('quorums that are larger than a majority are not called Paxos', () => {
+test('the verdict does not call a protocol Paxos if its quorums exceed a majority', () => {
   const protocol: Protocol = { ...paxos, quorum: (n) => Math.ceil((2 * n) / 3) };
   assert.equal(findQuorumProblem(protocol), null);
   const verdict = formatVerdict(protocol, { kind: 'same' }).join('\n');
@@ -170,7 +174,7 @@ test('quorums that are larger than a majority are not called Paxos', () => {
   assert.doesNotMatch(verdict, /This is/);
 });
 
-test('ids that are sorted as text choose two values once an id has two digits', () => {
+test('sorting proposal ids as text lets two values be chosen once an id has two digits', () => {
   const propose: Protocol['propose'] = (own, accepted) => {
     const ids = accepted.map(({ id }) => id).sort();
     return accepted.find(({ id }) => id === ids.at(-1))?.value ?? own;

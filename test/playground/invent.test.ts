@@ -53,7 +53,7 @@ const FAULTS = OUTCOMES.flatMap(({ choice, outcome: { fault } }) =>
   fault === null ? [] : [{ choice, fault }],
 );
 
-test('of the 108 protocols, only Paxos passes all trials', () => {
+test('of the 108 protocols that a reader can design, only Paxos passes all checks', () => {
   assert.equal(new Set(ALL_DESIGNS.map(formatDesign)).size, 108);
   const passing = OUTCOMES.filter(({ outcome }) => outcome.fault === null);
   assert.deepEqual(
@@ -82,7 +82,7 @@ const FAILURE_COUNTS = {
   'three rounds, 8 steps, two values': 3,
 };
 
-test('the other 107 protocols fail within eight steps', () => {
+test('each of the 107 protocols other than Paxos fails within eight steps', () => {
   const failureCounts: Record<string, number> = {};
   for (const { outcome } of OUTCOMES) {
     if (outcome.fault === null) continue;
@@ -132,7 +132,7 @@ test('a custom protocol may mutate the memory object that it is given', () => {
   }
 });
 
-test('an id that belongs to no proposal is shown as a plain number', () => {
+test('a counterexample shows an id that no proposal has as a plain number', () => {
   const accept: Protocol['accept'] = (memory, _id, value) => {
     return { ...memory, accepted: { id: memory.promised, value } };
   };
@@ -199,7 +199,7 @@ function playWithRoles(create: CreateInstance, { world, schedule }: Counterexamp
   return { steps: schedule.length, announced };
 }
 
-test('every counterexample replays on the real roles, and chooses the same values', () => {
+test('every counterexample chooses the same values on the real Paxos classes', () => {
   for (const { choice, fault } of FAULTS) {
     const protocol = buildProtocol(choice);
     const create: CreateInstance = (uid) => rolesOf(protocol, uid, SERVERS, UNTOUCHED);
@@ -218,7 +218,7 @@ test('unmodified Paxos rejects a step of each counterexample with two chosen val
   }
 });
 
-test('every counterexample can be shown on the stage, one message at a time', () => {
+test('every counterexample can be shown in the cluster view, one message at a time', () => {
   for (const { choice, fault } of FAULTS) {
     const moments = counterexampleFrames(fault);
     const last = moments.at(-1);
@@ -252,7 +252,7 @@ test('the chapter shows the shortest schedule of each protocol on the way to Pax
   }
 });
 
-test('each failure is blamed on at most two answers, each with an explanation', () => {
+test('each failure is attributed to at most two design choices, with explanations', () => {
   for (const { choice, fault } of FAULTS) {
     const { decisions, step } = findBlame(choice, fault);
     assert.ok(
@@ -277,14 +277,14 @@ function changesFrom(start: Design, replace: (choice: Design, decision: DesignDe
   return changes;
 }
 
-test('an answer is blamed at the step where Paxos would have acted differently', () => {
+test('a design choice is blamed at the step where Paxos would have acted differently', () => {
   const choice = parseDesign('promise,unless,majority,highest') as Design;
   // C has accepted under 3.B, and now accepts the older 2.A.
   const blame = findBlame(choice, faultOf(choice) as Counterexample);
   assert.deepEqual(blame, { decisions: ['accept'], step: 4 });
 });
 
-test('from any protocol, fixing the blamed answers leads to Paxos in four changes at most', () => {
+test('fixing the blamed design choices turns any protocol into Paxos within four changes', () => {
   for (const start of ALL_DESIGNS) {
     const changes = changesFrom(start, (choice, decision) => {
       return { ...choice, [decision]: PAXOS_DESIGN[decision] };
@@ -293,7 +293,7 @@ test('from any protocol, fixing the blamed answers leads to Paxos in four change
   }
 });
 
-test('trying the next answer reaches Paxos within nine changes', () => {
+test('cycling through the options of each blamed choice reaches Paxos within nine changes', () => {
   const next = (choice: Design, decision: DesignDecision): Design => {
     const answers =
       DESIGN_QUESTIONS.find((question) => question.decision === decision)?.answers ?? [];

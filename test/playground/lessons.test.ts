@@ -59,7 +59,7 @@ function formatChain({ chain }: SceneServer): string {
   return instances.join(' | ');
 }
 
-suite('Each lesson', () => {
+suite('The playground lesson', () => {
   for (const { name, story } of LESSONS) {
     test(`${name} matches the servers' output, and has valid steps and answers`, () => {
       const { text, violations } = executeStory(story);
@@ -388,8 +388,9 @@ suite('Lesson validation', () => {
       ['deliver A->B accept'],
     ],
   ];
+  const readable = ({ source }: RegExp) => source.replaceAll('.*', '…').replace(/[$^\\]/g, '');
   for (const [message, lines] of invalidLessons) {
-    test(`rejects an invalid lesson with ${message}`, () => {
+    test(`rejects an invalid lesson with the error: ${readable(message)}`, () => {
       assert.throws(() => checkLesson(buildStory(...lines)), { message });
     });
   }

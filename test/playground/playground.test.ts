@@ -295,7 +295,7 @@ suite('The cluster of a story', () => {
     assert.deepEqual(session.violations, []);
   });
 
-  test('rejects invalid clock rates, and broken rules that do not fit it', () => {
+  test('rejects invalid clock rates, and injected bugs that do not apply to the cluster', () => {
     const invalidCases: [readonly string[], RegExp][] = [
       [['cluster A B clocks C 2'], /^there is no server C$/],
       [['cluster A B clocks A 0'], /^a clock runs at 0\.1 to 10 times the true rate, not 0$/],
@@ -309,7 +309,7 @@ suite('The cluster of a story', () => {
   });
 });
 
-suite('Goals', () => {
+suite('Playground goals', () => {
   const startGoal = (name: string) => {
     const goal = GOALS.find((candidate) => candidate.name === name);
     assert.ok(goal !== undefined, name);
@@ -329,7 +329,7 @@ suite('Goals', () => {
   });
 
   for (const { goal: name, commands } of SOLUTIONS) {
-    test(`${name} is reached by the last command of its solution, and not before`, () => {
+    test(`the goal "${name}" is reached by the last command of its solution, not before`, () => {
       const { goal, session } = startGoal(name);
       for (const command of commands) {
         assert.equal(goal.isReached(session), false, `before ${command}`);
@@ -340,7 +340,7 @@ suite('Goals', () => {
   }
 
   for (const { goal: name, why, commands } of NEAR_MISSES) {
-    test(`${name} is not reached if ${why}`, () => {
+    test(`the goal "${name}" is not reached if ${why}`, () => {
       const { goal, session } = startGoal(name);
       assert.equal(goal.isReached(doAll(session, ...commands)), false, session.toStory());
     });

@@ -34,7 +34,7 @@ const CASES = [
   ['owner-goes-on', 1, /^cluster A B C without a leader seed [0-9]+$/m],
 ] as const;
 for (const [name, seed, expectedPattern] of CASES) {
-  test(`the search turns a violation of ${name} into a story that reproduces it`, () => {
+  test(`the search finds the injected bug "${name}", and writes a story that reproduces it`, () => {
     const rule = findBug(name);
     assert.ok(rule !== null);
     const story = findFirstStory(rule, seed);

@@ -6,7 +6,7 @@ import { Random } from '../../src/learn/simulation/random.ts';
 import { assertReplayed, END, playAll, STORIES } from '../support/replayed-story.ts';
 
 suite('A long session', () => {
-  test('seeks and branches in five hundred commands without a slow replay', () => {
+  test('of 500 commands seeks and branches without a slow replay', () => {
     const session = playAll(StorySession.ofStory('cluster A B C\n\nstart A B C\n\ndeliver all\n'));
     const random = new Random('long');
     while (session.script.length < 500) {

@@ -415,7 +415,7 @@ suite('StorySession', () => {
     assert.match(session.script.at(-2)?.text ?? '', /^wait [0-9.]+$/);
   });
 
-  test('shows a broken rule and its violation, and so does its story when played again', () => {
+  test('shows an injected bug and its violation, also when its story is replayed', () => {
     const session = sessionAfterCommands(
       'cluster A B C',
       'break quorum-of-one',

@@ -90,7 +90,7 @@ function captureStderr(t: TestContext): string[] {
 
 const sh = (script: string) => ['sh', '-c', script];
 
-test('hold passes the fencing token, renews, and returns the exit code', NEEDS_SH, async (t) => {
+test('--hold passes the fencing token, renews, and returns the exit code', NEEDS_SH, async (t) => {
   const stderrLines = captureStderr(t);
   const directory = mkdtempSync(join(tmpdir(), 'hold-'));
   t.after(() => rmSync(directory, { recursive: true }));
@@ -104,7 +104,7 @@ test('hold passes the fencing token, renews, and returns the exit code', NEEDS_S
   assert.deepEqual(stderrLines, ['acquired lock job with token 1']);
 });
 
-test('hold ends the command and its children if the lock is lost', NEEDS_SH, async (t) => {
+test('--hold ends the command and its children if the lock is lost', NEEDS_SH, async (t) => {
   const stderrLines = captureStderr(t);
   const store = new FakeStore();
   store.shouldTimeOut = (line) => {
@@ -117,7 +117,7 @@ test('hold ends the command and its children if the lock is lost', NEEDS_SH, asy
   assert.equal(store.count('unlock'), 0);
 });
 
-test('hold kills a command that ignores SIGTERM if no server answers', NEEDS_SH, async (t) => {
+test('--hold kills a command that ignores SIGTERM if no server answers', NEEDS_SH, async (t) => {
   const stderrLines = captureStderr(t);
   const store = new FakeStore();
   store.shouldTimeOut = (line) => line.startsWith('renew');
@@ -133,7 +133,7 @@ test('hold kills a command that ignores SIGTERM if no server answers', NEEDS_SH,
   assert.match(`${stderrLines.at(-1)}`, /the lock was not renewed in time$/);
 });
 
-test('hold acquires its lock although the first reply is lost', NEEDS_SH, async (t) => {
+test('--hold acquires its lock although the first reply is lost', NEEDS_SH, async (t) => {
   captureStderr(t);
   const store = new FakeStore();
   store.shouldTimeOut = (line) => {
@@ -147,7 +147,7 @@ test('hold acquires its lock although the first reply is lost', NEEDS_SH, async 
   assert.equal(store.machine.query('lock job'), null);
 });
 
-test('hold requests the lock again if the reply comes too late', NEEDS_SH, async (t) => {
+test('--hold requests the lock again if the reply comes too late', NEEDS_SH, async (t) => {
   captureStderr(t);
   const store = new FakeStore();
   store.shouldTimeOut = (line) => {
@@ -161,7 +161,7 @@ test('hold requests the lock again if the reply comes too late', NEEDS_SH, async
   assert.equal(store.count('lock'), 2);
 });
 
-test('hold ends the processes that a command leaves behind', NEEDS_SH, async (t) => {
+test('--hold ends the processes that a command leaves behind', NEEDS_SH, async (t) => {
   captureStderr(t);
   const directory = mkdtempSync(join(tmpdir(), 'hold-'));
   t.after(() => rmSync(directory, { recursive: true }));
@@ -175,7 +175,7 @@ test('hold ends the processes that a command leaves behind', NEEDS_SH, async (t)
   assert.equal(existsSync(file), false);
 });
 
-test('hold waits for a taken lock, and fails if it stays taken', NEEDS_SH, async (t) => {
+test('--hold waits for a taken lock, and fails if it stays taken', NEEDS_SH, async (t) => {
   const stderrLines = captureStderr(t);
   const store = new FakeStore();
   store.machine.apply('lock job bob 5000', 1);
@@ -190,7 +190,7 @@ test('hold waits for a taken lock, and fails if it stays taken', NEEDS_SH, async
   assert.equal(await runWithLock(store.ask, { name: 'job', forMs: 1_000, command }, 5_000), 0);
 });
 
-test('hold releases its lock if the command cannot be started', NEEDS_SH, async (t) => {
+test('--hold releases its lock if the command cannot be started', NEEDS_SH, async (t) => {
   captureStderr(t);
   const store = new FakeStore();
   const task = { name: 'job', forMs: 1_000, command: ['/there/is/no/such/command'] };
@@ -213,7 +213,7 @@ test('a command does not outlive a client that is killed', NEEDS_SH, async (t) =
   assert.deepEqual([signal, client.stdout], ['SIGKILL', 'began\n']);
 });
 
-test('hold warns if --for is too short to survive a master failover', NEEDS_SH, async (t) => {
+test('--hold warns if --for is too short to survive a master failover', NEEDS_SH, async (t) => {
   const stderrLines = captureStderr(t);
   const store = new FakeStore();
   const command = sh('exit 0');
@@ -242,7 +242,7 @@ test('the recommended --for outlasts a worst-case master failover', () => {
   }
 });
 
-test('hold sends no lock command to a server without a store', async () => {
+test('--hold sends no lock command to a server without a store', async () => {
   const requests: SessionRequest[] = [];
   const ask: SendRequest = async (request) => {
     requests.push(request);

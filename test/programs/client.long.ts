@@ -63,8 +63,11 @@ test('A client of servers with a master', async (t) => {
 });
 
 suite('A client of an earlier release', () => {
-  for (const release of ['627b37e', 'b0a1f58']) {
-    test(`writes, reads, gets a status and reports refusals: ${release}`, async (t) => {
+  for (const [release, name] of [
+    ['627b37e', 'the preview release'],
+    ['b0a1f58', 'version 1.0'],
+  ]) {
+    test(`writes, reads, gets a status and reports refusals (${name})`, async (t) => {
       const file = `test/earlier/${release}/client.mjs`;
       const cluster = await startCluster(t, { uids: ['A'] });
       const client = (...args: string[]) => run(file, ...args, '--cluster', cluster.clusterFile);
@@ -82,7 +85,7 @@ suite('A client of an earlier release', () => {
 });
 
 suite('A client that times out', () => {
-  test('reports what is unknown or unsent if no server is up', async (t) => {
+  test('reports unknown outcomes and unsent values if no server is up', async (t) => {
     const cluster = await prepareCluster(t);
     for (const [args, pattern] of [
       [['hello', '--wait'], /no server has answered within 100 ms: the request was not sent/],

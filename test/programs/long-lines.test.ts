@@ -35,7 +35,7 @@ async function runPrompt(
   return printed;
 }
 
-test('linesOf stops reading an endless line at the limit', async () => {
+test('readStreamLines stops reading an endless line at the limit', async () => {
   let chunks = 0;
   async function* endless(): AsyncGenerator<Uint8Array> {
     yield Buffer.from('first\n');
@@ -48,7 +48,7 @@ test('linesOf stops reading an endless line at the limit', async () => {
   assert.equal(chunks, 2);
 });
 
-test('linesOf counts bytes of UTF-8 without the line end, in any encoding', async () => {
+test('readStreamLines counts UTF-8 bytes without the line end, in any encoding', async () => {
   for (const encoding of ['utf8', 'utf16le'] as const) {
     const read = (text: string) =>
       collectLines(readStreamLines(Readable.from([Buffer.from(`\ufeff${text}`, encoding)]), 6));

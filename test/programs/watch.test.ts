@@ -285,7 +285,7 @@ suite('LiveRun', () => {
     }
   });
 
-  test('keeps only its latest part, and reports earlier violations', () => {
+  test('keeps only the latest events, and reports earlier violations', () => {
     const { events, last } = runWithTwoValues();
     const live = new LiveRun(UIDS, UIDS, [], 100);
     const violated = events.flatMap((event) => live.observe(event)?.invariant ?? []);

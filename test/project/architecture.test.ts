@@ -150,7 +150,7 @@ const PART_ONE = SOURCE_TREE.filter((path) => {
   return !/^src\/(?:beyond|learn|programs|exports)\//.test(path);
 });
 
-test('part I imports only part I, including types and dynamic imports', () => {
+test('the basic server imports no optional feature, not even as a type or dynamically', () => {
   assert.ok(PART_ONE.includes('src/shell/plain-server.ts'));
   for (const path of PART_ONE) {
     const sources = importsOf(path).filter((name) => name.startsWith('src/'));

@@ -30,7 +30,7 @@ suite('A chaos run of 30 seconds', () => {
     ['--members', '--store', '--master'],
     ['--leaderless'],
   ]) {
-    test(`finds no violation ${flags.join(' ')}`, async (t) => {
+    test(`finds no violation with ${flags.join(' ') || 'the default options'}`, async (t) => {
       const chaos = startProgram(t, CHAOS, ['--seconds', SECONDS, ...flags]);
       const { code, stdout, stderr } = await chaos.end(LONG_TEST_TIMEOUT_MS);
       t.diagnostic(stdout.split('\n')[0] ?? '');

@@ -54,7 +54,7 @@ suite('The plan of a chaos run', () => {
     assert.notDeepEqual(draw(7), draw(8));
   });
 
-  test('kills, partitions and pauses a master once each, the last two beyond the lease', () => {
+  test('kills, partitions and pauses a master once each; the last two outlast its lease', () => {
     for (let seed = 1; seed <= 100; seed += 1) {
       const { faults } = draw(seed);
       const masterFaults = faults.filter(({ needsMaster }) => needsMaster);

@@ -29,7 +29,7 @@ const FROM_TWO_TO_THREE: Scenario = {
 };
 
 suite('The schedule search', () => {
-  test('finds no violation with one deviation while two members become three', () => {
+  test('finds no violation with one schedule deviation while two members become three', () => {
     const result = searchWithDeviations(FROM_TWO_TO_THREE, 1, 10_000);
     assert.equal(result.violation, null);
     assert.deepEqual(result.runs, [1, 548]);
@@ -46,7 +46,7 @@ suite('The schedule search', () => {
   });
 
   for (const leases of [false, true]) {
-    test(`finds no violation with up to two deviations (leases: ${leases})`, () => {
+    test(`finds no violation with up to two schedule deviations (leases: ${leases})`, () => {
       const options = { leases, isStore: false, breakName: null, deviations: 2, maxRuns: 3_000 };
       const result = searchWithDeviations(
         buildDeviationScenario(options),
@@ -60,7 +60,7 @@ suite('The schedule search', () => {
   }
 
   for (const leases of [false, true]) {
-    test(`finds no violation in stores with one deviation (leases: ${leases})`, () => {
+    test(`finds no violation in stores with one schedule deviation (leases: ${leases})`, () => {
       const options = { leases, isStore: true, breakName: null, deviations: 1, maxRuns: 3_000 };
       const result = searchWithDeviations(
         buildDeviationScenario(options),

@@ -13,7 +13,7 @@ suite('The schedule search', () => {
     ['forgetful-queue', 0],
     ['forgotten-promise', 1],
   ] as const) {
-    test(`finds the broken rule ${breakName} with ${maxDeviations} deviations`, () => {
+    test(`finds the bug "${breakName}" with at most ${maxDeviations} schedule deviations`, () => {
       const options = {
         leases: false,
         isStore: false,

@@ -14,7 +14,7 @@ test('pruning does not change the number of histories (3 servers, 1 crash)', () 
   assert.equal(unpruned.violation, null);
 });
 
-test('the explorer finds a disagreement in 12 steps with the broken rule lax-acceptor', () => {
+test('the explorer finds two chosen values if accepting does not raise the promise', () => {
   const rules = BROKEN_RULES.find(({ name }) => name === 'lax-acceptor');
   assert.ok(rules !== undefined);
   const exploration = explore({ ...OPTIONS, proposals: 2, crashes: 0, rules, invariants: [1] });

@@ -28,10 +28,10 @@ const CONFIGURATIONS: readonly [ExplorerOptions, number, number][] = [
   [{ ...SMALL, crashes: 2 }, 3_109, 1_289],
 ];
 
-describe('the explorer, with the correct rules', () => {
+describe('The state-space explorer, on correct Paxos', () => {
   for (const [options, states, chosen] of CONFIGURATIONS) {
     const { proposers, proposals, crashes } = options;
-    it(`finds no violation: ${proposers} × ${proposals} rounds, crashes: ${crashes}`, () => {
+    it(`finds no bug (proposers: ${proposers}, rounds: ${proposals}, crashes: ${crashes})`, () => {
       const exploration = explore(options);
       assert.equal(exploration.violation, null);
       assert.equal(exploration.isComplete, true);
@@ -69,11 +69,11 @@ describe('the explorer, with the correct rules', () => {
 /** The broken rules that cause a violation only if a proposer may start a second round. */
 const TWO_ROUNDS = ['reused-id'];
 
-describe('the explorer, with a broken rule', () => {
+describe('The state-space explorer, on Paxos with an injected bug', () => {
   for (const rules of BROKEN_RULES) {
     // This one needs nearly a million states; the simulator finds it faster.
     if (rules.name === 'first-value') continue;
-    it(`detects: ${rules.breaks}`, (t) => {
+    it(`finds a violation if ${rules.breaks}`, (t) => {
       const proposals = TWO_ROUNDS.includes(rules.name) ? 2 : 1;
       const exploration = explore({ ...SMALL, proposals, crashes: 1, rules });
       logExploration(t, exploration);
@@ -93,9 +93,9 @@ const DISAGREEMENTS: readonly [string, number, number, number][] = [
   ['save-after-sending', 1, 1, 8],
 ];
 
-describe('a broken rule leads to disagreement', () => {
+describe('The state-space explorer finds two chosen values', () => {
   for (const [name, proposals, crashes, steps] of DISAGREEMENTS) {
-    it(`${name}: in ${steps} steps`, (t) => {
+    it(`in ${steps} steps with the injected bug "${name}"`, (t) => {
       const rules = BROKEN_RULES.find((candidate) => candidate.name === name);
       assert.ok(rules !== undefined);
       const exploration = explore({ ...SMALL, proposals, crashes, rules, invariants: [1] });

@@ -18,7 +18,7 @@ for (const leases of [false, true]) {
     [{ members: true, store: true }, [1, 2, 3, 4, 5], MAX_MS / 2],
   ] as const) {
     const variant = { leases, ...kind };
-    test(`random seeds find no violation: ${describeKind(variant)}, size ${sizes}`, (t) => {
+    test(`random seeds find no violation: ${describeKind(variant)} (${sizes} servers)`, (t) => {
       const firstSeed = Math.floor(Math.random() * 1e9);
       const startedMs = performance.now();
       let seed = firstSeed;

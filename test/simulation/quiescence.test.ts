@@ -38,14 +38,14 @@ const VARIANTS: readonly Variant[] = [
 ];
 
 for (const variant of VARIANTS) {
-  test(`run reports needless disk writes in an idle cluster: ${describeKind(variant)}`, () => {
+  test(`the simulator reports needless disk writes when idle: ${describeKind(variant)}`, () => {
     const schedule = { ...generateScheduleFor(variant, 1, 3, 20, []), actions: [] };
     const { violation } = run(schedule, { ...variant, broken: withPeriodicSaves });
     assert.match(violation?.why ?? '', NOT_QUIET);
   });
 }
 
-test('run reports endless empty rounds after a proposer dies between prepare and accept', () => {
+test('the simulator reports endless empty rounds after a proposer dies before phase 2', () => {
   const generated = generateSchedule(1, 3, 60, []);
   const actions = [
     { atMs: 1_000, do: 'spoil', uid: 'A', asItLeads: true, how: 'cut off' },

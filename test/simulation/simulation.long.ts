@@ -92,7 +92,7 @@ for (const leases of [false, true]) {
   }
 
   for (const store of [false, true]) {
-    test(`simulations cover every membership change: stores: ${store}, leases: ${leases}`, () => {
+    test(`simulations cover every membership change (store: ${store}, leases: ${leases})`, () => {
       const variant = { leases, store, members: true };
       const servers = (seed: number) => 1 + (seed % 4);
       const reached = collectSituations(

@@ -117,13 +117,13 @@ test('the simulated replicas have the same layers as those in server.ts', () => 
 
 /** Regression seeds: runs that once exposed a bug in a server or an invariant. */
 const REGRESSIONS: readonly (readonly [Kind, number, number, string])[] = [
-  [{}, 3, 169_286_424, 'a server hears of each round too early to begin one, and promises last'],
+  [{}, 3, 169_286_424, 'a server always yields to rounds of its peers, and promises last'],
   [{ leases: true, store: true }, 3, 6044, 'one store of a cluster with masters has no leases'],
   [
     STORE_WITH_MEMBERS,
     1,
     58_127_185,
-    'a paused server gets stale answers instead of the new members',
+    'a paused server gets stale answers instead of the new member list',
   ],
   [STORE_WITH_MEMBERS, 3, 719_433_225, 'a change is retried long after its instance was compacted'],
   [

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { assertBreakYieldsStory } from '../support/break-story.ts';
 
 for (const name of ['stale-reads', 'lease-from-attempt']) {
-  test(`the violation of ${name} becomes a story`, () => {
+  test(`a violation caused by the injected bug "${name}" can be replayed as a story`, () => {
     assertBreakYieldsStory(name);
   });
 }

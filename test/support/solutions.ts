@@ -95,7 +95,7 @@ export const NEAR_MISSES = parseRuns(`
 orphan: the server that dies has nothing to do with the value
   submit A alive; deliver A->B prepare; deliver B->A promise; deliver A->B accept; crash C
   drop all; wait 6000; start C; deliver all
-circle: C is asked about one of the commands first, so that one comes first
+circle: C is asked about one of the commands first, so there is no cycle
   submit A set color red; submit B set color blue; deliver all
 orphan: the server dies when its value is already chosen everywhere
   submit A hello; deliver all; crash A; submit B other; deliver all
@@ -112,7 +112,7 @@ asked-twice: both servers begin a round, but only one of them for this request
   request A c1 hello; submit B other; deliver all; request B c1 hello; deliver all
 remembered-answer: the answer is the same, but nothing has happened since the first one
   request A c1 add visits 1; deliver all; request C c1 add visits 1; deliver all
-cut-batch: two values one after the other are no batch
+cut-batch: two values are chosen one after the other, not as a batch
   submit A add visits 1; deliver prepare; crash A at half a broadcast; deliver B->A promise
   deliver A->B accept; drop all; submit B set color red; deliver all
 all-replaced: the servers are replaced one after the other
