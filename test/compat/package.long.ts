@@ -75,8 +75,12 @@ class Logging extends LeaderlessReplica {
   }
 }
 const timers: (() => void)[] = [];
+function after(_delayMs: number, callback: () => void) {
+  timers.push(callback);
+  return { cancel() {} };
+}
 const environment: Environment = {
-  clock: { now: () => 0, wallNow: () => 0, after: (_ms, run) => (timers.push(run), { cancel() {} }) },
+  clock: { now: () => 0, wallNow: () => 0, after },
   random: () => 0,
   messenger: { send() {}, reply() {} },
   storage: { load: () => null, save() {} },

@@ -121,7 +121,7 @@ suite('The lessons in a browser', { skip }, () => {
     const navigations = {
       '#lesson=orphan:4': `document.querySelector('[data-key=lesson-back]').click()`,
       '#lesson=a-master:0': `location.hash = '#lesson=a-master'`,
-      '#play': `document.querySelector('[data-key=free]').click()`,
+      '#play': `document.querySelector('[data-key=other-view]').click()`,
     };
     for (const [url, script] of Object.entries(navigations)) {
       const { page } = await openPlayground(t, { hash, reducedMotion: 'no-preference' });

@@ -57,7 +57,8 @@ export function renderDiagramPage(
   window = defaultWindow(diagram),
 ): string {
   const range = describeRowRange(diagram, window);
-  const limit = `The default limit is ${MAX_DIAGRAM_ROWS} rows; --from and --to select others`;
+  const advice = 'to draw other rows of a trace, use npm run diagram with --from and --to';
+  const limit = `The default limit is ${MAX_DIAGRAM_ROWS} rows; ${advice}`;
   const notice = `The picture shows ${range}. ${limit}.`;
   return renderDocument(layOut(diagram, window), theme, {
     notice: range === null ? '' : notice,

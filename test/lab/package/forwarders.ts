@@ -9,7 +9,7 @@
  *   - `old-names.json` maps a file to its renamed exports: `"Old": "New"` for a value,
  *     `"type Old": "New"` for a type, and `"Old": "New from other/file.ts"` if it has also moved.
  *   - `old-members.json` maps a file to its classes, and each class to its renamed members. A file
- *     in `dist/members/` adds these aliases. It is imported by every forwarder that loads the class.
+ *     in `dist/members/` adds these aliases. Every forwarder that loads the class imports it.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix, sep } from 'node:path';
