@@ -204,8 +204,8 @@ const EVENT_FORMATTERS: { readonly [Name in TraceEvent['event']]?: EventFormatte
     },
     /** Adds the sender if it is an address. A peer's name is in the direction column already. */
     reject({ from, why }) {
-      const isServerName = from.length === 1;
-      return textLineContent('reject', isServerName ? why : `${from}: ${why}`, 'trouble');
+      const isOneLetterName = from.length === 1;
+      return textLineContent('reject', isOneLetterName ? why : `${from}: ${why}`, 'trouble');
     },
     address: ({ address, why }) =>
       textLineContent('address', why, address === null ? 'trouble' : 'plain'),
@@ -281,8 +281,8 @@ function describeIgnore(event: EventOf<'ignore'>, cause: EventCause): LineConten
     return instanceLineContent('quiet', event, `not now: ${event.why}`);
   }
   const messageLine = messageContent(cause);
-  const hasImplausibleNumbers = event.why.startsWith(IMPLAUSIBLE_PREFIX);
-  if (hasImplausibleNumbers) {
+  const isImplausible = event.why.startsWith(IMPLAUSIBLE_PREFIX);
+  if (isImplausible) {
     return alwaysShown(withText(messageLine, event.why, 'trouble'));
   }
   if (!isCatchUpMessage(cause)) {

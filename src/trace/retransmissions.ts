@@ -158,7 +158,7 @@ function keyOf(sender: Uid | null, type: string, message: Message): string {
 }
 
 function provesQuorum(event: TraceEvent): boolean {
-  // `lead` starts phase 2. A master skips phase 1, so it counts no promises and proves no quorum.
+  // `lead` starts phase 2. If a master has skipped phase 1, the count is 0 and proves no quorum.
   if (event.event === 'lead') return event.count > 0;
   // A rejoining server starts `waiting` once a quorum has answered it.
   if (event.event === 'rejoin') return event.what === 'waiting';

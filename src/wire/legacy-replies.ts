@@ -7,7 +7,7 @@ import { isRecord } from './shapes.ts';
 /** The fields that were added to replies later. Their names are part of the wire format. */
 type LaterField =
   | 'isFinal' // in a refusal: a retry is useless
-  | 'isFull' // in a refusal: the server has no room for the request
+  | 'isFull' // in a refusal: the store is full
   | 'isVersion' // in an answer: `instanceNumber` holds the version of a key instead
   | 'freeFrom' // in a list of members: the first number that no server name has used
   | 'reign' // in a status report: the master's term of office

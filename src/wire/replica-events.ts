@@ -128,7 +128,7 @@ export const REPLICA_EVENTS = {
    * What has happened to a client's value. `id` is the id of its link; null if it was refused.
    * - `chosen`: the value is in the chain.
    * - `dropped`: the value will not be proposed, for example because it is a duplicate.
-   * - `lost`: the server has stopped, or is no longer master.
+   * - `lost`: the server has stopped, is no longer master, or is no longer a member.
    */
   update: {
     what: isOneOf('queued', 'refused', 'chosen', 'dropped', 'lost'),

@@ -565,7 +565,7 @@ export class HttpServer {
   }
 }
 
-/** Only a store whose changes can be watched has `changesFrom`, and it has all other members. */
+/** Only the replicas that can serve HTTP have `changesFrom`, and they have all other members. */
 function isServable(replica: ReplicatedValue): replica is ReplicatedValue & ServedReplica {
   return 'changesFrom' in replica;
 }

@@ -165,7 +165,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
       from: Uid,
       { instanceNumber, of: snapshotInstance, offset }: SnapshotRequest,
     ): void {
-      this.traceIgnored(instanceNumber, 'the peer is downloading a snapshot');
+      this.traceIgnored(instanceNumber, 'it downloads a snapshot');
       this.#recordRequest(from);
       if (snapshotInstance === this.snapshotInstance || offset === 0) this.#sendChunk(from, offset);
     }

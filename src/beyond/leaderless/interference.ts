@@ -18,20 +18,17 @@
  * Of the executed instances, the last one is enough: it comes after all earlier ones.
  */
 
-import { type Link, type LinkId, parseRequestId } from '../../chain.ts';
+import { type LinkId, parseRequestId } from '../../chain.ts';
 import { commandConflictKeys } from '../store/commands.ts';
 import { unbatchLink } from '../store/links.ts';
 import { queryConflictKey } from '../store/queries.ts';
-import type { Command } from './links.ts';
+import { type Command, isBarrier } from './links.ts';
+
+export { isBarrier };
 
 /** Creates a barrier. It is encoded as a read of nothing. */
 export function createBarrier(id: LinkId): Command {
   return { read: null, id };
-}
-
-/** Whether a command is a barrier. EPaxos proposes no other reads. */
-export function isBarrier(command: Link | null): boolean {
-  return command !== null && 'read' in command;
 }
 
 /** Returns the first conflict key of a command or query. Kept for users of version 1.1. */

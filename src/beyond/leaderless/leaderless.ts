@@ -51,7 +51,7 @@ import { ExecutionOrder, type GraphComponent, graphNode } from './order.ts';
 /** The most dependencies that an owner proposes. The other half is room for its peers to add to. */
 const MAX_INITIAL_DEPENDENCIES = MAX_DEPENDENCIES / 2;
 
-const COMPACTED_REASON = 'this instance was compacted long ago';
+const COMPACTED_REASON = 'compacted long ago';
 
 /** The trace event of a commit: this server has counted a quorum, or received a commit message. */
 type CommitEvent = ReplicaEvent & { event: 'chosen' | typeof EPAXOS_EVENT.commitReceived };
@@ -174,7 +174,7 @@ export class Leaderless extends Instances {
   #receivePreAccepted(from: Uid, { instanceNumber, after: dependencies }: PreAccepted): void {
     const instance = this.getOrCreateInstance(instanceNumber);
     instance.receivePreAccepted(from, dependencies);
-    this.#takeNextStep(instanceNumber, instance.decideNextStep(/* hasTimedOut */ false));
+    this.#takeNextStep(instanceNumber, instance.decideNextStep(/* stopsWaiting */ false));
   }
 
   protected override receivePrepare(from: Uid, message: Prepare): void {
@@ -255,7 +255,7 @@ export class Leaderless extends Instances {
   protected fallBackToSlowPath(instanceNumber: number): void {
     const instance = this.findInstance(instanceNumber);
     if (instance?.chosen === null)
-      this.#takeNextStep(instanceNumber, instance.decideNextStep(/* hasTimedOut */ true));
+      this.#takeNextStep(instanceNumber, instance.decideNextStep(/* stopsWaiting */ true));
   }
 
   /** Starts recovery of an instance whose owner is silent, by sending prepare. */

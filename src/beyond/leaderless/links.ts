@@ -57,3 +57,8 @@ export function isEpaxosLink(link: Link): link is EpaxosLink {
 export function sortedUnique(numbers: Iterable<number>): readonly number[] {
   return [...new Set(numbers)].sort((a, b) => a - b);
 }
+
+/** Whether a command is a barrier. EPaxos proposes no other reads. */
+export function isBarrier(command: Link | null): boolean {
+  return command !== null && 'read' in command;
+}

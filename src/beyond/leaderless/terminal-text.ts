@@ -8,8 +8,7 @@ import type { Link } from '../../chain.ts';
 import type { Message } from '../../messages.ts';
 import { type LineText, TEXT_PROVIDERS } from '../../wire/text-providers.ts';
 import { EPAXOS_EVENT, LEADERLESS_EVENT_SCHEMAS, type LeaderlessEvent } from './events.ts';
-import { isBarrier } from './interference.ts';
-import { type EpaxosLink, isEpaxosLink } from './links.ts';
+import { type EpaxosLink, isBarrier, isEpaxosLink } from './links.ts';
 
 /** The printed word for a barrier: a command that is ordered against all others. */
 const BARRIER_TEXT = 'a moment';

@@ -81,7 +81,7 @@ export class JsonStateFile implements StateFile {
     if (bytes.length === 0) throw new Error('it is empty');
     // The previous process may have been killed after its rename, but before it fsynced the
     // directory or created the marker file.
-    withFileErrors(this.path, 'fsynced', () => {
+    withFileErrors(this.path, 'updated', () => {
       directory.sync();
       directory.createMarkerFile();
     });
