@@ -3,11 +3,11 @@
  * status reports.
  *
  * A failed master is replaced within seconds, so a later status report would not show the failover.
- * Every server therefore records when the current master's term began: the instance,
- * which is the same on all servers, and the local monotonic time at which it learned of it. A
- * timely lease renewal continues the term. A new holder, or a gap between two leases, starts a new
- * one. A server that was paused or has caught up, and finds the same holder, cannot tell whether
- * there was a gap, and reports the instance as unknown. The protocol does not use any of this.
+ * Every server therefore records when the current master's *term* began: the Paxos instance, which
+ * is the same on all servers, and the local monotonic time at which the server learned of the term.
+ * A timely lease renewal continues the term. A new holder, or a gap between two leases, starts a
+ * new one. If a server finds the same holder after a pause or a catch-up, it cannot tell whether
+ * there was a gap, so it reports the instance as unknown. The protocol does not use any of this.
  */
 
 import { isLease, type Link, type LinkId } from '../chain.ts';
@@ -27,7 +27,8 @@ interface Term {
 }
 
 /**
- * Adds the master's term to `status` replies. Compose it after `MasterLeases` and `ClientAnswers`.
+ * Adds the master's term to `status` replies. `Base` must include the mixins `MasterLeases` and
+ * `ClientAnswers`, whose interfaces are `Leases` and `Answers`.
  */
 export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base: TBase) {
   return class LeaderTracking extends Base {
@@ -67,13 +68,16 @@ export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base
       return { holder, startInstance, learnedAtMs: this.environment.clock.now() };
     }
 
-    /** Sends a reply to a client. Adds the master's term to a status report. */
+    /** Sends a reply to a client. Adds the master's term to a status report, as `reign`. */
     protected override reply(client: ClientAddress, message: Reply): void {
       const isStatus = message.type === 'status_report';
       super.reply(client, isStatus ? { ...message, reign: this.masterTerm } : message);
     }
 
-    /** The term of the current master; null if this server knows no master. */
+    /**
+     * The term of the current master: its first instance (`since`), and for how long this server
+     * has known of it (`forMs`). Null if this server knows no master.
+     */
     get masterTerm(): MasterTermReport | null {
       if (this.#term === null || this.master !== this.#term.holder) return null;
       const { startInstance, learnedAtMs } = this.#term;

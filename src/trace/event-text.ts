@@ -5,8 +5,11 @@
  * server. Extensions, such as the key-value store, register their own texts in
  * `wire/text-providers.ts`.
  *
- * A text is a string, or a quoted `value` with strings `before` and `after` it. The optional
- * argument after a text is its colour: `trouble`, `quorum` (highlighted) or `dim`.
+ * The server speaks in the first person. `instanceLineContent(label, event, text, tone)` builds a
+ * line with the event's instance and proposal id, and `textLineContent(label, text, tone)` a line
+ * without them. A text is a string, or a quoted `value` with strings `before` and `after` it. The
+ * optional tone is its colour: `trouble` (a problem), `quorum` (highlighted) or `dim`. `registered`
+ * holds the extensions' texts.
  */
 import { isLease, isUpdate, type Link } from '../chain.ts';
 import { NOT_CHOSEN_YET } from '../client/forwarding.ts';
@@ -42,6 +45,7 @@ type EventFormatter<E> = (event: E, cause: EventCause) => LineContent | null;
 /** The text for each event. A function returns null if other lines already cover its event. */
 const EVENT_FORMATTERS: { readonly [Name in TraceEvent['event']]?: EventFormatter<EventOf<Name>> } =
   {
+    /** The server starts. `layers` are the names of the mixins that it is composed of. */
     start({ restored, state, layers }) {
       const { instanceNumber, promisedId, acceptedId, votesFrom } = state;
       if (!restored) {
@@ -51,7 +55,7 @@ const EVENT_FORMATTERS: { readonly [Name in TraceEvent['event']]?: EventFormatte
           'with a new state: nothing promised yet',
         );
       }
-      // `votesFrom` is null while a server that lost its state may not vote.
+      // `votesFrom` is the first instance in which the server may vote: null if it lost its state.
       if (votesFrom === null && instanceNumber === 1) {
         return instanceLineContent('start', { instanceNumber }, 'my state is lost');
       }
@@ -207,6 +211,7 @@ const EVENT_FORMATTERS: { readonly [Name in TraceEvent['event']]?: EventFormatte
       const isOneLetterName = from.length === 1;
       return textLineContent('reject', isOneLetterName ? why : `${from}: ${why}`, 'trouble');
     },
+    /** A DNS lookup has found a peer's address, or has failed if `address` is null. */
     address: ({ address, why }) =>
       textLineContent('address', why, address === null ? 'trouble' : 'plain'),
     save({ instanceNumber, promisedId, acceptedId }) {
@@ -223,7 +228,9 @@ const EVENT_FORMATTERS: { readonly [Name in TraceEvent['event']]?: EventFormatte
     },
   };
 
-/** The text for each kind of disk loss in a crash. */
+/**
+ * The text for a crash, by what it destroyed on disk: nothing, the latest save, the file, or all.
+ */
 const CRASH_TEXTS = {
   'no power cut': 'memory is lost, the disk is kept',
   nothing: 'power cut: memory lost, disk kept',
@@ -308,7 +315,8 @@ function formatIgnoreReason(
 ): string {
   const { verb: label } = messageLine;
   const instanceNumber = messageLine.instanceNumber ?? ownInstance;
-  // These two answers report their sender's own instance, so a mismatch is normal.
+  // The answers to a rejoin request and to a quorum read report their sender's own instance, so a
+  // mismatch is normal.
   const reportsOwnInstance =
     label === MESSAGE_LABELS.rejoin_answer || label === QUORUM_READ_ANSWER_LABEL;
   if (isVerboseOnlyLine(messageLine) || reportsOwnInstance) return why;

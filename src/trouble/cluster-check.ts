@@ -1,3 +1,7 @@
+/**
+ * Checks at startup that a server's saved state belongs to the cluster in its configuration. The
+ * error messages are printed after the name of the server or its state file, which "its" refers to.
+ */
 import type { Uid } from '../composable-paxos.ts';
 import { ANY_UID, isListOf, isUid } from '../wire/shapes.ts';
 
@@ -20,8 +24,9 @@ export class OtherClusterError extends FatalStateError {
  * different memberships need not intersect, so a value chosen by one could be missed by the other.
  */
 export function checkCluster(members: unknown, uids: readonly Uid[]): void {
+  // `ANY_UID` allows every well-formed server name, even one that is not configured.
   if (!isListOf(isUid)(members, ANY_UID))
-    throw new Error('its members are invalid: expected a list of server names');
+    throw new Error('the field "members" of its state is invalid: expected a list of server names');
   const saved = [...members].sort().join(' ');
   const configured = [...uids].sort().join(' ');
   if (saved !== configured) throw new OtherClusterError(saved, configured);

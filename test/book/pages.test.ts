@@ -156,7 +156,7 @@ test('writeOutputDirectory replaces the files of an earlier build, and no others
   assert.equal(writeOutputDirectory(directory, new Map([['index.html', 'new']])), true);
   assert.equal(existsSync(join(directory, 'src/old.html')), false);
   const colliding = new Map([['CNAME', 'generated']]);
-  assert.throws(() => writeOutputDirectory(directory, colliding), /CNAME is not from the earlier/);
+  assert.throws(() => writeOutputDirectory(directory, colliding), /CNAME, which no earlier build/);
   assert.equal(readFileSync(join(directory, 'CNAME'), 'utf8'), 'mine');
   assert.equal(readFileSync(join(directory, 'index.html'), 'utf8'), 'new');
 });

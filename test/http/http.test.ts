@@ -60,8 +60,16 @@ const SCENARIOS: Readonly<Record<string, readonly HttpExchange[]>> = {
     ['PUT /kv/a x', { 'if-match': '"3"' }, /^200 "5"/],
     ['PUT /kv/a x', { 'if-match': '"3"' }, '412 it was changed in 5'],
     ['PUT /kv/a x', { 'if-match': 'W/"5"' }, /^412 .* has a weak tag/],
-    ['PUT /kv/a x', { 'if-match': '"x"' }, '412 If-Match does not contain a valid version'],
-    ['DELETE /kv/a', { 'if-match': '""' }, '412 If-Match does not contain a valid version'],
+    [
+      'PUT /kv/a x',
+      { 'if-match': '"x"' },
+      '412 If-Match does not contain a valid version: send the ETag of the key, like "17"',
+    ],
+    [
+      'DELETE /kv/a',
+      { 'if-match': '""' },
+      '412 If-Match does not contain a valid version: send the ETag of the key, like "17"',
+    ],
     ['DELETE /kv/a', { 'if-match': '"3"' }, 412],
     ['PUT /kv/a x', { 'if-match': '"x,y", ,"3" ,"5",' }, /^200 "8"/],
     ['DELETE /kv/a', { 'if-match': '"8"' }, 200],

@@ -18,5 +18,5 @@ test('shareWarnings says that a private address works only in the local network'
 test('shareWarnings warns about a public URL only if it is very long', () => {
   assert.deepEqual(shareWarnings('https://localhost.example.org/#play'), []);
   const longUrl = `https://example.org/#story=${'a'.repeat(8_000)}`;
-  assert.match(shareWarnings(longUrl).join(), /^It has 8027 characters/);
+  assert.match(shareWarnings(longUrl).join(), /^This URL has 8027 characters/);
 });

@@ -59,7 +59,7 @@ test('the demo exits on SIGINT and removes its files', async (t) => {
   await demo.waitForOutput(/"hello" is CHOSEN/);
   demo.signal('SIGINT');
   const { code, stderr } = await demo.end();
-  assert.deepEqual([code, stderr], [130, 'error: the demo ends early, by SIGINT\n']);
+  assert.deepEqual([code, stderr], [130, 'error: the demo was interrupted by SIGINT\n']);
   assertNoFilesLeft(demo);
 });
 

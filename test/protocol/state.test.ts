@@ -180,7 +180,7 @@ test('the state of another cluster is refused, whether that is larger or smaller
   for (const badValue of [null, 'A B C', [['A'], 'B', 'C'], ['A', 'B', 1], ['\u001b[2J']]) {
     assertRefused(
       { ...FULL, members: badValue },
-      /^its members are invalid: expected a list of server names$/,
+      /^the field "members" of its state is invalid: expected a list of server names$/,
     );
   }
   for (const badValue of [null, 'ABC', { 0: 'A' }, ['A', 'D'], ['A', 1]]) {

@@ -78,7 +78,7 @@ suite('A server whose output is not read', { skip }, () => {
       await askStatus(server, OVERFLOW_REQUESTS);
       program.type('READ\n');
       const dropNotice = program.waitForOutput(
-        /^-- [0-9]{3,} lines were not shown: nobody read them --\r?$/m,
+        /^-- [0-9]{3,} lines were not shown: the output buffer was full --\r?$/m,
       );
       while ((await Promise.race([dropNotice, askStatus(server, 1)])) === undefined);
       process.kill(pid, 'SIGTERM');

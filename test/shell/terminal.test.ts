@@ -48,12 +48,15 @@ suite('Terminal output lines', () => {
     stream.drain();
     lines.write('the next one');
     const tail = stream.text.slice(65_536);
-    assert.equal(tail, '-- 212 lines were not shown: nobody read them --\nthe next one\n');
+    assert.equal(
+      tail,
+      '-- 212 lines were not shown: the output buffer was full --\nthe next one\n',
+    );
 
     stream.drain();
     for (let n = 0; n < 1_025; n += 1) lines.write(line);
     stream.drain();
-    assert.match(stream.text, /-- 1 line was not shown: nobody read them --\n$/);
+    assert.match(stream.text, /-- 1 line was not shown: the output buffer was full --\n$/);
   });
 
   test('get a short time to be flushed at shutdown', async () => {

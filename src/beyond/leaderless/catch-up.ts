@@ -29,7 +29,10 @@ const RETRY_AFTER_MS = 300;
 const MAX_RETRIES = 10;
 /** After this time without a request, a server stops postponing compaction for a peer. */
 const WAIT_FOR_LAGGING_PEER_MS = 5_000;
-/** After lagging behind a peer's snapshot for this long, a server starts recovery at once. */
+/**
+ * After lagging behind a peer's snapshot for this long, a server starts *recovery* (phase 1 of
+ * Paxos) in its missing instances early, without waiting for their timeouts.
+ */
 const MAX_LAG_MS = 1_000;
 /** Maximum number of instances, oldest first, that such an early recovery covers. */
 const MAX_EARLY_RECOVERIES = 100;
@@ -56,9 +59,12 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
     /** The number of retries since the last chunk arrived. */
     #retries = 0;
     #retryTimer: Timer | null = null;
-    /** Since when this server has lagged behind a peer's snapshot, and its last barrier then. */
+    /**
+     * The time since which this server has lagged behind a peer's snapshot, and the last barrier
+     * that it had executed at that time. Executing another barrier restarts the measurement.
+     */
     #lag = { sinceMs: 0, barrierInstance: -1 };
-    /** The last peer snapshot that made this server start recovery early. */
+    /** The instance of the last peer snapshot that made this server start recovery early. */
     #earlyRecoverySnapshot = 0;
 
     override stop(): void {
@@ -66,7 +72,10 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
       super.stop();
     }
 
-    /** The state to save to disk. Adds a partly received snapshot, in the field `next`. */
+    /**
+     * Called when the server saves: returns the state to write to disk. Adds a partly received
+     * snapshot, in the field `next`.
+     */
     protected override get kept(): SavedInstances {
       const { prefixToSave } = this.#download;
       return prefixToSave === null ? super.kept : { ...super.kept, next: prefixToSave };
@@ -99,7 +108,8 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
 
     #receiveProgress(from: Uid, message: Progress): void {
       const { instanceNumber, latest: highestInstances, snapshot: snapshotInstance } = message;
-      // The trace shows a message as ignored if it causes no Paxos step.
+      // The trace shows a message as ignored if it causes no Paxos step, with a first-person
+      // reason.
       this.traceIgnored(instanceNumber, 'I know how far it is');
       this.#peerState(from).snapshotInstance = snapshotInstance;
       if (this.isReceivingSnapshot) return;
@@ -190,7 +200,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
     #receiveChunk(from: Uid, chunk: SnapshotChunk): void {
       const { instanceNumber, offset, text } = chunk;
       if (this.executedInstances.has(instanceNumber))
-        return this.traceIgnored(instanceNumber, 'I am past that');
+        return this.traceIgnored(instanceNumber, 'I have already executed that instance');
       if (!this.isReceivingSnapshot && offset === 0) this.#startDownload(from, chunk);
       const { incoming } = this.#download;
       const result = this.#download.addChunk(from, chunk);
@@ -214,7 +224,10 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
       }
     }
 
-    /** After a group of commands has been executed, cancels a download that became obsolete. */
+    /**
+     * Called when a strongly connected component of the dependency graph has been executed. Cancels
+     * a download that has become obsolete.
+     */
     protected override onComponentExecuted(): void {
       const { incoming } = this.#download;
       const isObsolete = incoming !== null && this.executedInstances.has(incoming.instanceNumber);

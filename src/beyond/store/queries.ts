@@ -9,11 +9,14 @@ interface QuerySpec {
    * read all keys. A trailing `?` marks an optional argument.
    */
   readonly form: Syntax;
-  /** Returns the answer, or null if the key or lock does not exist. */
+  /**
+   * Computes the answer from the query's words, verb first. Returns null if the key or lock does
+   * not exist.
+   */
   readonly find: (words: readonly string[], state: KeyValueState) => string | null;
 }
 
-/** Maximum number of entries in a list. */
+/** The highest LIMIT that an `entries` query may have. */
 export const MAX_LISTED_ENTRIES = 1_000;
 
 export const QUERIES: Readonly<Record<string, QuerySpec>> = {
@@ -95,5 +98,8 @@ const MAX_WAITING_BEFORE_LONG_QUERY = 16;
 export function checkLongQuery(query: string, waitingCount: number): Refusal | null {
   if (query.length <= LONG_QUERY_LENGTH || waitingCount < MAX_WAITING_BEFORE_LONG_QUERY)
     return null;
-  return { why: `the server is too busy for a query of ${query.length} characters`, master: null };
+  const why =
+    `the server is too busy for a query of ${query.length} characters: try again later, ` +
+    `or shorten the query to ${LONG_QUERY_LENGTH} characters`;
+  return { why, master: null }; // the refusal does not redirect the client to a master
 }

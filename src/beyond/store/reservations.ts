@@ -1,8 +1,9 @@
 /**
- * The memory that is reserved for commands which a server has queued but not yet applied.
+ * The memory that is reserved for commands which a key-value server has queued but not yet applied.
  *
  * Without reservations, a store with one free byte would accept a whole queue of commands. A
- * transaction of many short keys takes twenty times its own length, so that could exhaust the heap.
+ * transaction with many short keys takes twenty times as much memory as its text, so such a queue
+ * could exhaust the heap.
  */
 export class Reservations {
   /** The commands and their bytes, oldest first. */
@@ -24,7 +25,10 @@ export class Reservations {
     if (this.#queue[0]?.command === command) this.keepLatest(this.#queue.length - 1);
   }
 
-  /** Releases all but the latest `count`. This covers commands that were dropped or reordered. */
+  /**
+   * Releases all reservations but the latest `count`. This also frees those that `release` missed,
+   * because their commands were dropped or reordered.
+   */
   keepLatest(count: number): void {
     while (this.#queue.length > count) this.#bytes -= this.#queue.shift()?.bytes ?? 0;
   }

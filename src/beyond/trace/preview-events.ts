@@ -1,5 +1,5 @@
 /**
- * Upgrades trace events of the preview release, which predates the first numbered format. Its
+ * Upgrades trace events of the preview release, which predates the first numbered trace format. Its
  * events held the whole state instead of the changes, and did not name the cluster.
  */
 
@@ -9,6 +9,7 @@ import { CHAIN_SCHEMA, validateStateFields } from '../../wire/fields.ts';
 import { ANY_UID, isRecord, validateFields } from '../../wire/shapes.ts';
 import { chainOf, digestOf } from '../store/links.ts';
 
+/** One line of a trace file, parsed as JSON but not validated. */
 type Line = Readonly<Record<string, unknown>>;
 
 /** A placeholder: sync requests of the preview release had no digest. */
@@ -34,7 +35,8 @@ export function upgradePreviewEvent(line: Line, uids: readonly Uid[]): Line {
     const chainFields = { instanceNumber: line['instanceNumber'], ...chain };
     if (validateFields(chainFields, CHAIN_SCHEMA, ANY_UID) !== null) return line;
     const digest = digestOf(chainOf(chainFields as unknown as ServerState));
-    // The current format has the whole chain only after a catch-up, when there is no single link.
+    // The current format has the state of the chain (the replicated log) only after a catch-up. The
+    // event then names no chosen log entry: its `link` is null.
     return { ...fields, event, chain: line['link'] === null ? chain : null, digest };
   }
   // `lost` is what a power cut destroyed on disk. The preview did not record that.
@@ -44,14 +46,15 @@ export function upgradePreviewEvent(line: Line, uids: readonly Uid[]): Line {
 
 function parseState(state: unknown, uids: readonly Uid[]): ServerState | null {
   if (!isRecord(state)) return null;
-  // In the preview, a server that lost its disk could not rejoin, so every server voted from
-  // instance 1 on.
+  // `votesFrom` is the first instance in which a server may vote. It is always 1 here, because in
+  // the preview a server that lost its disk could not rejoin.
   const fullState = { members: uids, votesFrom: 1, ...state };
   return validateStateFields(fullState, ANY_UID) === null
     ? (fullState as unknown as ServerState)
     : null;
 }
 
+/** Adds defaults for the message fields that the preview did not have. */
 function upgradeMessage(message: Line): Line {
   switch (message['type']) {
     case 'sync_request':

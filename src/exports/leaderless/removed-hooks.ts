@@ -1,6 +1,7 @@
 /**
  * Two mixin classes that restore methods which were removed from the EPaxos server, for programs
- * written for earlier releases.
+ * written for earlier releases: `readAt`, a quorum read with a callback, and `size`, the number of
+ * keys in the store.
  */
 import type { Leaderless } from '../../beyond/leaderless/leaderless.ts';
 import type { WritersRequest } from '../../beyond/leaderless/messages.ts';
@@ -13,6 +14,7 @@ import type { PeerMessage, Reply } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
 
 interface PendingRead {
+  /** The message that asks a server for the *writers*: the instances that write the key or lock. */
   readonly request: WritersRequest;
   readonly answer: () => void;
   readonly responders: Set<Uid>;
@@ -80,18 +82,17 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
         });
       }
       if (message.type !== 'writers') return super.receive(from, message);
-      const read = [...this.#reads.values()].find(
-        (pending) => pending.request.question === message.question,
-      );
+      const { question: readId, after: writers } = message;
+      const read = [...this.#reads.values()].find(({ request }) => request.question === readId);
       if (read === undefined) return super.receive(from, message);
-      // The reply lists the instances that the read must come after.
-      this.trackInstancesUpTo(message.after);
-      for (const number of message.after) read.dependencies.add(number);
+      // The read must wait until all writers have been executed.
+      this.trackInstancesUpTo(writers);
+      for (const number of writers) read.dependencies.add(number);
       read.responders.add(from);
       this.#answerFinishedReads();
     }
 
-    /** Called after commands have been executed: answers the reads that waited for them. */
+    /** Called when commands have been executed: answers the reads that waited for them. */
     protected override pursue(): void {
       this.#answerFinishedReads();
       super.pursue();
@@ -118,7 +119,7 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
   };
 }
 
-/** The client address of the query in `StoreSize`. No network address looks like this. */
+/** The fake client address from which `StoreSize` queries its own store. No real client has it. */
 const SIZE_CLIENT = 'size';
 
 /** Adds the getter `size`. The store's state machine is private, so this queries it. */
@@ -137,6 +138,7 @@ export function StoreSize<TBase extends Constructor<Store>>(Base: TBase) {
     }
 
     protected override reply(client: ClientAddress, message: Reply): void {
+      // A `found` reply carries the result of a query.
       if (client === SIZE_CLIENT && message.type === 'found') this.#keyCount = `${message.found}`;
       else super.reply(client, message);
     }

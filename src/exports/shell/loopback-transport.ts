@@ -19,10 +19,16 @@ export type {
   TransportListener as Ears,
 } from '../../shell/net/udp-transport.ts';
 
-/** @deprecated There is only one transport: see `udp-transport.ts`. */
+/**
+ * The interface that all transports had in version 1.2.
+ * @deprecated Use `UdpTransport`, which is now the only transport.
+ */
 export type Carrier = Pick<UdpTransport, 'send' | 'answer' | 'open' | 'addressOf' | 'close'>;
 
-/** @deprecated Use the transport of `udp-transport.ts` with `isLoopbackOnly`. */
+/**
+ * A UDP transport for loopback addresses, without authentication, under its name of version 1.2.
+ * @deprecated Use `UdpTransport` with `isLoopbackOnly`.
+ */
 export class LocalPost extends UdpTransport {
   /** Binds `ownAddress`. Throws a `Failure` with advice if that fails. */
   static async open(
@@ -32,13 +38,15 @@ export class LocalPost extends UdpTransport {
   ): Promise<LocalPost> {
     let isOpen = false;
     const transport = new LocalPost(servers, {
-      own: [ownAddress],
+      own: [ownAddress], // the addresses to listen on
       envelope: NO_AUTHENTICATION,
       isLoopbackOnly: true,
+      // Sets a timer that does not keep the process alive.
       after: (delayMs, callback) => new Alarm(delayMs, callback).unref(),
       // Receives the results of DNS lookups, which loopback addresses do not need.
       tell: () => {},
       receive: (bytes, source) => listener.receive(bytes, source),
+      // Reports socket errors. An error during binding is thrown below instead.
       failed: (reason) => {
         if (isOpen) listener.failed(reason);
       },

@@ -1,8 +1,10 @@
 /**
- * The two messengers of version 1.2, with the methods that they had then.
+ * Compatibility entry point: `UdpMessenger` and `LocalMessenger`, with the methods and member names
+ * that they had in version 1.2, which programs rely on.
  *
- * A messenger sends and receives a server's messages. With a `Witness`, version 1.2 detected that a
- * server had lost its state file: each server records which of its peers have ever saved state.
+ * A messenger sends and receives a server's messages. A `Witness` is the object with which version
+ * 1.2 detected that a server had lost its state file: it records which peers have ever saved state.
+ * `Turns` runs a server's event handlers one at a time.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { addressOf, type Cluster } from '../../shell/config/cluster.ts';
@@ -15,16 +17,23 @@ import {
 import { type TransportListener, UdpTransport } from '../../shell/net/udp-transport.ts';
 import type { Turns } from '../../shell/runtime/turns.ts';
 import { senderHasState } from '../../wire/datagrams.ts';
-import { type Carrier, LocalPost } from './loopback-transport.ts';
+import { LocalPost as LoopbackTransport, type Carrier as Transport } from './loopback-transport.ts';
 import type { Witness } from './witness.ts';
 
 export * from '../../shell/net/udp-messenger.ts';
 
 declare module '../../shell/net/udp-messenger.ts' {
   interface UdpMessenger {
-    /** @deprecated Servers check storage ids instead: see `checkPeersWith`. */
+    /**
+     * Connects the witness to this messenger. If this server has no state file, also asks the
+     * peers, and resolves to one that has seen it vote, or to null.
+     * @deprecated Servers now compare the ids of their saved states: see `checkPeersWith`.
+     */
     callWitness(witness: Witness, peers: readonly Uid[]): Promise<Uid | null>;
-    /** @deprecated Only `callWitness` needs to know whether a peer's DNS lookup is in flight. */
+    /**
+     * Returns whether a DNS lookup of this peer's address is in flight.
+     * @deprecated Only `callWitness` needs this.
+     */
     isSought(uid: Uid): boolean;
   }
 }
@@ -37,7 +46,7 @@ export class LocalMessenger extends UdpMessenger {
   protected receiver: Receiver | null = null;
   protected witness: Witness | null = null;
 
-  /** The caller must then open a transport and assign it to `post`, as `open` does. */
+  /** The caller must then open a transport and assign it to the setter `post`, as `open` does. */
   protected constructor(uid: Uid, servers: Cluster, turns: Turns, faults: NetworkFaults) {
     super(uid, servers, [], turns, { faults, isLoopbackOnly: true });
     this.uid = uid;
@@ -52,16 +61,17 @@ export class LocalMessenger extends UdpMessenger {
     { faults }: MessengerOptions,
   ): Promise<LocalMessenger> {
     const messenger = new LocalMessenger(uid, servers, turns, faults);
-    messenger.post = await LocalPost.open(servers, addressOf(servers, uid), messenger.ears);
+    // `post` and `ears` are the old names of the transport and its listener.
+    messenger.post = await LoopbackTransport.open(servers, addressOf(servers, uid), messenger.ears);
     return messenger;
   }
 
   /** The old name of `transport`. */
-  protected get post(): Carrier {
+  protected get post(): Transport {
     return this.transport;
   }
 
-  protected set post(transport: Carrier) {
+  protected set post(transport: Transport) {
     Object.assign(this, { transport });
   }
 
@@ -73,7 +83,10 @@ export class LocalMessenger extends UdpMessenger {
   /** Called before a datagram is sent or read. The old name of `applyMembership`. */
   protected moves(): void {}
 
-  /** Called with each peer message's sender, or null if unknown. The old `recordSender`. */
+  /**
+   * Called when a peer's message arrives. `_peer` is null if the sender is unknown. The old name of
+   * `recordSender`.
+   */
   protected heard(_peer: Uid | null, _body: Uint8Array): void {}
 
   /** Returns false, because the addresses of a local cluster need no DNS lookup. */
@@ -102,7 +115,8 @@ export class LocalMessenger extends UdpMessenger {
   }
 }
 
-// In version 1.2 this was the base class, so every `UdpMessenger` is an instance of it.
+// In version 1.2 `LocalMessenger` was the base class of `UdpMessenger`, so `instanceof
+// LocalMessenger` must still be true for every `UdpMessenger`.
 Object.defineProperty(LocalMessenger, Symbol.hasInstance, {
   value(this: { readonly prototype: object }, value: object): boolean {
     const { prototype } = this === LocalMessenger ? UdpMessenger : this;
@@ -121,8 +135,6 @@ UdpMessenger.prototype.isSought = function (uid) {
   return this['transport'].addressBook.isResolving(uid);
 };
 
-// Connects the witness to this messenger. If this server has no state file, also polls the peers,
-// and resolves to one that has seen it vote, or to null.
 UdpMessenger.prototype.callWitness = async function (witness, peers) {
   this.checkPeersWith({
     // A trailing space in a datagram says that its sender has saved state.

@@ -30,6 +30,7 @@ export class Alarm implements Timer {
 
 type SetTimer = (delayMs: number, callback: () => void) => Timer;
 
+/** Emits reports up to a rate limit, and later a summary of those that it has suppressed. */
 export class Throttle<Report extends { readonly why: string }> extends CurrentThrottle<Report> {
   #summaryTimer: Timer | null = null;
 
@@ -43,10 +44,13 @@ export class Throttle<Report extends { readonly why: string }> extends CurrentTh
   }
 }
 
-/** The message types that count as votes. */
+/** The message types that count as votes. `pre_accepted` is a vote of EPaxos. */
 const VOTE_TYPES: readonly string[] = ['promise', 'nack', 'accepted', 'pre_accepted'];
 const QUERY_INTERVAL_MS = 100;
-/** A network in which no peer has an address, and no DNS lookup is in flight (`isSought`). */
+/**
+ * The stand-in for a missing `network` argument: no peer has a known address, and `isSought`, which
+ * tests whether a peer's DNS lookup is in flight, is always false.
+ */
 const UNKNOWN_ADDRESSES = { addressOf: () => null, isSought: () => false };
 
 export class Witness extends CurrentWitness {
@@ -57,7 +61,8 @@ export class Witness extends CurrentWitness {
 
   /**
    * Asks the peers whether they have seen this server vote. Resolves to one that has, or to null.
-   * Without `network`, it cannot tell whether a peer is running, and waits only briefly.
+   * `network` looks up the peers' addresses. Without it, the witness cannot tell whether a peer is
+   * running, and waits only briefly.
    */
   override async ask(
     peers: readonly Uid[],

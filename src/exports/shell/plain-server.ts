@@ -12,10 +12,14 @@ export type {
 } from '../../shell/plain-server.ts';
 export * from '../../shell/plain-server.ts';
 export {
-  /** @deprecated Describes the error that stops a server. Print the error's message instead. */
+  /**
+   * Describes the error that stops a server.
+   * @deprecated Print the error's message instead.
+   */
   whyItStops,
 } from './state-advice.ts';
 
+/** The current `PlainServer`, on which subclasses may still override the methods of version 1.2. */
 export type PlainServer<Options extends PlainOptions = PlainOptions> = CurrentPlainServer<Options> &
   OldServerHooks;
 export const PlainServer = withOldHooks(CurrentPlainServer) as new <

@@ -8,13 +8,14 @@ import type { Uid } from '../../composable-paxos.ts';
 import { StoryActions as CurrentStoryActions } from '../../learn/simulation/story/actions.ts';
 import { unescapeStoryValue } from '../../learn/simulation/story/escaping.ts';
 import { parseMembersChange } from '../../learn/simulation/story/grammar.ts';
-import { StoryInterpreter as CurrentStoryTeller } from '../../learn/simulation/story/story.ts';
+import { StoryInterpreter } from '../../learn/simulation/story/story.ts';
 import type { Constructor } from '../../replicated-value.ts';
 
 export * from '../../learn/simulation/story/story.ts';
 
 function WithRequestMethods<TBase extends Constructor<CurrentStoryActions>>(Base: TBase) {
   return class extends Base {
+    /** Asks the server to set the replicated value to `text`. */
     request(uid: Uid, client: string, text: string): void {
       this.sendRequest(uid, client, { type: 'request', value: unescapeStoryValue(text) });
     }
@@ -24,6 +25,7 @@ function WithRequestMethods<TBase extends Constructor<CurrentStoryActions>>(Base
       this.sendRequest(uid, client, { type: 'read', isLocal: locally !== '' });
     }
 
+    /** Sends a query of the key-value store, such as `get KEY`. */
     query(uid: Uid, client: string, text: string): void {
       this.sendRequest(uid, client, {
         type: 'query',
@@ -32,22 +34,27 @@ function WithRequestMethods<TBase extends Constructor<CurrentStoryActions>>(Base
       });
     }
 
+    /** Sends a query of the key-value store as a quorum read. */
     quorumQuery(uid: Uid, client: string, text: string): void {
       this.sendRequest(uid, client, { type: 'quorum_query', query: unescapeStoryValue(text) });
     }
 
+    /** Asks that the server `to` become master. */
     transfer(uid: Uid, client: string, to: Uid): void {
       this.sendRequest(uid, client, { type: 'transfer', to });
     }
 
+    /** Requests the membership change that `text` describes. */
     change(uid: Uid, client: string, text: string): void {
       this.sendRequest(uid, client, { type: 'change', ...parseMembersChange(text) });
     }
   };
 }
 
+/** The actions that a story's commands perform on the simulated cluster. */
 export class StoryActions extends WithRequestMethods(CurrentStoryActions) {}
-export class StoryTeller extends WithRequestMethods(CurrentStoryTeller) {}
+/** The name of `StoryInterpreter`, which executes a story's commands, in version 1.1. */
+export class StoryTeller extends WithRequestMethods(StoryInterpreter) {}
 export type {
   /** @deprecated Use `StoryResult`. */
   StoryResult as Told,

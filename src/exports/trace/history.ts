@@ -1,4 +1,8 @@
-/** Compatibility entry point: everything that `trace/history.ts` exported in earlier releases. */
+/**
+ * Compatibility entry point: everything that `trace/history.ts` exported in earlier releases, under
+ * the names that it had then. A *history* lists the clients' operations, for the linearizability
+ * check.
+ */
 import type { Outcome, SessionRequest } from '../../client/session.ts';
 import { HistoryRecorder } from '../../learn/checker/history.ts';
 import type { Operation } from '../../learn/checker/register-history.ts';
@@ -22,13 +26,11 @@ export function operationOf(
   endMs: number,
   outcome: Outcome,
 ): Operation {
+  // A read is always recorded as linearizable, never as a local read that may be stale.
   const normalized = request.type === 'read' ? { ...request, isLocal: false } : request;
-  // Records the start of the request. The function that this returns then records its end.
-  return new HistoryRecorder(/* isStore */ false).recordCall(
-    client,
-    normalized,
-    startMs,
-  )(endMs, outcome) as Operation;
+  const recorder = new HistoryRecorder(/* isStore */ false);
+  const recordOutcome = recorder.recordCall(client, normalized, startMs);
+  return recordOutcome(endMs, outcome) as Operation;
 }
 
 /**

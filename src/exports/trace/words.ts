@@ -1,4 +1,7 @@
-/** Compatibility entry point: everything that `trace/words.ts` exported in earlier releases. */
+/**
+ * Compatibility entry point: everything that `trace/words.ts` exported in earlier releases. These
+ * functions and types turn trace events and messages into the text of a server's terminal lines.
+ */
 
 export * from '../../trace/event-text.ts';
 export {

@@ -1,8 +1,10 @@
 /// <reference lib="dom" />
 /// <reference lib="dom.iterable" />
 /**
- * The extra browser script of a live diagram. It applies each new page that arrives as a
- * server-sent event, and scrolls to the newest row unless the user has scrolled up.
+ * The extra browser script of a live diagram: a message sequence diagram that grows while the
+ * cluster runs, with one *lane* (column) per server and one row per event. The script applies each
+ * new version of the page, which arrives as a server-sent event, and scrolls to the newest row
+ * unless the user has scrolled up.
  *
  * A browser opens at most six connections to one server across all tabs, and each live page keeps
  * one open. So once a second tab has been opened, a hidden tab disconnects, and reconnects when it
@@ -31,7 +33,7 @@ class LivePage {
       const { scrollHeight } = document.documentElement;
       this.#setFollowing(innerHeight + scrollY >= scrollHeight - this.#bottomMarginPx);
     });
-    // This link is shown while the view does not follow the newest row.
+    // The "newest" hyperlink is shown while the view does not follow the newest row.
     page.byId('newest').addEventListener('click', (event) => {
       event.preventDefault();
       this.#goToEnd();
@@ -89,6 +91,7 @@ class LivePage {
     const y = laneHeaders.getBoundingClientRect().bottom - top;
     const row = data.rows[this.#page.rowAt(Math.max(0, y))];
     // Count from the start of the run, because an update may drop old rows from the page.
+    // `rowsBefore` is the number of dropped rows.
     return row === undefined ? null : { number: row.number + rowsBefore, y: top + row.top };
   }
 

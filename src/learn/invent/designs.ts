@@ -1,7 +1,8 @@
 /**
- * The four design questions of the tutorial "Invent it", and the answers to choose from. One answer
- * to each question makes a *design*, so there are 3 × 4 × 3 × 3 = 108 protocols. In a URL, a design
- * is written as the keys of its answers: `yes,always,one,own`.
+ * The four design questions of the tutorial "Invent it", in which the user designs a consensus
+ * protocol, and the answers to choose from. One answer to each question makes a *design*, so there
+ * are 3 × 4 × 3 × 3 = 108 protocols. In a URL, a design is written as the keys of its answers:
+ * `yes,always,one,own`.
  */
 import { quorumOf } from '../../composable-paxos.ts';
 import type { Accepted, AcceptorMemory, Protocol } from './checker.ts';
@@ -13,7 +14,10 @@ export interface Answer<Name extends DesignDecision = DesignDecision> {
   /** The answer's name in URLs. */
   readonly key: string;
   readonly label: string;
-  /** The function that implements the answer. */
+  /**
+   * The function that implements the answer. For `prepare` and `accept` it takes the acceptor's
+   * state (`memory`) and a proposal id, and returns the new state, or null to refuse.
+   */
   readonly decide: Protocol[Name];
 }
 

@@ -1,16 +1,21 @@
-/** Compares two runs of one schedule, to find where a changed protocol stops a failure. */
+/**
+ * Finds the event at which a user's change to a consensus protocol prevents a failure. It compares
+ * two *playbacks* of the same schedule (order of events): the original, which failed under the old
+ * protocol, and the replay under the changed protocol.
+ */
 import { completesQuorum, type Playback, type PlaybackEvent } from './playback.ts';
 
 /** The first event that goes differently under the changed protocol. */
 export interface Divergence {
   readonly event: PlaybackEvent;
-  /** A sentence on what happened instead under the old protocol. */
+  /** What happened instead under the old protocol, as a sentence that begins with "Before,". */
   readonly oldBehaviourText: string;
 }
 
 /** Returns where `replay` first differs from `original`, or null if `replay` also fails. */
 export function findDivergence(original: Playback, replay: Playback): Divergence | null {
-  if (replay.ending !== 'agreed') return null;
+  const hasChosenOneValue = replay.ending === 'agreed';
+  if (!hasChosenOneValue) return null;
   for (const event of replay.events) {
     const oldBehaviourText = describeDifference(original, replay, event);
     if (oldBehaviourText !== null) return { event, oldBehaviourText };
@@ -18,6 +23,7 @@ export function findDivergence(original: Playback, replay: Playback): Divergence
   return null;
 }
 
+/** Describes how `original` differed at this event of `replay`. Returns null if it did not. */
 function describeDifference(
   original: Playback,
   replay: Playback,
@@ -48,5 +54,5 @@ function describeDifference(
   if (didCompleteQuorum === completesQuorum(replay.model, event)) return null;
   return didCompleteQuorum
     ? `Before, “${oldValue}” already had enough votes at this point.`
-    : 'Before, this was too few votes.';
+    : 'Before, these votes were not enough for a quorum.';
 }

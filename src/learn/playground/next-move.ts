@@ -1,6 +1,10 @@
 /**
- * Decides which move keeps a simulated cluster going, so that the main button of an exercise can
- * always suggest a useful one.
+ * Decides which action lets a simulated cluster make progress: delivering a message, firing a
+ * timer, or repairing a fault. The main button of an exercise in the playground suggests that
+ * action.
+ *
+ * Some fields of the snapshots keep their names of version 1.2, and are renamed where they are
+ * read: `cards`, for example, is the list of servers.
  */
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { ClusterSnapshot, InFlightMessage, ServerSnapshot } from './cluster-snapshot.ts';
@@ -74,5 +78,6 @@ export function reconnectCommand(a: Uid, b: Uid): string {
 /** Returns the command that makes a server run again. */
 export function reviveCommand({ uid, condition }: ServerSnapshot): string {
   if (condition === 'paused') return `resume ${uid}`;
+  // `asleep` means that the server's whole machine is suspended.
   return condition === 'asleep' ? `wake ${uid}` : `start ${uid}`;
 }

@@ -22,7 +22,7 @@ export function shareWarnings(url: string): string[] {
     warnings.push(`This URL works only in your local network. ${WORKAROUND}`);
   }
   if (url.length > MAX_SAFE_URL_LENGTH) {
-    warnings.push(`It has ${url.length} characters: some programs truncate such a long URL.`);
+    warnings.push(`This URL has ${url.length} characters: some programs truncate such a long URL.`);
   }
   return warnings;
 }

@@ -1,10 +1,12 @@
 /**
- * A session plays a story forwards and backwards, with undo, redo and branches.
+ * A session plays a story (a scripted simulation) forwards and backwards, with undo, redo and
+ * branches.
  *
  * A story's script is a list of items: paragraphs and commands. Everything that happens is a
  * command, so a run is fully defined by its script. While a command executes, the session takes a
  * snapshot (a `Moment`) each time a server has handled a message or timer. So `deliver all` is one
- * command with many moments.
+ * command with many moments. A `Step` is the result of one item, and a `Run` is one execution of a
+ * script.
  *
  * Going back only shows an earlier moment. A new command from there first replays the commands
  * before it. The abandoned run becomes a branch, to which the user can return.
@@ -13,6 +15,9 @@
  * such as single deliveries or a shorter `wait`. Some commands (`resume`) cannot be split, because
  * no command does half of their work. The session then moves to a later moment at which the user
  * can act.
+ *
+ * Some members keep their names of version 1.2, which programs rely on: `place` is a `Position`,
+ * `stage` is the state of the cluster, and `known` lists all steps executed so far.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -26,11 +31,13 @@ import { commonPrefixLength, formatScript, parseScript, type ScriptItem } from '
 
 /** The result of executing one item of the script. */
 export interface Step {
+  /** The paragraph or command. */
   readonly item: ScriptItem;
   /** What the servers printed. */
   readonly lines: readonly Line[];
   /** The index of the step's first event. Its events end where those of the next step begin. */
   readonly firstEvent: number;
+  /** The snapshots taken while the item executed. The last one shows its end. */
   readonly moments: readonly Moment[];
   /** The smaller commands that this one expands to, one per server or datagram. May be empty. */
   readonly parts: readonly string[];
@@ -89,7 +96,8 @@ const MAX_MOMENTS = 1_000;
 
 /** The error message for acting in the middle of a command that cannot be split there. */
 export const CANNOT_SPLIT_MESSAGE =
-  'a story cannot stop in the middle of this command: moved to a later moment, try again';
+  'a story cannot stop in the middle of this command, so the view has moved forward: ' +
+  'repeat your action from here';
 
 /** Returns the position at which the first `itemCount` items are completely executed. */
 export function endOfItems(itemCount: number): Position {
@@ -116,7 +124,7 @@ export function builtInSession(script: readonly ScriptItem[]): StorySession {
   return new StorySession(script, isBuiltIn);
 }
 
-/** Rounds a duration up to three decimals, so that a `wait` command stays short. */
+/** Rounds milliseconds up to three decimals, so that a `wait` command stays short. */
 export function roundUpToMicrosecond(ms: number): number {
   return Math.ceil(ms * 1_000) / 1_000;
 }
@@ -537,7 +545,10 @@ function itemsUntil(
   return [command(`wait ${roundUpToMicrosecond(elapsedMs)}`)];
 }
 
-/** Returns true if the run has ended at `moment`: with as many events, and the same messages. */
+/**
+ * Returns true if the run has ended at `moment`: with as many events and the same undelivered
+ * messages.
+ */
 function endsAt({ interpreter, steps }: Run, moment: Moment): boolean {
   const messageNames = (cluster: ClusterSnapshot | null | undefined) => {
     const { flights: inFlight = [], kept: heldBack = [] } = cluster ?? {};
@@ -623,7 +634,7 @@ class Run {
 
   #snapshot(): Moment {
     const {
-      world,
+      world, // the simulated servers and network
       stashed: heldBack,
       events,
       violations,

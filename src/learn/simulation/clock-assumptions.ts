@@ -35,6 +35,7 @@ export function serversThatMayOutlastLease({
   const rateOf = (uid: Uid) => clockRates[uid] ?? 1;
   const isTooSlow = (uid: Uid) => {
     const others = uids.filter((other) => other !== uid).map(rateOf);
+    // The quorum that would finish waiting first.
     const fastest = others.sort((a, b) => b - a).slice(0, quorumOf(uids.length));
     if (fastest.length < quorumOf(uids.length)) return false;
     // The holder gives up its lease after `HOLDER_WINDOW_MS`, and the others wait for the longer
@@ -46,7 +47,10 @@ export function serversThatMayOutlastLease({
   return new Set(uids.filter((uid) => isTooSlow(uid) || missesClockChange(uid)));
 }
 
-/** Creates a checker for a complete trace, which makes allowance for these servers' clocks. */
+/**
+ * Creates an invariant checker for a trace that covers all servers from their first start. The
+ * checker allows the servers in `mayOutlastLease` to remain master after a successor was elected.
+ */
 export function createInvariants(
   uids: readonly Uid[],
   clockRates: Readonly<Record<Uid, number>>,

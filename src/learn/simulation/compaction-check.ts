@@ -4,8 +4,8 @@
  *
  * Snapshots are taken at a *barrier*, a command that conflicts with all others. All snapshots taken
  * at one barrier must replace the same instances. And a server must never vote again in an instance
- * that its snapshot replaces. Such a vote is reported at once, although it causes two chosen values
- * only together with other faults.
+ * that its snapshot replaces. Such a vote is reported at once, although it takes further faults for
+ * two values to be chosen.
  */
 import { ExecutedSet } from '../../beyond/leaderless/order.ts';
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -28,22 +28,25 @@ export class CompactionCheck {
     event: TraceEvent,
     { replica, members }: Machine,
   ): readonly [invariant: number, why: string] | null {
+    // The simulator's EPaxos replica, whose limits are small, is the only one to check.
     if (!(replica instanceof SmallLeaderlessReplica)) return null;
     switch (event.event) {
       case 'start':
         this.#replacedByServer.delete(event.server);
         return null;
       case 'snapshot': {
-        const { includes: currentSnapshot } = replica;
-        const { moment: barrier, replaced } = currentSnapshot;
+        // What the replica's snapshot covers: its barrier's instance, and the replaced instances.
+        const { includes: snapshotCoverage } = replica;
+        const { moment: barrier, replaced } = snapshotCoverage;
         const isDownloadInProgress = event.what === 'reading';
         // On a slow disk, the server may already have a later snapshot.
         if (isDownloadInProgress || barrier !== event.instanceNumber) return null;
         const compacted = new ExecutedSet(members.length);
         compacted.merge(replaced);
         this.#replacedByServer.set(event.server, compacted);
-        return event.what === 'taken'
-          ? this.#compareWithFirstSnapshot(barrier, JSON.stringify(replaced))
+        const isOwnSnapshot = event.what === 'taken'; // as opposed to one from a peer
+        return isOwnSnapshot
+          ? this.#compareWithFirstSnapshot(event.server, barrier, JSON.stringify(replaced))
           : null;
       }
       // The three kinds of vote: a pre-accept reply, a promise, and an acceptance.
@@ -53,18 +56,25 @@ export class CompactionCheck {
         const isCompacted =
           this.#replacedByServer.get(event.server)?.has(event.instanceNumber) === true;
         if (!isCompacted) return null;
-        return [INVARIANT.promisesOnlyGrow, `its snapshot has replaced #${event.instanceNumber}`];
+        const vote = `${event.server} votes in instance ${event.instanceNumber}`;
+        return [INVARIANT.promisesOnlyGrow, `${vote}, which its snapshot has already replaced`];
       }
       default:
         return null;
     }
   }
 
-  #compareWithFirstSnapshot(barrier: number, replaced: string): readonly [number, string] | null {
+  #compareWithFirstSnapshot(
+    server: Uid,
+    barrier: number,
+    replaced: string,
+  ): readonly [number, string] | null {
     const expected = this.#replacedByBarrier.get(barrier) ?? replaced;
     this.#replacedByBarrier.set(barrier, expected);
     if (expected === replaced) return null;
-    const difference = `${replaced}, and another one ${expected}`;
-    return [INVARIANT.sameState, `its snapshot at barrier #${barrier} replaces ${difference}`];
+    const why =
+      `the snapshot of ${server} at instance ${barrier} replaces the instances ${replaced}, ` +
+      `but the first snapshot taken at that instance replaces ${expected}`;
+    return [INVARIANT.sameState, why];
   }
 }

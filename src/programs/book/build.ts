@@ -1,5 +1,7 @@
 /**
- * Builds the whole documentation site as static files. The build is strict: any problem fails it.
+ * Builds the whole documentation site (the *book*) as static files: the pages, the output of the
+ * stories (scripted simulations) that they show, the highlighted sources, and the playground (the
+ * simulator in the browser). The build is strict: any problem fails it.
  */
 import { PLAYGROUND_PAGE, sitePathOf } from '../../learn/playground/site-paths.ts';
 import { FailureWithAdvice } from '../../shell/runtime/failure.ts';
@@ -34,6 +36,7 @@ export async function buildSite(
 
   onProgress('rendering the pages');
   failOn(await site.findProblems());
+  // A page's `context` has its path, and the images and stories that it refers to.
   const pages = (await site.allPages()).map(({ context }) => context);
   for (const { path, images } of pages) {
     output.set(sitePathOf(path), await site.pageHtml(path));
@@ -68,7 +71,8 @@ export async function buildSite(
 
 function findStoryProblems(path: string, story: StoryData): string[] {
   if ('error' in story) return [`the stories cannot run: ${story.error}`];
-  return story.matchesFile ? [] : [`${path}: the servers no longer print what the story records`];
+  if (story.matchesFile) return [];
+  return [`${path}: the servers' output differs from the output recorded in this story file`];
 }
 
 function failOn(problems: readonly string[]): void {

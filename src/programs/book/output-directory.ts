@@ -1,6 +1,7 @@
 /**
- * Writes the site into a directory. A manifest marks the directory as a build and lists its files,
- * so that the next build removes exactly those, and never overwrites an unrelated directory.
+ * Writes the documentation site (the *book*) into a directory. A manifest marks the directory as a
+ * build and lists its files, so that the next build removes exactly those, and never overwrites an
+ * unrelated directory.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -44,7 +45,9 @@ export function writeOutputDirectory(
     .map((path) => join(directory, path))
     .find(existsSync);
   if (userFile !== undefined) {
-    throw new Failure(`${userFile} is not from the earlier build, and would be replaced: move it`);
+    throw new Failure(
+      `the build would overwrite ${userFile}, which no earlier build created: move that file away`,
+    );
   }
   try {
     mkdirSync(directory, { recursive: true });

@@ -42,8 +42,8 @@ function splitAtElisions(quotation: readonly string[]): { offset: number; part: 
 
 /**
  * Returns the index of the line that an exercise asks the reader to edit: the line with `text` that
- * most closely follows a declaration of `name`. Without a name, it is the first line with `text`.
- * Returns null if there is no such line.
+ * most closely follows a declaration of `name`. If `name` is not declared, it is the first line
+ * with `text`. Returns null if there is no such line.
  */
 export function locateChange(text: string, name: string, lines: readonly string[]): number | null {
   let best: { index: number; distance: number } | null = null;

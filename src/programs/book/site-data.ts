@@ -1,6 +1,6 @@
 /**
- * The data that a page of the book loads on demand, and where the site keeps it. Both the generator
- * and the browser import this file.
+ * The data that a page of the documentation site (the *book*) loads on demand, and where the site
+ * keeps it. Both the generator and the browser import this file.
  *
  * A page that is opened from `file://` cannot fetch, so each piece of data is a script that passes
  * its value to a global callback.
@@ -13,7 +13,7 @@ export const SOURCE_PAGE = 'source.html';
 export const SEARCH_SCRIPT = 'data/search.js';
 export const SOURCE_SCRIPTS = 'data/source/';
 export const STORY_SCRIPTS = 'data/story/';
-/** Where a served page polls for `Changes`. */
+/** The path at which a page polls the local server for `Changes`, if that server delivered it. */
 export const CHANGES_ROUTE = 'changes';
 
 /** Returns the site path of the script in `folder` that has the data for a project file. */
@@ -21,11 +21,14 @@ export function scriptPathOf(folder: string, path: string): string {
   return `${folder}${path.replace(/^\./, '')}.js`;
 }
 
-/** A highlighted source file. After an edit, the removed lines stand where they were. */
+/**
+ * A highlighted source file. If the user has edited it, the rows also show the changes, as a diff.
+ */
 export interface SourceData {
   readonly rows: readonly { readonly html: string; readonly change?: 'added' | 'removed' }[];
 }
 
+/** A line from a run of a story (a scripted simulation), compared with the story's file. */
 export interface ComparedStoryLine extends StoryLine {
   /** The number of this line in the story's file, or null if the file does not have it. */
   readonly recordedLine: number | null;
@@ -38,6 +41,7 @@ export type StoryData =
       readonly lines: readonly ComparedStoryLine[];
       /** The failure message, or null if the run is correct. */
       readonly verdict: string | null;
+      /** Whether every command printed the output that the story's file records. */
       readonly matchesFile: boolean;
     };
 

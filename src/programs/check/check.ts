@@ -75,17 +75,19 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
   const run = {
     uids,
     traced: tracedUids,
-    resumed: resumedStates,
+    resumed: resumedStates, // the initial states of traces that begin in the middle of a run
     events: traces.events(),
-    // Checking stops at the first received message whose send is missing from a truncated trace.
-    // This is a getter, because that event is found only while the events are read.
+    // The event at which checking stops: the first *orphan*, a received message whose send is
+    // missing from a truncated trace. This is a getter, because the orphan is found only while the
+    // events are read.
     get cutAt() {
       return traces.firstOrphanEvent;
     },
   };
   const result = checkTraces(run, isHealed);
   for (const remark of [...traces.remarks, ...result.remarks]) print(`note: ${remark}`);
-  if (result.events === 0) {
+  const { events: eventCount, violation } = result;
+  if (eventCount === 0) {
     const advice = 'start the servers with --trace FILE, and pass those files';
     throw new Failure(`nothing was checked: there is no event in ${paths.join(', ')}; ${advice}`);
   }
@@ -95,7 +97,6 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
     const consequence = `invariants ${INVARIANTS_NEEDING_ALL_TRACES} are only partly checked`;
     print(`note: no trace of ${untracedUids.join(', ')}: ${consequence}`);
   }
-  const { violation } = result;
   if (violation !== null) {
     const lines = describeViolation(violation, (event) => traces.locationOf(event));
     for (const line of lines) print(line);
@@ -106,7 +107,7 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
   const verdict = isLivenessChecked
     ? 'all invariants hold'
     : 'all safety invariants hold; liveness was not checked';
-  print(`${result.events} events of ${tracedUids.join(', ')}: ${verdict}`);
+  print(`${eventCount} events of ${tracedUids.join(', ')}: ${verdict}`);
   return true;
 }
 

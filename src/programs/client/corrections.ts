@@ -1,4 +1,7 @@
-/** Suggests a corrected command line after a mistake in the client's server or value argument. */
+/**
+ * Suggests a corrected command line after a mistake in the client's two operands: the server and
+ * the value, as in `A hello`. The flag `--any` takes the place of the server.
+ */
 import type { Command } from 'commander';
 import type { Uid } from '../../composable-paxos.ts';
 import { loadCluster, normalizeUid, parseServerName } from '../../shell/config/cluster-file.ts';
@@ -12,7 +15,7 @@ import { describeError, UsageError } from '../../shell/runtime/failure.ts';
 import { commandLine } from '../../shell/runtime/invocation.ts';
 import { UID } from '../../wire/shapes.ts';
 
-/** Flags that make a complete request without a further argument. */
+/** Flags that make a complete request without a further argument, as in `A --status`. */
 const QUERY_FLAGS = ['--status', '--watch', '--members', '--read'];
 /** Flags with which the client takes neither a value nor a query. */
 const NO_VALUE_FLAGS =
@@ -47,7 +50,7 @@ export function suggestValueCorrection(
   if (unknown.length === 1 && valueWords.length === 0 && hasServer) {
     if (classified.options.some((flag) => NO_VALUE_FLAGS.includes(flag) || flag === '--read'))
       return null;
-    const why = `unknown option '${unknown[0]}' (see --help); if it is the value, it goes after --`;
+    const why = `unknown option '${unknown[0]}' (see --help); if it is the value, put it after --`;
     return { why, args: [...serverArgs, ...classified.options, '--', ...unknown] };
   }
   const [first = '', ...others] = valueWords;

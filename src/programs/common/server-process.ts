@@ -8,7 +8,10 @@ import { nodeArguments } from './node-arguments.ts';
 const PROJECT_ROOT = join(import.meta.dirname, '..', '..', '..');
 const EXIT_WITH_PARENT_MODULE = 'src/programs/common/exit-with-parent.ts';
 
-/** The listener for a server process's output and exit. */
+/**
+ * The listener for a server process's output and exit. Its methods keep their names of version 1.2,
+ * which programs rely on.
+ */
 export interface ServerProcessListener {
   /** Called for each line that the server prints, on stdout or stderr. */
   said(line: string, isStderr: boolean): void;
@@ -31,7 +34,7 @@ export class ServerProcess {
     listener: ServerProcessListener,
     env: NodeJS.ProcessEnv = {},
   ) {
-    // Drop the shared key: the parent sends these servers unauthenticated datagrams.
+    // Drop the cluster's authentication key: the parent sends unauthenticated datagrams.
     const { PAXOS_KEY: _sharedKey, ...inheritedEnv } = process.env;
     this.#args = args;
     this.#env = { ...inheritedEnv, ...env };

@@ -31,7 +31,10 @@ await runProgram(async (args) => {
   process.exitCode = (await testServer(options)) ? 0 : 1;
 });
 
-/** Runs the stages up to the first mistake, and prints the results. Returns true if all pass. */
+/**
+ * Runs the stages and prints their results. Stops after the first stage that finds a `mistake`, a
+ * violation of the protocol by the server. Returns true if all stages pass.
+ */
 async function testServer(options: TestOptions): Promise<boolean> {
   const { stages, isJson } = options;
   const results: StageResult[] = [];
@@ -59,6 +62,7 @@ function stageOptionsFor({ serverArgv, timeoutMs, isVerbose }: TestOptions): Sta
       onOutput: isVerbose ? printOutput : undefined,
     },
     timeoutMs,
+    // Called for each entry of the stage's transcript, such as a datagram.
     onEntry: (entry) => {
       if (isVerbose) console.error(`    ${formatEntry(entry)}`);
     },
@@ -79,7 +83,7 @@ function writeStarter(file: string): void {
   const name = JSON.stringify(file);
   if (!/\.m?ts$/.test(file)) {
     throw new UsageError(
-      `the starter is TypeScript, so ${name} must end in .ts; ` +
+      `--init writes a TypeScript file, so the name ${name} must end in .ts; ` +
         'for another language, see src/learn/conformance/README.adoc',
     );
   }

@@ -1,7 +1,9 @@
 /**
- * The worker thread that checks the user's protocol for `check-in-worker.ts`. It is a separate
- * thread because the user's code may never return. It posts its results as messages, and records
- * what it is running in shared memory (see `results.ts`).
+ * The worker thread that model-checks a consensus protocol written by the user.
+ * `check-in-worker.ts` starts it. It is a separate thread because the user's code may never return.
+ * It posts its results as messages, and records its *activity* in shared memory, so that the main
+ * thread can report which function hangs. The activity is `LOADING`, `IDLE`, or the running
+ * function's index in `PROTOCOL_FUNCTIONS`.
  */
 import { basename } from 'node:path';
 import { parentPort, workerData } from 'node:worker_threads';
@@ -23,7 +25,6 @@ const COMPILE_ERROR = /^(.*):([0-9]+):[0-9]+: ERROR: (.*)/m;
 
 /**
  * Returns an error's line in the user's file, or else the line of the function that failed.
- * `activity` is the running function's index in `PROTOCOL_FUNCTIONS`.
  */
 function findErrorLine(error: unknown, path: string, activity: number): number | null {
   const { message = '', stack = '' } = error instanceof Error ? error : {};
@@ -69,7 +70,10 @@ function reportError(
   return { kind: 'error', line, why: summarizeError(error, path) };
 }
 
-/** Checks the protocol in this file, and passes each result to `onResult`. */
+/**
+ * Checks the protocol in the file at `path`, and passes each result to `onResult`. `progress` is
+ * the shared memory that holds the activity.
+ */
 export async function checkFile(
   path: string,
   progress: Int32Array,

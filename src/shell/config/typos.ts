@@ -119,8 +119,11 @@ export function cleanArguments(command: Command, args: readonly string[]): reado
     if (!option?.required) continue;
     index += 1;
     const value = words[index] ?? '';
+    // The value of a verbatim option is user data, such as a key, and may look like a flag.
     if (VERBATIM_OPTION.test(option.flags) || findOption(command, value) === undefined) continue;
-    throw new UsageError(`${flag} needs a value before ${value}: ${option.flags}`);
+    throw new UsageError(
+      `${flag} needs a value, but is followed by the flag ${value}; usage: ${option.flags}`,
+    );
   }
   return words;
 }
@@ -142,6 +145,7 @@ export function correctionIfValid(
     const { operands, unknown } = classifyArguments(command, candidate);
     return unknown.length === 0 && operands.length <= maxOperands(command);
   });
+  // The correction replaces commander's own suggestion, so remove that from the message.
   return args === undefined ? null : { why: why.replace(/ \(Did you mean.*/, ''), args };
 }
 

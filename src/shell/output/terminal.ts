@@ -80,7 +80,7 @@ export class LineWriter {
 
   #reportDropped(): void {
     const subject = this.#dropped === 1 ? '1 line was' : `${this.#dropped} lines were`;
-    const notice = `-- ${subject} not shown: nobody read them --`;
+    const notice = `-- ${subject} not shown: the output buffer was full --`;
     this.#dropped = 0;
     this.#stream.write(`${notice}\n`);
   }

@@ -19,6 +19,7 @@ export const AGREEMENT: Invariant = {
   // Creates one check per kind of event. A check returns a description of the violation, or null.
   // `run` holds the facts that the checker has derived from the traces so far.
   watch(run) {
+    /** Checks that a quorum has not accepted `link` under `id` after another link was chosen. */
     const check = (instanceNumber: number, id: ProposalId | null, link: Link | null) => {
       const instance = run.instances.at(instanceNumber);
       const { chosen } = instance;
@@ -30,6 +31,7 @@ export const AGREEMENT: Invariant = {
     };
     return {
       accept: ({ instanceNumber, proposalId, value }) => check(instanceNumber, proposalId, value),
+      // A server that starts may load an acceptance from its disk.
       start: ({ state }) => check(state.instanceNumber, state.acceptedId, state.acceptedValue),
     };
   },

@@ -1,7 +1,8 @@
 /**
  * Invariant 11: servers at the same instance have the same state.
  *
- * The *chain* is the replicated log, and a *digest* is a hash of the state that it produces.
+ * The *chain* is the replicated log, a *link* is one of its entries, and a *digest* is a hash of
+ * the state that the chain produces.
  */
 import { digestOf } from '../../../beyond/store/links.ts';
 import type { Invariant } from './invariant.ts';
@@ -16,26 +17,29 @@ export const SAME_STATE: Invariant = {
     'and the same state, if they are key-value stores',
   paper: '"Paxos Made Simple", §3: the same commands in the same order make the same state',
   // Creates one check per kind of event. A check returns a description of the violation, or null.
-  // In a description, "it" is the server at which the event happened.
+  // `instances` holds what the checker has derived from the traces about each instance.
   watch({ instances }) {
     const states = new StoreStateChecker();
     /** Checks that the chain at an instance is the result of all links chosen before it. */
     const check = (instanceNumber: number, digest: string) => {
       const expected = instances.at(instanceNumber).digest;
       if (expected === null || expected === digest) return null;
-      const reported = `its chain before instance ${instanceNumber} has the digest ${digest}`;
-      return `${reported}, but the chosen links give ${expected}`;
+      const subject = `the server's chain before instance ${instanceNumber}`;
+      return `${subject} has the digest ${digest}, but the chosen links give ${expected}`;
     };
     return {
       start: ({ state }) => check(state.instanceNumber, digestOf(state)),
+      // A new trace file begins while the server is running.
       resume: ({ state }) => check(state.instanceNumber, digestOf(state)),
       save: ({ instanceNumber, digest }) => check(instanceNumber, digest),
+      // The server moves to a later instance. `chain` is null unless it got there by a catch-up.
       advance: ({ instanceNumber, chain, digest }) => {
         const computed = chain === null ? digest : digestOf(chain);
         if (computed !== digest)
-          return `it reports digest ${digest} for a chain whose digest is ${computed}`;
+          return `the server reports digest ${digest} for a chain whose digest is ${computed}`;
         return check(instanceNumber, digest);
       },
+      // Only key-value servers apply commands and take snapshots.
       apply: (event) => states.checkApply(event),
       snapshot: (event) => states.checkSnapshot(event),
     };

@@ -2,6 +2,10 @@
  * The conformance tests for catch-up, and for other datagrams that a server receives in a real
  * cluster. `peers` simulates the servers A and B around the server under test. These functions only
  * send messages: `safety-checks.ts` checks every reply.
+ *
+ * The *chain* is the replicated log, and a *link* is one of its entries. `PLUM_LINK`, `PEAR_LINK`
+ * and `FIG_LINK` are sample links. The chain's state includes a bounded table of recent client
+ * requests, with which a server skips duplicates.
  */
 import {
   applyLink,
@@ -19,16 +23,19 @@ import { clientId, FIG_LINK, linkId, PEAR_LINK, PLUM_LINK, requestId } from './l
 const FIRST_INSTANCE = 1;
 /** How many prepares the server may ignore before a peer also sends it a sync request. */
 const MAX_PREPARES_BEFORE_SYNC = 2;
-/** In the chain of `withManyClients`, the clients of requests up to this instance were evicted. */
+
+// The next five constants describe the chain that `withManyClients` builds.
+/** The requests up to this instance have been evicted from the table of recent requests. */
 const FORGOTTEN_UP_TO = 100;
-/** The instance of the oldest request that this chain still remembers. */
+/** The instance of the oldest request in that table. */
 const OLDEST_REMEMBERED_INSTANCE = 150;
-/** The instance that follows this chain. */
+/** The first undecided instance. */
 const INSTANCE_AFTER_MANY_CLIENTS = 300;
-/** The counter in the id of the latest link of A in this chain. */
+/** The counter in the id of the latest link that A submitted. */
 const LATEST_COUNTER_OF_A = 100;
-/** The clients numbered above this are not in this chain. */
+/** Clients with higher numbers are not in the table. */
 const NEW_CLIENT_BASE = 500;
+
 /** A binary datagram with which real servers test whether a peer supports fragments. */
 const FRAGMENT_PROBE = Uint8Array.of(2, 0, 0, 0, 0, 0, 0, 0, 0);
 
@@ -59,7 +66,7 @@ export async function catchUpWhenBehind(peers: Peers): Promise<void> {
   const olderChain = applyLink(EMPTY_CHAIN, PLUM_LINK, plumInstance);
   await peers.prepareUntilPromised('A');
   await peers.proposeUntilAccepted('A', PLUM_LINK);
-  // Votes of a later instance say nothing about the open one.
+  // Votes of a later instance say nothing about the server's current instance.
   await peers.sendAndWaitUntilRead(() => {
     const proposal = { id: peers.nextId('B'), link: PEAR_LINK };
     peers.sendAccepted('A', proposal, pearInstance);
@@ -145,6 +152,7 @@ function withManyClients(chain: ChainState): ChainState {
   };
 }
 
+/** Sends a message of type `cause` with `sendRequest`, until the server asks to catch up. */
 async function expectSyncRequest(
   peers: Peers,
   cause: string,
@@ -169,7 +177,8 @@ export async function ignoreStrayDatagrams(peers: Peers): Promise<void> {
   );
   await peers.sendAndWaitUntilRead(() => {
     session.sendBytes('A', FRAGMENT_PROBE, 'the byte 2 and eight zeros, which are not JSON');
-    // Two message types that the server need not implement.
+    // Two message types that the server need not implement: a client's query for the instance that
+    // it has reached, and a request from a peer that has lost its disk.
     session.send(CLIENT, {
       type: 'reach',
       requestId: requestId({ client: 1, sinceInstance: 1, counter: 1 }),

@@ -1,6 +1,7 @@
 /**
- * The conformance tests for the learner and the chain. `peers` simulates the servers A and B around
- * the server under test.
+ * The conformance tests for the learner and the chain (the replicated log, whose entries are
+ * *links*). `peers` simulates the servers A and B around the server under test. `PLUM_LINK`,
+ * `PEAR_LINK` and `FIG_LINK` are sample links that set the value to "plum", "pear" and "fig".
  *
  * A server shows what it has learned only in a `catchup` message, so these tests keep asking for
  * its chain. `safety-checks.ts` checks every reply.
@@ -11,7 +12,7 @@ import { FIG_LINK, linkId, PEAR_LINK, PLUM_LINK, requestId } from './links.ts';
 
 const FIRST_INSTANCE = 1;
 
-/** The server must learn a value only once a quorum has accepted it under one id. */
+/** The server must learn a value only once a quorum has accepted it under one proposal id. */
 export async function countVotes(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('A');
   const { number } = peers.nextId('A');
@@ -40,7 +41,7 @@ export async function openNextInstance(peers: Peers): Promise<void> {
     peers.sendPrepare(peers.nextId('B'), FIRST_INSTANCE);
     peers.sendAccepted('A', first, FIRST_INSTANCE);
     peers.sendAccepted('B', first, FIRST_INSTANCE);
-    // An id may appear again in the next instance. The votes of the last one must not count.
+    // A proposal id may recur in the next instance, where its earlier votes must not count.
     peers.sendAccepted('A', { id: first.id, link: FIG_LINK });
     peers.requestServerChain('B');
   });
@@ -62,7 +63,7 @@ export async function applyLinks(peers: Peers): Promise<void> {
   const request = (client: number, counter: number) =>
     requestId({ client, sinceInstance: FIRST_INSTANCE, counter });
   const links: readonly Link[] = [
-    { read: null, id: linkId('B', 1) },
+    { read: null, id: linkId('B', 1) }, // a read, which leaves the value unchanged
     { update: 'plum', id: linkId('A', 1), request: request(1, 9) },
     { update: 'pear', id: linkId('B', 2), request: request(2, 1) },
     // The same request through another server, and an older one: neither takes effect.

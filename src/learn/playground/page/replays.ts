@@ -10,7 +10,7 @@ import type { Branch, StorySession } from '../story-session.ts';
 
 const SLICE_MS = 40;
 
-/** What replays need from the page. */
+/** What replays need from the page. The fields keep their names of version 1.2. */
 interface Page {
   /** Shows the progress of a replay. */
   readonly tell: (notice: string) => void;
@@ -49,7 +49,7 @@ export class ReplayScheduler {
         let progress = replay.next();
         while (progress.done !== true && performance.now() < deadlineMs) progress = replay.next();
         if (progress.done === true) return action();
-        this.#showProgress(`replaying: ${progress.value} of ${session.script.length}`);
+        this.#showProgress(`replaying: step ${progress.value} of ${session.script.length}`);
         setTimeout(runSlice);
       });
     };
@@ -62,8 +62,9 @@ export class ReplayScheduler {
       const deadlineMs = performance.now() + SLICE_MS;
       while (session.hasNext && performance.now() < deadlineMs) session.next();
       if (!session.hasNext) return;
+      // `place` is the session's position, and its `item` the number of script items executed.
       const { item: executedCount } = session.place;
-      this.#showProgress(`playing: ${executedCount} of ${session.script.length}`);
+      this.#showProgress(`playing: step ${executedCount} of ${session.script.length}`);
       await new Promise((resolve) => setTimeout(resolve));
     }
   }

@@ -1,5 +1,8 @@
 /// <reference lib="dom" />
-/** The dialog that the Share button opens. It needs no container, so any page can open it. */
+/**
+ * The dialog that the Share button opens. It needs no container, so any page can open it.
+ * `h('tag.class', attributes, ...children)` creates an HTML element.
+ */
 import { shareWarnings } from '../share-warnings.ts';
 import { button } from './controls.ts';
 import { h } from './dom.ts';

@@ -1,8 +1,11 @@
 /// <reference lib="dom" />
 /**
  * Renders the timeline of the expert view (the playground's page with all controls): a slider over
- * all snapshots of the simulated run, and one lane per server that shows its state over time. `h`
- * creates an HTML element.
+ * all *moments* (snapshots) of the simulated run, and one lane per server that shows its state over
+ * time. `h` creates an HTML element.
+ *
+ * A `Step` is the result of one command or paragraph of the run's script. Several fields of the
+ * session and the timeline keep their names of version 1.2, and are renamed where they are read.
  */
 
 import { formatClockTime } from '../labels.ts';
@@ -12,7 +15,10 @@ import { h, replaceContentIfChanged, svgElement } from './dom.ts';
 import type { ExpertState } from './expert-state.ts';
 import { hueOf } from './hues.ts';
 
-/** The opacity of a server's lane while it is down, idle (`calm`), proposing, or master. */
+/**
+ * The opacity of a server's lane while it is down, idle (`calm`), proposing (`candidate`), or
+ * master.
+ */
 const OPACITY = { down: 0.6, calm: 0.25, candidate: 0.6, master: 1 };
 
 /** The timeline. Its slider is created only once, because replacing it would abort a drag. */
@@ -53,9 +59,9 @@ export class TimelineView {
     this.#slider.value = String(currentIndex);
     this.#slider.setAttribute('aria-valuetext', label);
     this.#label.textContent = label;
-    replaceContentIfChanged(this.#lanes, [positions.length, lastStep, cluster?.uids.length], () => [
-      this.#draw(),
-    ]);
+    // The lanes are redrawn only if one of these values has changed.
+    const dependencies = [positions.length, lastStep, cluster?.uids.length];
+    replaceContentIfChanged(this.#lanes, dependencies, () => [this.#draw()]);
   }
 
   #goTo(index: number): void {

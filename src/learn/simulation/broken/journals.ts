@@ -1,7 +1,10 @@
 /**
  * Broken on purpose: servers that write or read their journal (write-ahead log) incorrectly. Each
  * bug makes the simulated disk skip one step of saving or loading. The keys of the table are the
- * names by which `--break` selects a bug.
+ * names by which the simulator's flag `--break` selects a bug. They are fixed, so read
+ * `description` for what a bug does.
+ *
+ * The journal has one line per save. A line is *torn* if a crash interrupted its write.
  */
 
 import { INVARIANT } from '../../checker/invariants/numbers.ts';
@@ -19,7 +22,7 @@ export const JOURNAL_BUGS = defineBugs(['journal'], {
   'begun-too-early': {
     description: 'a new journal replaces the old one before the new file is fsynced',
     invariants: [INVARIANT.saveBeforeSend],
-    skippedSaveSteps: ['sync'],
+    skippedSaveSteps: ['sync'], // the fsync of the new file
   },
   'read-before-sync': {
     description: 'a server acts on a line whose writer was killed before the line was fsynced',

@@ -16,12 +16,14 @@ import {
 import { UndecidedError } from '../../checker/linearizability.ts';
 import { FIRE_AND_FORGET_CLIENT, firstInstanceRequestId } from '../clients.ts';
 
+/** The time offset that each further event gets. */
 const TICK_MS = 1e-6;
 /** A story's history is always checked as that of a register, not of a key-value store. */
 const IS_STORE_HISTORY = false;
 
 interface LastOperation {
   readonly requestId: RequestId;
+  /** The client's count of its operations, from 1. */
   readonly number: number;
   readonly value: string | null;
 }
@@ -41,7 +43,10 @@ export class StoryClients {
     this.#onContradiction = onContradiction;
   }
 
-  /** Returns the id for a client's next operation. Repeating the last value reuses the last id. */
+  /**
+   * Returns the request id for a client's next operation. An operation with the same value as the
+   * client's last one is a retry, and gets the same id.
+   */
   requestId(client: string, value: string | null): RequestId {
     const last = this.#lastOperations.get(client);
     if (last !== undefined && value !== null && last.value === value) return last.requestId;
@@ -54,6 +59,7 @@ export class StoryClients {
   /** Records a client's message. `client` is null for a client that does not wait for an answer. */
   recordRequest(client: string | null, message: ClientMessage): void {
     const callMs = this.#nextTimestamp();
+    // `propose` is a write that expects no answer, and `request` is a write that expects one.
     if (message.type === 'propose') {
       this.#recorder.recordFireAndForget(FIRE_AND_FORGET_CLIENT, message.value, callMs);
     }
@@ -67,6 +73,7 @@ export class StoryClients {
 
   /** Records a reply to a client, and checks the history. */
   recordReply(reply: Reply): void {
+    // `chosen` answers a write, and `value` answers a read.
     if (reply.type !== 'chosen' && reply.type !== 'value') return;
     const outcome = { outcome: 'answered', server: '', reply } as const;
     const operation =

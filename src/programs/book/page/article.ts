@@ -1,5 +1,8 @@
 /// <reference lib="dom" />
-/** The parts of a page's text that need a script, such as copy buttons and links to files. */
+/**
+ * The parts of a documentation page that need a script, such as copy buttons and hyperlinks to
+ * source files. `h('tag.class', attributes, ...children)` creates an HTML element.
+ */
 import { SOURCE_PAGE } from '../site-data.ts';
 import { h, selectAll, siteUrl } from './dom.ts';
 

@@ -2,7 +2,7 @@
  * Compiles the sources into the scripts that run the documentation's stories (scripted
  * simulations), and instruments the protocol's code in them. Nothing is written to disk.
  *
- * To link each line of output to the code that caused it, `recorder.ts` captures the call stack at
+ * To map each line of output to the code that caused it, `recorder.ts` captures the call stack at
  * each trace event. But the methods that made the decision, such as those of the proposer, acceptor
  * and learner, have already returned by then. In the bundle, `return value` therefore becomes
  * `return storyProbe.result = value`. That returns the same value, and calls a setter in
@@ -17,7 +17,11 @@ const MAX_ERRORS_SHOWN = 3;
 /** Matches a line up to and including `return`, also if that follows `if (…)` or `else`. */
 const UP_TO_RETURN = /^\s*(?:.*(?:\)|else) )?return(?=[ ;])/;
 
-/** Builds both scripts from the sources below `root`. Throws a user-facing error on failure. */
+/**
+ * Builds two scripts from the sources below `root`: the `bundle` for the worker thread that runs
+ * the stories, and the `supervisor`, a process that stops the worker if it hangs. Throws a
+ * user-facing error on failure.
+ */
 export async function buildScripts(
   root: string,
 ): Promise<{ readonly supervisor: string; readonly bundle: WorkerBundle }> {
@@ -72,6 +76,7 @@ function instrumentLine(line: string, file: string): string {
   const prefix = UP_TO_RETURN.exec(withoutStrings(line))?.[0];
   if (prefix === undefined) return line;
   const rest = line.slice(prefix.length);
+  // The recorder treats returns from the Paxos roles (proposer, acceptor, learner) separately.
   const setter = file === ROLES_FILE ? 'roleResult' : 'result';
   const value = rest.startsWith(';') ? ` void 0${rest}` : rest;
   return `${line.slice(0, prefix.length)} storyProbe.${setter} =${value}`;

@@ -1,4 +1,8 @@
-/** The data that `run-stories.ts`, the supervisor process and its worker thread exchange. */
+/**
+ * The data that is exchanged to run the documentation's stories (scripted simulations).
+ * `run-stories.ts` sends a job to a supervisor process, which runs it in a worker thread and stops
+ * that thread if it hangs.
+ */
 import type { StoryResults } from './results.ts';
 
 export interface StoryFile {

@@ -1,9 +1,9 @@
 /**
- * Runs the stories (scripted simulations) of a job in a worker thread, and links each line of their
+ * Runs the stories (scripted simulations) of a job in a worker thread, and maps each line of their
  * output to the source lines that caused it. This is the entry point of the instrumented bundle
  * that `bundle.ts` builds for the documentation site.
  */
-import '../../../exports/hook-aliases.ts';
+import '../../../exports/hook-aliases.ts'; // keeps the method names of earlier releases working
 import { parentPort, workerData } from 'node:worker_threads';
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
 import { parseScript } from '../../../learn/playground/script.ts';
@@ -22,7 +22,9 @@ import { startRecording } from './recorder.ts';
 import type { StoryLine, StoryRun } from './results.ts';
 
 const { stories, bundle } = workerData as StoryJob;
+/** Maps positions in the bundle to source files and functions. */
 const outline = new BundleOutline(bundle);
+/** Finds the source lines that caused a trace event. */
 const causeFinder = new CauseFinder(outline);
 const { execute } = StoryInterpreter.prototype;
 
@@ -37,7 +39,8 @@ function runStory({ path, text }: StoryFile): StoryRun {
   const story = text.replace(/^\uFEFF/, '');
   const outputs: (readonly Line[])[] = [];
   let events: readonly TraceEvent[] = [];
-  // `executeStory` keeps only the text of each line, and nothing at all if a command fails.
+  // Intercept each command to collect its output. The result of `executeStory` is not enough: it
+  // has only the text of each line, and there is no result if a command fails.
   StoryInterpreter.prototype.execute = function (command) {
     post({ kind: 'progress', path, command });
     events = this.events;
@@ -61,13 +64,17 @@ function runAndCheck(story: string): Pick<StoryRun, 'verdict' | 'matchesFile'> {
     parseScript(story); // throws a clear error if the text is not a story
     const result = executeStory(story);
     const lines = formatVerdict(result);
-    return { verdict: lines.length === 0 ? null : lines.join('\n'), matchesFile: matches(result) };
+    return {
+      verdict: lines.length === 0 ? null : lines.join('\n'),
+      matchesFile: matchesRecordedOutput(result),
+    };
   } catch (error) {
     return { verdict: error instanceof Error ? error.message : String(error), matchesFile: false };
   }
 }
 
-function matches({ steps }: StoryResult): boolean {
+/** Returns whether every command printed the output that the story's file records. */
+function matchesRecordedOutput({ steps }: StoryResult): boolean {
   return steps.every(({ recorded, printed }) => (recorded ?? []).join('\n') === printed.join('\n'));
 }
 
