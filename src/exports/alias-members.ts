@@ -1,7 +1,7 @@
 /**
- * Makes the renamed members of a class available under their old names. `old-members.json` lists
- * them, and the package's generated files call `aliasMembers`. The members of replicas are handled
- * by `hook-aliases.ts`, because their classes are composed at run time.
+ * Backward compatibility: makes the renamed members of a class available under their old names.
+ * `old-members.json` lists them, and the package's generated files call `aliasMembers`. The members
+ * of replicas are handled by `hook-aliases.ts`, because their classes are composed at run time.
  */
 
 /**
@@ -37,7 +37,10 @@ export function defineForwardingProperty(prototype: object, oldName: string, nam
   Object.defineProperty(prototype, oldName, { get, set, configurable: true });
 }
 
-/** Defines `member` as `name`, such that an override of `otherName` takes precedence. */
+/**
+ * Defines the method or getter `member` under `name`. If a subclass overrides only `otherName`, a
+ * call of `name` runs that override instead.
+ */
 function defineOverridable(
   prototype: object,
   member: PropertyDescriptor,

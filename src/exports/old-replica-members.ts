@@ -1,6 +1,9 @@
 /**
- * The members of replicas and of their mixin layers that were renamed after version 1.2: for each
- * file that introduces some, their current names by their old ones. See `hook-aliases.ts`.
+ * Backward compatibility: the methods and properties of the replica classes that were renamed after
+ * version 1.2. `hook-aliases.ts` reads this table to keep the old names working.
+ *
+ * Each entry is `oldName: 'currentName'`, grouped by the file that declares the member. The old
+ * names are here only for programs that still use them.
  */
 export const RENAMED_REPLICA_MEMBERS: Record<string, Record<string, string>> = {
   'beyond/leaderless/commands.ts': {

@@ -10,9 +10,13 @@
  * The claim is first written as text, such as `A,1a2b3c4d,pC,B=5e6f7a8b,C=r7`. Its fields are:
  *
  *   - the sender's name, and its storage id;
- *   - `p` if the sender voted before it had an id (it *predates* the id), followed by `olderPeers`:
- *     the peers that run an earlier release, and have sent it a message without a claim;
- *   - `NAME=ID` for each peer whose id it knows.
+ *   - one field with two parts, each optional. First the flag `p` (`predatesId`), if the sender
+ *     voted before it had a storage id. Then the names of `olderPeers`: the peers that run an
+ *     earlier release, and have sent a message without a claim;
+ *   - `NAME=ID` for each peer whose id the sender knows.
+ *
+ * So in the example, A has the id 1a2b3c4d and voted before it had one, and C runs an earlier
+ * release.
  *
  * Each character then becomes six bits, with a space for 0 and a tab for 1. One more bit follows: a
  * space if the sender has saved a state on disk.
@@ -37,9 +41,9 @@ const CLAIM = new RegExp(`^(${NAME}),(${STORAGE_ID}?),(p?)((?:${NAME}){0,9})((?:
 
 /** Returns the white space that stands for a claim. */
 export function encodeClaim({ uid, id, hasState, predatesId, olderPeers, peers }: Claim): string {
-  const legacyField = (predatesId ? 'p' : '') + olderPeers.join('');
+  const upgradeField = (predatesId ? 'p' : '') + olderPeers.join('');
   const entries = Object.entries(peers).map(([peer, peerId]) => `${peer}=${peerId}`);
-  const text = [uid, id ?? '', legacyField, ...entries].join(',');
+  const text = [uid, id ?? '', upgradeField, ...entries].join(',');
   const codes = Array.from(text, (character) => ALPHABET.indexOf(character));
   const bits = codes.map((code) => code.toString(2).padStart(BITS_PER_CHARACTER, '0')).join('');
   return bits.replaceAll('0', ' ').replaceAll('1', '\t') + (hasState ? ' ' : '\t');
@@ -56,7 +60,7 @@ export function claimBytesOf(datagram: Uint8Array): Uint8Array {
 
 /** Parses the result of `claimBytesOf`. Returns null if it is only ordinary white space. */
 export function decodeClaim(bytes: Uint8Array): Claim | null {
-  if (bytes.length % BITS_PER_CHARACTER !== 1) return null;
+  if (bytes.length % BITS_PER_CHARACTER !== 1) return null; // 1 is for the final bit
   let text = '';
   for (let start = 0; start + BITS_PER_CHARACTER < bytes.length; start += BITS_PER_CHARACTER) {
     const bits = bytes.subarray(start, start + BITS_PER_CHARACTER);

@@ -95,7 +95,7 @@ suite('npm run check', () => {
     const builder = new TraceBuilder().startAll().request('A', X).round(id(2, 'A'), X, ['A', 'B']);
     const paths = writeFiles(t, ...splitByServer(builder.events));
     await assertOutput(paths, 0, `.*: ${SAFETY_HOLDS}`);
-    const why = 'at the end A at instance 2 and C at 1 have not converged';
+    const why = 'the servers have not converged .*: A is at instance 2, and C at instance 1';
     await assertOutput(['--healed', ...paths], 1, `invariant 10 is violated.*\n  ${why}`);
   });
 

@@ -292,7 +292,7 @@ suite('Checking instance numbers and chain states:', () => {
   test('invariant 10 (Healing) is violated by a running server that is behind at the end', () => {
     const violation = checkAtEnd(runWithXChosen(['A', 'B']));
     assert.deepEqual([violation?.invariant, violation?.event], [10, null]);
-    assert.match(violation?.why ?? '', /A at instance 2 and C at 1/);
+    assert.match(violation?.why ?? '', /A is at instance 2, and C at instance 1/);
     assert.equal(checkAtEnd(runWithXChosen(['A', 'B']).crash('C')), null);
     assert.equal(
       checkAtEnd(runWithXChosen(['A', 'B']), false),
@@ -461,7 +461,7 @@ suite('Checking answers to clients:', () => {
   testViolation(
     9,
     'a read that is answered with an older value',
-    /answers null, but the .* "x"/,
+    /answered a read .* with null, but the .* "x"/,
     () => {
       const run = runWithXChosen();
       for (const value of ['x', null]) {

@@ -217,7 +217,7 @@ const INVALID_REQUESTS: readonly HttpExchange[] = [
   ['PUT /kv/a x', { 'if-match': '"1", "' }, 400],
   ['PUT /kv/a x', { 'if-match': ', ,' }, 400],
   ['GET /kv/a', { 'if-none-match': 'x' }, /^400 .*If-None-Match must be \* or quoted ETags/],
-  ['DELETE /kv/a', { 'if-none-match': '*' }, '400 a key that does not exist cannot be deleted'],
+  ['DELETE /kv/a', { 'if-none-match': '*' }, /^400 .*If-None-Match: \* is not allowed on DELETE/],
   ['PUT /kv/a x', { 'request-id': 'x' }, /^400 .*Request-Id must be like .*16 hexadecimal/],
   ['GET /kv/a x', { 'content-length': '1' }, '400 GET takes no body here'],
   ['GET /kv/a x', { 'transfer-encoding': 'chunked' }, '400 GET takes no body here'],
@@ -259,7 +259,7 @@ const INVALID_REQUESTS: readonly HttpExchange[] = [
   ['POST /kv [{"key":"a","value":1}]', /^400 .*"change 1: \\"value\\" must be a string/],
   [
     'POST /kv [{"key":"a","value":"1"},{"key":"b"}]',
-    /^400 .*"change 2: expected \\"value\\", \\"if\\" or both/,
+    /^400 .*"change 2: only \\"key\\" is given: add \\"value\\", \\"if\\" or both/,
   ],
   ['POST /kv [{"key":"a","value":"1","x":1}]', /^400 .*"change 1: unknown field \\"x\\": /],
   ['POST /kv [{"key":"a","value":"1","if":17}]', /^400 .*"change 1: \\"if\\" must be a version/],
@@ -398,7 +398,7 @@ test('reusing a Request-Id gets 409 even after the log has been compacted', asyn
     [
       'PUT /kv/a x',
       REQUEST_ID,
-      /^409 .*"a different request used this id, and was answered: .*"requestId"/,
+      /^409 .*"a different request already used this Request-Id .*"requestId"/,
     ],
     ['POST /kv [{"key":"b","value":"1"}]', REQUEST_ID, /^409 .*"requestId"/],
     [

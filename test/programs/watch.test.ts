@@ -544,9 +544,12 @@ suite('npm run watch', { concurrency: true }, () => {
   test('rejects invalid arguments with exit code 2', async () => {
     for (const [args, reason] of [
       [[], /^error: missing required argument 'traces'; see --help\n$/],
-      [['a', 'a'], /^error: a trace is given twice\n$/],
+      [['a', 'a'], /^error: the trace file a is given twice: pass each file once\n$/],
       [['a', '--port', '70000'], /^error: --port must be/],
-      [['a', '--host', ''], /^error: --host must be like 0\.0\.0\.0, not ""\n$/],
+      [
+        ['a', '--host', ''],
+        /^error: --host must be a host name or an IP address like 0\.0\.0\.0, not ""\n$/,
+      ],
     ] as const) {
       const { code, stderr } = await run(WATCH, ...args);
       assert.equal(code, 2);

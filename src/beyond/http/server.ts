@@ -25,7 +25,7 @@ import { createEnvelope } from '../../shell/net/hmac-envelope.ts';
 import type { Protection } from '../../shell/net/udp-messenger.ts';
 import { describeDeniedPort } from '../../shell/net/udp-socket.ts';
 import { describeError, errorCodeOf, Failure } from '../../shell/runtime/failure.ts';
-import type { Turns } from '../../shell/runtime/turns.ts';
+import type { Turns as EventRunner } from '../../shell/runtime/turns.ts';
 import { ClientNetwork } from '../shell/client/client-network.ts';
 import {
   authenticateRequest,
@@ -52,21 +52,22 @@ export interface HttpOptions {
   readonly origins?: readonly string[];
 }
 
-/** The size limits and timeouts. Programs written for version 1.2 pass these field names. */
+/** Size limits and timeouts. Some fields keep their version 1.2 names, which programs rely on. */
 export interface HttpLimits {
   readonly bodyBytes: number;
   /** The size limit for the headers, including the request line. */
   readonly headerBytes: number;
-  /** Lowered at start-up if the process has too few file descriptors. */
+  /** The limit on open connections. Lowered at start-up if file descriptors are scarce. */
   readonly connections: number;
   /** How many requests may be queued on a connection behind the one being answered. */
   readonly pipelined: number;
+  /** The limit on open `/watch` streams. */
   readonly watchers: number;
   /** The timeout for receiving the headers. */
   readonly headersMs: number;
   /** The timeout for receiving the whole request. */
   readonly requestMs: number;
-  /** The interval at which those two timeouts are checked. */
+  /** The interval at which `headersMs` and `requestMs` are checked. */
   readonly lookEveryMs: number;
   /** The time after which a connection without traffic is closed. */
   readonly idleMs: number;
@@ -99,7 +100,7 @@ export interface HttpHost {
   /** The shared key for UDP datagrams, if there is one. */
   readonly protection: Protection;
   /** Runs the replica's event handlers one at a time, and traces them. */
-  readonly turns: Turns;
+  readonly turns: EventRunner;
 }
 
 /** The client address that the replica sees for HTTP requests. No network address equals it. */
@@ -107,9 +108,12 @@ const HTTP_CLIENT = 'http';
 /** The response for each error code that Node reports for an unreadable request. */
 const PARSE_ERROR_RESPONSES: ReadonlyMap<string | null, readonly [status: number, why: string]> =
   new Map([
-    ['HPE_HEADER_OVERFLOW', [431, 'the request headers are too long']],
+    ['HPE_HEADER_OVERFLOW', [431, 'the request headers exceed the size limit of this server']],
     ['HPE_CHUNK_EXTENSIONS_OVERFLOW', [413, 'the chunk extensions are too long']],
-    ['ERR_HTTP_REQUEST_TIMEOUT', [408, 'the request did not arrive in time']],
+    [
+      'ERR_HTTP_REQUEST_TIMEOUT',
+      [408, 'timed out waiting for the client to send the whole request'],
+    ],
   ] as const);
 
 /** The number of checks for dead watcher connections per `idleMs`. */
@@ -147,8 +151,10 @@ interface Connection {
 export class HttpServer {
   readonly #options: HttpOptions;
   readonly #limits: HttpLimits;
-  readonly #eventRunner: Turns;
+  readonly #eventRunner: EventRunner;
+  /** The UDP socket over which requests go to the other servers. */
   readonly #network: ClientNetwork;
+  /** The Paxos client sessions that submit the HTTP requests to the cluster. */
   readonly #clients: ClientPool;
   readonly #http: NodeServer;
   readonly #connectionStates = new WeakMap<Socket, Connection>();
@@ -177,8 +183,9 @@ export class HttpServer {
       mayFailOver ? (this.#replica?.master ?? uid) : uid;
     const configuredUids = [...cluster.keys()];
     const getVoters = () => this.#replica?.uids ?? configuredUids;
-    // Returns the position for new request ids: the version that a leaderless replica has reached,
-    // or the master's current instance. Any other server may lag behind, so it returns null.
+    // A request id contains the log position at which it was created. This returns that position:
+    // the master's current instance, or in leaderless mode the store's version (`reached`). Any
+    // other server may lag behind, so there the position is unknown (null).
     const getCurrentInstance = () => {
       const replica = this.#replica;
       return replica?.reached ?? (replica?.master === uid ? replica.instanceNumber : null);
@@ -242,7 +249,9 @@ export class HttpServer {
 
   /** Starts serving requests from this replica. Throws unless it is a store that can be watched. */
   serve(replica: ReplicatedValue): void {
-    if (!isServable(replica)) throw new Error('only a store can be served over HTTP');
+    if (!isServable(replica)) {
+      throw new Error('cannot serve this replica over HTTP: expected a store that can be watched');
+    }
     this.#replica = replica;
   }
 
@@ -390,7 +399,8 @@ export class HttpServer {
     let result: HttpResponse | HttpError;
     try {
       if (isQueueFull) {
-        throw new HttpError(503, 'too many pending requests on this connection', {
+        const advice = `pipeline at most ${this.#limits.pipelined}`;
+        throw new HttpError(503, `too many pending requests on this connection: ${advice}`, {
           closesConnection: true,
         });
       }
@@ -503,7 +513,7 @@ export class HttpServer {
     this.#watchers.delete(response);
   }
 
-  /** Closes dead watcher connections. Heartbeats keep the idle timeout from doing that. */
+  /** Closes the connections of vanished watchers, which our heartbeats keep from becoming idle. */
   #closeDeadWatchers(): void {
     const sockets = [...this.#watchers].flatMap(({ socket }) => socket ?? []);
     const deadSockets = this.#deadConnections.findDead(
@@ -595,6 +605,9 @@ function describeBindError(error: unknown, address: Address): string {
     case 'EACCES':
       return `${describeDeniedPort(addressText, address.port)} with --http`;
     default:
-      return `cannot listen on ${addressText}: ${describeError(error)}; choose another --http`;
+      return (
+        `cannot listen on ${addressText}: ${describeError(error)}; ` +
+        'choose another address with --http'
+      );
   }
 }

@@ -1,7 +1,10 @@
-/** `POST /kv`: several changes as one atomic transaction. See `store/transactions.ts`. */
+/**
+ * `POST /kv`: several changes as one atomic transaction. Each change in the JSON body becomes one
+ * *part* of the transaction: a store command like `set KEY VALUE`. See `store/transactions.ts`.
+ */
 
 import { isRecord } from '../../wire/shapes.ts';
-import { DONE, isCondition, isKey, MAX_KEY_LENGTH } from '../store/key-value.ts';
+import { isCondition, isKey, MAX_KEY_LENGTH, DONE as OK_ANSWER } from '../store/key-value.ts';
 import { quoteWord } from '../store/state-machine.ts';
 import { parsePartFailure } from '../store/transactions.ts';
 import type { HttpResponse, RequestContext } from './context.ts';
@@ -26,7 +29,7 @@ export async function postTransaction(context: RequestContext): Promise<HttpResp
   // The store's transaction command is `all "PART" "PART" …`.
   const command = ['all', ...parts.map((part) => JSON.stringify(part))].join(' ');
   const { instance, answer, requestId } = await submitCommand(context, command);
-  if (answer === DONE) return jsonResponse({ instance, requestId });
+  if (answer === OK_ANSWER) return jsonResponse({ instance, requestId });
   // `failure.part` is the number of the failed change, counted from 1.
   const failure = parsePartFailure(answer);
   if (failure === null) throw new HttpError(409, answer, { extraFields: { requestId } });
@@ -74,6 +77,6 @@ function parseChange(entry: unknown, index: number): string {
   if (value === null) return `delete ${quoteWord(key)}${clause}`;
   if (typeof value === 'string') return `set ${quoteWord(key)} ${quoteWord(value)}${clause}`;
   if (value !== undefined) throw invalid('"value" must be a string, or null to delete the key');
-  if (clause === '') throw invalid('expected "value", "if" or both');
+  if (clause === '') throw invalid('only "key" is given: add "value", "if" or both');
   return `check ${quoteWord(key)}${clause}`;
 }

@@ -3,12 +3,12 @@
  *
  * Two commands interfere if they share a *conflict key*. Each key of the store and each lock that a
  * command names is a conflict key (see `store/commands.ts`). So is the client that sent it, because
- * a client's latest request and its answer are part of the state (see `store/client-table.ts`). So
- * two copies of one request interfere, and only the first has an effect.
+ * a client's latest request and its answer are part of the state (see `store/client-table.ts`). Two
+ * copies of one request thus interfere, and only the first has an effect.
  *
  * All locks share one more conflict key, because their number is limited (see `store/locks.ts`).
  * Commands that acquire or release a lock change that number. If they had no common order, each
- * server could give the last free lock to a different client.
+ * server could give the last free slot for a lock to a different client.
  *
  * A *barrier* is a command that interferes with all others. It changes nothing, but every command
  * known so far comes before it, and every new one comes after it. So all servers have the same
@@ -39,6 +39,7 @@ export function firstConflictKeyOf(text: string): string {
 /** Returns the conflict keys of a command or a batch. Not for barriers, which conflict with all. */
 export function conflictKeysOf(command: Command): ReadonlySet<string> {
   const keys = new Set<string>();
+  // A link holds the text of a store command in `update`, and its client's request id in `request`.
   for (const link of unbatchLink(command)) {
     if (!('update' in link)) continue;
     for (const key of commandConflictKeys(link.update)) keys.add(key);
@@ -51,7 +52,10 @@ export function conflictKeysOf(command: Command): ReadonlySet<string> {
 interface LastExecuted {
   /** The instance number. */
   readonly number: number;
-  /** One more than the highest earlier version of its conflict keys; equal on all servers. */
+  /**
+   * Its *version*, a logical timestamp that is equal on all servers: one more than the highest
+   * version of the earlier commands that interfere with it.
+   */
   readonly version: number;
 }
 
@@ -82,29 +86,29 @@ export class ConflictIndex {
   }
 
   /** Registers a command that may commit in this instance, so that new commands depend on it. */
-  addUnexecuted(number: number, command: Command): void {
+  addUnexecuted(instanceNumber: number, command: Command): void {
     if (isBarrier(command)) {
-      this.#unexecutedBarriers.add(number);
+      this.#unexecutedBarriers.add(instanceNumber);
       return;
     }
-    if (this.#keysByInstance.has(number)) return;
+    if (this.#keysByInstance.has(instanceNumber)) return;
     const keys = [...conflictKeysOf(command)];
-    this.#keysByInstance.set(number, keys);
+    this.#keysByInstance.set(instanceNumber, keys);
     for (const key of keys) {
       const instances = this.#unexecutedByKey.get(key) ?? new Set();
-      this.#unexecutedByKey.set(key, instances.add(number));
+      this.#unexecutedByKey.set(key, instances.add(instanceNumber));
     }
   }
 
   /** Unregisters an instance that has been executed, possibly as a no-op. */
-  removeUnexecuted(number: number): void {
-    this.#unexecutedBarriers.delete(number);
-    for (const key of this.#keysByInstance.get(number) ?? []) {
+  removeUnexecuted(instanceNumber: number): void {
+    this.#unexecutedBarriers.delete(instanceNumber);
+    for (const key of this.#keysByInstance.get(instanceNumber) ?? []) {
       const instances = this.#unexecutedByKey.get(key);
-      instances?.delete(number);
+      instances?.delete(instanceNumber);
       if (instances?.size === 0) this.#unexecutedByKey.delete(key);
     }
-    this.#keysByInstance.delete(number);
+    this.#keysByInstance.delete(instanceNumber);
   }
 
   /**
@@ -112,20 +116,21 @@ export class ConflictIndex {
    * and higher than those of all earlier commands that interfere with it. Instance numbers cannot
    * serve as versions, because a later command may have a lower one.
    */
-  recordExecution(number: number, command: Command): number {
+  recordExecution(instanceNumber: number, command: Command): number {
     if (isBarrier(command)) {
-      this.resetToBarrier({ number, version: this.#highestVersion });
+      this.resetToBarrier({ number: instanceNumber, version: this.#highestVersion });
       return this.#highestVersion + 1;
     }
     const keys = [...conflictKeysOf(command)];
     const version = 1 + Math.max(...keys.map((key) => this.#lastExecutedFor(key).version));
-    for (const key of keys) this.#lastExecuted.set(key, { number, version });
+    for (const key of keys) this.#lastExecuted.set(key, { number: instanceNumber, version });
     this.#highestVersion = Math.max(this.#highestVersion, version);
     return version;
   }
 
   /**
    * Returns the dependencies of a new command with these conflict keys. May contain duplicates.
+   * Leaves out instance 0, which stands for "no barrier yet".
    */
   dependenciesFor(keys: Iterable<string>): readonly number[] {
     const dependencies = [...this.#unexecutedBarriers];

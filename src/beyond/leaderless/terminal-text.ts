@@ -3,6 +3,8 @@
  * first person and in everyday words, and the comments give the technical term.
  *
  * A `LineText` is printed as its text `before`, then its formatted `value`, then its text `after`.
+ * In messages, events and links, `after` is something else: the dependencies of a command, which
+ * are the instances that it comes after.
  */
 import type { Link } from '../../chain.ts';
 import type { Message } from '../../messages.ts';
@@ -33,12 +35,13 @@ export function describeLeaderlessMessage(message: Message): LineText | null {
     case 'commit':
       return { value: message.link, after: ' is chosen' };
     case 'writers_request': {
+      // Before a read, a server asks its peers for the instances that write this key or lock.
       const { place: keyOrLock } = message;
       return { before: `which instances change ${keyOrLock}?` };
     }
-    case 'writers':
+    case 'writers': // the answer to that question
       return { before: formatDependencies(message.after, 'these do: ', 'none') };
-    case 'progress':
+    case 'progress': // a heartbeat
       return { before: 'have I missed anything?' };
     default:
       return null;
@@ -63,6 +66,7 @@ export function describeLeaderlessEvent(event: LeaderlessEvent): LineText {
       // The answer to a barrier is the digest of the state.
       if (isBarrier(event.value))
         return { before: `${BARRIER_TEXT}: here the state is ${answers}` };
+      // To "carry out" a command is to execute it.
       return { before: 'I carry out ', value: event.value, after: `: ${answers}` };
     }
   }
@@ -91,6 +95,7 @@ function formatDependencies(
 
 // Registers these texts with the terminal output.
 TEXT_PROVIDERS.push({
+  // The display names of the message types.
   verbs: LEADERLESS_MESSAGE_NAMES,
   // Periodic messages, which are hidden without `--verbose`.
   polls: ['progress'],
@@ -100,11 +105,12 @@ TEXT_PROVIDERS.push({
     pre_accepted: [EPAXOS_EVENT.preAcceptCounted, 'lead', 'chosen'],
     commit: [EPAXOS_EVENT.commitReceived],
   },
-  // The texts for a restart, a sent message, an event and a link.
+  // The text for a restart. `layers` are the names of the mixins that the server is composed of.
   ofStart: (layers) =>
     layers.includes('Leaderless')
       ? { before: 'from disk: I know what I have promised and done' }
       : null,
+  // The texts for a sent message, for a trace event (in `words`), and for a link.
   whenSent: describeLeaderlessMessage,
   ofEvent: (event) => (isLeaderlessEvent(event) ? { words: describeLeaderlessEvent(event) } : null),
   ofLink: (link, format) => (isEpaxosLink(link) ? formatEpaxosLink(link, format) : null),

@@ -2,11 +2,11 @@
  * `LockExpiry`: releases a lock whose holder has not renewed it in time.
  *
  * All servers must release the lock at the same position in the chain, but their clocks differ. So
- * a lock expires through a link, `expire NAME SINCE`, and clocks only decide when to *propose* that
- * link. Each server times each lock on its own monotonic clock, starting when it applies the
- * command that acquired or renewed the lock. When the time is up, the master proposes the link.
- * Without masters any server does, after a random extra delay, so that usually only one of them
- * proposes.
+ * a lock expires through a link (a log entry), `expire NAME SINCE`, and clocks only decide when to
+ * *propose* that link. Each server times each lock on its own monotonic clock, starting when it
+ * applies the command that acquired or renewed the lock. When the time is up, the master proposes
+ * the link. Without masters any server does, after a random extra delay, so that usually only one
+ * of them proposes.
  *
  * This gives two guarantees:
  *
@@ -37,7 +37,10 @@ const RETRY_MS = 1_000;
 /** The minimum timer delay. A timer may fire slightly early, which must not cause a busy loop. */
 const MIN_DELAY_MS = 1;
 
-/** The deadline of a lock, on this server's clock. */
+/**
+ * The deadline of a lock, on this server's clock. `Expiry` has the lock's `name`, and in `since`
+ * the instance in which the lock was acquired or last renewed.
+ */
 interface Deadline extends Expiry {
   readonly atMs: number;
 }
@@ -45,7 +48,7 @@ interface Deadline extends Expiry {
 /** Proposes `expire` commands for expired locks. `Base` must include `Store`. */
 export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
   return class LockExpiry extends Base {
-    /** The locks for which the deadlines were last computed. */
+    /** The locks for which the deadlines were last computed: an immutable map, null if empty. */
     #lastSeenLocks: Tree<Lock> = null;
     /** The deadline of each lock, by name. */
     #deadlines = new Map<string, Deadline>();
@@ -67,8 +70,8 @@ export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
     }
 
     /**
-     * Updates the deadlines after a snapshot was installed (`link` is null), which may have
-     * replaced the locks.
+     * Called when the chain has advanced. If `link` is null, a snapshot was installed, which may
+     * have replaced the locks.
      */
     protected override advanced(link: Link | null): void {
       super.advanced(link);

@@ -1,17 +1,20 @@
 /**
  * `LogReceiver`: catches up a lagging server by log replication or snapshot transfer.
  *
- * A peer sends the links that the server has missed, and the server applies them one by one.
- * Several datagrams of links are in flight at a time. They may arrive in any order, but the links
- * are applied in instance order. When all have arrived, the server asks for more.
+ * A peer sends the links (log entries) that the server has missed, and the server applies them one
+ * by one. Several datagrams of links are in flight at a time. They may arrive in any order, but the
+ * links are applied in instance order. When all have arrived, the server asks for more.
  *
  * If the peer no longer has the links, the server downloads a snapshot instead, with a sliding
- * window: it requests several parts (one per `snapshot_chunk` message) at once, and more as they
+ * window: it requests several parts (also called chunks) at once, and more as they
  * arrive. It retransmits unanswered requests. After a few attempts it starts over with another
  * peer, because the first may have crashed, taken a newer snapshot, or sent an invalid part.
  *
  * The basic server catches up by copying a peer's latest value and skipping the links in between. A
  * key-value store must apply every link, so it ignores such `catchup` messages.
+ *
+ * `ignore(reason)` traces why a message had no effect. The server prints the reason in its
+ * terminal, in the first person.
  */
 
 import type { ChainState, Link } from '../../chain.ts';
@@ -85,7 +88,10 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       super.stop();
     }
 
-    /** The data to save: the log, and the downloaded prefix of a snapshot. */
+    /**
+     * Called when the state is saved, to get the data to keep on disk. Adds the downloaded prefix
+     * of a snapshot, in the stored field `read`.
+     */
     protected override get kept(): LogOnDisk {
       const partialDownload = this.#download.prefixToSave;
       return partialDownload === null ? super.kept : { ...super.kept, read: partialDownload };
@@ -103,14 +109,13 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
         case 'snapshot_chunk':
           return this.#receiveSnapshotChunk(from, message);
         case 'catchup':
-          // `ignore` traces the reason, which the server prints in the first person.
-          return this.ignore('I must not jump');
+          return this.ignore('I must not jump'); // a store must not skip links
         default:
           return super.receive(from, message);
       }
     }
 
-    /** Called after `link` was chosen. It is null after a catch-up that skipped instances. */
+    /** Called when the chain has advanced by `link`, or by several skipped instances (null). */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       const { instanceNumber = 0 } = this.#download.incoming ?? {};
@@ -121,22 +126,22 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     // Links.
 
     #receiveLinks(from: Uid, message: LinksMessage): void {
-      if (this.isImplausible(message)) return;
+      if (this.isImplausible(message)) return; // its instance is too far ahead to be trusted
       if (!this.#hasNewLinks(message)) return this.ignore('we have got there already');
       const {
         instanceNumber: senderInstance,
-        first,
+        first: firstInstance,
         links,
-        until = first + links.length,
+        until: inFlightUntil = firstInstance + links.length,
       } = message;
       this.#progress = {
         ...this.#progress,
         senderInstance,
         lastReceivedAtMs: this.environment.clock.now(),
-        requestedUntil: Math.max(this.#progress.requestedUntil, until),
+        requestedUntil: Math.max(this.#progress.requestedUntil, inFlightUntil),
         highestReportedInstance: Math.max(this.#progress.highestReportedInstance, senderInstance),
       };
-      if (first > this.instanceNumber) this.#buffer(message);
+      if (firstInstance > this.instanceNumber) this.#buffer(message);
       else this.#applyLinks(message);
       this.#continueCatchUp(from);
     }
@@ -195,17 +200,21 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
      * Starts a download, unless this snapshot, or one from another peer, is already downloading.
      */
     #startDownload(from: Uid, chunk: SnapshotChunk): void {
-      const { instanceNumber, total, text } = chunk;
+      const { instanceNumber, total: snapshotLength, text } = chunk;
       const current = this.#download.incoming;
       const isSameSnapshot = current?.from === from && current.instanceNumber === instanceNumber;
-      if (isSameSnapshot || (current !== null && current.from !== from) || text.length > total)
+      if (
+        isSameSnapshot ||
+        (current !== null && current.from !== from) ||
+        text.length > snapshotLength
+      )
         return;
       this.#download.begin(from, chunk, this.createStateBuilder(), this.knownServers);
       const senderInstance = Math.max(this.#progress.senderInstance, instanceNumber);
       const { highestReportedInstance: previousHighest } = this.#progress;
       const highestReportedInstance = Math.max(previousHighest, instanceNumber);
       this.#progress = { ...this.#progress, senderInstance, highestReportedInstance };
-      this.traceSnapshot('reading', instanceNumber, from, null);
+      this.traceSnapshot('reading', instanceNumber, from, null); // the download has begun
     }
 
     /** Requests as many parts as may be in flight, and repeats requests without an answer. */
@@ -249,7 +258,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
         if (this.isLaterInstance(this.#progress.highestReportedInstance))
           this.#requestLinks(this.#peerAfter(from));
       });
-      this.pursue(); // resume proposals that were held back during catch-up
+      this.#resumeProposals();
     }
 
     // Asking for more.
@@ -305,8 +314,13 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
           this.#download.discard(); // the sender may be down: start over with the next peer
           this.#requestLinks(this.#peerAfter(peer));
         }
-        this.pursue(); // resume proposals that were held back during catch-up
+        this.#resumeProposals();
       });
+    }
+
+    /** Resumes the proposals that were held back during the catch-up. */
+    #resumeProposals(): void {
+      this.pursue();
     }
 
     #peerAfter(peer: Uid): Uid {

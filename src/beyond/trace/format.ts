@@ -1,9 +1,10 @@
 /**
  * Encodes and decodes trace files (JSON Lines), in the current format and in earlier ones.
  *
- * The version is in the event that begins a run, not in a file header, because a server appends to
- * the same file after an upgrade. Format 1 has no version field. Format 2 adds it, and more events.
- * Format 3 adds forwarded values.
+ * The version is in the event that begins a server's run (`start` or `resume`), not in a file
+ * header, because a server appends to the same file after an upgrade. Format 1 has no version
+ * field. Format 2 adds it, and more events. Format 3 adds the values that one server forwards to
+ * another.
  *
  * The *preview* format is that of the release before format 1: see `preview-events.ts`.
  */
@@ -24,16 +25,20 @@ export function encodeTraceLine(event: TraceEvent): string {
 /** Reads the lines of one file, which may be of several versions. */
 export class EventReader {
   readonly #findCluster: () => readonly Uid[];
-  /** The servers whose current run is in the preview format. `#cluster` is their cluster. */
+  /** The names of the servers whose current run is in the preview format. */
   readonly #previewServers = new Set<unknown>();
+  /** All servers of the cluster, which events in the preview format do not list. */
   #cluster: readonly Uid[] = [];
 
-  /** `findCluster` looks for all servers in a file whose events do not name them. */
+  /** `findCluster` returns all servers of the cluster. It is called only for the preview format. */
   constructor(findCluster: () => readonly Uid[]) {
     this.#findCluster = findCluster;
   }
 
-  /** Returns the event, or an error message. The caller prefixes that with the line's location. */
+  /**
+   * Decodes the parsed JSON of a line. Returns the event, or an error message. The caller prefixes
+   * that with the line's location.
+   */
   read(line: unknown): TraceEvent | string {
     let event = line;
     if (isRecord(line) && (line['event'] === 'start' || line['event'] === 'resume')) {

@@ -20,7 +20,10 @@ import { InventState } from '../../learn/invent/page/invent-state.ts';
 import { checkerProgressView } from '../../learn/invent/page/invent-views.ts';
 import { type Counterexample, TRIALS } from '../../learn/invent/trials.ts';
 
-/** @deprecated Use `InventState`, and its `panel` and `screen`. */
+/**
+ * The page's state under its old member names, which existing programs rely on.
+ * @deprecated Use `InventState`, and its `panel` and `screen`.
+ */
 export class Inventing extends InventState {
   constructor(onChange: () => void) {
     super(onChange, onChange);
@@ -36,7 +39,7 @@ export class Inventing extends InventState {
     return this.panel.outcomes.length === TRIALS.length && this.fault === null;
   }
 
-  /** The frames of the counterexample's replay. */
+  /** The frames of the counterexample's replay. The old API calls a frame a *moment*. */
   get moments(): readonly Frame[] {
     return this.fault === null ? [] : counterexampleFrames(this.fault);
   }
@@ -87,7 +90,7 @@ export class Inventing extends InventState {
     this.#showScreen(Math.max(0, Math.min(frameIndex, this.moments.length - 1)));
   }
 
-  /** Shows the question whose answer caused the failure. It follows the last frame. */
+  /** Shows the question whose answer caused the failure. That screen follows the last frame. */
   hint(): void {
     this.#showScreen(this.moments.length);
   }
@@ -97,7 +100,10 @@ export class Inventing extends InventState {
   }
 }
 
-/** @deprecated Use `rulesView` or `checkerProgressView`. */
+/**
+ * Renders the rules of Paxos if the design has passed, or else the progress of the tests.
+ * @deprecated Use `rulesView` or `checkerProgressView`.
+ */
 export function endView(app: Inventing): Node[] {
   return [app.holds ? rulesView() : checkerProgressView(app)];
 }

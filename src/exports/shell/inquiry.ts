@@ -1,6 +1,7 @@
 /**
- * The bootstrap poll of the deprecated `Witness`: a server that has no saved state asks each
- * peer whether that peer has seen it vote. This file decides how long to wait for the answers.
+ * The bootstrap poll of the deprecated class `Witness`. A server that starts without saved state is
+ * either new, or has lost its disk. To find out which, it asks each peer whether that peer has seen
+ * it vote. A peer that has is a *witness*. This file decides how long to wait for the answers.
  *
  * A running peer must be heard, even on a slow network. But in a new cluster the peers may not be
  * running yet, and the server should then start quickly. So the long timeout applies only to peers
@@ -11,13 +12,13 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { Address } from '../../shell/config/cluster.ts';
 import { type Knock as PortProbe, knock as startPortProbe } from './knock.ts';
 
-/** The network operations with which the poll reaches the peers. */
+/** The poll's interface to the network. It keeps its names of version 1.2. */
 export interface Reach {
   /** Sends the question, which may be lost. */
   ask(uid: Uid): void;
   /** Returns a peer's address, or null if it is unknown. */
   addressOf(uid: Uid): Address | null;
-  /** Whether the peer's address is still being sought: a DNS lookup is in flight. */
+  /** Whether a DNS lookup of the peer's address is still in flight. */
   isSought(uid: Uid): boolean;
 }
 
@@ -73,7 +74,10 @@ export class Inquiry {
     this.#askAll();
   }
 
-  /** Handles a peer's answer. `hasVoted` is null if the peer sent its own question instead. */
+  /**
+   * Handles a peer's answer. `hasVoted` says whether the peer has seen this server vote. It is null
+   * if the peer sent its own question instead.
+   */
   hear(from: Uid, hasVoted: boolean | null): void {
     const peer = this.#peers.get(from);
     if (peer === undefined) return;
@@ -91,7 +95,8 @@ export class Inquiry {
     for (const [uid, peer] of this.#peers) {
       if (peer.hasSeenNoVote) continue;
       const address = this.#network.addressOf(uid);
-      if (address === null && this.#network.isSought(uid)) continue;
+      const isLookupPending = address === null && this.#network.isSought(uid);
+      if (isLookupPending) continue;
       peer.askedAtMs ??= performance.now();
       if (address === null) this.#recordResponseTime(peer);
       else this.#ask(uid, peer, address);
@@ -107,7 +112,7 @@ export class Inquiry {
 
   #probeAgain(): void {
     for (const { portProbe, responseMs } of this.#peers.values())
-      if (responseMs === null) portProbe?.again();
+      if (responseMs === null) portProbe?.again(); // resends the probe
   }
 
   #recordResponseTime(peer: PeerPoll): void {

@@ -1,4 +1,7 @@
-/** Compatibility entry point: everything that `node/program.ts` exported in earlier releases. */
+/**
+ * Compatibility entry point for `node/program.ts`, the path of `shell/program.ts` in earlier
+ * releases. It exports everything that the file did then, also under the old names.
+ */
 export {
   loadCluster,
   /** @deprecated Use `loadCluster`. */

@@ -1,5 +1,6 @@
 /**
- * The hooks of `PlainServer` under their names of version 1.2.
+ * Backward compatibility: keeps subclasses of `PlainServer` (the basic server process) working that
+ * were written for version 1.2, and override its hooks under the names that they had then.
  *
  * A hook is a method or getter that a subclass may override.
  */
@@ -8,7 +9,7 @@ import type { Constructor } from '../../replicated-value.ts';
 import type { Address } from '../../shell/config/cluster.ts';
 import type { UdpMessenger } from '../../shell/net/udp-messenger.ts';
 import type { ClusterMembers, ReplicaClass } from '../../shell/plain-server.ts';
-import type { Sink, Turns } from '../../shell/runtime/turns.ts';
+import type { Turns as EventRunner, Sink as TraceSink } from '../../shell/runtime/turns.ts';
 import type { StateFile } from '../../shell/storage/state-directory.ts';
 
 /** The current name of each renamed hook, by its old name. */
@@ -30,9 +31,9 @@ export declare class OldServerHooks {
   /** @deprecated Use `ownAddress`. */
   protected get place(): Address;
   /** @deprecated Use `createSinks`. */
-  protected sinks(): Promise<Sink[]>;
+  protected sinks(): Promise<TraceSink[]>;
   /** @deprecated Use `openMessenger`. */
-  protected network(turns: Turns): Promise<UdpMessenger>;
+  protected network(eventRunner: EventRunner): Promise<UdpMessenger>;
   /** @deprecated Use `stateFile`. */
   protected get file(): StateFile;
   /** @deprecated Use `findMembers`. */

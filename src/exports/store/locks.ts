@@ -1,4 +1,7 @@
-/** Compatibility entry point: `Locks` with its API of version 1.1, which takes whole commands. */
+/**
+ * Compatibility entry point: the store's `Locks` with the API of version 1.1, which takes whole
+ * commands, and the exports of `locks.ts` under their old names. `TOKEN` is a fencing token.
+ */
 import { Locks as CurrentLocks, type Expiry } from '../../beyond/store/locks.ts';
 
 export * from '../../beyond/store/locks.ts';

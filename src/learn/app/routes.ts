@@ -1,11 +1,14 @@
 /// <reference lib="dom" />
 /**
  * The playground's router. The URL fragment selects the tutorial "Invent it", a lesson, an exercise
- * or the expert view.
+ * or the expert view, which shows the simulator with all its controls. *Free play* is an exercise
+ * without a goal. A *story* is the text script of a simulated run.
+ *
+ * The field `app` of a page object holds that page's state.
  */
 import { InventPage } from '../invent/page/invent-page.ts';
 import type { Goal } from '../playground/goal.ts';
-import { THREE_SERVERS } from '../playground/goals.ts';
+import { THREE_SERVERS as THREE_SERVER_STORY } from '../playground/goals.ts';
 import { elementById } from '../playground/page/dom.ts';
 import { ExercisePage } from '../playground/page/exercise-page.ts';
 import { createExpertPage, type ExpertPage } from '../playground/page/expert-page.ts';
@@ -16,6 +19,7 @@ import { formatScript, parseScript } from '../playground/script.ts';
 import { decompressStory, type PlaygroundRoute, parseFragment } from '../playground/share.ts';
 import type { StorySession } from '../playground/story-session.ts';
 
+/** Starts the playground: registers its event listeners, and opens the view that the URL names. */
 export async function showPage(): Promise<void> {
   const compressed = elementById('stories').textContent ?? '';
   const stories = JSON.parse(await decompressStory(compressed)) as EmbeddedStories;
@@ -31,6 +35,7 @@ export async function showPage(): Promise<void> {
 /** The stories (scripted runs) that `npm run play` embeds in the page. */
 export interface EmbeddedStories {
   readonly lessons: readonly NamedStory[];
+  /** The stories that the expert view offers. */
   readonly stories: readonly NamedStory[];
 }
 
@@ -57,6 +62,7 @@ class Router {
   constructor({ lessons, stories }: EmbeddedStories) {
     this.#stories = stories;
     this.#lessons = new LessonPage(lessons, {
+      // Called when the user starts the exercise that follows a lesson.
       tryGoal: (name) => {
         location.hash = `exercise=${name}`;
       },
@@ -147,7 +153,7 @@ class Router {
         const { name, pressed: stepIndex } = route;
         return lessonsState.openNamed(name, stepIndex);
       }
-      // `#lie=` holds a run that violates an invariant, which a user has shared as a lesson.
+      // A run that violates an invariant, which a user has shared as a lesson. URLs call it `lie`.
       case 'lie':
         return lessonsState.openSharedRun(route.text);
       case 'exercise':
@@ -155,7 +161,7 @@ class Router {
         return this.#exercises.openGoal(route.name);
       case 'play':
         this.#lessonViewContent = 'exercise';
-        return this.#exercises.openFreePlay(parseScript(THREE_SERVERS));
+        return this.#exercises.openFreePlay(parseScript(THREE_SERVER_STORY));
       default:
         return this.#showExpertPage().app.open(route);
     }
@@ -196,7 +202,8 @@ class Router {
 
 /** Returns the commands of a session's script that have been executed. */
 function commandsSoFar({ script, place: position }: StorySession) {
-  return script.slice(0, position.item);
+  const { item: executedCount } = position;
+  return script.slice(0, executedCount);
 }
 
 /** Plays the text of a story in the expert view, and then sets the exercise's goal, if any. */

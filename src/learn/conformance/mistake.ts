@@ -1,4 +1,7 @@
-/** A mistake of a server in the conformance test, and the documentation of each rule. */
+/**
+ * The error with which the conformance test reports that the server under test has broken a rule of
+ * the protocol, and where each rule is documented. A *transcript* is the log of one test case.
+ */
 import type { Transcript, TranscriptEntry } from './transcript.ts';
 
 /** The section of the documentation for each rule, as a path from the root of the package. */

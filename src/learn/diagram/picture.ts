@@ -1,4 +1,7 @@
-/** Renders a diagram as a standalone SVG image, with fixed colours instead of CSS variables. */
+/**
+ * Renders a space-time diagram as a standalone SVG image, with fixed colours instead of CSS
+ * variables.
+ */
 
 import type { Diagram } from './diagram.ts';
 import { layOut, type RowRange } from './layout.ts';
@@ -12,7 +15,7 @@ export const MAX_DIAGRAM_ROWS = 2_000;
 
 /**
  * Returns the rows to draw by default: all of them, up to `MAX_DIAGRAM_ROWS`. Of a longer run it
- * picks the rows around the first violation, or else the first rows.
+ * picks the rows around the first violation of an invariant, or else the first rows.
  */
 export function defaultWindow({ rows, violations }: Diagram): RowRange {
   const last = rows.length;
@@ -37,11 +40,15 @@ export function formatDiagramTitle({ uids }: Diagram): string {
 }
 
 /** Returns the content of the SVG file. */
-export function renderSvg(diagram: Diagram, theme: Theme, window = defaultWindow(diagram)): string {
-  const layout = layOut(diagram, window);
+export function renderSvg(
+  diagram: Diagram,
+  theme: Theme,
+  rowRange = defaultWindow(diagram),
+): string {
+  const layout = layOut(diagram, rowRange);
   const palette = literalPalette(theme);
   const { quiet: mutedColour } = palette;
-  const notice = describeRowRange(diagram, window);
+  const notice = describeRowRange(diagram, rowRange);
   const noticePart: SvgPart = {
     svg: drawText(notice ?? '', 20, 10, { sizePx: 11, fill: mutedColour }),
     height: 20,

@@ -6,6 +6,8 @@
  * during a span of rows. The *hue* of an arrow or icon is the colour of the proposal's server.
  *
  * The palette's fixed colours are `ink` (text), `quiet` (grey), `guide` (grid) and `trouble` (red).
+ * `down` and `paleDown` are the greys of a server that is down. `pale` gives a light shade of a
+ * hue, and `onHue` a text colour that is readable on it.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { LineText } from '../../trace/event-text.ts';
@@ -41,7 +43,7 @@ export interface TextOptions {
   readonly fill: string;
   readonly isBold?: boolean;
   readonly anchor?: 'start' | 'middle' | 'end';
-  /** More attributes, already escaped. */
+  /** Extra SVG attributes, already escaped. The name is that of version 1.2. */
   readonly more?: string;
   /** The tooltip. */
   readonly title?: string | null;
@@ -126,7 +128,7 @@ export function drawLaneHeaders(
   if (clientX !== null) parts.push(drawText('client', clientX - 14, 20, mutedText));
   for (const { uid, x } of lanes) {
     const index = hueIndexOf(uid, diagram);
-    const isTraced = diagram.traced.includes(uid);
+    const isTraced = diagram.traced.includes(uid); // whether this server's trace is available
     const fill = isTraced ? palette.hue(index) : palette.paleDown;
     const position = `x="${px(x - 14)}" y="8" width="28" height="24" rx="5"`;
     parts.push(`<rect ${position} fill="${fill}"/>`);
@@ -147,19 +149,21 @@ export function drawRows(layout: Layout, palette: Palette): SvgPart {
 }
 
 /**
- * Draws the same as `drawRows`, as separate layers. `rowsBefore` is the row offset in an HTML page,
- * or null for a standalone SVG. In a page, each row has a time label that a script can replace and
- * that links to the row.
+ * Draws the same as `drawRows`, as separate layers. `violated` is the tint over the rows that
+ * violate an invariant.
+ *
+ * `rowOffset` is the number of earlier rows in an HTML page, or null for a standalone SVG. In a
+ * page, each row has a time label that a script can replace and that links to the row.
  */
 export function drawLayers(
   layout: Layout,
   palette: Palette,
-  rowsBefore: number | null = null,
+  rowOffset: number | null = null,
 ): Readonly<Record<'lanes' | 'arrows' | 'rows' | 'violated', readonly string[]>> {
   return {
     lanes: drawLanes(layout, palette),
     arrows: layout.arrows.map((arrow) => drawArrow(arrow, layout, palette)),
-    rows: layout.rows.map((row) => drawRow(row, layout, palette, rowsBefore)),
+    rows: layout.rows.map((row) => drawRow(row, layout, palette, rowOffset)),
     violated: drawViolationTint(layout, palette),
   };
 }
@@ -216,7 +220,7 @@ function hueOf(uid: Uid | null, diagram: Diagram, palette: Palette): string {
   return uid === null ? palette.quiet : palette.hue(hueIndexOf(uid, diagram));
 }
 
-/** How a line looks, and its head. */
+/** The style of an arrow: its width, its SVG dash pattern (empty if solid), and its arrowhead. */
 interface LineStyle {
   readonly width: number;
   readonly dash: string;
@@ -265,6 +269,7 @@ function drawArrow(placed: PlacedArrow, { diagram }: Layout, palette: Palette): 
   const { type, owner: proposer, end: outcome, fromRow, toRow } = arrow;
   const style = lineStyleOf(type);
   const hue = hueOf(proposer, diagram, palette);
+  // A message is `late` if it arrived too late to have any effect.
   let opacity = 1;
   if (outcome === 'late') opacity = LATE_OPACITY;
   else if (outcome === 'lost' || isStub) opacity = INCOMPLETE_OPACITY;
@@ -341,19 +346,19 @@ function drawRow(
   placed: PlacedRow,
   layout: Layout,
   palette: Palette,
-  rowsBefore: number | null,
+  rowOffset: number | null,
 ): string {
   const { row, y, lines, foldY: zigzagY, lane, time } = placed;
   const { asked: clientRequestLabel, late: lateMessageNote } = row;
   const { timesTo: timeColumnRightPx } = layout;
   const parts: string[] = [];
   if (zigzagY !== null) parts.push(drawZigzag(zigzagY, row, layout.width, palette));
-  if (time !== null || rowsBefore !== null) {
-    const cssClass = rowsBefore === null ? '' : ' class="time"';
+  if (time !== null || rowOffset !== null) {
+    const cssClass = rowOffset === null ? '' : ' class="time"';
     const options = { sizePx: 10.5, fill: palette.quiet, anchor: 'end', more: cssClass } as const;
     const drawn = drawText(time ?? '', timeColumnRightPx - 4, y, options);
-    const isLink = time !== null && rowsBefore !== null;
-    parts.push(isLink ? `<a href="#${row.number + rowsBefore}">${drawn}</a>` : drawn);
+    const isLink = time !== null && rowOffset !== null;
+    parts.push(isLink ? `<a href="#${row.number + rowOffset}">${drawn}</a>` : drawn);
   }
   if (clientRequestLabel !== null) {
     parts.push(drawClientRequest(placed, clientRequestLabel, layout, palette));
@@ -456,20 +461,24 @@ function drawLabelLine(
   });
   // A background rectangle keeps arrows from crossing the text.
   const direction = lane.side === 'left' ? -1 : 1;
-  const near = (icon === null ? x : iconX) - direction * BACKDROP_PADDING_PX;
-  const far = x + direction * (measureText(text, style) + BACKDROP_PADDING_PX);
-  const position = `x="${px(Math.min(near, far))}" y="${px(y - BACKDROP_HEIGHT_PX / 2)}"`;
-  const size = `width="${px(Math.abs(far - near))}" height="${BACKDROP_HEIGHT_PX}"`;
+  const nearEdgeX = (icon === null ? x : iconX) - direction * BACKDROP_PADDING_PX;
+  const farEdgeX = x + direction * (measureText(text, style) + BACKDROP_PADDING_PX);
+  const position = `x="${px(Math.min(nearEdgeX, farEdgeX))}" y="${px(y - BACKDROP_HEIGHT_PX / 2)}"`;
+  const size = `width="${px(Math.abs(farEdgeX - nearEdgeX))}" height="${BACKDROP_HEIGHT_PX}"`;
   const backdrop = `<rect ${position} ${size} fill="${palette.background}"/>`;
-  const middle = iconX + (direction * (icon === null ? 0 : iconWidth(icon))) / 2;
-  const iconSvg = icon === null ? '' : drawIcon(icon, middle, y, layout.diagram, palette);
+  const iconCentreX = iconX + (direction * (icon === null ? 0 : iconWidth(icon))) / 2;
+  const iconSvg = icon === null ? '' : drawIcon(icon, iconCentreX, y, layout.diagram, palette);
   return `<g data-uid="${escapeXml(lane.uid)}">${backdrop}${iconSvg}</g>${drawn}`;
 }
 
-const STAR = 'M0 -7L1.7 -2.3L6.7 -2.2L2.7 0.9L4.1 5.7L0 2.9L-4.1 5.7L-2.7 0.9L-6.7 -2.2L-1.7 -2.3Z';
-const TICK = 'M-4.5 0.5L-1.5 4L4.5 -4.5';
+const STAR_PATH =
+  'M0 -7L1.7 -2.3L6.7 -2.2L2.7 0.9L4.1 5.7L0 2.9L-4.1 5.7L-2.7 0.9L-6.7 -2.2L-1.7 -2.3Z';
+const TICK_PATH = 'M-4.5 0.5L-1.5 4L4.5 -4.5';
 
-/** Draws an icon centred on a point. */
+/**
+ * Draws an icon centred on a point. A star marks the first server to learn a chosen value, a tick
+ * the others, and a box with the instance number marks an acceptance.
+ */
 export function drawIcon(
   icon: Icon,
   x: number,
@@ -479,10 +488,10 @@ export function drawIcon(
 ): string {
   const transform = `transform="translate(${px(x)} ${px(y)})"`;
   const edge = `stroke="${palette.background}" stroke-width="1.5" paint-order="stroke"`;
-  if (icon === 'star') return `<path d="${STAR}" fill="${palette.ink}" ${edge} ${transform}/>`;
+  if (icon === 'star') return `<path d="${STAR_PATH}" fill="${palette.ink}" ${edge} ${transform}/>`;
   if (icon === 'tick') {
     const stroke = `stroke="${palette.ink}" stroke-width="1.8"`;
-    return `<path d="${TICK}" fill="none" ${stroke} ${transform}/>`;
+    return `<path d="${TICK_PATH}" fill="none" ${stroke} ${transform}/>`;
   }
   const width = iconWidth(icon);
   const { accepted: instanceNumber, owner: proposer } = icon;

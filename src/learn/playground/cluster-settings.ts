@@ -1,9 +1,16 @@
-/** The cluster configuration of a story, including any rule that is broken on purpose. */
+/**
+ * Reads and writes the cluster configuration of a story (a script of simulator commands), including
+ * any rule of the protocol that is broken on purpose.
+ */
 import { findBug } from '../simulation/broken/all.ts';
 import type { Bug } from '../simulation/broken/layers.ts';
 import type { ScriptItem } from './script.ts';
 
+/**
+ * A cluster's configuration. Some fields keep their names of version 1.2, which programs rely on.
+ */
 export interface ClusterSettings {
+  /** The number of servers. */
   readonly servers: number;
   /** Whether the servers are key-value stores. */
   readonly store: boolean;
@@ -50,16 +57,16 @@ const SERVER_NAMES = 'ABCDEFGHI';
 /** Returns the commands that create and start a fresh cluster with this configuration. */
 export function clusterSetupCommands(settings: ClusterSettings): readonly string[] {
   const { broken: bug, seed } = settings;
-  // A bug comes with the kind of cluster that exposes it.
-  const shape = bug ?? settings;
-  const hasDynamicMembership = shape.members === true;
-  const initialMembers = [...SERVER_NAMES].slice(0, shape.servers);
+  // Each bug specifies the kind of cluster that exposes it, which overrides the settings.
+  const clusterKind = bug ?? settings;
+  const hasDynamicMembership = clusterKind.members === true;
+  const initialMembers = [...SERVER_NAMES].slice(0, clusterKind.servers);
   const spareCount = hasDynamicMembership ? SPARE_SERVERS : 0;
-  const uids = [...SERVER_NAMES].slice(0, shape.servers + spareCount);
+  const uids = [...SERVER_NAMES].slice(0, clusterKind.servers + spareCount);
   const cluster = [`cluster ${uids.join(' ')}`];
-  if (shape.leaderless === true) cluster.push('without a leader');
-  else if (shape.store === true) cluster.push('of stores');
-  if (shape.leases) cluster.push('with leases');
+  if (clusterKind.leaderless === true) cluster.push('without a leader');
+  else if (clusterKind.store === true) cluster.push('of stores');
+  if (clusterKind.leases) cluster.push('with leases');
   if (bug?.journal === true) cluster.push('with journals');
   if (hasDynamicMembership) cluster.push(`with members ${initialMembers.join(' ')}`);
   if (seed !== null) cluster.push(`seed ${seed}`);

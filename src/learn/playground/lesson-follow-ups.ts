@@ -11,7 +11,7 @@ export interface LessonFollowUp {
   readonly goal: string;
   /** The file and anchor of the section, such as `README.adoc#algorithm`. */
   readonly section: string;
-  /** The heading of that section, or the end of the heading. */
+  /** The heading of that section. Of a heading in two parts, only the second. */
   readonly heading: string;
   /** Set if the lesson shows all possible quorums side by side. */
   readonly hasQuorums?: true;
@@ -20,7 +20,7 @@ export interface LessonFollowUp {
 /** The follow-up of each lesson, keyed by the lesson's name in URLs. */
 export const LESSON_FOLLOW_UPS: Readonly<Record<string, LessonFollowUp>> = {
   'first-round': {
-    goal: 'first-value',
+    goal: 'first-value', // get a value chosen
     section: 'README.adoc#algorithm',
     heading: 'The algorithm in one page',
   },
@@ -82,8 +82,8 @@ export const LESSON_FOLLOW_UPS: Readonly<Record<string, LessonFollowUp>> = {
  * quorum of one, then a stale master. Maps the name of each goal to the name of the next.
  */
 export const NEXT_GOAL_BY_GOAL: Readonly<Record<string, string>> = {
-  'broken-word': 'two-values',
-  'two-values': 'old-news',
+  'broken-word': 'two-values', // after forgotten promises, a quorum of one
+  'two-values': 'old-news', // after that, a stale master
 };
 
 /** Returns a lesson's name in URLs, which omits the number: `04-orphan` becomes `orphan`. */

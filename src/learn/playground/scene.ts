@@ -8,6 +8,8 @@
  *     const servers = [{ ...IDLE_SERVER, uid: 'A', headline: 'wants “plum”', chain }];
  *     const chosen = [{ number: 1, values: ['plum'] }];
  *     drawStage(element, { ...EMPTY_SCENE, servers, chosen, owners: new Map([['plum', 'A']]) });
+ *
+ * Some fields keep their names of version 1.2, which programs rely on.
  */
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Membership, ServerSnapshot } from './cluster-snapshot.ts';
@@ -22,7 +24,7 @@ export interface Instance {
   readonly id: string;
 }
 
-/** The servers that have answered in a server's own round. */
+/** The promises or acceptances that a proposer has collected in its current round. */
 export interface Votes {
   /** A caption, such as `promised by`. */
   readonly label: string;
@@ -37,13 +39,15 @@ export interface Votes {
 /** The content of the box that shows one server. */
 export interface SceneServer {
   readonly uid: Uid;
+  /** The state of the server's process, such as `running`, `paused` or `down`. */
   readonly condition: ServerSnapshot['condition'];
   /** What the server is doing, in a few words. */
   readonly headline: string;
   /** A server is `busy` while it proposes in a round of its own, and `calm` while it is idle. */
   readonly role: 'calm' | 'busy' | 'master';
+  /** The server's status in the cluster, such as `voting` or `removed`. */
   readonly membership: Membership;
-  /** The instances to show, in order. Open instances come last. */
+  /** The instances to show, in order. Undecided instances come last. */
   readonly chain: readonly Instance[];
   /** Null if the server is not collecting votes. */
   readonly votes: Votes | null;
@@ -55,7 +59,7 @@ export interface SceneServer {
 
 /** A message in flight. */
 export interface SceneMessage {
-  /** A unique name. */
+  /** A unique identifier of the message. */
   readonly name: string;
   /** Null if a client sent the message. */
   readonly from: Uid | null;
@@ -102,7 +106,7 @@ export interface ChosenSlot {
   readonly number: number;
   /**
    * The different values that were chosen in this instance, oldest first. Empty while the instance
-   * is open. Two or more violate agreement, and are drawn as a collision.
+   * is undecided. Two or more violate agreement, and are drawn as a collision.
    */
   readonly values: readonly string[];
 }
@@ -116,9 +120,12 @@ export interface Scene {
   readonly messages: readonly SceneMessage[];
   /** The name of the message that arrives next, or null if the next step is not a delivery. */
   readonly next: string | null;
-  /** At most two groups: more would be hard to tell apart. */
+  /** The groups of voters to highlight. At most two, since more would be hard to tell apart. */
   readonly groups: readonly VoteGroup[];
-  /** The label for a quorum, such as `a quorum`. Empty until a lesson has taught that word. */
+  /**
+   * The label of a group that has enough votes, such as `a quorum`. Empty until a lesson has taught
+   * that word.
+   */
   readonly enough: string;
   /** The cut connections, as pairs of sender and receiver. */
   readonly cuts: readonly (readonly [Uid, Uid])[];

@@ -13,7 +13,7 @@
  * The replicas have the limits and timeouts of real servers. All invariants are checked, too.
  */
 
-import type { Kind } from '../../beyond/kinds.ts';
+import type { Kind as ClusterKind } from '../../beyond/kinds.ts';
 import { leaderlessReplicaFor } from '../../beyond/leaderless/replicas.ts';
 import { selectReplicaClass } from '../../beyond/store/replicas.ts';
 import type { Uid } from '../../composable-paxos.ts';
@@ -29,7 +29,7 @@ import { World } from './world.ts';
 /** The ways to lose the quorum. Clients reach every running server throughout. */
 export const OUTAGE_CAUSES = ['no network', 'a majority cut off', 'a majority down'] as const;
 
-/** One outage run. */
+/** The parameters of one outage run. */
 export interface Outage {
   readonly seed: number;
   readonly uids: readonly Uid[];
@@ -43,7 +43,7 @@ export interface Outage {
 
 /** What a successful outage run has measured. */
 export interface Recovery {
-  /** Operations per second. */
+  /** The operations answered per second under full load, before the outage. */
   readonly capacity: number;
   /** The time from the end of the outage to the first confirmed write. */
   readonly resumedMs: number;
@@ -76,7 +76,7 @@ const MIN_OUTAGE_SECONDS = 2;
 const MAX_OUTAGE_SECONDS = 15;
 
 /** Generates the outage run for a seed. */
-export function generateOutage(kind: Kind, seed: number, servers: number): Outage {
+export function generateOutage(kind: ClusterKind, seed: number, servers: number): Outage {
   const random = new Random(seed, 'outage');
   const isDatabase = kind.store === true || kind.leaderless === true;
   const integerBetween = (min: number, max: number) => min + random.below(max - min + 1);
@@ -95,9 +95,10 @@ export function generateOutage(kind: Kind, seed: number, servers: number): Outag
   };
 }
 
-/** Returns the replica that a real server of this kind runs. */
-function productionReplicaClass(kind: Kind): ReplicaClass {
+/** Returns the replica that a real server runs in this kind of cluster. */
+function productionReplicaClass(kind: ClusterKind): ReplicaClass {
   const { store = false, leases = false, members = false } = kind;
+  // A thrifty EPaxos server sends its requests only to a quorum, not to all peers.
   const { leaderless: isLeaderless = false, thrifty: isThrifty = false } = kind;
   return (
     leaderlessReplicaFor({ isLeaderless, isThrifty }) ??
@@ -105,7 +106,7 @@ function productionReplicaClass(kind: Kind): ReplicaClass {
       isStore: store,
       isMaster: leases, // whether the cluster elects a master
       hasMembers: members,
-      keepLinks: null,
+      keepLinks: null, // the default number of log entries to keep
     }) ??
     (leases ? MasterReplica : PlainReplica)
   );
@@ -114,7 +115,7 @@ function productionReplicaClass(kind: Kind): ReplicaClass {
 /** Runs an outage until the cluster has recovered, or to the first failure. */
 export function runOutage(
   outage: Outage,
-  kind: Kind,
+  kind: ClusterKind,
   replicaClass: ReplicaClass = productionReplicaClass(kind),
 ): Recovery | Failure {
   return new OutageRun(outage, kind, replicaClass).run();
@@ -123,11 +124,13 @@ export function runOutage(
 class OutageRun {
   readonly #outage: Outage;
   readonly #resumeWithinMs: number;
+  /** The simulator: its clock, its network and the servers' machines. */
   readonly #world: World;
+  /** The clients. Their `backlog` is the number of offered operations that have no answer yet. */
   readonly #load: Load;
   #failure: string | null = null;
 
-  constructor(outage: Outage, kind: Kind, replicaClass: ReplicaClass) {
+  constructor(outage: Outage, kind: ClusterKind, replicaClass: ReplicaClass) {
     const { uids, seed, workload } = outage;
     const invariants = new Invariants(uids);
     const onViolation = (invariant: number, why: string) =>
@@ -174,7 +177,11 @@ class OutageRun {
     const isDrained = () =>
       load.backlog <= normalBacklog && !load.hasUnansweredBefore(firstIndexAfterOutage);
     const withinMs = DRAIN_FACTOR * (this.#outage.lastsMs + this.#resumeWithinMs);
-    const drainMs = this.#expect('the backlog was not cleared', withinMs, isDrained);
+    const drainMs = this.#expect(
+      'the backlog was not cleared after the outage',
+      withinMs,
+      isDrained,
+    );
     if (this.#failure !== null) return { failure: this.#failure };
     return { capacity, resumedMs, drainedMs: resumedMs + drainMs };
   }
@@ -185,13 +192,18 @@ class OutageRun {
     const isIdle = () => load.backlog === 0;
     const saturate = () => load.offer(this.#outage.workload.clients - load.backlog);
     load.offer(1);
-    this.#expect('the first client had no answer', SETTLE_WITHIN_MS, isIdle);
+    this.#expect('the cluster did not answer its first request', SETTLE_WITHIN_MS, isIdle);
     this.#runFor(WARM_UP_MS, saturate);
     const answeredBefore = load.answeredCount;
     this.#runFor(MEASURE_MS, saturate);
     const capacity = (load.answeredCount - answeredBefore) / (MEASURE_MS / 1_000);
-    if (capacity === 0) this.#fail('no client had an answer under full load, before the outage');
-    this.#expect('the clients of the full load were not all answered', SETTLE_WITHIN_MS, isIdle);
+    if (capacity === 0) {
+      this.#fail(
+        `before the outage, ${MEASURE_MS / 1_000} s of full load produced no answer at all`,
+      );
+    }
+    const failureText = 'after the full load ended, the cluster did not answer all open requests';
+    this.#expect(failureText, SETTLE_WITHIN_MS, isIdle);
     return capacity;
   }
 
@@ -210,21 +222,22 @@ class OutageRun {
   #runOutagePhase(): void {
     const { seed, uids, cause, lastsMs } = this.#outage;
     const world = this.#world;
+    // The outage spares a minority of consecutive servers, beginning at a random one.
     const first = new Random(seed, 'survivors').below(uids.length);
     const rotated = [...uids.slice(first), ...uids.slice(0, first)];
     const minoritySize = cause === 'no network' ? 0 : Math.floor((uids.length - 1) / 2);
-    const lostUids = rotated.slice(minoritySize);
+    const affectedUids = rotated.slice(minoritySize);
     if (cause === 'a majority down') {
-      for (const uid of lostUids) world.machine(uid).kill();
+      for (const uid of affectedUids) world.machine(uid).kill();
     } else {
       const connections = uids.flatMap((from) => uids.map((to) => [from, to] as const));
       world.network.setCuts(
-        connections.filter((connection) => connection.some((uid) => lostUids.includes(uid))),
+        connections.filter((connection) => connection.some((uid) => affectedUids.includes(uid))),
       );
     }
     this.#runFor(lastsMs);
     world.network.setCuts([]); // restores all connections
-    for (const uid of lostUids) world.machine(uid).start();
+    for (const uid of affectedUids) world.machine(uid).start();
   }
 
   /** Runs until `isMet`, and returns how long that took. Fails if it takes too long. */
@@ -233,7 +246,8 @@ class OutageRun {
     const sinceMs = world.nowMs;
     while (this.#failure === null && !isMet()) {
       if (world.step(sinceMs + withinMs)) continue;
-      this.#fail(`${failureText} within ${withinMs / 1_000} s (backlog: ${this.#load.backlog})`);
+      const unanswered = `${this.#load.backlog} operations are unanswered`;
+      this.#fail(`${failureText} within ${withinMs / 1_000} s (${unanswered})`);
     }
     return world.nowMs - sinceMs;
   }

@@ -1,6 +1,7 @@
 /**
  * Compares strategies for retrying and for catching up, in the simulator: how long a scenario takes
  * with each, and how many messages it needs. A strategy is a mixin of the server's replica class.
+ * A `World` is one simulated cluster, with its clock and its network.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Resolution } from '../../contracts.ts';
@@ -20,6 +21,7 @@ const TIME_LIMIT_MS = 600_000;
 /** A situation to measure, in a cluster of three idle servers. */
 export interface Scenario {
   readonly name: string;
+  /** Whether the cluster elects a master, which holds a lease. */
   readonly hasLeases?: boolean;
   /** Creates the situation. The measurement begins when this returns. */
   setUp(world: World): void;
@@ -158,16 +160,21 @@ function masterOf(world: World): Uid {
   return master;
 }
 
-/** Runs until every server's chain has the values of `proposers` servers. Throws on timeout. */
-function runUntilLearned(world: World, proposers: number): void {
+/** Runs until every server has learned values from `proposerCount` servers. Throws on timeout. */
+function runUntilLearned(world: World, proposerCount: number): void {
   const hasLearned = (uid: Uid) => {
+    // `latestUpdateIds` has one entry for each server that has got a value into the chain.
     const latestIds = world.machine(uid).replica?.chain.latestUpdateIds ?? {};
-    return Object.keys(latestIds).length === proposers;
+    return Object.keys(latestIds).length === proposerCount;
   };
   const deadlineMs = world.nowMs + TIME_LIMIT_MS;
   while (!UIDS.every(hasLearned)) {
     if (!world.step(deadlineMs)) {
-      throw new Error(`a server still lacks a value after ${TIME_LIMIT_MS} simulated ms`);
+      const lagging = UIDS.filter((uid) => !hasLearned(uid)).join(', ');
+      throw new Error(
+        `the scenario timed out after ${TIME_LIMIT_MS} simulated ms: ` +
+          `server ${lagging} did not learn all submitted values`,
+      );
     }
   }
 }

@@ -14,7 +14,7 @@ const MAX_PORT = 65_535;
 const HOST_PATTERN = /^[\w.:%-]+$/;
 const PORT_SUFFIX = /:[0-9]+$/;
 const IPV6_IN_BRACKETS = /^\[(.*)\]$/;
-/** The reserved descriptors are for the program's trace files and child processes. */
+/** The reserved file descriptors are for the program's trace files and child processes. */
 const CONNECTION_LIMIT = { maxConnections: 1_000, reservedDescriptors: 96 };
 /** How many consecutive ports are tried, from the default port on, before any free one is taken. */
 const DEFAULT_PORT_ATTEMPTS = 10;
@@ -46,7 +46,9 @@ export function parseListenOptions(command: Command): ListenOptions {
   const number = parseWholeNumber('--port', port, 0, MAX_PORT);
   const isDefaultPort = command.getOptionValueSource('port') === 'default';
   if (HOST_PATTERN.test(host)) return { port: number, host, isDefaultPort };
-  throw new UsageError(`--host must be like 0.0.0.0, not ${JSON.stringify(host)}`);
+  throw new UsageError(
+    `--host must be a host name or an IP address like 0.0.0.0, not ${JSON.stringify(host)}`,
+  );
 }
 
 /** Starts listening and returns the page's URL. Throws a `Failure` if the port cannot be bound. */
@@ -55,7 +57,7 @@ export async function startHttpServer(
   http: Server,
   { port, host = LOOPBACK, isDefaultPort = false }: ListenOptions,
 ): Promise<string> {
-  new ConnectionLimit(http, CONNECTION_LIMIT);
+  new ConnectionLimit(http, CONNECTION_LIMIT); // attaches itself to the server
   try {
     if (isDefaultPort && port !== 0) await listenWithFallback(http, port, host);
     else await listen(http, port, host);

@@ -55,7 +55,10 @@ export class TimestampOrderedWriter {
   }
 }
 
-/** Parses a line's timestamp, or returns null. It has no hour, so the nearest one is assumed. */
+/**
+ * Parses a line's timestamp, or returns null. A timestamp has no hour, so the time nearest to
+ * `nowMs` is assumed.
+ */
 function parseTimestamp(text: string, nowMs: number): number | null {
   const [, minutes, seconds] = TIMESTAMP.exec(stripVTControlCharacters(text)) ?? [];
   if (minutes === undefined) return null;

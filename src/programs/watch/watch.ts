@@ -24,7 +24,10 @@ await runProgram(async (args) => {
     .addHelpText('after', HELP);
   const paths = parseArguments(command, args);
   const listenOptions = parseListenOptions(command);
-  if (new Set(paths).size < paths.length) throw new UsageError('a trace is given twice');
+  const duplicate = paths.find((path, index) => paths.indexOf(path) < index);
+  if (duplicate !== undefined) {
+    throw new UsageError(`the trace file ${duplicate} is given twice: pass each file once`);
+  }
 
   const diagram = await LiveDiagram.open(paths, listenOptions, (line) =>
     console.log(printable(line)),

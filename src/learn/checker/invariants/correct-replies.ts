@@ -34,7 +34,6 @@ export const CORRECT_REPLIES: Invariant = {
   sentence: 'an update answered as chosen is in the chain, exactly once',
   paper: '"Linearizability" (Herlihy and Wing, 1990): the part of it that traces show',
   // Creates one check per kind of event. A check returns a description of the violation, or null.
-  // In a description, "it" is the server at which the event happened.
   // `run` holds the facts that the checker has derived from the traces so far.
   watch(run) {
     const effects = new RequestEffects(run);
@@ -54,8 +53,9 @@ export const CORRECT_REPLIES: Invariant = {
         return server.lastStartKind === 'first' ? effects.recordInitialState(event) : null;
       },
       resume: (event, server) => {
-        // The trace continues in a new file. If no event is missing, there is nothing to reset.
-        if (server.lastStartKind === 'seamless') return null;
+        // The trace continues in a new file.
+        const isNoEventMissing = server.lastStartKind === 'seamless';
+        if (isNoEventMissing) return null;
         queueOf(server).waiting = null;
         return effects.recordInitialState(event);
       },
@@ -73,7 +73,7 @@ export const CORRECT_REPLIES: Invariant = {
       },
       apply: (event) => effects.checkApply(event),
       update: (event, server) => {
-        // The event reports that a client's value was queued, refused, chosen, dropped or lost.
+        // `what` says that a client's value was queued, refused, chosen, dropped or lost.
         const problem = event.what === 'chosen' ? checkInChain(run, event, server) : null;
         return problem ?? checkWaitingCount(queueOf(server), event);
       },
@@ -82,12 +82,14 @@ export const CORRECT_REPLIES: Invariant = {
         if (message.type === 'refused' && message.isFinal && refusalCheckOf(server).isEnabled) {
           return changes.checkRefusal(message.requestId, server);
         }
+        // The reply `changed` confirms a membership change.
         if (message.type !== 'changed') return effects.checkReply(message);
         return changes.checkSuccessReply(message.requestId, message.instanceNumber);
       },
-      // A removed server may shut down only when the new members have saved the change.
+      // A removed server may shut down (step `left`) only when the new members have saved the
+      // change.
       members: ({ what: step }, { chain }) => {
-        const changeInstance = chain.membership?.since ?? 0;
+        const { since: changeInstance = 0 } = chain.membership ?? {};
         return step === 'left' ? changes.checkSavedByNewQuorum(changeInstance) : null;
       },
     };
@@ -104,12 +106,17 @@ function checkChosenCount(
   { servers, hasTraceGap }: ObservedRun,
   { link, isAgain: isDuplicate }: ChosenLink,
 ): string | null {
+  // No verdict is possible if the trace misses events, or old counts were evicted to save memory.
   const creator = servers.get(creatorOf(link));
   if (isDuplicate || isLease(link) || hasTraceGap || creator?.isTraced !== true) return null;
   const counts = creator.requestCounts.countsOfLink(link);
   if (counts === undefined || creator.requestCounts.hasEvicted) return null;
-  if (counts.chosen <= counts.asked) return null;
-  return `${describeLink(link)} is chosen more often than it was asked for`;
+  const { chosen: timesChosen, asked: timesRequested } = counts;
+  if (timesChosen <= timesRequested) return null;
+  return (
+    `${describeLink(link)} is chosen more often than clients requested it ` +
+    `(chosen: ${timesChosen}, requested: ${timesRequested})`
+  );
 }
 
 /** Checks that a value which a server reports as chosen is in the chain, as often as reported. */
@@ -119,11 +126,12 @@ function checkInChain(
   { requestCounts }: Server,
 ) {
   if (!run.areAllServersTraced) return null;
-  const wasChosen = id === null ? false : run.wasChosen(id);
+  const wasChosen = id === null ? false : run.wasChosen(id); // null if unknown
   const mayPredateTrace = run.hasTraceGap || requestCounts.hasEvicted;
   if (wasChosen === null || (id !== null && mayPredateTrace)) return null;
-  const { chosen, answered } = requestCounts.countsOfValue(value) ?? { chosen: 0, answered: 0 };
-  return wasChosen && answered <= chosen
+  const { chosen: timesChosen = 0, answered: timesReported = 0 } =
+    requestCounts.countsOfValue(value) ?? {};
+  return wasChosen && timesReported <= timesChosen
     ? null
     : 'the answered value is not in the chain, or not that often';
 }
@@ -140,7 +148,10 @@ function checkWaitingCount(
   queue.waiting = lengthBefore + QUEUE_DELTA[change];
   // A server that stops gives up all waiting values at once, but reports them one by one.
   if (change === 'lost' || waiting === queue.waiting) return null;
-  return `it reports ${waiting} waiting values, but ${queue.waiting} are unanswered`;
+  return (
+    `the server reports ${waiting} waiting values, but ${queue.waiting} are unanswered ` +
+    'according to its trace'
+  );
 }
 
 /** Tracks the instance in which each client request took effect. */
@@ -195,8 +206,14 @@ class RequestEffects {
     if (effectInstance === instanceNumber) return null;
     const mayBeUnrecorded = this.#run.hasTraceGap || this.#effects.hasEvicted;
     if (effectInstance === undefined && mayBeUnrecorded) return null;
-    const actual = effectInstance === undefined ? 'nowhere' : `in instance ${effectInstance}`;
-    return `request ${requestId} took effect ${actual}`;
+    const actual =
+      effectInstance === undefined
+        ? 'never took effect'
+        : `took effect in instance ${effectInstance}`;
+    return (
+      `the server confirmed request ${requestId} for instance ${instanceNumber}, ` +
+      `but the request ${actual}`
+    );
   }
 
   /** Checks a read. Even a stale value must be the one that the chain had at that instance. */
@@ -205,7 +222,10 @@ class RequestEffects {
     if (chainBefore === null || chainBefore.currentValue === value) return null;
     const reported = JSON.stringify(value);
     const actual = JSON.stringify(chainBefore.currentValue);
-    return `it answers ${reported}, but the value before instance ${instanceNumber} was ${actual}`;
+    return (
+      `the server answered a read at instance ${instanceNumber} with ${reported}, ` +
+      `but the value before that instance was ${actual}`
+    );
   }
 }
 

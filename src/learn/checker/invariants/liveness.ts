@@ -10,6 +10,7 @@ import { INVARIANT } from './numbers.ts';
 
 export const LIVENESS: Invariant = {
   number: INVARIANT.liveness,
+  // The name, the statement and the source of the invariant, as reports show them.
   name: 'Healing',
   sentence:
     'once faults stop and a quorum is up, all running servers agree ' +
@@ -28,12 +29,16 @@ export const LIVENESS: Invariant = {
         for (const other of others) {
           if (first === undefined) return null;
           if (other.instanceNumber !== first.instanceNumber) {
-            const firstPosition = `${first.uid} at instance ${first.instanceNumber}`;
-            const otherPosition = `${other.uid} at ${other.instanceNumber}`;
-            return `at the end ${firstPosition} and ${otherPosition} have not converged`;
+            const firstPosition = `${first.uid} is at instance ${first.instanceNumber}`;
+            const otherPosition = `${other.uid} at instance ${other.instanceNumber}`;
+            const positions = `${firstPosition}, and ${otherPosition}`;
+            return `the servers have not converged by the end of the run: ${positions}`;
           }
           if (other.digest !== first.digest) {
-            return `at the end ${first.uid} and ${other.uid} have different chains`;
+            return (
+              `at the end of the run, ${first.uid} and ${other.uid} have different chains, ` +
+              `although both are at instance ${first.instanceNumber}`
+            );
           }
         }
         return null;

@@ -1,4 +1,7 @@
-/** Sample links and ids for the simulated peers of the conformance test. */
+/**
+ * Sample links (log entries) and ids for the simulated peers of the conformance test. The field
+ * `update` of a link holds a client's value, here the name of a fruit.
+ */
 import type { UpdateLink } from '../../../chain.ts';
 import type { Uid } from '../../../composable-paxos.ts';
 
@@ -24,7 +27,7 @@ export function clientId(number: number): string {
 
 interface RequestIdFields {
   readonly client: number;
-  /** An instance that was open before the client first sent the request. */
+  /** An instance that the cluster had reached before the client first sent the request. */
   readonly sinceInstance: number;
   /** The number of the request among those of this client. */
   readonly counter: number;

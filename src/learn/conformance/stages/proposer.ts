@@ -1,7 +1,11 @@
 /**
  * The conformance tests for the proposer and its queue of values. `peers` simulates the other
- * servers around the server under test. These functions only send messages: `safety-checks.ts`
- * checks every message of the server.
+ * servers around the server under test. The server under test is C, and its peers are A and B,
+ * or A, B, D and E. These functions only drive the scenario: `safety-checks.ts` checks every
+ * message of the server. The fruits are sample values.
+ *
+ * `peers.prepareUntilPromised(X)` has peer X send prepares until the server promises, and returns
+ * the promised id. After `peers.autoReplyAs(X)`, X answers like a correct acceptor.
  */
 import type { Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId, type Uid } from '../../../composable-paxos.ts';
@@ -11,9 +15,9 @@ import { inInstance, receivedByServer, sentByServer, TESTED_UID } from '../trans
 import { linkId, PEAR_LINK, PLUM_LINK } from './links.ts';
 
 /**
- * A sends one prepare, which shows that the server is up, and then stays silent. A quorum therefore
- * needs the server's own promise and its own vote. The server must also tell B of that vote, or B
- * cannot learn the result.
+ * Peer A sends one prepare, which shows that the server is up, and then stays silent. A quorum
+ * therefore needs the server's own promise and its own vote. The server must also tell B of that
+ * vote, or B cannot learn the result.
  */
 export async function proposeValue(peers: Peers): Promise<void> {
   const { session } = peers;
@@ -23,7 +27,7 @@ export async function proposeValue(peers: Peers): Promise<void> {
   await peers.expectPrepare('B');
   await peers.expectAccept();
   await session.expect({
-    description: `an "accepted" to B: an "accept" does not count as the vote of ${TESTED_UID}`,
+    description: `an "accepted" from ${TESTED_UID} to B, since an "accept" is not a vote`,
     rule: 'roles',
     find: () =>
       sentByServer(session.transcript, 'accepted', 'catchup').find(({ peer }) => peer === 'B'),
@@ -35,9 +39,9 @@ export async function proposeValue(peers: Peers): Promise<void> {
 export async function retry(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('A');
   peers.sendClientValue('kiwi');
-  const lost = await peers.expectPrepare('B');
+  const lostPrepare = await peers.expectPrepare('B');
   // An id above the server's next one, so that its second prepare is refused.
-  const promisedId = { number: lost.proposalId.number + 2, uid: 'A' };
+  const promisedId = { number: lostPrepare.proposalId.number + 2, uid: 'A' };
   let isAcceptLost = false;
   peers.onRequest = (peer, request) => {
     if (peer !== 'B' || refuseBelow(peers, promisedId, peer, request)) return;
@@ -47,25 +51,25 @@ export async function retry(peers: Peers): Promise<void> {
   await peers.expectChosen('kiwi');
 }
 
-/** Three of five servers are a quorum, for promises and for votes. */
+/** In a cluster of five, the server must wait for three promises, and then for three votes. */
 export async function countPromises(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('E');
   peers.sendClientValue('kiwi');
-  const first = await peers.expectPrepare('A');
-  peers.sendPromise('A', first);
-  peers.sendPromise('A', first);
+  const firstPrepare = await peers.expectPrepare('A');
+  peers.sendPromise('A', firstPrepare);
+  peers.sendPromise('A', firstPrepare); // a duplicate, which must not count
   const promisedId = await peers.prepareUntilPromised('E');
 
   // In the next round only B promises. The promises of A and D belong to the first round.
   let hasPromised = false;
   peers.onRequest = (peer, request) => {
     if (refuseBelow(peers, promisedId, peer, request) || peer !== 'B') return;
-    peers.sendPromise('D', first);
+    peers.sendPromise('D', firstPrepare);
     peers.sendPromise('B', request);
     hasPromised = true;
   };
   await peers.session.expect({
-    description: 'a prepare to B with a higher id, since the first round was overtaken',
+    description: 'a new prepare to B with a higher id, since E has preempted the first round',
     rule: 'retry',
     find: () => hasPromised || undefined,
   });
@@ -164,7 +168,7 @@ export async function chooseEachValueOnce(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('A');
   peers.sendClientValue('kiwi');
   peers.sendClientValue('lime');
-  // A preempts the server's round, gets its vote, and dies. Only then does B's promise arrive.
+  // Peer A preempts the server's round, gets its vote, and dies. Only then does B's promise arrive.
   const preemptedPrepare = await peers.expectPrepare('B');
   await peers.proposeUntilAccepted('A', PLUM_LINK);
   peers.replyAsAcceptor('B', preemptedPrepare);

@@ -1,10 +1,13 @@
 /// <reference lib="dom" />
 /** Renders text in which each value has the colour of the server that it was submitted to. */
 import type { Scene } from '../scene.ts';
-import { h } from './dom.ts';
+import { h } from './dom.ts'; // `h` creates an HTML element
 import { hueOf } from './hues.ts';
 
-/** The parts of a scene (the data for the picture of the cluster) that decide a value's colour. */
+/**
+ * The parts of a scene (the data for the picture of the cluster) that decide a value's colour.
+ * `owners` maps each value to the server that it was submitted to.
+ */
 type ValueColours = Pick<Scene, 'owners' | 'servers'>;
 
 const QUOTED_OR_EMPHASIZED = /(["“][^"“”]*["”]|\*[^*]+\*)/;

@@ -28,9 +28,12 @@ const LANE_HEADER = { centreY: 18, radius: 13, baselineY: 23 };
 const CAPTION_GAP_PX = { left: 12, right: 14 };
 const FIRST_PHASE_TYPES = ['prepare', 'promise', 'nack', 'pre_accept', 'pre_accepted'];
 
-/** Renders as many of the latest rows as fit. */
+/** The state of a run: a snapshot of the cluster (in `stage`), and the trace events so far. */
+type RunState = Pick<StorySession, 'stage' | 'events'>;
+
+/** Renders as many of the latest rows as fit. `nextMessage` is about to be delivered. */
 export function lessonDiagramView(
-  { stage: cluster, events }: Pick<StorySession, 'stage' | 'events'>,
+  { stage: cluster, events }: RunState,
   nextMessage: InFlightMessage | null,
   { width, height }: Size,
 ): Node[] {
@@ -47,6 +50,7 @@ export function lessonDiagramView(
   const bottomY = yOf(rows.length);
   const laneHeaders = cluster.uids.flatMap((uid, index) => {
     const x = xOf(uid);
+    // A text colour that is readable on the server's own colour.
     const textColour = PALETTE.onHue(index);
     return [
       svgElement('line', {
@@ -80,7 +84,7 @@ export function lessonDiagramView(
     firstRow === 0 ? null : svgElement('text', earlierLabelProps, `↑ ${firstRow} earlier`),
     ...arrows
       .filter(({ fromRow }) => fromRow >= firstRow)
-      .flatMap((line) => arrowView(cluster, line, xOf, yOf, bottomY)),
+      .flatMap((arrow) => arrowView(cluster, arrow, xOf, yOf, bottomY)),
     ...rows
       .slice(firstRow)
       .flatMap((row, index) =>
@@ -111,9 +115,9 @@ function arrowView(
 ): Node[] {
   const x1 = xOf(from);
   const y1 = yOf(fromRow);
-  const isNext = toRow === null;
+  const isInFlight = toRow === null;
   // A message that is still in flight ends between the lanes.
-  const [x2, y2] = isNext
+  const [x2, y2] = isInFlight
     ? [x1 + IN_FLIGHT_FRACTION * (xOf(to) - x1), bottomY]
     : [xOf(to), yOf(toRow)];
   const hue = proposer === null ? 'var(--quiet)' : colourOf(cluster, proposer);
@@ -127,7 +131,7 @@ function arrowView(
     class: kind,
     stroke: hue,
   });
-  if (!isNext) return [line];
+  if (!isInFlight) return [line];
   const isNearRightEdge = x2 > xOf(cluster.uids.at(-1) ?? '') * LABEL_FLIP_FRACTION;
   const here = { x: isNearRightEdge ? x2 - 10 : x2 + 10, y: y2 };
   return [
@@ -167,7 +171,7 @@ function rowView(
 ): Node[] {
   const hue = colourOf(cluster, uid);
   const lightShade = PALETTE.pale(cluster.uids.indexOf(uid));
-  const isFailure = kind === 'trouble';
+  const isFailure = kind === 'trouble'; // a crash or a refusal
   const symbol =
     kind === 'accepts'
       ? svgElement('rect', {

@@ -20,6 +20,7 @@ function coloured(lessons: LessonsState, text: string): HTMLElement {
   return colouredTextView(lessons.scene ?? EMPTY_SCENE, text);
 }
 
+/** Renders the current page of the open lesson, and the follow-up exercise if it is the last. */
 export function lessonTextView(lessons: LessonsState): (Node | null)[] {
   const { lesson } = lessons;
   const { heading, paragraphs, asked: question } = lesson.page;
@@ -36,11 +37,11 @@ export function lessonTextView(lessons: LessonsState): (Node | null)[] {
 }
 
 function questionView(lessons: LessonsState, { text, answers }: PageQuestion): HTMLElement {
-  const chosen = lessons.lesson.answer;
+  const selectedIndex = lessons.lesson.answer; // null until the user has picked an answer
   return h(
     'div',
     {
-      class: chosen === null ? 'question' : 'question answered',
+      class: selectedIndex === null ? 'question' : 'question answered',
       role: 'group',
       'aria-label': text,
     },
@@ -51,17 +52,17 @@ function questionView(lessons: LessonsState, { text, answers }: PageQuestion): H
         {
           type: 'button',
           'data-key': `answer ${index + 1}`,
-          'aria-pressed': chosen === index ? 'true' : 'false',
+          'aria-pressed': selectedIndex === index ? 'true' : 'false',
           onclick: () => lessons.selectAnswer(index),
         },
         coloured(lessons, answer.text),
       ),
     ),
-    chosen === null ? null : h('p.quiet', 'Press the big button to see the answer.'),
+    selectedIndex === null ? null : h('p.quiet', 'Press the big button to see the answer.'),
   );
 }
 
-/** Renders all quorums side by side, to show that each has a server that reports the value. */
+/** Renders all quorums side by side, to show that each has a server with the chosen value. */
 function quorumsView(lessons: LessonsState): HTMLElement | null {
   const quorums = quorumAttempts(lessons.scene ?? EMPTY_SCENE, lessons.lesson.session.events);
   if (quorums.length === 0) return null;
@@ -78,8 +79,8 @@ function quorumsView(lessons: LessonsState): HTMLElement | null {
 /** Renders whether the user's answer was right, with the explanation. */
 function verdictView(lessons: LessonsState, verdict: Verdict | null): HTMLElement | null {
   if (verdict === null) return null;
-  const { chosen, right: rightAnswer } = verdict;
-  if (chosen?.isRight === true) {
+  const { chosen: userAnswer, right: rightAnswer } = verdict;
+  if (userAnswer?.isRight === true) {
     return h(
       'div.verdict.right',
       { role: 'status' },
@@ -88,16 +89,19 @@ function verdictView(lessons: LessonsState, verdict: Verdict | null): HTMLElemen
     );
   }
   const correction =
-    chosen === null ? [] : [h('b', '✗ Not quite. '), coloured(lessons, chosen.why), h('br')];
+    userAnswer === null
+      ? []
+      : [h('b', '✗ Not quite. '), coloured(lessons, userAnswer.why), h('br')];
   return h(
     'div',
-    { class: chosen === null ? 'verdict' : 'verdict wrong', role: 'status' },
+    { class: userAnswer === null ? 'verdict' : 'verdict wrong', role: 'status' },
     ...correction,
     h('b', coloured(lessons, `${rightAnswer.text}. `)),
     coloured(lessons, rightAnswer.why),
   );
 }
 
+/** Renders the exercise that follows a lesson. A *goal* is the definition of an exercise. */
 function followUpView(lessons: LessonsState): HTMLElement | null {
   const followUp = LESSON_FOLLOW_UPS[lessonSlug(lessons.name)];
   const goal = GOALS.find(({ name }) => name === followUp?.goal);

@@ -1,19 +1,19 @@
 /// <reference lib="dom" />
 /**
- * Animates messages on the stage (the picture of the cluster): out of their sender, and into their
- * receiver.
+ * Animates messages in the picture of the cluster: out of their sender, and into their receiver.
+ * The *next message* is the one that will be delivered next.
  */
 
 const APPEARANCE_MS = 180;
 
 export class MessageAnimator {
-  readonly #stage: HTMLElement;
+  readonly #picture: HTMLElement;
   #animation: Animation | null = null;
   /** The text of the message that was shown last. Only a different message is animated. */
   #lastText = '';
 
-  constructor(stage: HTMLElement) {
-    this.#stage = stage;
+  constructor(picture: HTMLElement) {
+    this.#picture = picture;
   }
 
   /**
@@ -59,11 +59,11 @@ export class MessageAnimator {
 
   get #nextMessage(): HTMLElement | null {
     // The next message is drawn either large, or as one small chip among others.
-    return this.#stage.querySelector<HTMLElement>('.next-message, .chip.next');
+    return this.#picture.querySelector<HTMLElement>('.next-message, .chip.next');
   }
 
   #serverRect(uid: string | undefined): DOMRect | null {
-    const server = this.#stage.querySelector(`[data-server="${CSS.escape(uid ?? '')}"]`);
+    const server = this.#picture.querySelector(`[data-server="${CSS.escape(uid ?? '')}"]`);
     return server?.getBoundingClientRect() ?? null;
   }
 }

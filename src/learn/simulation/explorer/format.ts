@@ -19,7 +19,10 @@ export function valueText(id: ProposalId | null, value: Link | null): string {
   return value === null ? 'nothing' : `${linkText(value)} (${idText(id)})`;
 }
 
-/** Formats a message: `promise 3.B, accepted A1 (2.A)`. Unique among one sender's messages. */
+/**
+ * Formats a message: `promise 3.B, accepted A1 (2.A)`. Different messages of one sender get
+ * different texts.
+ */
 export function messageText(message: InstanceMessage | AcceptedMessage<Link>): string {
   const { type, proposalId } = message;
   const head = `${type} ${idText(proposalId)}`;
@@ -29,10 +32,12 @@ export function messageText(message: InstanceMessage | AcceptedMessage<Link>): s
   return `${head}${acceptedText(message.lastAcceptedId, message.lastAcceptedValue)}`;
 }
 
+/** Formats an acceptor's state: `promise 3.B, accepted A1 (2.A)`. */
 export function stateText({ promisedId, acceptedId, acceptedValue }: AcceptorState<Link>): string {
   return `promise ${idText(promisedId)}${acceptedText(acceptedId, acceptedValue)}`;
 }
 
+/** Formats a side effect of a server's step: a save to disk, or a sent message. */
 export function effectText(effect: Effect): string {
   if (effect.kind === 'save') return `saves ${stateText(effect.state)}`;
   return `sends ${messageText(effect.message)} to ${effect.to.join(' ')}`;
@@ -42,6 +47,7 @@ function acceptedText(id: ProposalId | null, value: Link | null): string {
   return value === null ? '' : `, accepted ${valueText(id, value)}`;
 }
 
+/** Formats the value of a link (a log entry), without quoting it. */
 function linkText(link: Link): string {
   return formatValue(link, (text) => text);
 }

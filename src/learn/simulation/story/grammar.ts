@@ -13,6 +13,7 @@ import { unescapeStoryValue } from './escaping.ts';
 /** A feature that a cluster must have for a command to be offered as a completion. */
 export type Trait = 'stores' | 'leases' | 'members' | 'no journals';
 
+/** One command of a story. Some fields keep their names of version 1.2, which programs rely on. */
 export interface Command {
   /**
    * The syntax that the help shows. In it, a datagram selector such as `A->BC accept` means all
@@ -30,8 +31,10 @@ export interface Command {
    *
    *   - `UP`, `DOWN`, `NEW`, `PAUSED`, `ASLEEP`: a server in that state. `ANY`: any server.
    *   - `FLIGHT`: a datagram in flight. `KEPT`: a datagram that was put aside.
-   *   - `LINK`: a network connection. `CUT`: a connection that is cut.
-   *   - `POINT`: a crash point. `STEP`: a step of a save. `RULE`: the name of a deliberate bug.
+   *   - `LINK`: a network connection, like `A->B` (not a link of the chain). `CUT`: a connection
+   *     that is cut.
+   *   - `POINT`: a place in the server's code at which it can crash. `STEP`: a step of a save.
+   *   - `RULE`: the name of a deliberate bug.
    */
   readonly offers: readonly string[];
   /** The feature without which the command is not offered. */
@@ -39,6 +42,7 @@ export interface Command {
 }
 
 const SERVERS_PATTERN = '[A-Z]\\d*(?: [A-Z]\\d*)*';
+/** The pattern of `cluster`. It captures the servers, all options but the seed, and the seed. */
 const CLUSTER_PATTERN_PARTS = [
   `^cluster (${SERVERS_PATTERN})(`,
   '(?: of stores| without a leader)?',
@@ -75,10 +79,11 @@ function datagramCommand(verb: string, description: string, act: Command['act'])
 
 const SETUP_COMMANDS: readonly Command[] = [
   {
+    // The syntax is too long for one line of the help, so it continues in the description.
     usage: 'cluster A B [of stores | without a leader] [with leases [for B]] [with journals] …',
     does: '… [with members A] [clocks A 0.5 B 2] [seed 7]: creates servers, but starts none',
     pattern: new RegExp(CLUSTER_PATTERN_PARTS.join('')),
-    act: (story, uids, kind, seed) => story.createCluster(uids, kind, seed),
+    act: (story, uids, options, seed) => story.createCluster(uids, options, seed),
     offers: [
       'cluster A B C',
       'cluster A B C with leases',
@@ -375,7 +380,7 @@ export const GRAMMAR: readonly Command[] = [
   ...INSPECTION_COMMANDS,
 ];
 
-/** The clause that forces a change, whether or not a new voter has caught up. */
+/** The clause that forces a change, whether or not a new voter has caught up (is "level"). */
 const FORCE_CLAUSE = 'level or not';
 
 /** Parses a membership change, such as `remove B, vote D, join E, follow F`. */
@@ -384,6 +389,7 @@ export function parseMembersChange(text: string): MembersChange {
   const uidsOf = (verb: string) =>
     clauses.flatMap((clause) => (clause.startsWith(`${verb} `) ? clause.split(' ').slice(1) : []));
   const isForced = clauses.includes(FORCE_CLAUSE);
+  // `vote`, `join` and `follow` map each server to an address. Null keeps its known address.
   const vote = isForced
     ? placeholderAddresses(uidsOf('vote'))
     : Object.fromEntries(uidsOf('vote').map((uid) => [uid, null]));

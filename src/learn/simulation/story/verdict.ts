@@ -13,7 +13,10 @@ const MAX_REASON_COLUMNS = 400;
 const MAX_OUTPUT_COLUMNS = 94;
 /** How many removed lines, and how many added ones, are shown for a step. */
 const MAX_CHANGED_LINES = 3;
-/** The current name of each mixin layer that stories of version 1.2 record under another name. */
+/**
+ * A server is composed of mixin classes (*layers*), and prints their names at startup. This maps
+ * the names in stories of version 1.2 to the current ones, so that those stories still match.
+ */
 const RENAMED_LAYERS = new Map([
   ['Pursuit', 'Recovery'],
   ['Forgetting', 'Compaction'],
@@ -34,7 +37,7 @@ export function formatVerdict({ steps }: StoryResult): readonly string[] {
   return violations.length > 0 ? violations : describeChanges(steps);
 }
 
-/** Shows the first step whose output has changed, for the cause, and the last, for the effect. */
+/** Shows the first and the last step whose output has changed: the likely cause, and its effect. */
 function describeChanges(steps: readonly StoryStepResult[]): readonly string[] {
   const changed = steps.filter(({ recorded, printed }) => {
     return recorded !== null && normalizeOutput(recorded) !== normalizeOutput(printed);

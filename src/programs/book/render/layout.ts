@@ -1,4 +1,7 @@
-/** The HTML around a page's text: header, navigation, previous and next, code pane and search. */
+/**
+ * The page template of the book (the documentation site): the header, the navigation, the links to
+ * the previous and next chapter, the pane that shows source code or a story, and the search dialog.
+ */
 import { PLAYGROUND_PAGE, sitePathOf } from '../../../learn/playground/site-paths.ts';
 import { SOURCE_PAGE } from '../site-data.ts';
 import { attributes, escapeHtml, rootUrlOf } from './html.ts';
@@ -9,7 +12,7 @@ export const SCRIPT = 'book.js';
 export const STYLE_SHEET = 'book.css';
 
 export interface LayoutOptions {
-  /** The page's path in the project, or `SOURCE_PAGE`. */
+  /** The page's path in the project, or `SOURCE_PAGE` for the source code browser. */
   readonly path: string;
   readonly title: string;
   readonly bookTitle: string;
@@ -18,11 +21,11 @@ export interface LayoutOptions {
   readonly navigation: readonly ChapterGroup[];
   /** Whether the code pane starts open in wide windows. */
   readonly hasCode: boolean;
-  /** The version of the project files in a served page, or null in a static one. */
+  /** The version of the project's files, for live reload. Null in a static build. */
   readonly version: number | null;
 }
 
-/** The ids of the layout begin with `book-`, so that they cannot collide with a page's anchors. */
+/** Renders a whole page. Its own ids begin with `book-`, so as not to collide with the text's. */
 export function renderLayout(options: LayoutOptions): string {
   const { path, title, bookTitle, html, hasCode, version } = options;
   const root = rootUrlOf(sitePathOf(path));

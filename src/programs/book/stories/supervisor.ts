@@ -1,7 +1,10 @@
 /**
- * The child process of `run-stories.ts`. It runs one job in a worker thread, and sends back the
- * results, or the reason why the worker did not finish. Its own thread stays free, so it can detect
- * an endless loop, and it exits when its parent does.
+ * The child process of `run-stories.ts`. A *job* runs stories (scripts of simulator commands)
+ * against source code that the reader of the book may have edited.
+ *
+ * This process runs the job in a worker thread, and sends back the results, or the reason why the
+ * worker did not finish. The main thread stays free, so it can detect an endless loop. The process
+ * exits when its parent does.
  */
 import { Worker } from 'node:worker_threads';
 import type { StoryJob, WorkerMessage } from './job.ts';
@@ -9,7 +12,7 @@ import type { StoryResults } from './results.ts';
 
 const POLL_INTERVAL_MS = 50;
 const MAX_HEAP_MB = 1_024;
-/** Loading the sources takes longer than any command. */
+/** The minimum time limit for loading the sources, which takes longer than any command. */
 const MIN_LOAD_LIMIT_MS = 3_000;
 const LOOP_ADVICE = 'Look for an endless loop in your last edit.';
 
