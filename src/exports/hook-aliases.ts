@@ -7,9 +7,12 @@
  * every class that has a hook under one name also gets it under the other, and `super` reaches the
  * next layer by either name.
  *
- * The names in `RENAMED` were already free in version 1.2, so a layer may use one for a member of
- * its own. Such a member counts as a hook only if it calls `super` under the same name, or if
- * `old-hooks.ts` is imported. A name in `old-replica-members.ts` always counts as a hook.
+ * There are two groups of old names:
+ *
+ *   - The keys of `RENAMED` were no longer hooks in version 1.2, so a layer may use one for an
+ *     unrelated member. Such a member counts as a hook only if it calls `super` under the same
+ *     name, or if the program has opted in by importing `old-hooks.ts`.
+ *   - The names in `old-replica-members.ts` were renamed after 1.2, and always count as hooks.
  */
 import { Hooks } from '../hooks.ts';
 import { ReplicatedValue } from '../replicated-value.ts';
@@ -37,7 +40,7 @@ const RENAMED_AFTER_1_2 = Object.values(RENAMED_REPLICA_MEMBERS).flatMap(Object.
 type Method = (this: unknown, ...args: unknown[]) => unknown;
 
 /** For each prototype with aliases: the old names that it or its parents use for something else. */
-const takenNames = new WeakMap<object, ReadonlySet<string>>();
+const unrelatedNamesByPrototype = new WeakMap<object, ReadonlySet<string>>();
 
 /** The arguments of each hook that is running, by its current name. */
 const runningArguments = new Map<string, readonly unknown[]>();
@@ -52,18 +55,18 @@ export function reserveOldNames(): void {
 /** Adds the aliases to a prototype and its parents. Returns the names that are not aliased. */
 export function addAliases(prototype: object): ReadonlySet<string> {
   if (prototype === Object.prototype) return new Set();
-  const cached = takenNames.get(prototype);
+  const cached = unrelatedNamesByPrototype.get(prototype);
   if (cached !== undefined) return cached;
-  const taken = new Set(addAliases(Object.getPrototypeOf(prototype)));
+  const unrelatedNames = new Set(addAliases(Object.getPrototypeOf(prototype)));
   for (const [oldName, name] of Object.entries(RENAMED)) {
-    if (hasUnrelatedMember(prototype, oldName, name)) taken.add(oldName);
-    if (!taken.has(oldName)) addAlias(prototype, oldName, name);
+    if (hasUnrelatedMember(prototype, oldName, name)) unrelatedNames.add(oldName);
+    if (!unrelatedNames.has(oldName)) addAlias(prototype, oldName, name);
   }
   if (prototype !== Hooks.prototype) {
     for (const [oldName, name] of RENAMED_AFTER_1_2) addMemberAlias(prototype, oldName, name);
   }
-  takenNames.set(prototype, taken);
-  return taken;
+  unrelatedNamesByPrototype.set(prototype, unrelatedNames);
+  return unrelatedNames;
 }
 
 /** Checks whether a class uses `oldName` for something that is not the hook. */
@@ -110,7 +113,10 @@ export function defineGetter(prototype: object, name: string, get: (this: never)
   Object.defineProperty(prototype, name, { get, set, configurable: true });
 }
 
-/** Restores the arguments that an old layer drops because the hook did not have them yet. */
+/**
+ * Wraps a hook so that it gets all its arguments. An old layer does not pass on to `super` the
+ * parameters that were added later, so the wrapper takes them from the enclosing call of the hook.
+ */
 function withAllArguments(method: Method, name: string): Method {
   return function (...args) {
     const outerArguments = runningArguments.get(name) ?? [];
@@ -124,7 +130,7 @@ function withAllArguments(method: Method, name: string): Method {
   };
 }
 
-/** Defines two getters that the base class no longer has. */
+/** Defines the getters `members` and `founders`, which only old layers still read. */
 export function addRemovedGetters(prototype: object): void {
   defineGetter(prototype, 'members', () => null);
   defineGetter(prototype, 'founders', function (this: { readonly configuredServers: unknown }) {

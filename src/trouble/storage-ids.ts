@@ -43,9 +43,12 @@
  *   - The peer has received a message from the receiver while the receiver was a legacy peer itself
  *     (`olderPeers`).
  *
- * So a peer with an empty disk is refused, unless it exchanged messages with the receiver before
- * the receiver was upgraded. A healthy new peer is refused too if, before that upgrade, the
- * receiver got a message from the peer but the peer got none from the receiver.
+ * This has two consequences:
+ *
+ *   - A peer with an empty disk is refused, unless it exchanged messages with the receiver before
+ *     the receiver was upgraded.
+ *   - A healthy new peer is refused too if, before that upgrade, the receiver got a message from
+ *     the peer but the peer got none from the receiver.
  */
 import type { Uid } from '../composable-paxos.ts';
 import { FatalStateError } from './cluster-check.ts';
@@ -105,6 +108,7 @@ export interface Voter {
 export interface Conflict {
   /** The server that has run under two ids; null if the message has the wrong sender. */
   readonly uid: Uid | null;
+  /** The explanation for the operator. */
   readonly why: string;
 }
 
@@ -113,7 +117,10 @@ export class WrongStorageError extends FatalStateError {
   readonly peer: Uid;
 
   constructor(peer: Uid) {
-    super(`its state was lost or replaced: ${peer} has recorded votes from it with another state`);
+    super(
+      `this server's state was lost or replaced: ${peer} has recorded votes ` +
+        'from it under a different storage id',
+    );
     this.peer = peer;
   }
 }
@@ -187,11 +194,11 @@ export class StorageIdCheck {
     if (conflict !== null) return conflict;
 
     const shouldRecordId = claim.hasState || !POLL_MESSAGE_TYPES.has(messageType);
-    if (claim.id !== null && shouldRecordId) this.#learn(from, claim.id);
+    if (claim.id !== null && shouldRecordId) this.#recordIdIfNewer(from, claim.id);
     for (const [uid, id] of Object.entries(claim.peers)) {
       // Only a server's own claim can replace `UNKNOWN_ID`, never the report of a third server.
       const needsOwnClaim = id === UNKNOWN_ID || this.#record.peers[uid] === UNKNOWN_ID;
-      if (uid !== this.#voter.uid && !needsOwnClaim) this.#learn(uid, id);
+      if (uid !== this.#voter.uid && !needsOwnClaim) this.#recordIdIfNewer(uid, id);
     }
     this.#save();
     // A server that may not vote yet skips rule 2, so it must check this claim again later.
@@ -204,7 +211,9 @@ export class StorageIdCheck {
     if (claim.uid !== from) {
       return {
         uid: null,
-        why: `it says that it is ${claim.uid}: check the addresses of the cluster`,
+        why:
+          `a message from the address of ${from} names ${claim.uid} as its sender: ` +
+          'check the addresses of the cluster',
       };
     }
     const { uid, quorum } = this.#voter;
@@ -215,11 +224,14 @@ export class StorageIdCheck {
       this.#mutuallyRefusing.delete(from);
       return null;
     }
-    // Two servers that refuse each other come from different clusters with the same names. One
-    // stray server must not stop the others, so it takes a quorum to stop a server in this case.
+    // Two servers that refuse each other come from different clusters with the same server names.
+    // One stray server must not stop the others, so a server stops only if a quorum refuses it.
     if (isRefused) this.#mutuallyRefusing.add(from);
     if (this.#mutuallyRefusing.size >= quorum) throw new WrongStorageError(from);
-    return { uid: from, why: 'it has voted before with another state than it has now' };
+    return {
+      uid: from,
+      why: `${from} has voted before with another state: its storage id has changed`,
+    };
   }
 
   /** Records what a message without a claim shows about its sender. */
@@ -241,23 +253,25 @@ export class StorageIdCheck {
   }
 
   get #ownId(): StorageId | null {
-    const { canVote: votes, votesFrom } = this.#voter;
-    if (!votes || votesFrom === null) return null;
+    const { canVote, votesFrom } = this.#voter;
+    if (!canVote || votesFrom === null) return null;
     return votesFrom === 1 ? this.#record.id : `r${votesFrom}`;
   }
 
-  #conflictAboutOthers({ peers }: Claim): Conflict | null {
+  /** Applies rule 3. Returns null if the claim agrees with the ids recorded for third servers. */
+  #conflictAboutOthers({ uid: sender, peers }: Claim): Conflict | null {
     for (const [uid, claimedId] of Object.entries(peers)) {
       const recordedId = this.#record.peers[uid] ?? claimedId;
       if (recordedId === claimedId || recordedId === UNKNOWN_ID || claimedId === UNKNOWN_ID)
         continue;
       if (generationOf(recordedId) !== generationOf(claimedId)) continue;
-      return { uid, why: `it knows ${uid} with a different state than I do, so I ignore it` };
+      const mismatch = `${sender} and I have recorded different storage ids for ${uid}`;
+      return { uid, why: `${mismatch}, so I ignore ${sender}` };
     }
     return null;
   }
 
-  #learn(uid: Uid, id: StorageId): void {
+  #recordIdIfNewer(uid: Uid, id: StorageId): void {
     const recorded = this.#record.peers[uid] ?? UNKNOWN_ID;
     if (recorded === UNKNOWN_ID || generationOf(id) > generationOf(recorded))
       this.#setPeer(uid, id);
@@ -279,7 +293,7 @@ export class StorageIdCheck {
   }
 }
 
-/** Tests whether the server that makes this claim is the one that `recorder` has recorded. */
+/** Tests whether the server `recorder`, which has recorded the id `recorded`, accepts a claim. */
 function matches(claim: Claim, recorder: Uid, recorded: StorageId | undefined): boolean {
   const { id } = claim;
   if (id === null || recorded === undefined || recorded === id) return true;
@@ -289,7 +303,8 @@ function matches(claim: Claim, recorder: Uid, recorded: StorageId | undefined): 
 }
 
 /**
- * Returns the first instance in which the state with this id may vote. Later ids have higher ones.
+ * Returns an id's generation: the first instance in which the state with this id may vote. An id
+ * that replaces another one has a higher generation.
  */
 function generationOf(id: StorageId): number {
   return id.startsWith('r') ? Number(id.slice(1)) : 1;

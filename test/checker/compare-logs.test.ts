@@ -74,7 +74,7 @@ suite('The logs of several stores', () => {
     assert.deepEqual(compareLogs([tracedLog('A', links(5)), tracedLog('B', links(3))]), {
       isSame: true,
       isLevel: false,
-      sentence: 'A, B have no conflicting links, but B at 4 is behind 6',
+      sentence: 'A, B have no conflicting links, but B is at instance 4, not yet at 6',
     });
   });
 
@@ -84,7 +84,7 @@ suite('The logs of several stores', () => {
       isSame: false,
       isLevel: false,
       sentence:
-        'in instance 3 A has "add n 3" (A-00000000-3), ' +
+        'the logs differ: in instance 3 A has "add n 3" (A-00000000-3), ' +
         'and B has "set k \\"x y\\"" (A-00000000-7)',
     });
   });
@@ -101,7 +101,10 @@ suite('The logs of several stores', () => {
     });
     const { isSame, sentence } = compareLogs([log, other]);
     assert.equal(isSame, false);
-    assert.match(sentence, /^the state before instance 5 is [0-9a-f]{8} at A, and 01234567 at B$/);
+    assert.match(
+      sentence,
+      /^the states differ before instance 5: the digest is [0-9a-f]{8} at A, and 01234567 at B$/,
+    );
   });
 
   test('are the same if a store was killed before it reported the effect of a link', () => {
@@ -126,10 +129,16 @@ suite('npm run check -- --store', () => {
     const caughtUp = compareLogFiles([writeStateFiles(t, [links(5), links(5), links(5)])]);
     assert.match(caughtUp.sentence, /^A, B, C have the same log and the same state/);
     const lagging = compareLogFiles([writeStateFiles(t, [links(5), links(2), links(5)])]);
-    assert.equal(lagging.sentence, 'A, B, C have no conflicting links, but B at 3 is behind 6');
+    assert.equal(
+      lagging.sentence,
+      'A, B, C have no conflicting links, but B is at instance 3, not yet at 6',
+    );
     const other = [...links(4), link(7)];
     const diverged = compareLogFiles([writeStateFiles(t, [links(5), links(4), other])]);
-    assert.match(diverged.sentence, /^in instance 5 [AB] has "add n 5" .*, and C has "add n 7" /);
+    assert.match(
+      diverged.sentence,
+      /^the logs differ: in instance 5 [AB] has "add n 5" .*, and C has "add n 7" /,
+    );
   });
 
   test('notices a state that does not follow from its links', (t) => {
@@ -140,7 +149,10 @@ suite('npm run check -- --store', () => {
     const kept = { first: 4, blocks: [], links: [], snapshot: snapshotAfter(saved) };
     new JsonStateFile(directory, 'B').save({ ...correct, kept });
     const { isSame, sentence } = compareLogFiles([directory]);
-    assert.match(sentence, /^the state before instance [0-9]+ is .* at A, and .* at B$/);
+    assert.match(
+      sentence,
+      /^the states differ before instance [0-9]+: the digest is .* at A, and .* at B$/,
+    );
     assert.equal(isSame, false);
   });
 

@@ -645,7 +645,7 @@ suite('The memory limits of the checker', () => {
 test('The checker throws on an event of a server outside the cluster', () => {
   assert.throws(
     () => collectViolations(started().events, new Invariants(['A'])),
-    /there is no server B/,
+    /server B, which is not in the cluster/,
   );
 });
 

@@ -19,7 +19,7 @@ test('invalid HTTP options are rejected with a one-line error', (t) => {
   const spacedTokenFile = writeTokenFile('spaces', 'many words of a token\n');
   const httpFlags = ['--store', '--http', '8001'];
   const cases: readonly (readonly [says: RegExp, ...flags: string[]])[] = [
-    [/^--http serves keys, so it requires --store$/, '--http', '8001'],
+    [/^--http requires --store, because it serves the key-value store$/, '--http', '8001'],
     [/--http must be like 10\.0\.0\.1:1234/, '--store', '--http', '0'],
     [/--http must be like 10\.0\.0\.1:1234/, '--store', '--http', 'x'],
     [/^--http-token-file requires --http$/, '--store', '--http-token-file', shortTokenFile],

@@ -26,7 +26,7 @@ test('npm run invent creates its file once, and checks it on every save', async 
   writeFileSync(file, editedTemplate({ 'return own;': 'for (;;);' }));
   await waitForOutput(program, 'propose does not terminate');
   rmSync(file);
-  await waitForOutput(program, '\nmy-paxos.ts was deleted: waiting for it\n');
+  await waitForOutput(program, '\nmy-paxos.ts was deleted: waiting for it to be created again\n');
   writeFileSync(file, PAXOS);
   await waitForOutput(program, 'This is Paxos');
   program.signal('SIGINT');

@@ -154,7 +154,11 @@ suite('A client of fake servers', () => {
     const { client, heard: received } = await fakeServers(t, {});
     const long = 'x'.repeat(MAX_VALUE_BYTES);
     const exit = await client(['B', '-'], `one\r\ntwo\n${long}\nthree\n`);
-    assertFails(exit, 1, /^error: line 3: the value takes 32770 .*; what follows was not sent\n$/);
+    assertFails(
+      exit,
+      1,
+      /^error: line 3: the value takes 32770 .*; the remaining lines were not sent\n$/,
+    );
     assert.deepEqual(
       received.map(([, message]) => message),
       ['one', 'two'].map((value) => ({ type: 'propose', value })),

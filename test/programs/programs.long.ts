@@ -48,7 +48,11 @@ suite('The client', () => {
   });
 
   test('names the known servers if one is unknown', async () => {
-    assertFails(await run('client.ts', 'X', 'hello'), 1, /no server X .* none of A, B, C has said/);
+    assertFails(
+      await run('client.ts', 'X', 'hello'),
+      1,
+      /no server X .* none of the servers A, B, C has reported/,
+    );
     assertFails(await run('client.ts', 'A'), 2, /there is no value/);
   });
 });

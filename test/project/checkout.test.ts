@@ -55,7 +55,10 @@ test('on an unsupported Node version, the server prints the required version and
     input,
     encoding: 'utf8',
   });
-  assert.match(stderr, /^error: this needs Node 20\.19 or later, and you run v.*\n$/);
+  assert.match(
+    stderr,
+    /^error: this program needs Node 20\.19 or later, but you are running v.*\n$/,
+  );
   assert.equal(status, 1);
   assert.equal(manifest.engines.node, '>=20.19');
 });

@@ -112,7 +112,10 @@ suite('StorageIdCheck', () => {
   test('records nothing from a sender whose address belongs to another server', () => {
     const a = new Server('A');
     const b = new Server('B');
-    assert.match(a.check.admit('C', b.check.claim(), 'promise')?.why ?? '', /it is B/);
+    assert.match(
+      a.check.admit('C', b.check.claim(), 'promise')?.why ?? '',
+      /names B as its sender/,
+    );
     assert.deepEqual([a.receive(new Server('C')), a.receive(b)], ['counts', 'counts']);
   });
 

@@ -217,9 +217,12 @@ test('an error about a server names the place where the cluster is defined', (t)
     const { listen, cluster } = readServerOptions(['A', ...args]);
     return describeBindError(inUse, listen ?? addressOf(cluster, 'A'));
   };
-  assert.match(advice(), /change it in config\.ts$/);
-  assert.match(advice('--cluster', file), /change it in the cluster file .*five\.json$/);
-  assert.match(advice('--listen', '127.0.0.1:2'), /change it in --listen$/);
+  assert.match(advice(), /choose a different port in config\.ts$/);
+  assert.match(
+    advice('--cluster', file),
+    /choose a different port in the cluster file .*five\.json$/,
+  );
+  assert.match(advice('--listen', '127.0.0.1:2'), /choose a different port in --listen$/);
 });
 
 test('EACCES is blamed on a privileged port only if the port is below 1024', () => {

@@ -112,6 +112,6 @@ test('after a server has rejoined, its earlier state is refused', async (t) => {
   assert.equal(code, 1);
   assert.match(
     stderr,
-    /^error: server B stops: its state was lost or replaced: A has recorded votes/,
+    /^error: server B stops: this server's state was lost or replaced: A has recorded votes/,
   );
 });

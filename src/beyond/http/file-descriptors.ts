@@ -4,18 +4,18 @@ import { devNull } from 'node:os';
 import { errorCodeOf } from '../../shell/runtime/failure.ts';
 
 /**
- * Counts the free file descriptors, up to `wanted`. Node has no `getrlimit`, so this opens the null
- * device until the system refuses. That also accounts for the descriptors already in use.
+ * Counts the free file descriptors, up to `maxCount`. Node has no `getrlimit`, so this opens the
+ * null device until the system refuses. That also accounts for the descriptors already in use.
  */
-export function countFreeDescriptors(wanted: number): number {
+export function countFreeDescriptors(maxCount: number): number {
   const opened: number[] = [];
   try {
-    while (opened.length < wanted) opened.push(openSync(devNull, 'r'));
-    return wanted;
+    while (opened.length < maxCount) opened.push(openSync(devNull, 'r'));
+    return maxCount;
   } catch (error) {
     const isAtLimit = errorCodeOf(error) === 'EMFILE' || errorCodeOf(error) === 'ENFILE';
     // Any other error, such as a sandbox without the device, says nothing about the limit.
-    return isAtLimit ? opened.length : wanted;
+    return isAtLimit ? opened.length : maxCount;
   } finally {
     for (const descriptor of opened) closeSync(descriptor);
   }

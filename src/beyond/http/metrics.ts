@@ -4,6 +4,7 @@ import { memoryUsage } from 'node:process';
 import type { StatusReply } from '../store/messages.ts';
 import type { HttpCounters, ServedReplica } from './context.ts';
 
+/** One line of a metric: its formatted labels, which may be empty, and its value. */
 type Sample = readonly [labels: string, value: number];
 
 const REJECTED_HELP =
@@ -12,12 +13,13 @@ const REJECTED_HELP =
 
 /** Returns the body of `/metrics`. The metric names are stable, because dashboards use them. */
 export function formatMetrics(
-  { firstKept, watchableFrom }: ServedReplica,
+  { firstKept: oldestLoggedInstance, watchableFrom }: ServedReplica,
   status: StatusReply,
   { answered: responseCounts, connections, watchers, rejected }: HttpCounters,
   requestsInFlight: number,
 ): string {
   const { instanceNumber, master, leaseLeftMs, uptimeMs, hasLeases } = status;
+  // The master's term is the period for which the same server has been master.
   const { reign: masterTerm, waiting: queuedRequests, log: storeStatus } = status;
   const termDurationMs = masterTerm?.forMs ?? 0;
   const termStartInstance = masterTerm?.since ?? 0;
@@ -29,7 +31,7 @@ export function formatMetrics(
       'The first undecided instance; all before it are chosen.',
       instanceNumber,
     ],
-    ['paxos_first_kept_link', 'The oldest instance that is kept in the log.', firstKept],
+    ['paxos_first_kept_link', 'The oldest instance that is kept in the log.', oldestLoggedInstance],
     ['paxos_watchable_from', 'The first instance whose changes can be watched.', watchableFrom],
     ['paxos_is_master', '1 if this server is master.', isMaster],
     ['paxos_knows_master', '1 if this server knows of a master.', master === null ? 0 : 1],

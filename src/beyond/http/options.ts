@@ -28,7 +28,8 @@ export function parseHttpOptions(
     const flag = tokenFile === undefined ? '--http-allow-origin' : '--http-token-file';
     throw new UsageError(`${flag} requires --http`);
   }
-  if (!isStore) throw new UsageError('--http serves keys, so it requires --store');
+  if (!isStore)
+    throw new UsageError('--http requires --store, because it serves the key-value store');
   const address = parseHttpAddress(addressText);
   const token = tokenFile === undefined ? null : readTokenFile(tokenFile);
   const origins = allowedOrigins.map(parseOrigin);

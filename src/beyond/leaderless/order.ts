@@ -2,13 +2,14 @@
  * `ExecutionOrder`: the execution algorithm of EPaxos. It orders commands by their dependency
  * graph.
  *
- * Each committed command lists its dependencies, and all servers see the same lists. A command
+ * Each command is committed in a numbered *instance*, and is identified here by that number. Each
+ * committed command lists its dependencies, and all servers see the same lists. A command
  * waits until its dependencies are committed, and their dependencies, and so on.
  *
  * Commands that were proposed concurrently may depend on each other in a cycle. They then belong to
  * one *strongly connected component* of the graph. Any order within a component would do, but all
- * servers must use the same one: by instance number. Only a *barrier*, a command that depends on
- * all earlier ones, always comes last.
+ * servers must use the same one, so they sort by instance number. The exception is a *barrier*, a
+ * command that depends on all earlier commands: it comes last in its component.
  *
  * Components are found by Tarjan's algorithm (1972): search depth-first along the dependencies, and
  * number the instances as they are visited. If an instance reaches none that was visited earlier
@@ -26,8 +27,9 @@ export type SerializedExecutedSet = readonly [
 ];
 
 /**
- * A set of executed instances. With n servers, each server owns every n-th instance. For each
- * owner, the set holds a contiguous prefix of its instances, and single ones beyond that prefix.
+ * A set of executed instances. With n servers, each server owns every n-th instance: with three,
+ * the first server owns 1, 4, 7 and so on. For each owner, the set stores the end of the prefix
+ * that is executed without a gap. Executed instances beyond that prefix are stored one by one.
  */
 export class ExecutedSet {
   /** For each owner, the number up to which all its instances are executed. */
@@ -53,7 +55,7 @@ export class ExecutedSet {
     this.#extendPrefixes();
   }
 
-  /** Adds this instance, and all earlier ones of its owner. */
+  /** Adds this instance, and all earlier instances of the server that owns it. */
   addUpTo(number: number): void {
     const ownerIndex = (number - 1) % this.#prefixEnds.length;
     this.merge([
@@ -97,6 +99,7 @@ interface GraphNode {
   readonly isMoment: boolean;
 }
 
+/** Creates the node of a committed command, to pass to `ExecutionOrder.add`. */
 export function graphNode(dependencies: readonly number[], isBarrier: boolean): GraphNode {
   return { after: dependencies, isMoment: isBarrier };
 }
@@ -184,6 +187,7 @@ export class ExecutionOrder {
     }
   }
 
+  /** Records that an instance cannot be executed before `dependency` is committed. */
   #block(number: number, dependency: number): void {
     this.#blockedBy.set(number, dependency);
     const waiting = this.#waiters.get(dependency) ?? [];

@@ -21,6 +21,7 @@ const MAX_NAME_LENGTH = 60;
 const INVALID_AMOUNT_MESSAGE = 'an amount is a whole number from 1 on';
 const DUPLICATE_ACCOUNT_ANSWER = 'there is one of that name already';
 const UNKNOWN_ACCOUNT_ANSWER = 'there is no such account';
+/** The answer to a deposit that would raise the bank's total above the largest safe integer. */
 const TOTAL_OVERFLOW_ANSWER = 'that is more than there is';
 
 /**
@@ -35,6 +36,7 @@ export class Bank implements StateMachine {
 
   /** Validates a command. Returns an error message, or null if the command is valid. */
   whyNoCommand(line: string): string | null {
+    // A match has the line's `words`, or in `why` the reason why the line fits no syntax.
     const match = matchSyntax(line, COMMANDS);
     if ('why' in match) return match.why;
     const [verb, ...args] = match.words;
@@ -52,6 +54,7 @@ export class Bank implements StateMachine {
     return 'why' in match ? match.why : null;
   }
 
+  /** Executes a command. Returns the answer for the client, which may be an error message. */
   apply(line: string): string {
     const error = this.whyNoCommand(line);
     const match = matchSyntax(line, COMMANDS);
@@ -69,6 +72,7 @@ export class Bank implements StateMachine {
     }
   }
 
+  /** Answers a query. Returns null if the account does not exist. */
   query(line: string): string | null {
     const match = matchSyntax(line, QUERIES);
     if ('why' in match) return match.why;
@@ -86,9 +90,14 @@ export class Bank implements StateMachine {
   /** Adds one of the entries that `snapshot` returned. Throws if it is invalid. */
   restore(snapshotEntry: unknown): void {
     if (!isBalance(snapshotEntry))
-      throw new Error('invalid account entry: expected [account, balance]');
+      throw new Error(
+        'invalid account entry in the snapshot: expected [name, balance of 0 or more]',
+      );
     const [account, balance] = snapshotEntry;
-    if (this.#balances.has(account)) throw new Error('duplicate account in the snapshot');
+    if (this.#balances.has(account))
+      throw new Error(
+        `duplicate account in the snapshot: ${JSON.stringify(account)} appears twice`,
+      );
     this.#set(account, balance);
   }
 
@@ -97,6 +106,7 @@ export class Bank implements StateMachine {
     return `${this.#balances.size} accounts`;
   }
 
+  /** A hash of all balances, by which servers compare their states. */
   get digest(): string {
     return this.#digest.toString();
   }

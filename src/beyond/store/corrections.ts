@@ -39,42 +39,43 @@ const MISTAKES: readonly Mistake[] = [
   // Normalizes the start of a transaction: no quotes around `all`, and one space after it.
   { correct: (line) => line.trim().replace(/^"?(all)"?\s+/i, '$1 ') },
   { reason: 'the whole line must not be in quotes', correct: withoutOuterQuotes },
-  { reason: 'verbs and conditions are in lower case', correct: withLowerCase },
-  { reason: 'a space separates key and value, not =', correct: withoutEquals },
-  { reason: 'only straight double quotes group words', correct: withStraightQuotes },
+  { reason: 'write the command name and conditions in lower case', correct: withLowerCase },
+  { reason: 'separate the key and the value with a space, not =', correct: withoutEquals },
+  { reason: 'use straight double quotes, not single or curly ones', correct: withStraightQuotes },
   { reason: 'a closing quote is missing', correct: withClosingQuote },
   { reason: NEEDS_QUOTES, correct: withQuotedText },
-  { reason: 'each part of a transaction is one quoted command', correct: withQuotedParts },
+  { reason: 'put each command of a transaction in double quotes', correct: withQuotedParts },
 ];
 
 /**
- * Returns an error message with a suggested fix for an invalid command, or the parser's message
- * `why` if there is no suggestion.
+ * Returns an error message with a suggested fix for an invalid command, or `parserMessage`
+ * if there is no suggestion.
  */
-export function explainCommand(line: string, why: string): string {
+export function explainCommand(line: string, parserMessage: string): string {
   const verb = parseVerb(line);
   if (!Object.hasOwn(QUERIES, verb) || Object.hasOwn(COMMANDS, verb)) {
-    return withCorrection(why, line, validateCommand);
+    return withCorrection(parserMessage, line, validateCommand);
   }
-  const syntax = QUERIES[verb]?.form;
+  const { form: syntax } = QUERIES[verb] ?? {};
   const query = findCorrection(line, validateQuery)?.line ?? syntax ?? verb;
   const reason = `${verb} is a query, not a command: send it with --read`;
   return withExample(reason, `--read ${quoteForShell(query)}`);
 }
 
 /**
- * Returns an error message with a suggested fix for an invalid query, or the parser's message `why`
+ * Returns an error message with a suggested fix for an invalid query, or `parserMessage`
  * if there is no suggestion.
  */
-export function explainQuery(line: string, why: string): string {
+export function explainQuery(line: string, parserMessage: string): string {
   const verb = parseVerb(line);
   const command = findCorrection(line, validateCommand)?.line;
   const spec = Object.hasOwn(COMMANDS, verb) ? COMMANDS[verb] : undefined;
+  // An internal command is one that only servers send, so it is never suggested.
   const { form: syntax, isOfServers: isInternal } = spec ?? {};
   // `lock` is both a command and a query.
   const isCommand = command !== undefined || !Object.hasOwn(QUERIES, verb);
   if (syntax === undefined || isInternal || !isCommand) {
-    return withCorrection(why, line, validateQuery);
+    return withCorrection(parserMessage, line, validateQuery);
   }
   const reason = `${verb} is a command, not a query: send it without --read`;
   return withExample(reason, `${quoteForShell(command ?? syntax)} --wait`);
@@ -82,9 +83,11 @@ export function explainQuery(line: string, why: string): string {
 
 type Validator = (line: string) => string | null;
 
-function withCorrection(why: string, line: string, validate: Validator): string {
+function withCorrection(parserMessage: string, line: string, validate: Validator): string {
   const correction = findCorrection(line, validate);
-  return correction === null ? why : withExample(correction.reason ?? why, correction.line);
+  return correction === null
+    ? parserMessage
+    : withExample(correction.reason ?? parserMessage, correction.line);
 }
 
 /** Appends the example to the reason, if both fit. A truncated example would be wrong. */

@@ -3,14 +3,15 @@
  *
  * A client may crash while it holds a lock, so a lock is a *lease*: it is granted for a limited
  * time, and the holder renews it. The state machine cannot read a clock, because all servers must
- * reach the same state and their clocks differ. So expiry is a command in the chain like any other.
+ * reach the same state and their clocks differ. So expiry is a command in the replicated log like
+ * any other.
  * `lock-expiry.ts` proposes it.
  *
  * A holder that was paused for a minute does not know that its lease has expired, and carries on.
- * So each lock has a *fencing token*: the number of the instance in which it was acquired, which
- * increases from holder to holder. The holder sends the token with every request, and the receiver
- * rejects a token older than one it has seen. In this store, `set KEY VALUE if-token NAME TOKEN`
- * makes that check. Without tokens, a lock is only advisory.
+ * So each lock has a *fencing token*: the number of the Paxos instance in which it was acquired,
+ * which increases from holder to holder. The holder sends the token with every request, and the
+ * receiver rejects a token older than one it has seen. In this store, `set KEY VALUE if-token NAME
+ * TOKEN` makes that check. Without tokens, a lock is only advisory.
  */
 import { detachString } from './memory.ts';
 import { formatResult, parseResult } from './results.ts';
@@ -63,11 +64,12 @@ export class Locks {
     const lock = getValue(this.#held, name);
     if (lock !== undefined && lock.owner !== owner) return heldBy(lock);
     if (lock === undefined && sizeOf(this.#held) >= MAX_LOCKS) {
-      return formatResult('manyLocks', { count: MAX_LOCKS });
+      return formatResult('manyLocks', { count: MAX_LOCKS }); // too many locks are held
     }
     const token = lock?.token ?? instanceNumber;
     // `owner` is a substring of the command. A copy does not keep the whole command in memory.
     const ownerCopy = detachString(owner);
+    // `since` is the instance of the latest acquisition or renewal, and `forMs` the duration.
     this.#replace(name, { owner: ownerCopy, token, since: instanceNumber, forMs: durationMs });
     return formatResult('token', { token });
   }
@@ -126,7 +128,8 @@ export class Locks {
 
   /** Adds a lock from a snapshot. Throws, and changes nothing, if it is a duplicate. */
   restore({ lock, ...details }: LockPiece): void {
-    if (getValue(this.#held, lock) !== undefined) throw new Error('duplicate lock in the snapshot');
+    if (getValue(this.#held, lock) !== undefined)
+      throw new Error(`duplicate lock in the snapshot: ${JSON.stringify(lock)} appears twice`);
     this.#put(lock, details);
   }
 
@@ -156,7 +159,10 @@ export function validateLockArguments(words: readonly string[]): string | null {
   return verb === 'unlock' ? null : validateLockDuration(ms);
 }
 
-/** Validates a lock duration in milliseconds. Returns an error message or null. */
+/**
+ * Validates a lock duration in milliseconds. Returns an error message or null. Do not reword the
+ * message: it may be stored as an answer, so all releases must agree on it.
+ */
 export function validateLockDuration(word: string): string | null {
   const ms = parseSafeInteger(word) ?? 0;
   if (ms >= MIN_LOCK_MS && ms <= MAX_LOCK_MS) return null;
@@ -181,6 +187,7 @@ export function isLockName(word: string): boolean {
   return NAME_PATTERN.test(word);
 }
 
+/** Checks whether a word is a positive integer, as tokens and instance numbers are. */
 export function isToken(word: string): boolean {
   return (parseSafeInteger(word) ?? 0) >= 1;
 }
@@ -194,6 +201,7 @@ export function parseLockToken(answer: string): number | null {
 /** Parses the holder from the answer to a command or query; null if it names none. */
 export function parseLockHolder(answer: string): Pick<Lock, 'owner' | 'token'> | null {
   const { code, data = {} } = parseResult(answer) ?? {};
+  // `held` answers a command that failed, and `heldFor` answers the `lock` query.
   if (code !== 'held' && code !== 'heldFor') return null;
   return { owner: data.owner ?? '', token: Number(data.token) };
 }
@@ -230,7 +238,7 @@ function heldBy({ owner, token }: Lock): string {
   return formatResult('held', { owner, token });
 }
 
-/** A lock in a snapshot. */
+/** A lock in a snapshot. The field `lock` holds its name. */
 export type LockPiece = Lock & { readonly lock: string };
 
 function* toPieces(locks: Tree<Lock>): Generator<LockPiece> {

@@ -21,7 +21,9 @@ export type Tree<Value> = SortedMap<Value> | null;
 
 /** The maximum size ratio between two sibling subtrees. */
 const MAX_SIZE_RATIO = 3;
-/** The size ratio of inner to outer grandchild from which rebalancing needs a double rotation. */
+/**
+ * Rebalancing rotates twice if the inner grandchild is at least this many times the outer's size.
+ */
 const DOUBLE_ROTATION_RATIO = 2;
 
 /** Returns the number of keys. */

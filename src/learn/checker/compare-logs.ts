@@ -29,6 +29,7 @@ export class TracedLog {
 
   /** Records the links and digests of an event. Pass the events in order. */
   observe(event: ReplicaEvent | TraceEvent): void {
+    // `apply`: the state machine has executed a command of this instance.
     if (event.event === 'apply') return this.#recordDigest(event.instanceNumber + 1, event.digest);
     if (event.event === 'snapshot') {
       const { instanceNumber, digest } = event;
@@ -38,21 +39,25 @@ export class TracedLog {
       this.end = Math.max(this.end, instanceNumber);
       if (digest !== null) this.#recordDigest(instanceNumber, digest);
     }
+    // `advance`: the server has moved on to this instance, so its link belongs to the one before.
     if (event.event !== 'advance') return;
     this.end = Math.max(this.end, event.instanceNumber);
     if (event.link !== null) this.#recordLink(event.instanceNumber - 1, event.link);
   }
 
   /**
-   * Returns the digest before this instance, or null if it is unknown. Looks back over links
-   * without commands, which change nothing. A killed server may not have traced its last digests.
+   * Returns the digest before this instance, or null if it is unknown. A link without
+   * commands leaves the state unchanged, so the digest before such a link still applies. The digest
+   * may be unknown because a killed server did not trace its last digests.
    */
   digestBefore(instanceNumber: number): string | null {
     for (let candidate = instanceNumber; candidate > 0; candidate -= 1) {
       const digest = this.digests.get(candidate);
       if (digest !== undefined) return digest;
       const link = this.links.get(candidate - 1);
-      if (link === undefined || 'update' in link || 'batch' in link) return null;
+      if (link === undefined) return null;
+      const hasCommands = 'update' in link || 'batch' in link;
+      if (hasCommands) return null;
     }
     return null;
   }
@@ -71,7 +76,11 @@ export class TracedLog {
   }
 }
 
-/** How the logs of several servers compare. */
+/**
+ * How the logs of several servers compare.
+ *
+ * Some fields keep their names of version 1.2, which programs rely on.
+ */
 export interface Comparison {
   /** Whether no two reports conflict. */
   readonly isSame: boolean;
@@ -101,8 +110,10 @@ export function compareLogs(logs: readonly TracedLog[]): Comparison {
     const sentence = `${names} have the same log and the same state: they are at instance ${end}`;
     return { isSame: true, isLevel: true, sentence: `${sentence}, digest ${digest ?? 'unknown'}` };
   }
-  const behind = lagging.map(({ name, end: position }) => `${name} at ${position}`).join(', ');
-  const sentence = `${names} have no conflicting links, but ${behind} is behind ${end}`;
+  const behind = lagging
+    .map(({ name, end: position }) => `${name} is at instance ${position}`)
+    .join(', ');
+  const sentence = `${names} have no conflicting links, but ${behind}, not yet at ${end}`;
   return { isSame: true, isLevel: false, sentence };
 }
 
@@ -123,7 +134,10 @@ function findLinkDifference(log: TracedLog, otherLog: TracedLog): Difference | n
     if (otherLink === undefined || areLinksEqual(link, otherLink)) continue;
     const first = `${log.name} has ${formatLink(link)}`;
     const details = `${first}, and ${otherLog.name} has ${formatLink(otherLink)}`;
-    return { instanceNumber, sentence: `in instance ${instanceNumber} ${details}` };
+    return {
+      instanceNumber,
+      sentence: `the logs differ: in instance ${instanceNumber} ${details}`,
+    };
   }
   return null;
 }
@@ -137,7 +151,7 @@ function findStateDifference(log: TracedLog, otherLog: TracedLog): Difference | 
     const digests = `${ownDigest} at ${log.name}, and ${otherDigest} at ${otherLog.name}`;
     return {
       instanceNumber,
-      sentence: `the state before instance ${instanceNumber} is ${digests}`,
+      sentence: `the states differ before instance ${instanceNumber}: the digest is ${digests}`,
     };
   }
   return null;

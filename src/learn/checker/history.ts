@@ -101,7 +101,7 @@ export class HistoryRecorder implements History {
   }
 }
 
-/** The outcome of an unanswered request, with an empty error text. */
+/** The outcome of an unanswered request. `lastWord` is the last error text, here empty. */
 const UNKNOWN_OUTCOME = { outcome: 'unknown', lastWord: '' } as const;
 
 function appendIfPresent<T>(operations: T[], operation: T | null): T | null {
@@ -116,9 +116,10 @@ function toRegisterOperation(
   result: Outcome,
 ): Operation | null {
   const { client, message, callMs } = request;
-  const isWrite = message.type === 'request';
+  const isWrite = message.type === 'request'; // the message type of a client's write
   if (!isWrite && (message.type !== 'read' || message.isLocal)) return null;
   const writtenValue = isWrite ? message.value : null;
+  // `call` and `return` are the times at which the operation began and ended.
   const common = { client, op: isWrite ? 'write' : 'read', call: callMs } as const;
   if (result.outcome !== 'answered') {
     return { ...common, value: writtenValue, return: null, outcome: 'unknown' };
@@ -151,6 +152,7 @@ function toStoreOperation(
   return isLockOperation ? { ...operation, instanceNumber: reply.instanceNumber } : operation;
 }
 
+/** Returns the text of a command or a linearizable query, or null for any other request. */
 function extractCommand(message: SessionRequest): string | null {
   if (message.type === 'request') return message.value;
   const isLinearizableRead =

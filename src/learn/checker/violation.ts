@@ -23,13 +23,14 @@ const FAIL_STOP = { name: 'Fail-stop', sentence: 'a server stops only when its d
 /** Formats the location, as in "server B, instance 7, at 00:12.345: accept 3.A". */
 export function formatViolationLocation({ event, instanceNumber }: Violation): string {
   if (event === null) return 'at the end of the run';
-  const { server, at } = event;
+  const { server, at: timeMs, event: eventType } = event;
   const message = 'message' in event ? event.message : null;
-  const eventText = message === null ? event.event : `${event.event} ${message.type}`;
-  const subject = 'proposalId' in event ? event : message;
-  const hasId = subject !== null && 'proposalId' in subject;
-  const id = hasId ? ` ${formatId(subject.proposalId)}` : '';
+  const eventText = message === null ? eventType : `${eventType} ${message.type}`;
+  // The proposal id, if there is one, is in the event itself or in its message.
+  const idSource = 'proposalId' in event ? event : message;
+  const hasId = idSource !== null && 'proposalId' in idSource;
+  const id = hasId ? ` ${formatId(idSource.proposalId)}` : '';
   const eventInstance = instanceNumber ?? instanceOf(event);
   const instance = eventInstance === null ? '' : `, instance ${eventInstance}`;
-  return `server ${server}${instance}, at ${formatTime(at)}: ${eventText}${id}`;
+  return `server ${server}${instance}, at ${formatTime(timeMs)}: ${eventText}${id}`;
 }

@@ -1,8 +1,11 @@
 /**
  * Simulates the peers and the client of the server under test, for the conformance test.
  *
- * To see that the server does *not* answer a message, a test case need not wait. It sends a higher
- * prepare after that message, as a barrier: once the promise arrives, the server has read both.
+ * To see that the server does *not* answer a message, a test case needs no timeout. It sends a
+ * higher prepare after that message: once the promise arrives, the server has read both.
+ *
+ * The *chain* is the replicated log, and a *link* is one of its entries. The *open* instance is the
+ * first one that is not decided yet. The session's *transcript* lists all messages so far.
  */
 import { type ChainState, chainOf, EMPTY_CHAIN, isUpdate, type Link } from '../../chain.ts';
 import { compareProposalIds, type ProposalId, quorumOf, type Uid } from '../../composable-paxos.ts';
@@ -21,7 +24,7 @@ import {
   type Transcript,
 } from './transcript.ts';
 
-/** The gap between the numbers of the peers' ids. It leaves room for lower ids. */
+/** The gap between successive proposal numbers of the peers. It leaves room for ids in between. */
 const NUMBER_STEP = 10;
 /** After this many accepts without an answer, a peer sends a prepare first. */
 const MAX_ACCEPTS_WITHOUT_PREPARE = 2;
@@ -93,7 +96,7 @@ export class Peers {
     this.session.send(from, { type: 'accepted', ...fields });
   }
 
-  /** Answers a prepare with a promise, which reports `vote`. */
+  /** Answers a prepare with a promise. `vote` is the proposal that the peer last accepted. */
   sendPromise(
     from: Uid,
     { instanceNumber, proposalId }: PrepareOrAccept,
@@ -162,8 +165,9 @@ export class Peers {
     };
   }
 
-  // Exchanges. Each one repeats its messages until the server answers. The `rule` of an expectation
-  // selects the documentation that is shown if the server fails: see `RULE_DOC_PATHS`.
+  // Exchanges. Each one repeats its messages until the server answers. In `session.expect`, `find`
+  // looks for that answer among the recent messages. If none comes, the user sees "Expected:" with
+  // the `description`, and the section of the documentation that `rule` names.
 
   /**
    * Sends prepares from `uid` until the server promises, and returns the promised id. Calls
@@ -239,7 +243,7 @@ export class Peers {
   /** Waits for the server's next prepare to a peer in the open instance. */
   async expectPrepare(to: Uid): Promise<PrepareOrAccept> {
     const { message } = await this.session.expect({
-      description: `a prepare to ${to} in #${this.instanceNumber}, since a client's value waits`,
+      description: `a prepare to ${to} in #${this.instanceNumber}, to propose a client's value`,
       rule: 'retry',
       find: (recent) => {
         const prepares = sentByServer(inInstance(recent, this.instanceNumber), 'prepare');
@@ -279,7 +283,7 @@ export class Peers {
     await this.expectInstance(message.instanceNumber + 1);
   }
 
-  /** Returns the id for another attempt: the previous one, unless a higher one has appeared. */
+  /** Returns the proposal id for a retry: `previous` if it is still the highest, else a new id. */
   #highestIdFor(uid: Uid, previous: ProposalId | null): ProposalId {
     const isLatest = previous?.number === this.#highestPeerNumber;
     return isLatest && previous.number > this.#highestTestedNumber ? previous : this.nextId(uid);

@@ -17,22 +17,28 @@ export type ServerRole =
   /** The server has stopped, crashed or been killed. */
   | 'down'
   | 'idle'
-  /** The server asks for promises or leads a round. */
+  /** The server has a round of its own in progress, in phase 1 or 2. */
   | 'candidate'
+  /** The server holds the lease, which makes it the only proposer for a time. */
   | 'master'
   /** The server knows that another server holds the lease. */
   | 'follows';
 
-/** An immutable snapshot of one server's state. */
+/**
+ * An immutable snapshot of one server's state.
+ *
+ * Some fields keep their names of version 1.2, which programs rely on.
+ */
 export interface ServerView {
+  /** The server's role. */
   readonly condition: ServerRole;
-  /** The lease holder, as far as this server knows. */
+  /** The holder of the master's lease, as far as this server knows. */
   readonly holder: Uid | null;
   /** The proposal id of its own round, or null if it has none in progress. */
   readonly round: ProposalId | null;
   /** The number of promises that it has counted in that round. */
   readonly promises: number;
-  /** Whether a quorum has promised in that round. */
+  /** Whether a quorum has promised in that round, so that it is in phase 2. */
   readonly leads: boolean;
   readonly instanceNumber: number;
   readonly promisedId: ProposalId | null;
@@ -102,7 +108,7 @@ function applyEvent(before: ServerView, event: TraceEvent): ServerView {
   switch (event.event) {
     case 'start':
       return fromSavedState(event.state);
-    // A new trace file restates the server's state, which is needed only if the file is the first.
+    // Each trace file restates the server's state. That matters only if no earlier file was read.
     case 'resume':
       return before.condition === 'absent' ? fromSavedState(event.state) : before;
     case 'stop':
@@ -120,6 +126,7 @@ function applyEvent(before: ServerView, event: TraceEvent): ServerView {
         acceptedId: event.proposalId,
         acceptedValue: event.value,
       };
+    // The server has counted one more promise or acceptance.
     case 'count': {
       const { of: voteType, count } = event;
       return voteType === 'promise' ? { ...before, promises: count } : before;
@@ -130,12 +137,14 @@ function applyEvent(before: ServerView, event: TraceEvent): ServerView {
     case 'rest': // the round ends because there is nothing to propose
     case 'refused': // the round ends because an acceptor has refused it
       return { ...before, ...NO_ROUND };
+    // The server has moved on to a later instance.
     case 'advance':
       return afterAdvance(before, event.instanceNumber, chainAfter(before.chain, event));
+    // The server's queue of client values has changed.
     case 'update':
       return { ...before, waiting: event.waiting };
     case 'lease':
-      return { ...afterLease(before, event), leaseUntilMs: leaseAfter(before, event) };
+      return { ...afterLease(before, event), leaseUntilMs: leaseExpiryAfter(before, event) };
     default:
       return before;
   }
@@ -171,7 +180,7 @@ function afterAdvance(before: ServerView, instanceNumber: number, chain: ChainSt
 }
 
 /** Returns when the server's own lease expires after this event, or null if it holds none. */
-function leaseAfter({ leaseUntilMs }: ServerView, event: EventOf<'lease'>): number | null {
+function leaseExpiryAfter({ leaseUntilMs }: ServerView, event: EventOf<'lease'>): number | null {
   const isOnlyRequested = event.what === 'wanted';
   if (isOnlyRequested) return leaseUntilMs;
   const isAcquired = event.what === 'ours';
@@ -191,8 +200,8 @@ function afterLease(before: ServerView, event: EventOf<'lease'>): ServerView {
       return { ...before, holder: holder === server ? null : holder };
     case 'wanted': // this server requests the lease
       return { ...before, holder: before.holder === server ? server : null };
-    case 'handing back':
-    case 'over':
+    case 'handing back': // this server gives up its lease early
+    case 'over': // the lease has ended
       return { ...before, holder: null };
   }
 }

@@ -1,8 +1,10 @@
 /**
- * Plays a schedule (an order of events) under any protocol, one message at a time. The model
- * checker asks a whole quorum in one step, and explores only steps that succeed. A *playback* also
- * records refusals, so it can show where a changed protocol stops a schedule that broke the old
- * one.
+ * Plays a schedule (an order of events) under any of the consensus protocols of the tutorial
+ * "Invent it", one message at a time. The result is a *playback*.
+ *
+ * The model checker asks a whole quorum in one step, and explores only steps that succeed. A
+ * playback also records refusals. So if a schedule broke one protocol, a playback can show where an
+ * improved protocol stops that schedule.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import {
@@ -32,6 +34,7 @@ export interface PlaybackEvent {
    * and picks a value. `blocked`: it has no quorum. `crash`: the server goes down.
    */
   readonly kind: 'prepare' | 'propose' | 'blocked' | 'accept' | 'crash';
+  /** The index of the round (one proposer's attempt) in the schedule's `proposers`. */
   readonly round: number;
   readonly server: Uid;
   readonly isRefused: boolean;
@@ -52,6 +55,7 @@ export interface Playback {
   readonly ending: Ending;
 }
 
+/** Extracts the schedule from a counterexample of the model checker. */
 export function scheduleOf({
   world: model,
   schedule,
@@ -133,7 +137,10 @@ class Player {
     return this.#model.chosenValues(this.#state).length;
   }
 
-  /** Adds or drops servers, because the schedule may come from a protocol with another quorum. */
+  /**
+   * Extends or shortens `asked`, the recipients of a prepare, to exactly a quorum. The
+   * schedule may come from a protocol with another quorum size.
+   */
   #resizeQuorum(round: number, asked: readonly Uid[]): Uid[] {
     const preferred = [
       ...this.#proposerFirst(round, asked),
@@ -151,15 +158,16 @@ class Player {
   #prepare(round: number, servers: readonly Uid[]): void {
     const { number, uid } = this.#model.idOfRound(round);
     const start = this.#state;
-    const asked: Uid[] = [];
+    const promisers: Uid[] = [];
     for (const server of servers.toSorted((a, b) => Number(a === uid) - Number(b === uid))) {
+      // `memories` holds each acceptor's state. `prepare` returns the new state, or null to refuse.
       const { memories, rounds } = this.#state;
       const memory = this.#model.protocol.prepare(memories[server] as AcceptorMemory, number);
       const after = memory && { memories: { ...memories, [server]: memory }, rounds };
       this.#record('prepare', round, server, after);
-      if (after !== null) asked.push(server);
-      if (asked.length === this.#model.acceptQuorum) {
-        const proposed = this.#model.applyStep(start, { round, asked: asked.toSorted() });
+      if (after !== null) promisers.push(server);
+      if (promisers.length === this.#model.acceptQuorum) {
+        const proposed = this.#model.applyStep(start, { round, asked: promisers.toSorted() });
         return this.#record('propose', round, uid, proposed);
       }
     }
@@ -182,7 +190,8 @@ class Player {
 
   /**
    * Delivers a round's proposal until some value is chosen. The proposer gets it first, and then
-   * the other servers in reverse order. So C, which rarely proposes, comes before a rival proposer.
+   * the other servers in reverse alphabetical order. So server C, which rarely proposes, gets the
+   * proposal before a rival proposer does.
    */
   #finishRound(round: number, servers: readonly Uid[]): void {
     for (const server of this.#proposerFirst(round, servers.toReversed())) {

@@ -1,6 +1,7 @@
 /**
  * Formats the model checker's counterexamples as text: what each server says in each step, as in a
- * server's terminal.
+ * server's terminal. A counterexample is a schedule (a list of steps) that either chooses two
+ * values, or ends with a crash after which no value can be chosen.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/line-content.ts';
@@ -19,7 +20,9 @@ export interface TranscriptLine {
   readonly uid: Uid;
   /** `→BC` for sending, `←A` for receiving, or `·` for a local event. */
   readonly direction: string;
+  /** The kind of message or event, such as `prepare`. */
   readonly verb: string;
+  /** The formatted proposal id, such as `2.A`. */
   readonly id: string;
   /** What the server says, such as `may I propose?`. */
   readonly words: string;
@@ -77,6 +80,7 @@ export function counterexampleTranscript(counterexample: Counterexample): Transc
       ];
 }
 
+/** Returns the lines of one step: all of a round's phase 1, or one acceptor's acceptance. */
 export function stepTranscript(
   model: ClusterModel,
   before: State,
@@ -88,10 +92,11 @@ export function stepTranscript(
   const id = formatId(proposalId);
   const value = after.rounds[step.round]?.value;
   if (isPrepareStep(step)) {
-    const others = step.asked.filter((server) => server !== uid).sort();
+    const { asked: promisers } = step;
+    const others = promisers.filter((server) => server !== uid).sort();
     return [
       { uid, direction: formatRecipients(others), verb: 'prepare', id, words: 'may I propose?' },
-      ...step.asked.map((server) => promiseLine(model, before, server, uid, id)),
+      ...promisers.map((server) => promiseLine(model, before, server, uid, id)),
       {
         uid,
         direction: formatRecipients(otherServers(model, uid)),
@@ -118,12 +123,12 @@ export function stepTranscript(
 
 function promiseLine(
   model: ClusterModel,
-  { memories }: State,
+  { memories: acceptorStates }: State,
   uid: Uid,
   proposer: Uid,
   id: string,
 ): TranscriptLine {
-  const { accepted } = memories[uid] as AcceptorMemory;
+  const { accepted } = acceptorStates[uid] as AcceptorMemory;
   const acceptedText =
     accepted === null
       ? 'I have accepted nothing yet'
@@ -200,7 +205,7 @@ function finalAttemptLines(
   ];
 }
 
-/** Formats a number as a proposal id. A user's protocol may store a number that is not an id. */
+/** Formats a proposal number as an id, such as `2.A`, or as it is if no round has that number. */
 function formatIdNumber(model: ClusterModel, number: number): string {
   const roundIndex = number - model.firstId;
   const isKnownRound = model.proposers.charAt(roundIndex) !== '';

@@ -1,6 +1,6 @@
 /**
  * Finds the values that are chosen in a run, for the row of slots (one per instance) above the
- * picture of the cluster.
+ * picture of the cluster. In the trace, a value is a `Link`: an entry of the replicated log.
  */
 
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
@@ -13,8 +13,9 @@ import { formatUnquotedValue } from './labels.ts';
 import type { ChosenSlot } from './scene.ts';
 
 /**
- * Returns one slot for each instance in which a value is chosen, followed by the next instance
- * once a server has opened it. A leaderless cluster gets an open slot only at the start.
+ * Returns one slot for each instance in which a value is chosen. An empty slot follows once a
+ * server has reached the next instance. A leaderless (EPaxos) cluster gets an empty slot only while
+ * nothing is chosen. A slot has several values only if a broken protocol has chosen several.
  */
 export function findChosenSlots(
   events: readonly TraceEvent[],
@@ -33,7 +34,7 @@ export function findChosenSlots(
 
 /**
  * Maps instance numbers to their chosen links. A link is chosen as soon as a quorum has accepted it
- * under one proposal id, even if no server knows that yet. If the membership can change, so does
+ * under one proposal id, even if no server knows that yet. If the membership can change, so can
  * the quorum: then a link is shown once a server has learned that it is chosen.
  */
 function findChosenLinks(
@@ -58,7 +59,7 @@ function findChosenLinks(
     if (event.event === 'accept') {
       accept(event.server, event.instanceNumber, event.proposalId, event.value);
     }
-    // A value on the disk is accepted, even if the server crashed before it could say so.
+    // A value on the disk is accepted, even if the server crashed before tracing the acceptance.
     if (event.event === 'start') {
       const { instanceNumber, acceptedId, acceptedValue } = event.state;
       accept(event.server, instanceNumber, acceptedId, acceptedValue);

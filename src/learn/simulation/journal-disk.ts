@@ -42,10 +42,13 @@ const PREALLOCATION_BYTES = 250;
 const SECTOR_BYTES = 16;
 const SECTOR_LOSS_PROBABILITY = 0.3;
 
-/** Coverage points for journals. Each must occur in some run, or that case is untested. */
+/**
+ * Coverage points for journals. Each must occur in some run, or that case is untested. In these
+ * labels, "room" is preallocated space.
+ */
 export const JOURNAL_SITUATIONS = [
   'a journal begun anew', // a rewrite has replaced the old file
-  'a piece of a new journal',
+  'a piece of a new journal', // a save has written a part of a rewrite, but not the last
   'a line lost',
   'a line torn',
   'a line with a hole', // its beginning is missing
@@ -56,8 +59,8 @@ export const JOURNAL_SITUATIONS = [
   'some of the room lost', // a crash lost preallocated space
   'room cut off', // preallocated space was truncated on load
   'a torn line cut off',
-  'a journal read again',
-  'a new journal lost',
+  'a journal read again', // a starting server has loaded the journal
+  'a new journal lost', // a power cut has undone the rename of a rewrite
 ] as const;
 export type JournalSituation = (typeof JOURNAL_SITUATIONS)[number];
 
@@ -74,9 +77,11 @@ interface JournalBytes {
   states: { readonly state: ServerState; readonly endsAt: number }[];
 }
 
+/** Some members keep their names of version 1.2, which programs rely on. */
 export class JournalDisk implements VirtualDisk {
   /** How often each situation has occurred on this disk. */
   readonly counts = new Map<JournalSituation, number>();
+  /** The new file of a rewrite in progress, before its rename. */
   #temporary: JournalBytes | null = null;
   /** The file whose directory entry is fsynced, and so survives a power cut. */
   #durableFile: JournalBytes | null = null;
@@ -87,6 +92,7 @@ export class JournalDisk implements VirtualDisk {
   /** The index of the corrupted bit, or null. */
   #flippedBit: number | null = null;
 
+  /** Whether the disk once held a state, but no longer does. */
   get isLost(): boolean {
     return this.#hasMarker && this.#file === null;
   }
@@ -97,6 +103,7 @@ export class JournalDisk implements VirtualDisk {
     return state === null ? this.#file === null && !this.#hasMarker : mayVote(state);
   }
 
+  /** The state that is certain to survive a power cut, or null if there is none. */
   get synced(): ServerState | null {
     return this.#durableFile === null
       ? null
@@ -110,6 +117,11 @@ export class JournalDisk implements VirtualDisk {
     return `${description}; beside it the beginning of a new one`;
   }
 
+  /**
+   * Opens the disk for one process. Loading and saving are lists of steps, between which the
+   * simulator can inject faults: `step` names the injection point, and `act` performs the step. A
+   * deliberately broken server omits the steps whose `name` is in `skipped`.
+   */
   open(skipped: readonly SkippableStep[]): OpenDisk {
     const journal = new Journal(REWRITE_AFTER_BYTES, REWRITE_PIECE_BYTES);
     return {
@@ -128,6 +140,7 @@ export class JournalDisk implements VirtualDisk {
     if (endsAt !== undefined) this.#flippedBit = random.below(8 * endsAt);
   }
 
+  /** Always throws. On other simulated disks, this changes the value as a text editor would. */
   edit(): void {
     throw new Error('a journal cannot be edited: its checksums would be wrong');
   }
@@ -137,6 +150,7 @@ export class JournalDisk implements VirtualDisk {
     this.#flippedBit = null;
   }
 
+  /** Deletes the journal. The marker file stays. */
   lose(): void {
     this.#temporary = null;
     this.#durableFile = null;
@@ -144,6 +158,7 @@ export class JournalDisk implements VirtualDisk {
     this.#pendingRenames = [];
   }
 
+  /** Simulates a power cut. Returns what was lost: `nothing`, a `save`, or the whole `file`. */
   powerCut(fraction: number): DiskLoss {
     const before = this.#latestState;
     // `fraction` is a random number. After scaling, its integer part is the number of renames that
@@ -229,7 +244,6 @@ export class JournalDisk implements VirtualDisk {
     if (file === null) return null;
     const bytes =
       this.#flippedBit === null ? file.bytes : withFlippedBit(file.bytes, this.#flippedBit);
-    // `skipped` lists the steps that a deliberately broken server omits.
     const visibleBytes = skipped.includes(JOURNAL_STEP.rejectCorruptLine)
       ? withoutCorruptLine(bytes)
       : bytes;
@@ -282,6 +296,7 @@ export class JournalDisk implements VirtualDisk {
       this.#count('half a line written');
     };
     return [
+      // `actHalf` runs instead of `act` if the step is interrupted.
       { step: 'write', name: 'write', act: write, actHalf: writePartially },
       { step: 'sync', name: JOURNAL_STEP.syncLine, act: () => this.#sync() },
     ];

@@ -1,16 +1,20 @@
 /**
  * Schedules (lists of timed operations and faults) for leaderless (EPaxos) clusters, without the
- * faults that need a master. Half of them concentrate on *absences*, which test compaction.
+ * faults that need a master. Half of the schedules test compaction with *absences*: periods in
+ * which one server is down or cut off while the others go on.
  *
  * A leaderless server must remember its votes in many instances, until a snapshot replaces them.
  * Bugs in that code show only if a server was away for so long that the others have compacted the
  * instances it lacks. Under a random mix of faults that is rare, so little else happens during an
  * absence.
  *
- * First, a server is down while the others are busy. Then it gets commands and can send but not
- * receive, so the others recover its instances, some of them as no-ops. Then it installs a snapshot
- * and is killed. In some absences it survives instead, and gets late replies about instances that
- * the snapshot has replaced.
+ * An absence has three phases:
+ *
+ *   1. One server is down while the others are busy.
+ *   2. That server gets commands, and can send but not receive. So the others finish (recover) the
+ *      instances that it starts, some of them as no-ops.
+ *   3. The server installs a snapshot and is killed. In some absences it survives instead, and gets
+ *      late replies about instances that the snapshot has replaced.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { FAULT } from './fault-names.ts';
@@ -40,6 +44,7 @@ const LATE_REPLIES_SHARE = 0.4;
 /** The probability that a schedule with absences keeps each of its other kinds of fault. */
 const OTHER_FAULT_PROBABILITY = 0.2;
 
+/** Generates the schedule for a seed. If `faults` is null, the seed also selects the faults. */
 export function generateLeaderlessSchedule(
   seed: number,
   servers: number,
@@ -53,7 +58,8 @@ export function generateLeaderlessSchedule(
   if (!hasAbsences) return generateSchedule(seed, servers, seconds, applicableFaults);
   const sampledFaults = applicableFaults.filter(() => random.chance(OTHER_FAULT_PROBABILITY));
   const schedule = generateSchedule(seed, servers, seconds, sampledFaults);
-  // Absences bring their own load. Keep only the faults, and the final values that check liveness.
+  // Absences come with their own writes. Of the other actions, keep only the faults, and the
+  // probes: the writes at the end that check liveness. `do` is the kind of an action.
   const otherActions = schedule.actions.filter(
     (action) => !isClientOperation(action) && (action.do !== 'submit' || isProbeAction(action)),
   );
@@ -80,7 +86,8 @@ function generateAbsences(
 
 /**
  * Generates an absence with late replies. The server restarts and proposes its own commands. Only
- * the first replies reach it, and so late that a snapshot has often replaced those instances.
+ * the first replies reach it. They are delayed so long that a snapshot has often replaced their
+ * instances by then.
  */
 function generateAbsenceWithLateReplies(
   random: Random,
@@ -103,7 +110,7 @@ function generateAbsenceWithLateReplies(
     {
       atMs: restartAtMs,
       do: 'delay',
-      links: inboundConnections,
+      links: inboundConnections, // here `links` are network connections, as [from, to]
       lateMs: maxDelayMs,
       forMs: cutAtMs - restartAtMs,
     },
@@ -149,16 +156,22 @@ function generateAbsence(
   const reconnectAtMs = busyAtMs + durationMs * random.between(0.1, 0.3);
   const endMs = fromMs + durationMs;
   const lossyForMs = (endMs - reconnectAtMs) / 2;
-  const drop = random.between(0, 0.6);
+  const dropProbability = random.between(0, 0.6);
   // A tenth of the datagrams is `late`, by up to `lateMs`.
-  const conditions = { drop, duplicate: 0.2, late: 0.1, lateMs: 2 * randomDelayMs() };
+  const conditions = {
+    drop: dropProbability,
+    duplicate: 0.2,
+    late: 0.1,
+    lateMs: 2 * randomDelayMs(),
+  };
   const submits = (minCount: number, to: readonly Uid[], sinceMs: number, untilMs: number) =>
     generateSubmits(random, minCount, to, sinceMs, untilMs);
   const crash = immediateCrash(absentUid);
   const inboundConnections = others.map((uid) => [uid, absentUid] as const);
   return [
     ...submits(1, [absentUid], fromMs, idleAtMs),
-    ...submits(8, others, idleAtMs, crashAtMs), // to compact the absent server's instances
+    // These writes make the other servers compact the absent server's instances.
+    ...submits(8, others, idleAtMs, crashAtMs),
     { ...crash, atMs: crashAtMs, downMs: restartAtMs - crashAtMs },
     ...submits(12, others, crashAtMs, restartAtMs),
     { atMs: restartAtMs, do: 'cut', links: inboundConnections, forMs: reconnectAtMs - restartAtMs },

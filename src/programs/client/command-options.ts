@@ -23,7 +23,7 @@ export type ChildCommandTask =
 
 const DEFAULT_LOCK_MS = 30_000;
 const DEFAULT_LOCK_TEXT = `(default: ${DEFAULT_LOCK_MS})`;
-/** The shortest lifetime. With less, the client would have no time to renew the lock. */
+/** The shortest lifetime of a lock. With less, the client would have no time to renew the lock. */
 const MIN_LOCK_MS = 1_000;
 /** Matches `--hold` and `--on-change`, alone or followed by `=VALUE`. */
 const COMMAND_FLAG = /^--(?:hold|on-change)(?:=|$)/;
@@ -52,7 +52,8 @@ export function splitAtChildCommand(
 
 /**
  * Returns the task for `--hold` or `--on-change`, or null if neither is given. Throws a
- * `UsageError` if the flags are invalid.
+ * `UsageError` if the flags are invalid. `value` is the value to propose, if the command line has
+ * one, and `hasOtherAction` tells whether it has a flag such as `--read`.
  */
 export function parseChildCommandTask(
   { hold: name, for: lifetimeText, onChange: key, wait }: ChildCommandFlags,
@@ -68,11 +69,16 @@ export function parseChildCommandTask(
   }
   if (value !== undefined || wait || hasOtherAction) {
     const flag = name === undefined ? '--on-change' : '--hold';
-    throw new UsageError(`${flag} takes no value and no other action; put its command after --`);
+    throw new UsageError(
+      `${flag} takes no value to propose, and cannot be combined with --wait or an action ` +
+        'such as --read: remove them, and put its command after --',
+    );
   }
   if (key !== undefined) {
     if (isKey(key)) return { kind: 'on change', key, command: command ?? [] };
-    throw new UsageError(`a key must have 1 to ${MAX_KEY_LENGTH} characters`);
+    throw new UsageError(
+      `--on-change needs a key of 1 to ${MAX_KEY_LENGTH} characters, not ${JSON.stringify(key)}`,
+    );
   }
   if (command === null || command.length === 0) throw new UsageError(HOLD_NEEDS_COMMAND);
   return parseHoldTask(name ?? '', lifetimeText, command);

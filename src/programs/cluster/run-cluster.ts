@@ -52,7 +52,7 @@ export async function runClusterProgram(
   const command = addListenOptions(new Command(name))
     .description('Starts a cluster in this terminal, with a prompt for values and faults.')
     .option('-n, --servers <N>', `how many servers, 1 to 9 (default: ${defaultServers})`)
-    .option('--master', 'elect a master, and let only it propose')
+    .option('--master', 'elect a master, which is then the only proposer')
     .option('--directory <DIR>', 'keep state and traces here, and reuse them on the next start')
     .option('--no-color', 'no colours')
     .option('-v, --verbose', 'make the servers print all events')
@@ -62,7 +62,7 @@ export async function runClusterProgram(
     const { operands, options, unknown } = classifyArguments(command, argsWithTyposFixed);
     const isOneDigit = /^[1-9]$/.test(operands.join(' '));
     if (!isOneDigit || unknown.length > 0) return null;
-    const why = 'too many arguments: the number of servers follows --servers';
+    const why = 'too many arguments: to set the number of servers, use --servers';
     return { why, args: [...options, '--servers', ...operands] };
   };
   parseArguments(command, args, { correct: suggestCorrection });
@@ -88,8 +88,8 @@ async function runCluster(
   listenOptions: ListenOptions,
 ): Promise<void> {
   const { wanted: preferredAddresses = null } = options;
-  // Node aborts at exit if a terminal was closed meanwhile. `exitCleanly` needs these to avoid
-  // that.
+  // Node aborts at exit if a terminal was closed while it ran. To prevent the abort, `exitCleanly`
+  // must know which descriptors were terminals at the start.
   const terminalDescriptors = STANDARD_DESCRIPTORS.filter(isatty);
   makeNonBlocking(process.stdout, process.stderr);
   const prompt = createPrompt(options.uids);
@@ -105,7 +105,7 @@ async function runCluster(
     writeLine(printable(formatConnectHint(cluster, preferredAddresses)));
     await Promise.all(options.uids.map((uid) => cluster.start(uid)));
     const diagramUpdates = diagram.follow().catch((error) => {
-      writeLine(printable(`the diagram has ended: ${describeError(error)}`));
+      writeLine(printable(`the live diagram has stopped updating: ${describeError(error)}`));
     });
     // The runner connects as a client, and executes the typed commands until the user quits.
     const runner = await ClusterCommandRunner.join(cluster, writeLine);

@@ -3,6 +3,9 @@
  * src/docs/wire-protocol.adoc, so it can run in one cluster with `server.ts`. It trusts its peers
  * to send valid messages.
  *
+ * The *chain* is the replicated log, of which a server keeps only the resulting state. Each of its
+ * entries, a *link*, is chosen in one numbered instance of Paxos.
+ *
  * Arguments: NAME --cluster FILE --state-dir DIR
  */
 import { randomBytes } from 'node:crypto';
@@ -11,6 +14,7 @@ import * as fs from 'node:fs';
 import { parseArgs } from 'node:util';
 
 type Id = { number: number; uid: string };
+/** `update` is the new value. `request` is the id of the client's request, if it has one. */
 type Link = { id: string; update?: string; request?: string };
 type Vote = { lastAcceptedId: Id | null; lastAcceptedValue: Link | null };
 type Chain = typeof EMPTY_CHAIN;
@@ -39,7 +43,9 @@ const STORAGE_REPLY_NO = Uint8Array.of(5, 0);
 const EMPTY_CHAIN_DIGEST = '5645545f';
 const EMPTY_CHAIN = {
   currentValue: null as string | null,
+  /** The master's lease. This server never asks for one, and only passes the field on. */
   lease: null,
+  /** The id of the latest chosen link of each server. */
   latestUpdateIds: {} as Record<string, string>,
   /** The latest request of each recent client, oldest first. */
   requests: [] as { client: string; number: number; instanceNumber: number }[],
@@ -120,6 +126,7 @@ function countVote(from: string, { number, uid }: Id, link: Link): void {
 const queue: Link[] = [];
 /** The round for which we collect promises; null if there is none. */
 let round: { id: Id; ownLink: Link; promises: Map<string, Vote> } | null = null;
+/** The proposal number that the latest nack reported. Our next round starts above it. */
 let highestRefusal = 0;
 let retryMs = RETRY_MS;
 let retryTimer: NodeJS.Timeout | undefined;
@@ -157,14 +164,14 @@ function countPromise(from: string, proposalId: Id, vote: Vote): void {
 /** Returns the chain after one more link. A request that is repeated takes effect only once. */
 function apply({ id, update, request }: Link): Chain {
   const chain = structuredClone(state.chain);
-  chain.latestUpdateIds[id.slice(0, id.indexOf('-'))] = id;
+  chain.latestUpdateIds[id.slice(0, id.indexOf('-'))] = id; // an id begins with its server's name
   if (request !== undefined) {
     // A request id is CLIENT-SINCE-COUNTER. The request was not chosen before the instance SINCE.
     const [client = '', since, counter] = request.split('-');
     const number = Number(counter);
     const latest = chain.requests.find((entry) => entry.client === client);
-    // Skip a duplicate. An unknown client's request may be one if it is older than the last
-    // eviction.
+    // Skip a duplicate. If the client is unknown, its entry may have been evicted, so also skip a
+    // request that could have been chosen before the last eviction.
     if (latest ? number <= latest.number : Number(since) <= chain.forgottenUpTo) return chain;
     chain.requests = chain.requests.filter((entry) => entry !== latest);
     chain.requests.push({ client, number, instanceNumber: state.instanceNumber });
@@ -191,7 +198,10 @@ function openInstance(instanceNumber: number, chain: Chain): void {
 
 // Catching up, and the network.
 
-/** Asks for the chain as if we were still at instance 1, so that we need not compute a digest. */
+/**
+ * Asks for the chain. A sync request carries a digest (hash) of the sender's chain. We claim to be
+ * at instance 1, so that the constant digest of the empty chain will do.
+ */
 function requestChain(recipients: string[]): void {
   send(recipients, { type: 'sync_request', digest: EMPTY_CHAIN_DIGEST }, 1);
 }

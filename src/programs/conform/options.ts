@@ -1,4 +1,7 @@
-/** The command line of `npm run conform`. */
+/**
+ * The command line of `npm run conform`, which tests a user's own Paxos server. The test consists
+ * of numbered *stages* (test cases).
+ */
 import { Command } from 'commander';
 import { REQUIRED_STAGES, STAGES, type Stage } from '../../learn/conformance/stages.ts';
 import { parseArguments, parseWholeNumber } from '../../shell/program.ts';
@@ -58,13 +61,14 @@ export function readOptions(args: readonly string[]): Options {
     .option('--init [FILE]', `write a TypeScript starter (default: ${DEFAULT_STARTER_FILE})`)
     .addHelpText('after', HELP);
   const { ownArgs, serverArgv } = splitArguments(command, args);
+  // `rest` is appended to the corrected command line that an error message suggests.
   parseArguments(command, ownArgs, { rest: serverArgv });
   const { init, list, stage, timeout, json = false, verbose = false } = command.opts();
 
   if (init !== undefined || list !== undefined) {
     const flag = init === undefined ? '--list' : '--init';
     if (serverArgv.length > 0 || ownArgs.filter((arg) => arg.startsWith('--')).length > 1) {
-      throw new UsageError(`${flag} takes no command and no other option`);
+      throw new UsageError(`${flag} cannot be combined with a server command or another option`);
     }
     if (init === undefined) return { action: 'list' };
     return { action: 'init', file: init === true ? DEFAULT_STARTER_FILE : init };

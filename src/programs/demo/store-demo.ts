@@ -89,7 +89,8 @@ export class StoreDemo {
     narrate(`$ curl ${body === undefined ? '' : `-X ${method} -d ${body} `}${url}`);
     const reply = await fetch(url, body === undefined ? { method } : { method, body });
     const text = (await reply.text()).trim();
-    if (!reply.ok) throw new Failure(`${url} was answered with ${reply.status}: ${text}`);
+    if (!reply.ok)
+      throw new Failure(`${method} ${url} failed with HTTP status ${reply.status}: ${text}`);
     demoOutput.print(text);
   }
 
@@ -103,8 +104,9 @@ export class StoreDemo {
     const caughtUp = await this.#cluster.waitFor(`${uid} to catch up`, () => {
       return newEvents().find((event, index, events) => {
         if (event.event !== 'advance' || event.instanceNumber < targetInstance) return false;
-        // An advance without a log entry skips instances, because the server is installing a
-        // snapshot. Wait for the event that reports the installation.
+        // An `advance` event moves the server to a later instance. If it has no `link` (log entry),
+        // the server skips instances because it is installing a snapshot. Wait for the event that
+        // reports the installation.
         return event.link !== null || events.slice(index).some(isSnapshotInstalled);
       });
     });
@@ -118,7 +120,7 @@ export class StoreDemo {
     const network = await ClientNetwork.open(this.#cluster.addresses, NO_AUTHENTICATION, () => {});
     const startMs = performance.now();
     const finalWriteCount = this.#writeCount + count;
-    let openInstance = 1;
+    let nextInstance = 1;
     const runWriter = async () => {
       const client = new AsyncClient(network);
       while (this.#writeCount < finalWriteCount) {
@@ -128,11 +130,11 @@ export class StoreDemo {
         const result = await client.sendRequest({ type: 'request', value }, options);
         if (result.outcome !== 'answered') {
           const { lastWord: lastError } = result;
-          throw new Failure(`no answer: ${lastError}`);
+          throw new Failure(`the write "${value}" was not confirmed: ${lastError}`);
         }
         const { reply } = result;
         if (reply.type === 'answered')
-          openInstance = Math.max(openInstance, reply.instanceNumber + 1);
+          nextInstance = Math.max(nextInstance, reply.instanceNumber + 1);
       }
     };
     try {
@@ -145,8 +147,8 @@ export class StoreDemo {
     narrate(
       `${CONCURRENT_CLIENTS} clients made ${count} writes in ${seconds} s, ${writesPerSecond}/s`,
     );
-    narrate(`the log is at instance ${openInstance}`);
-    return openInstance;
+    narrate(`the log is at instance ${nextInstance}`);
+    return nextInstance;
   }
 
   /** The last step: checks that the servers' state files agree. */

@@ -15,7 +15,10 @@ import {
 } from './results.ts';
 
 const POLL_INTERVAL_MS = 100;
-/** These limits are in CPU time, so that a busy machine does not cause a false timeout. */
+/**
+ * The limits for one call of a user's function, and for loading the user's file. They are in CPU
+ * time, so that a busy machine does not cause a false timeout.
+ */
 const MAX_CALL_MS = 3_000;
 const MAX_LOAD_MS = 15_000;
 const MICROSECONDS_IN_MS = 1_000;
@@ -41,7 +44,9 @@ export async function checkProtocolInWorker(
   signal: AbortSignal,
   maxCallMs = MAX_CALL_MS,
 ): Promise<void> {
-  // The worker records in this memory which of the user's functions it is running.
+  // The worker reports its progress in this array of integers. `ACTIVITY_SLOT` holds the index of
+  // the user's function that is running, or `IDLE` or `LOADING`. `CALL_COUNT_SLOT` counts the
+  // calls.
   const memory = new SharedArrayBuffer(SLOT_COUNT * Int32Array.BYTES_PER_ELEMENT);
   const worker = new Worker(BOOTSTRAP_SCRIPT, {
     eval: true,
@@ -64,7 +69,7 @@ export async function checkProtocolInWorker(
     terminate();
   });
   worker.on('message', (result: ProtocolCheckResult) => {
-    const areMoreChecksPlanned = result.kind === 'tried';
+    const areMoreChecksPlanned = result.kind === 'tried'; // the kind of every check but the last
     isFinished = !areMoreChecksPlanned || violationOf(result) !== null;
     onResult(result);
     if (isFinished) terminate(); // a timer in the user's file would keep the thread alive

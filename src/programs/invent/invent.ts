@@ -55,6 +55,7 @@ function writeTemplate(file: string): boolean {
   }
 }
 
+/** Checks the protocol now and after every save, until a signal ends the program. */
 async function checkAtEverySave(path: string): Promise<void> {
   let controller = new AbortController();
   let checks = 0;
@@ -62,7 +63,8 @@ async function checkAtEverySave(path: string): Promise<void> {
     controller.abort();
     controller = new AbortController();
     print('');
-    if (!existsSync(path)) return print(`${basename(path)} was deleted: waiting for it`);
+    if (!existsSync(path))
+      return print(`${basename(path)} was deleted: waiting for it to be created again`);
     checks += 1;
     const cause = checks === 1 ? basename(path) : `${basename(changedPath)} has changed`;
     print(`── check ${checks}: ${cause} `.padEnd(SEPARATOR_COLUMNS, '─'));
@@ -89,6 +91,7 @@ async function check(path: string, signal: AbortSignal): Promise<boolean> {
     path,
     (result) => {
       if (signal.aborted) return;
+      // The checks report one by one. The last one explores every order of message delivery.
       const isLastCheck = result.kind === 'explored';
       hasPassed = isLastCheck && violationOf(result) === null;
       for (const line of formatResult(result, basename(path))) print(line);

@@ -7,7 +7,7 @@ import { describeError, errorCodeOf } from '../runtime/failure.ts';
 /** The IP version of a socket or an address. */
 export type Family = 4 | 6;
 
-/** Called asynchronously if sending fails. `isTooLong` means EMSGSIZE. */
+/** Called asynchronously if sending fails. `isTooLong` means that the datagram is too large. */
 export type OnSendError = (why: string, isTooLong: boolean) => void;
 
 /** Large enough for any message. With the default size, some systems send at most 9,216 bytes. */
@@ -62,15 +62,15 @@ export function enlargeBuffers(socket: Socket): void {
 /** Explains why a server cannot bind `address`, and what to do about it. */
 export function describeBindError(error: unknown, address: Address): string {
   const addressText = formatAddress(address);
-  const { port, origin } = address;
+  const { port, origin } = address; // `origin` is the file or flag that configured the address
   const inOrigin = origin === undefined ? '' : ` in ${origin}`;
   switch (errorCodeOf(error)) {
     case 'EADDRINUSE': {
-      const advice = `If another program has the port, change it${inOrigin}`;
+      const advice = `If another program uses the port, choose a different port${inOrigin}`;
       return `the address ${addressText} is in use: is this server running already? ${advice}`;
     }
     case 'EADDRNOTAVAIL': {
-      const advice = `start this server on the machine that has it, or correct it${inOrigin}`;
+      const advice = `start this server on the right machine, or correct the address${inOrigin}`;
       return `the address ${addressText} does not belong to this machine: ${advice}`;
     }
     case 'EACCES':

@@ -4,7 +4,7 @@
  */
 const isNodeTooOld = import.meta.dirname === undefined; // a feature that old versions lack
 if (isNodeTooOld) {
-  const why = `this needs Node 20.19 or later, and you run ${process.version}`;
+  const why = `this program needs Node 20.19 or later, but you are running ${process.version}`;
   process.stderr.write(`error: ${why}: see https://nodejs.org\n`);
   process.exit(1);
 }

@@ -10,16 +10,17 @@ import { getHeapStatistics } from 'node:v8';
 
 const MIB = 2 ** 20;
 /** Without flags, the young generation takes less than a tenth of the heap. */
-const DEFAULT_OLD_SHARE = 0.9;
+const DEFAULT_OLD_SPACE_SHARE = 0.9;
 /** The young generation takes three times `--max-semi-space-size`. */
 const SEMI_SPACES = 3;
 /** What a server needs outside of the old space: Node itself, buffers, young objects. */
-const OTHER_BYTES = 64 * MIB;
+const NON_OLD_SPACE_BYTES = 64 * MIB;
 
 /** The settings and limits of a process. */
 export interface ProcessLimits {
   /** The flags of Node, separated by spaces. A later one overrides an earlier one. */
   readonly flags: string;
+  /** V8's limit for the whole heap. */
   readonly heapBytes: number;
   /** The memory of the machine, or the limit of the container if that is less. */
   readonly systemBytes: number;
@@ -37,8 +38,8 @@ export function oldSpaceBytes({ flags, heapBytes, systemBytes } = readProcessLim
     flagValue('max-old-space-size') * MIB;
   const youngBytes = SEMI_SPACES * flagValue('max-semi-space-size') * MIB;
   const oldBytes =
-    configuredBytes || Math.min(DEFAULT_OLD_SHARE * heapBytes, heapBytes - youngBytes);
-  return Math.floor(Math.min(oldBytes, heapBytes, systemBytes - OTHER_BYTES));
+    configuredBytes || Math.min(DEFAULT_OLD_SPACE_SHARE * heapBytes, heapBytes - youngBytes);
+  return Math.floor(Math.min(oldBytes, heapBytes, systemBytes - NON_OLD_SPACE_BYTES));
 }
 
 function readProcessLimits(): ProcessLimits {

@@ -4,7 +4,7 @@
  * state with unknown fields, and a server must be able to be downgraded to such a release.
  *
  * A *storage id* is a random id of a saved state, by which peers notice a lost disk. The *marker*
- * is the file `<uid>.mark`, which records that a state has existed.
+ * is the file `<uid>.mark`, which records that this server has saved a state here before.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -25,10 +25,11 @@ import { StateDirectory, withFileErrors } from './state-directory.ts';
 
 const isIdRecord = isObjectOf({
   id: isStringMatching(new RegExp(`^${STORAGE_ID}$`)),
+  /** Whether a state has been saved under this id. */
   hasState: isBoolean,
   /** Whether peers may know this server without its id, because it voted before it had one. */
   predatesId: isBoolean,
-  /** The peers of earlier releases, whose messages to this server carried no storage id. */
+  /** The peers that ran an earlier release, and so sent this server messages without an id. */
   olderPeers: isListOf(isUid),
   /** The id that is recorded for each peer. */
   peers: isRecordByUid(isStringMatching(new RegExp(`^(?:${STORAGE_ID}|${UNKNOWN_ID})$`))),
@@ -55,7 +56,7 @@ export class StorageIdFile implements IdStorage {
     this.#hasState = ['json', 'journal'].map(pathOf).some(fs.existsSync);
   }
 
-  /** The first save of a state creates the marker. */
+  /** Whether this server has ever saved a state here. Its first save creates the marker. */
   get hasState(): boolean {
     this.#hasState ||= fs.existsSync(this.#markerPath);
     return this.#hasState;
@@ -66,7 +67,12 @@ export class StorageIdFile implements IdStorage {
     const bytes = withFileErrors(this.path, 'read', () => this.#directory.read(this.path));
     if (bytes === null) return null;
     const { state: record } = parseStateFile(bytes);
-    if (!isIdRecord(record, ANY_UID)) throw new Error('it does not contain storage ids');
+    if (!isIdRecord(record, ANY_UID)) {
+      const fields = 'id, hasState, predatesId, olderPeers and peers';
+      throw new Error(
+        `the file is not a valid record of storage ids: expected the fields ${fields}`,
+      );
+    }
     return record;
   }
 
@@ -76,12 +82,12 @@ export class StorageIdFile implements IdStorage {
     );
   }
 
-  /** Removes the file. A server that rejoins learns the ids of its peers again. */
+  /** Removes the file. A server that rejoins after losing its disk learns its peers' ids again. */
   remove(): void {
     withFileErrors(this.path, 'removed', () => fs.rmSync(this.path, { force: true }));
   }
 
-  /** Returns the peers that an earlier release has noted as having a state. */
+  /** Returns the peers that release 1.1 or 1.2 has listed in the marker as having voted. */
   readLegacyPeers(): readonly Uid[] {
     const bytes = withFileErrors(this.#markerPath, 'read', () =>
       this.#directory.read(this.#markerPath),

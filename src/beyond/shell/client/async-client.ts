@@ -1,4 +1,7 @@
-/** An async client: a promise wrapper around `ClientSession`, on the real network. */
+/**
+ * A client with a promise-based API, on the real network. It wraps `ClientSession`, which does the
+ * retries and the failover, and reports through callbacks.
+ */
 import { randomBytes } from 'node:crypto';
 import {
   ClientSession,
@@ -22,6 +25,7 @@ export class AsyncClient {
   ) {
     const clientId = randomBytes(8).toString('hex');
     this.#session = new ClientSession(clientId, network.uids, {
+      // Starts a timer that can be cancelled.
       after: (delayMs, callback) => new Alarm(delayMs, callback),
       send: (to, message) => {
         onSend(to, message);
@@ -33,6 +37,7 @@ export class AsyncClient {
 
   /** Sends a request, and retries until it is answered, is refused or times out. */
   sendRequest(request: SessionRequest, options: Options): Promise<Outcome> {
+    // `inquire` starts the request, and calls back with its outcome.
     return new Promise((resolve) => this.#session.inquire(request, options, resolve));
   }
 

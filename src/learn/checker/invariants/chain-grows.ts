@@ -12,12 +12,12 @@ import { perServer } from './observed-run.ts';
 export const CHAIN_ONLY_GROWS: Invariant = {
   number: INVARIANT.chainOnlyGrows,
   name: 'The chain only grows',
+  // The statement of the invariant, and its source in the literature.
   sentence:
     "a server's instance number never goes back, neither on its disk nor while it runs; " +
     'no link is skipped except by catch-up',
   paper: '"Paxos Made Simple", §3: the commands are executed in the order of their instances',
   // Creates one check per kind of event. A check returns a description of the violation, or null.
-  // In a description, "it" is the server at which the event happened.
   // `run` holds the facts that the checker has derived from the traces so far.
   watch(run) {
     /** The instance of the latest catch-up that the server received. */
@@ -29,7 +29,8 @@ export const CHAIN_ONLY_GROWS: Invariant = {
         if (instanceNumber === server.instanceNumber) {
           return checkDiskInstance(server.previousDisk.instanceNumber, instanceNumber);
         }
-        return `it is at instance ${server.instanceNumber}, but the disk says ${instanceNumber}`;
+        const position = `the server is at instance ${server.instanceNumber}`;
+        return `${position}, but the state that it saves says ${instanceNumber}`;
       },
       receive: ({ message }, server) => {
         if (message.type === 'catchup' || message.type === 'snapshot_chunk') {
@@ -37,19 +38,23 @@ export const CHAIN_ONLY_GROWS: Invariant = {
         }
         return null;
       },
+      // The server has moved to another instance: by applying `link`, or by catch-up if that is
+      // null.
       advance: ({ instanceNumber, link }, server) => {
         const { previousInstanceNumber } = server;
         const step = `from instance ${previousInstanceNumber} to ${instanceNumber}`;
-        if (instanceNumber <= previousInstanceNumber) return `it goes back ${step}`;
-        if (link !== null)
-          return instanceNumber === previousInstanceNumber + 1 ? null : `it skips ${step}`;
+        if (instanceNumber <= previousInstanceNumber) return `the server goes back ${step}`;
+        if (link !== null) {
+          const isNextInstance = instanceNumber === previousInstanceNumber + 1;
+          return isNextInstance ? null : `the server skips ${step}, but has applied only one link`;
+        }
         if (instanceNumber === lastCatchUpOf(server).instanceNumber) return null;
-        return `it goes ${step} without a catch-up`;
+        return `the server goes ${step} without a catch-up or a chosen link`;
       },
     };
   },
 };
 
 function checkDiskInstance(from: number, to: number): string | null {
-  return to < from ? `the disk goes back from instance ${from} to ${to}` : null;
+  return to < from ? `the server's saved state goes back from instance ${from} to ${to}` : null;
 }

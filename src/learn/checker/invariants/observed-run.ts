@@ -38,7 +38,7 @@ import { RequestCounter } from './request-counter.ts';
 /** Maximum number of links, of requests and of values to remember. */
 export const MAX_REMEMBERED_ENTRIES = 20_000;
 
-/** The drift of the servers' clocks. It is known only in a simulation. */
+/** The drift of the servers' clocks, which is known only in a simulation. */
 export interface Clocks {
   /** Local milliseconds per true millisecond. */
   readonly rates: Readonly<Record<Uid, number>>;
@@ -112,7 +112,11 @@ export class Server {
   }
 }
 
-/** The servers that vote in an instance. */
+/**
+ * The servers that vote in an instance.
+ *
+ * Some fields keep their names of version 1.2, which programs rely on.
+ */
 export interface Voters {
   /** A bit mask with the `serverBit` of each voter. */
   readonly bits: number;
@@ -146,6 +150,7 @@ export class ObservedRun {
   hasTraceGap = false;
   /** Whether the servers replicate a key-value store, rather than a single value. */
   isKeyValueStore = false;
+  /** The members of the cluster before any reconfiguration. */
   initialMembers: readonly Uid[];
   /** The links that are chosen because of the latest event. */
   newlyChosen = NO_LINKS;
@@ -174,7 +179,11 @@ export class ObservedRun {
   /** Records the next event, and returns the server that it happened to. */
   record(event: TraceEvent): Server {
     const server = this.servers.get(event.server);
-    if (server === undefined) throw new Error(`there is no server ${event.server} in this cluster`);
+    if (server === undefined)
+      throw new Error(
+        `the trace has an event of server ${event.server}, which is not in the cluster ` +
+          `(${[...this.servers.keys()].join(', ')})`,
+      );
     this.#eventsSeen += 1;
     server.lastEventIndex = this.#eventsSeen;
     this.newlyChosen = NO_LINKS;
@@ -182,7 +191,7 @@ export class ObservedRun {
       case 'start':
         this.#onStart(server, event);
         break;
-      case 'resume':
+      case 'resume': // a new trace file begins while the server runs
         this.#onResume(server, event);
         break;
       case 'stop':
@@ -210,7 +219,7 @@ export class ObservedRun {
         break;
       case 'receive':
       case 'update': // the server's queue of client values has changed
-      case 'forward':
+      case 'forward': // the server passes a client's value on to the master
       case 'lease':
         this.#countRequest(server, event);
         break;
@@ -256,8 +265,8 @@ export class ObservedRun {
     this.#loadState(server, event);
     server.lastStartKind = isFirst ? 'first' : 'start';
     server.previousDisk = hasLostDisk ? server.disk : diskBeforeStart;
-    this.#recordArrival(state.instanceNumber, server.digest, state);
-    // A value on the disk is accepted, even if the server crashed before it could say so.
+    this.#recordInstanceReached(state.instanceNumber, server.digest, state);
+    // A value on the disk is accepted, even if the server crashed before tracing the acceptance.
     if (state.acceptedId === null || state.acceptedValue === null) return;
     this.#recordAcceptance(server, state.instanceNumber, state.acceptedId, state.acceptedValue);
   }
@@ -299,7 +308,7 @@ export class ObservedRun {
       server.instanceNumber === instanceNumber &&
       compareProposalIds(server.disk.promisedId, state.promisedId) === 0;
     server.lastStartKind = isSeamless ? 'seamless' : 'gap';
-    if (isSeamless) return this.#recordArrival(instanceNumber, digestOf(state), null);
+    if (isSeamless) return this.#recordInstanceReached(instanceNumber, digestOf(state), null);
     this.#beginAfterGap(state);
     this.#trustInitialState(event);
     this.#loadState(server, event);
@@ -315,6 +324,7 @@ export class ObservedRun {
   #trustInitialState({ state, layers }: EventOf<'start' | 'resume'>): void {
     this.isKeyValueStore ||= layers.includes('Store');
     const instance = this.instances.at(state.instanceNumber);
+    // `before` is the state of the chain before this instance, or null while that is unknown.
     if (instance.before === null) {
       instance.before = chainOf(state);
       instance.digest = null;
@@ -330,7 +340,8 @@ export class ObservedRun {
     const { instanceNumber, votesFrom, promisedId, acceptedId, acceptedValue, digest } = event;
     server.previousDisk = server.disk;
     server.disk = { instanceNumber, votesFrom, digest, promisedId, acceptedId, acceptedValue };
-    if (instanceNumber === server.instanceNumber) this.#recordArrival(instanceNumber, digest, null);
+    if (instanceNumber === server.instanceNumber)
+      this.#recordInstanceReached(instanceNumber, digest, null);
   }
 
   #onAdvance(server: Server, event: EventOf<'advance'>): void {
@@ -342,12 +353,12 @@ export class ObservedRun {
     server.chain = chain ?? chainBefore ?? chainAfter(server.chain, event);
     server.digest = digest;
     if (link !== null && instanceNumber === from + 1) this.#trustAnnouncement(from, link);
-    this.#recordArrival(instanceNumber, digest, server.chain);
+    this.#recordInstanceReached(instanceNumber, digest, server.chain);
     this.#forgetOldInstances();
   }
 
   /** Records that a server has reached this instance. `chain` is null if the event omits it. */
-  #recordArrival(instanceNumber: number, digest: string, chain: ChainState | null): void {
+  #recordInstanceReached(instanceNumber: number, digest: string, chain: ChainState | null): void {
     const instance = this.instances.at(instanceNumber);
     // No chosen link leads to this instance. That is a violation, which `stability.ts` reports.
     if (instance.before === null && this.areAllServersTraced && !instance.isForgotten) return;
@@ -377,8 +388,9 @@ export class ObservedRun {
       // A server that has become master repeats its request to itself, without a datagram.
       if (event.to === event.server) requestCounts.countRequest(event.value);
       // Once forwarding to the master has ended, the request no longer counts at this server.
-      const hasForwardingEnded = event.what !== 'held' && event.what !== 'sent';
-      if (hasForwardingEnded) requestCounts.cancelRequest(event.value);
+      const { what: status } = event;
+      const isWaitingToBeSent = status === 'held';
+      if (!isWaitingToBeSent && status !== 'sent') requestCounts.cancelRequest(event.value);
       return;
     }
     if (event.event === 'receive') {
@@ -389,19 +401,19 @@ export class ObservedRun {
       if (message.type === 'change') requestCounts.countChangeRequest(message.requestId);
       return;
     }
-    const { what: step } = event;
+    const { what: status } = event;
     if (event.event === 'lease') {
-      // Both acquiring and giving up a lease need a link in the chain.
-      const proposesLeaseLink = step === 'wanted' || step === 'handing back';
+      // Both requesting a lease (`wanted`) and giving it up early (`handing back`) propose a link.
+      const proposesLeaseLink = status === 'wanted' || status === 'handing back';
       if (proposesLeaseLink) requestCounts.leases.asked += 1;
       return;
     }
     // Servers propose the expiry of a lock themselves, so it counts as requested.
-    if (step === 'queued' && this.isKeyValueStore && event.value.startsWith('expire ')) {
+    if (status === 'queued' && this.isKeyValueStore && event.value.startsWith('expire ')) {
       requestCounts.countRequest(event.value);
     }
-    if (step === 'refused') requestCounts.cancelRequest(event.value);
-    if (step === 'chosen') requestCounts.countReply(event.value);
+    if (status === 'refused') requestCounts.cancelRequest(event.value);
+    if (status === 'chosen') requestCounts.countReply(event.value);
   }
 
   // Accepted and chosen links.
@@ -426,7 +438,7 @@ export class ObservedRun {
     this.#recordChosen(instance, link);
   }
 
-  /** Accepts a server's claim that a link is chosen, but only if events are missing. */
+  /** Trusts a server's report that a link is chosen, but only if the checker lacks the votes. */
   #trustAnnouncement(instanceNumber: number, link: Link): void {
     const instance = this.instances.at(instanceNumber);
     if (instance.chosen !== null || (this.areAllServersTraced && !instance.isForgotten)) return;

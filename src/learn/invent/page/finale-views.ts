@@ -1,8 +1,11 @@
 /// <reference lib="dom" />
 /**
- * Renders the last two screens of the tutorial "Invent it": the schedules that Paxos survives, and
- * its rules with links to the documentation. The tutorial's example is two customers who want the
- * last seat, so a result is drawn as the customers who got that seat.
+ * Renders the last two screens of the tutorial "Invent it". The first replays under Paxos the
+ * schedules (orders of messages) that broke the earlier protocols. The second lists the rules of
+ * Paxos, with references to the documentation. `h` creates an HTML element.
+ *
+ * In the tutorial's example, two customers want the last seat. So the outcome of a run is drawn as
+ * a seat with the customers who got it: none, one or two.
  */
 import { bookReferenceView } from '../../playground/page/book.ts';
 import { h } from '../../playground/page/dom.ts';
@@ -16,7 +19,7 @@ import {
 import { chosenValues, type Playback } from '../playback.ts';
 import { seatView } from './seat-pictures.ts';
 
-/** The customer who has the seat in the picture above the rules. */
+/** The name of the customer who has the seat in the picture above the rules. */
 const EXAMPLE_WINNER = 'plum';
 
 /** Renders one button per schedule, with its result under the broken protocol and under Paxos. */
@@ -36,6 +39,7 @@ export function scheduleComparisonsView(
   return h('div.comparisons', ...tiles);
 }
 
+/** Renders the rules that the user has found, followed by those that the tutorial assumed. */
 export function rulesView(): HTMLElement {
   const ruleView = (rule: PaxosRule) =>
     h('li', h('p', h('b', `${rule.name}.`), ` ${rule.explanation}`), bookReferenceView(rule));

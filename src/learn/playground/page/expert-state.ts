@@ -3,8 +3,12 @@
  * The state of the expert view (the playground's page with all controls), and all actions that the
  * user can take in it.
  *
- * Every action is a command in a story, which a `StorySession` plays. If the user goes back and
- * acts differently, the abandoned run is kept as a branch.
+ * Every action is a command in a story (a scripted simulation), which a `StorySession` plays. If
+ * the user goes back and acts differently, the abandoned run is kept as a branch.
+ *
+ * A story's script is a list of *items*: paragraphs of text, and commands. While a command runs,
+ * the session takes a snapshot (a `moment`) after each message or timer. So a `Position` in the run
+ * is a number of executed items, and the index of a snapshot within the last of those items.
  */
 
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
@@ -29,7 +33,7 @@ import {
   deliverOldest,
   describeNextStep,
   firstViolation,
-  showNextMoment,
+  showNextMoment as showNextSnapshot,
   waitForTimer,
 } from '../steps.ts';
 import {
@@ -57,6 +61,11 @@ export interface MenuEntry {
   readonly act: () => void;
 }
 
+/**
+ * A context menu.
+ *
+ * Some fields keep their names of version 1.2, which programs rely on.
+ */
 export interface Menu {
   readonly title: string;
   /** The `data-key` of the element that the menu belongs to. */
@@ -79,7 +88,10 @@ const DEFAULT_COMMAND = 'set color blue';
 const DEFAULT_SEED = 'play';
 /** Matches the story commands that set up a cluster. */
 const SETUP_COMMAND = /^(?:cluster|break|start) |^deliver all$/;
+/** What the name in a URL fragment refers to, by the fragment's keyword. */
+const NOUN_BY_ROUTE_KIND = { at: 'story', goal: 'goal', break: 'deliberate bug' } as const;
 
+/** Some members (`choice`, `stage`, `say`) keep their names of version 1.2, for older programs. */
 export class ExpertState {
   readonly stories: readonly NamedStory[];
   session = new StorySession();
@@ -96,9 +108,10 @@ export class ExpertState {
     leases: false,
     members: false,
     seed: null,
-    broken: null,
+    broken: null, // the deliberate bug, if any
   };
   menu: Menu | null = null;
+  /** The dialog that is open. `keys` lists the keyboard shortcuts. */
   dialog: 'share' | 'paste' | 'copy' | 'keys' | null = null;
   dialogText = '';
   /** The status or error message that is shown. */
@@ -117,8 +130,11 @@ export class ExpertState {
   readonly search = new ViolationSearch(this);
   /** Whether the user has asked for more rows of a long run's diagram, which is slower to draw. */
   showsMoreDiagramRows = false;
+  /** Counts the stories loaded so far, so that a slow load can tell that it was superseded. */
   #loadCount = 0;
+  /** Replays long runs in slices, so that the page stays responsive. */
   readonly #replays = new ReplayScheduler({
+    // Shows the progress of a replay.
     tell: (notice) => {
       this.notice = notice;
       this.changed();
@@ -187,7 +203,7 @@ export class ExpertState {
       this.changed();
       return true;
     } catch (error) {
-      if (isCurrent()) this.say(error);
+      if (isCurrent()) this.say(error); // shows the error as a notice
       return false;
     }
   }
@@ -245,7 +261,7 @@ export class ExpertState {
     this.menu = null;
     this.#runShowingErrors(() => {
       const eventsBefore = this.#eventCount;
-      if (!showNextMoment(this.session)) deliverOldest(this.session);
+      if (!showNextSnapshot(this.session)) deliverOldest(this.session);
       this.#pauseIfStopConditionMet(eventsBefore);
     });
   }
@@ -349,7 +365,7 @@ export class ExpertState {
   jump(landmark: Landmark): void {
     const position = landmarkAfter(this.session, landmark);
     if (position !== null) return this.goTo(position);
-    this.say(`no ${landmark === 'chosen' ? 'chosen value' : landmark} to go to`);
+    this.say(`this run has no ${landmark === 'chosen' ? 'chosen value' : landmark} to jump to`);
   }
 
   /**
@@ -425,7 +441,7 @@ export class ExpertState {
       void this.paste(route.text);
       return;
     }
-    // The `kind` of a route is the keyword of its URL fragment: see `share.ts`.
+    // A route's `kind` is the keyword of its URL fragment. `break` names a deliberate bug.
     const isNewCluster = route.kind === 'free';
     if (isNewCluster) return this.startCluster(this.choice);
     const { kind, name } = route;
@@ -436,7 +452,7 @@ export class ExpertState {
     if (kind === 'goal' && goal !== undefined) this.loadGoal(goal);
     else if (kind === 'break' && bug !== null) this.startCluster({ ...this.choice, broken: bug });
     else if (isNamedStory && story !== undefined) this.openStory(story, route.item);
-    else throw new Error(`there is no ${isNamedStory ? 'story' : kind} named "${name}"`);
+    else throw new Error(`there is no ${NOUN_BY_ROUTE_KIND[kind]} named "${name}": check the URL`);
   }
 
   #load(items: readonly ScriptItem[], showAt: 'start' | 'end'): void {
@@ -477,7 +493,7 @@ export class ExpertState {
     const eventsBefore = this.#eventCount;
     const fromMs = cluster?.nowMs ?? 0;
     const hasSucceeded = this.#runShowingErrors(() => {
-      if (!showNextMoment(this.session) && cluster !== null) this.#runAutopilot(cluster);
+      if (!showNextSnapshot(this.session) && cluster !== null) this.#runAutopilot(cluster);
     });
     if (!hasSucceeded) return this.pause();
     this.#pauseIfStopConditionMet(eventsBefore);
@@ -500,10 +516,11 @@ export class ExpertState {
    */
   #pauseIfStopConditionMet(eventsBefore: number): void {
     const { session } = this;
-    const stopped = findStopEvent(session.events.slice(eventsBefore), this.stopConditions);
-    if (stopped !== null && this.isPlaying) {
+    const stopEvent = findStopEvent(session.events.slice(eventsBefore), this.stopConditions);
+    if (stopEvent !== null && this.isPlaying) {
       this.pause();
-      this.notice = `stopped: ${stopped.stop} at ${stopped.server}`;
+      const { stop: condition, server } = stopEvent;
+      this.notice = `stopped: ${condition} event at server ${server}`;
     }
     const violationPosition = this.stopConditions.has('violation')
       ? firstViolation(session, eventsBefore)
@@ -511,7 +528,7 @@ export class ExpertState {
     if (violationPosition !== null) {
       this.pause();
       session.goTo(violationPosition);
-      this.notice = 'stopped: a violation, see the invariants';
+      this.notice = 'stopped: an invariant is violated; the sidebar shows which one';
     }
     this.changed();
   }

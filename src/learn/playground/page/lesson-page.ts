@@ -21,19 +21,25 @@ import { drawStage } from './stage-view.ts';
 
 /** The number of the servers' latest terminal lines that are shown. */
 const MAX_LINES = 200;
-/** Matches the URL fragments of an exercise, of a shared run (`#lie=`), and of free play. */
-const OTHER_VIEW_FRAGMENT = /^#(?:exer|lie|play)/;
+/** Matches the URL fragments of an exercise, of a shared run, and of free play. */
+const OTHER_VIEW_FRAGMENT = /^#(?:exer|lie|play)/; // `#lie=` is the keyword of a shared run
 
-/** The callbacks from a lesson to the rest of the page. */
+/**
+ * The callbacks from a lesson to the rest of the page.
+ *
+ * Some fields keep their names of version 1.2, which programs rely on.
+ */
 export interface LessonPageCallbacks {
   /** Opens the exercise with this name. */
   readonly tryGoal: (name: string) => void;
+  /** Opens free play, in which the user controls a cluster without a lesson. */
   readonly playFreely: () => void;
   /** Called whenever a lesson is rendered on the stage. */
   readonly shown: () => void;
 }
 
 export class LessonPage {
+  /** The state of the lessons. `isBuiltIn` is false if it holds a shared run instead. */
   readonly app: LessonsState;
   readonly #callbacks: LessonPageCallbacks;
   readonly #stage: HTMLElement;
@@ -57,16 +63,18 @@ export class LessonPage {
     const { shown: onRendered } = this.#callbacks;
     document.body.dataset['mode'] = 'lessons';
     onRendered();
-    const navigation = { label: 'Free play', act: this.#callbacks.playFreely };
-    const sharedItem = lessons.isBuiltIn ? 'this step of the lesson' : 'this run';
-    const description = `This URL opens ${sharedItem}.`;
+    const freePlayButton = { label: 'Free play', act: this.#callbacks.playFreely };
+    const urlTarget = lessons.isBuiltIn ? 'this step of the lesson' : 'this run';
+    const description = `This URL opens ${urlTarget}.`;
     replaceContent(
       elementById('lesson-top'),
-      ...lessonHeaderView(lessons, navigation, () => openShareDialog(location.href, description)),
+      ...lessonHeaderView(lessons, freePlayButton, () =>
+        openShareDialog(location.href, description),
+      ),
     );
     replaceContent(elementById('lesson-text'), ...lessonTextView(lessons));
     replaceContent(elementById('lesson-steps'), ...this.#stepsView());
-    this.#renderLines();
+    this.#renderTerminalLines();
     this.#renderStage();
     this.#scrollToTopIfNew();
     this.#updateUrl();
@@ -74,7 +82,7 @@ export class LessonPage {
 
   #renderStage(): void {
     const { app: lessons } = this;
-    const { scene } = lessons;
+    const { scene } = lessons; // the servers and messages to draw
     if (scene !== null) {
       const buttonProps = { 'data-key': 'next-message', tabindex: -1, title: 'deliver it' };
       const density = 'calm'; // show the text of only the next message
@@ -82,7 +90,7 @@ export class LessonPage {
         message: () => ({ ...buttonProps, onclick: () => lessons.advance() }),
       });
     }
-    const diagram = elementById('lesson-time');
+    const diagram = elementById('lesson-time'); // the space-time diagram
     replaceContent(
       diagram,
       ...lessonDiagramView(lessons.lesson.session, lessons.nextMessage, sizeOf(diagram)),
@@ -95,7 +103,8 @@ export class LessonPage {
     if (!this.app.isBuiltIn) return; // the URL of a shared run already contains the whole run
     const fragment = `#lesson=${this.app.stepId}`;
     const withoutStep = (hash: string) => hash.split(':')[0];
-    // Replace a URL that the user opened directly, or the Back button would lead to it again.
+    // If the user opened the current URL directly, replace its history entry. Otherwise the Back
+    // button would return to that URL, which would redirect here again.
     const wasNavigatedInPage =
       location.hash === this.#fragment || OTHER_VIEW_FRAGMENT.test(location.hash);
     const isNewLesson = wasNavigatedInPage && withoutStep(location.hash) !== withoutStep(fragment);
@@ -119,7 +128,7 @@ export class LessonPage {
     return true;
   }
 
-  /** Handles the main button. After a lesson it opens the exercise, which leads to the next one. */
+  /** Handles the main button: takes the next step, or opens the exercise at a lesson's end. */
   #advance(): void {
     const { app: lessons } = this;
     const followUp = LESSON_FOLLOW_UPS[lessonSlug(lessons.name)];
@@ -127,6 +136,7 @@ export class LessonPage {
     else lessons.advance();
   }
 
+  /** Renders the bar with the Back button, the main button and the lesson's progress. */
   #stepsView(): Node[] {
     const { app: lessons } = this;
     const { lesson } = lessons;
@@ -157,7 +167,7 @@ export class LessonPage {
     ];
   }
 
-  #renderLines(): void {
+  #renderTerminalLines(): void {
     const { areLinesShown, lesson } = this.app;
     const container = elementById('lesson-lines');
     container.hidden = !areLinesShown;

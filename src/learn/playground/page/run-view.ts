@@ -1,7 +1,8 @@
 /// <reference lib="dom" />
 /**
  * Renders the run so far in the expert view (the playground's page with all controls): the
- * space-time diagram and the servers' terminal lines. `h` creates an HTML element.
+ * space-time diagram and the servers' terminal lines. `app` is the page's state, and `h` creates an
+ * HTML element.
  *
  * A turn is a server's handling of one message or timer. It has one row in the diagram, and
  * elements with the same `data-turn` are highlighted together.
@@ -37,7 +38,7 @@ function serverNames({ stage: cluster }: ExpertState): readonly string[] {
 
 /** Renders the checkboxes that filter the diagram. */
 export function optionsView(app: ExpertState): Node[] {
-  const { kinds, servers } = app.diagramFilter;
+  const { kinds, servers } = app.diagramFilter; // the kinds of message and the servers to hide
   const toggled = <T>(set: ReadonlySet<T>, item: T): ReadonlySet<T> => {
     const others = [...set].filter((other) => other !== item);
     return new Set(set.has(item) ? others : [...others, item]);
@@ -71,21 +72,25 @@ export function diagramView(app: ExpertState, availableWidthPx: number): Node[] 
     uids,
     traced: uids, // the simulator has the trace of every server
     violations: visibleViolations,
-    beliefs: wasMasterAfterEvent,
-    hued: colouredServers(uids),
+    beliefs: wasMasterAfterEvent, // whether each server considered itself master
+    hued: colouredServers(uids), // the servers that get a colour of their own
   };
   const unfiltered = buildDiagram(events, options);
   const diagram = filterDiagram(unfiltered, app.diagramFilter);
-  const to = diagram.rows.length;
+  const rowCount = diagram.rows.length;
   const maxRows = app.showsMoreDiagramRows ? MAX_ROWS : DEFAULT_MAX_ROWS;
-  const layout = layOut(diagram, { from: Math.max(1, to - maxRows + 1), to }, availableWidthPx);
+  const layout = layOut(
+    diagram,
+    { from: Math.max(1, rowCount - maxRows + 1), to: rowCount },
+    availableWidthPx,
+  );
   const width = Math.ceil(layout.width);
-  const laneHeaders = drawLaneHeaders(layout, PALETTE);
+  const laneHeaders = drawLaneHeaders(layout, PALETTE); // a lane is one server's column
   const rows = drawRows(layout, PALETTE);
   const legend = drawLegend(layout, PALETTE);
   const svg = svgFromMarkup('rows', width, Math.ceil(rows.height), rows.svg);
   svg.append(rowTargetsView(app, layout, width));
-  const isTruncated = events.length < allEvents.length || layout.rows.length < to;
+  const isTruncated = events.length < allEvents.length || layout.rows.length < rowCount;
   const patterns = drawPatterns(diagram, PALETTE);
   const moreButton = app.showsMoreDiagramRows
     ? null
@@ -154,8 +159,8 @@ function scrollToRow(diagram: Element, element: Element): void {
   const row = element.getBoundingClientRect();
   const { top, bottom } = diagram.getBoundingClientRect();
   const headerHeight = diagram.querySelector('#heads')?.clientHeight ?? 0;
-  const legend = diagram.querySelector('#legend')?.clientHeight ?? 0;
-  const below = row.bottom - (bottom - legend);
+  const legendHeight = diagram.querySelector('#legend')?.clientHeight ?? 0;
+  const below = row.bottom - (bottom - legendHeight);
   const above = row.top - (top + headerHeight);
   if (below > 0) diagram.scrollTop += below;
   else if (above < 0) diagram.scrollTop += above;

@@ -12,14 +12,20 @@ import { FAULT } from '../fault-names.ts';
 import { SmallMasterStoreReplica } from '../replicas.ts';
 import { defineBugs } from './layers.ts';
 
-/** Under the injected `faults`, each bug must cause a violation of one of its `invariants`. */
+/**
+ * The bugs, for clusters with master leases and a key-value store. Under the injected `faults`,
+ * each bug must cause a violation of one of its `invariants`.
+ */
 export const SINGLE_LEARNER_BUGS = defineBugs(['leases', 'store'], {
   'chosen-under-any-id': {
     description: 'a server treats its accepted value as chosen, although another id was chosen',
     invariants: [INVARIANT.stability],
     faults: [FAULT.messageLoss, FAULT.partitions, FAULT.lateDatagrams],
     replicaClass: class AnyId extends SmallMasterStoreReplica {
-      /** Should return the accepted value only if its id is the announced one. */
+      /**
+       * Called when `chosen_id` arrives. The correct version returns the accepted value only if it
+       * was accepted under the announced proposal id.
+       */
       protected override linkAcceptedUnder(): Link | null {
         return this.acceptorState.acceptedValue;
       }
@@ -34,13 +40,16 @@ export const SINGLE_LEARNER_BUGS = defineBugs(['leases', 'store'], {
     replicaClass: class ReportsUncounted extends SmallMasterStoreReplica {
       #lastAccept: Accept | null = null;
 
-      /** Sends a prepare or an accept to all acceptors. */
+      /** Called when the proposer sends a prepare or an accept to all acceptors. */
       protected override ask(message: PrepareOrAccept): void {
         if (message.type === 'accept') this.#lastAccept = message;
         super.ask(message);
       }
 
-      /** Called when the next instance opens, whichever proposal was chosen. */
+      /**
+       * Called when the server moves on to the next instance. The bug: it announces its own last
+       * proposal, without checking that this proposal is the chosen one.
+       */
       protected override advanced(link: Link | null): void {
         super.advanced(link);
         if (this.#lastAccept?.instanceNumber !== this.instanceNumber - 1) return;

@@ -18,7 +18,10 @@ import {
 import type { Environment } from '../../../environment.ts';
 import { INVARIANT } from '../../checker/invariants/numbers.ts';
 
-/** Creates the roles of one server for a fresh or a restored instance. */
+/**
+ * Creates the roles of one server for a fresh or a restored instance of Paxos. The value to choose
+ * is a `Link`, an entry of the replicated log.
+ */
 export type CreateInstance = (
   uid: Uid,
   quorum: number,
@@ -31,12 +34,16 @@ export interface Rules {
   readonly environment: (environment: Environment) => Environment;
 }
 
-/** The parts of a server with one deliberate bug. */
+/**
+ * The parts of a server with one deliberate bug.
+ *
+ * Some fields keep their names of version 1.2, which programs rely on.
+ */
 export interface BrokenRules extends Rules {
   readonly name: string;
   /** The description of the bug, in one sentence. */
   readonly breaks: string;
-  /** The invariant whose violation the model checker reports. */
+  /** The number of the invariant whose violation the model checker reports. */
   readonly invariant: number;
   /**
    * The invariant that the simulator reports in its runs, if it is a different one. The simulator

@@ -31,13 +31,15 @@ document.addEventListener('DOMContentLoaded', () => {
   setUpThemeButton();
   setUpNavigation();
   setUpSearch();
+  // The pane shows source code beside the text.
   const pane = new Pane();
   openFragment(pane);
   addEventListener('hashchange', () => openFragment(pane));
-  // Only a served page has a version. A static one does not watch for edits.
+  // Only the local documentation server adds a version. A published page does not watch for edits.
   if (dataset['version'] !== undefined) void watchForEdits(Number(dataset['version']), pane);
 });
 
+/** Handles the URL fragment: redirects to the playground, or opens a source file in the pane. */
 function openFragment(pane: Pane): void {
   const fragment = location.hash.slice(1);
   // Links to the playground may point at the site's root, where it was once published.

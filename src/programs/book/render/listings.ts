@@ -23,10 +23,12 @@ const CODE_SPAN = /<code[^>]*>(.*?)<\/code>/g;
 const FLAG = /(?<= )--?[\w-]+/g;
 const TIMESTAMP = /^\d\d:\d\d\.\d{3}/;
 
+/** The parts of a listing's `<figure>`. A `quotation` is an excerpt of a source file. */
 interface Figure {
   readonly kind: 'quotation' | 'story' | 'break-it' | 'plain';
   readonly caption: string;
   readonly body: string;
+  /** The figure's `data-` attributes. */
   readonly data?: Readonly<Record<string, string | undefined>>;
 }
 
@@ -58,7 +60,10 @@ async function describeListing(block: Block, context: PageContext): Promise<Figu
   return { kind: 'plain', caption, body };
 }
 
-/** Returns the line number of each quoted line. Records a problem if the quotation is stale. */
+/**
+ * Returns the line number that each quoted line has in its file, or null for an elision. Records a
+ * problem if the file no longer contains the quoted lines.
+ */
 function findLineNumbers(path: string, lines: readonly string[], context: PageContext) {
   const indexes = locateQuotation(lines, context.files.readLines(path));
   if (indexes === null) {
@@ -134,7 +139,10 @@ function describeBreakIt(caption: string, lines: readonly string[], context: Pag
   const file = paths.findLast((path) => path.endsWith('.ts') && context.files.has(path));
   const body = renderConsole(lines);
   if (story === undefined || file === undefined) {
-    context.problems.add(`"${textOf(caption)}" must name an existing story and source file`);
+    context.problems.add(
+      `the listing "${textOf(caption)}" is incomplete: its commands must name ` +
+        'an existing story to run and an existing source file to restore',
+    );
     return { kind: 'plain', caption, body };
   }
   context.stories.add(story);
@@ -170,7 +178,7 @@ function renderConsole(lines: readonly string[]): string {
   return blocks.join('');
 }
 
-/** A long command wraps, but not after the dashes of a flag. */
+/** Renders a shell command. Flags get their own span, so that no line wraps after their dashes. */
 function renderCommand(command: string): string {
   const html = escapeHtml(command).replaceAll(FLAG, '<span class="flag">$&</span>');
   return `<pre class="prompt" data-copy><code>${html}</code></pre>`;

@@ -1,7 +1,8 @@
 /**
  * Records how each trace event of a simulated server came about: the call stack that traced it, and
  * what the protocol's methods had returned earlier in the same *turn*. A turn is one run of a
- * server's event handler.
+ * server's event handler. The documentation site uses this to show which code caused each line of
+ * a story's output.
  *
  * This file patches `Machine`, the class of simulated servers, and `Error`. So it must only be
  * loaded in the instrumented bundle that `bundle.ts` builds, which runs in a thread of its own.
@@ -11,7 +12,10 @@ import { Machine } from '../../../learn/simulation/machine.ts';
 import type { BundleLine, BundleOutline } from './outline.ts';
 import { isProtocolFile, RUNNER_DIRECTORY } from './source-files.ts';
 
-/** The object to which instrumented `return` statements assign. `bundle.ts` declares it. */
+/**
+ * `bundle.ts` declares this object, and rewrites the protocol's `return` statements to assign their
+ * value to it: to `roleResult` in a proposer, acceptor or learner, and otherwise to `result`.
+ */
 declare const storyProbe: object;
 
 /** The protocol's lines on a call stack, innermost first. */
@@ -22,9 +26,12 @@ export interface RecordedReturn {
   /** Returns the stack, whose first line is the statement. */
   readonly stack: () => Stack;
   /**
-   * `role`: a result of a proposer, acceptor or learner. `reason`: a reason for a refusal. `void`:
-   * no value. That is recorded only for a client's message, which a server may ignore without a
-   * trace event.
+   * What the statement returned:
+   *
+   * - `role`: a decision of a proposer, acceptor or learner.
+   * - `reason`: a text that says why the server refuses something.
+   * - `void`: no value. Such a return is recorded only while the server handles a client's message,
+   *   which it may ignore without a trace event.
    */
   readonly kind: 'role' | 'reason' | 'void';
   /** The reason for a refusal, if the returned value is one or has one. */
@@ -42,7 +49,9 @@ export interface Origin {
 }
 
 const ORIGIN = Symbol('origin');
-/** Events for which the stack that traces them explains nothing. Capturing one is expensive. */
+/**
+ * Events whose call stack would tell the reader nothing. A stack is expensive, so they get none.
+ */
 const EVENTS_WITHOUT_CALLER = new Set(['receive', 'reject', 'save', 'lost', 'crash', 'fail']);
 const MAX_STACK_DEPTH = 100;
 /** Only the latest returns of a turn are kept, so that an endless loop does not fill the memory. */
@@ -51,7 +60,9 @@ const MAX_RETURNS = 1_000;
  * An error's stack appears in the story's failure message, where only the innermost frames help.
  */
 const MAX_ERROR_FRAMES = 3;
-/** Two lower-case letters and a space. That tells a sentence from an id or a name. */
+/**
+ * Matches two lower-case letters and a space, which occur in a sentence but not in an id or name.
+ */
 const LOOKS_LIKE_PROSE = /[a-z]{2} /;
 
 /** The lines of the bundle on the stack of each error, once its `stack` has been read. */
@@ -97,7 +108,7 @@ export function startRecording(outline: BundleOutline): void {
     roleResult: { set: recordRoleResult },
   });
 
-  const { runTurn: turn, trace } = Machine.prototype;
+  const { runTurn, trace } = Machine.prototype;
   Machine.prototype.runTurn = function (action, onCompleted) {
     const recordedAction = () => {
       returns = [];
@@ -111,11 +122,11 @@ export function startRecording(outline: BundleOutline): void {
         throw error;
       }
     };
-    turn.call(this, recordedAction, onCompleted);
+    runTurn.call(this, recordedAction, onCompleted);
   };
   // With a slow disk the event is emitted later, so the stack has to be captured here.
   Machine.prototype.trace = function (event) {
-    if (event.event === 'receive') isClientTurn = event.from === null;
+    if (event.event === 'receive') isClientTurn = event.from === null; // clients have no name
     const knownStack = event.event === 'fail' ? thrownAt : [];
     const stack = EVENTS_WITHOUT_CALLER.has(event.event) ? () => knownStack : captureStack();
     const origin: Origin = { stack, returns: [...returns], returnsOfTurn: returns };
