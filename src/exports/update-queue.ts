@@ -1,4 +1,7 @@
-/** Compatibility entry point: `update-queue.ts`, with the old names of its hooks. */
+/**
+ * Re-exports `update-queue.ts` for programs written for earlier versions. The type `UpdateQueue`
+ * also declares the old names of the methods that subclasses override (`OldHooks`).
+ */
 import { UpdateQueue as CurrentUpdateQueue } from '../update-queue.ts';
 import type { OldHooks } from './old-hooks.ts';
 

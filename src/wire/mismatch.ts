@@ -17,7 +17,10 @@ export type Check = (value: unknown, uids: KnownServers) => boolean;
 export interface Mismatch {
   /** One line of bounded length that is safe to print. */
   readonly text: string;
-  /** Shows which member of a union was probably meant: the one with the lowest count. */
+  /**
+   * The number of fields that are missing or unknown. If a value fails all members of a union, the
+   * member with the lowest count was probably meant.
+   */
   readonly missingOrUnknownFieldCount: number;
 }
 
@@ -25,7 +28,7 @@ export interface Mismatch {
 export interface Description {
   /** A noun phrase that can follow "expected". */
   readonly expected: string | ((uids: KnownServers) => string);
-  /** Finds the part of a rejected value that is at fault. Returns null if the whole value is. */
+  /** Finds the part of a rejected value that is at fault. Returns null if no single part is. */
   readonly findMismatch?: (value: unknown, uids: KnownServers, path: string) => Mismatch | null;
 }
 
@@ -99,8 +102,8 @@ const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 /** Returns the beginning of untrusted JSON data as text that is safe to print. */
 export function excerpt(value: unknown): string {
   if (typeof value === 'number' || value === undefined) return String(value);
-  // Each node takes a character or more, so later ones are cut off anyway. Leaving them out keeps
-  // deeply nested data from overflowing the stack.
+  // Serialize only the first JSON nodes, so that deeply nested data cannot overflow the stack. Each
+  // node takes at least one character, so the later nodes would be cut off anyway.
   let nodes = 0;
   const json = JSON.stringify(value, (_, node: unknown) => {
     nodes += 1;

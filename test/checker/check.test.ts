@@ -228,7 +228,10 @@ suite('readTraces', () => {
 
   test('refuses two traces of one server', (t) => {
     const paths = writeFiles(t, start, start);
-    assert.throws(() => readTraces(paths), /b\.ndjson:1: server A has another trace, too$/);
+    assert.throws(
+      () => readTraces(paths),
+      /b\.ndjson:1: server A already has events in another file/,
+    );
   });
 
   test('refuses a file that does not exist', (t) => {

@@ -173,13 +173,13 @@ suite('Checking accepted and chosen values:', () => {
     started(LEASE_LAYERS).accept('A', id(2, 'A'), lease('A')).vote('B', id(2, 'A'), lease('A')),
   );
 
-  testViolation(4, 'an id accepted with another value', /2\.A stands for "x".*"z"/, () =>
+  testViolation(4, 'an id accepted with another value', /2\.A is used both for "x".*"z"/, () =>
     preparingX().promise('B', id(2, 'A')).sendAccept('A', id(2, 'A'), X).vote('B', id(2, 'A'), Z),
   );
   testViolation(
     4,
     'a restored state with another value for an id',
-    /2\.A stands for "x".*"z"/,
+    /2\.A is used both for "x".*"z"/,
     () => {
       const run = preparingX().promise('B', id(2, 'A')).sendAccept('A', id(2, 'A'), X).crash('B');
       return run.start('B', [], { acceptedId: id(2, 'A'), acceptedValue: Z });
@@ -667,7 +667,7 @@ suite('Checking batches:', () => {
   for (const batch of [[X, Z, MORE], [X]] as Link[][]) {
     const other = { ...batchLink, batch } as Link;
     const title = `a different batch of size ${batch.length} under the same proposal id`;
-    testViolation(4, title, /2\.A stands for a batch of 2.* and for a batch of/, () => {
+    testViolation(4, title, /2\.A is used both for a batch of 2.* and for a batch of/, () => {
       const run = requested().prepare('A', id(2, 'A')).promise('B', id(2, 'A'));
       return run.sendAccept('A', id(2, 'A'), batchLink).sendAccept('A', id(2, 'A'), other);
     });

@@ -110,7 +110,7 @@ suite('A story script', () => {
     );
     assert.throws(() => parseScript(''), /no story commands/);
     const long = 'wait 1\n\n'.repeat(MAX_STORY_COMMANDS + 1);
-    assert.throws(() => parseScript(long), /10001 commands, and at most 10000 are played/);
+    assert.throws(() => parseScript(long), /10001 commands, and the limit is 10000/);
   });
 });
 

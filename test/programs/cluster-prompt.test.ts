@@ -64,18 +64,25 @@ suite('The cluster prompt', () => {
       ['fire D x', 'there is no server "D" in this cluster, only A, B, C'],
       ['set A', '"set A" needs a value, like "set A hello"'],
       [`set A ${'x'.repeat(70_000)}`, /^the value takes 70002 bytes, and the limit is /],
-      ['read A B', '"read" takes a server and optionally "local", like "read A local"'],
+      [
+        'read A B',
+        '"read" takes a server and optionally "local", like "read A local", but got "A B"',
+      ],
       ['stauts', 'there is no command "stauts"; did you mean "status"?'],
       ['kill d', 'there is no server "d" in this cluster, only A, B, C'],
-      ['cut', '"cut" must be followed by A, A->BC or A|BC'],
+      [
+        'cut',
+        '"cut" must be followed by servers, like A (one server), ' +
+          'A->BC (one direction) or A|BC (both directions)',
+      ],
       ['cut A|D', 'there is no server "D" in this cluster, only A, B, C'],
-      ['cut A|AB', 'a cut may name each server only once'],
-      ['loss 1.1', '"loss" must be followed by a probability from 0 to 1, like 0.2'],
+      ['cut A|AB', '"cut A|AB" names a server twice: each server may appear only once'],
+      ['loss 1.1', '"loss" must be followed by a probability from 0 to 1, like 0.2, but got "1.1"'],
       ['loss', '"loss" must be followed by a probability from 0 to 1, like 0.2'],
-      ['heal ?', '"heal" must be followed by A, A->BC or A|BC'],
-      ['mend ?', '"heal" must be followed by A, A->BC or A|BC'],
-      ['wait 1e9', '"wait" must be followed by milliseconds, 3600000 at most'],
-      ['help me', '"help" takes no arguments'],
+      ['heal ?', /^"heal" must be followed by servers, .*, but got "\?"$/],
+      ['mend ?', /^"heal" must be followed by servers, .*, but got "\?"$/],
+      ['wait 1e9', '"wait" must be followed by 0 to 3600000 whole milliseconds, but got "1e9"'],
+      ['help me', '"help" takes no arguments, but got "me"'],
     ] as const) {
       const parsed = String(parseClusterCommand(line, UIDS));
       if (typeof expected === 'string') assert.equal(parsed, expected);

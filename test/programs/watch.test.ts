@@ -202,7 +202,7 @@ suite('Followed trace files', () => {
       'repeats the server of another',
       allStarts,
       allStarts,
-      /b\.ndjson:1: server A has another trace, too/,
+      /b\.ndjson:1: server A already has events in another file/,
     ],
     [
       'lacks its start event',

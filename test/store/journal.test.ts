@@ -208,7 +208,7 @@ suite('A journal', () => {
       assert.equal(isPart, index < entries.length - 1);
       if (!isPart || index % 9 !== 0) continue;
       assert.throws(() => loadJournal(bytes.slice(0, endsAt)), {
-        message: `line ${index + 2} is missing`,
+        message: `line ${index + 2} is missing: the journal ends inside its checkpoint`,
       });
       const torn = { message: `line ${index + 2} is corrupt` };
       assert.throws(() => loadJournal(bytes.slice(0, endsAt + 20)), torn);

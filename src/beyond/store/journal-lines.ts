@@ -8,7 +8,7 @@
  * line, and a line from another journal. A bad line is one of three kinds:
  *
  *   1. *A torn write.* The power failed, or the disk was full, while the last line was written. The
- *      server has sent nothing that depends on this line, so the line is truncated. A torn line
+ *      server has sent nothing that depends on this line, so the line is discarded. A torn line
  *      lacks its newline or contains zero bytes, which a complete line never does.
  *   2. *A gap:* the line contains zero bytes, and more data follows. A copy of a running server's
  *      journal looks like this if the server appended between two reads. But so does a disk that
@@ -45,11 +45,16 @@ export interface ListChange {
 
 export type StateChange = RecordChange | ListChange;
 
-/** A parsed line whose checksum is valid. */
+/**
+ * A parsed line whose checksum is valid. Some fields keep their names of version 1.2, which
+ * programs rely on.
+ */
 export interface JournalEntry {
   /** The line number, from 1. The first line contains a state; the others contain changes. */
   readonly entry: number;
+  /** The initial state. Only the first line has it. */
   readonly state?: unknown;
+  /** What the line changes in the state. */
   readonly change: RecordChange;
   /** Whether the checkpoint (the initial state) continues in the next line. */
   readonly isPart: boolean;
@@ -71,7 +76,7 @@ export type ReadChunk = (offset: number) => Uint8Array;
 /** A journal in memory, or in a file. */
 export type JournalSource = Uint8Array | ReadChunk;
 
-/** The error for a line with zeros that is not the last one: kind 2 above. */
+/** The error for a gap: a line that contains zero bytes and is followed by more data. */
 export class JournalGapError extends Error {
   /** Counted from 1. */
   readonly lineNumber: number;
@@ -156,7 +161,7 @@ export function* readJournalEntries(source: JournalSource): Generator<JournalEnt
       // A running server may have written the line since it was read.
       const [reread = bytes] = readLines(read, lineOffset);
       if (parseTerminatedLine(reread, lineNumber, checksum) !== null) return;
-      const isGap = hasHole(bytes.subarray(0, lengthWithoutPadding(bytes)));
+      const isGap = hasUnwrittenBytes(bytes.subarray(0, lengthWithoutPadding(bytes)));
       throw isGap ? new JournalGapError(lineNumber) : new Error(corruptLineMessage(lineNumber));
     }
     lineOffset += bytes.length;
@@ -166,7 +171,9 @@ export function* readJournalEntries(source: JournalSource): Generator<JournalEnt
     yield { ...parsed, bytes, endsAt: lineOffset };
     lineNumber += 1;
   }
-  if (isInCheckpoint && lineOffset > 0) throw new Error(`line ${lineNumber} is missing`);
+  if (isInCheckpoint && lineOffset > 0) {
+    throw new Error(`line ${lineNumber} is missing: the journal ends inside its checkpoint`);
+  }
 }
 
 function corruptLineMessage(lineNumber: number): string {
@@ -227,7 +234,7 @@ function isTorn(
   checksum: number,
 ): boolean {
   for (const bytes of laterLines) if (lengthWithoutPadding(bytes) > 0) return false;
-  if (line.at(-1) === NEWLINE) return hasHole(line);
+  if (line.at(-1) === NEWLINE) return hasUnwrittenBytes(line);
   // No interrupted write leaves a complete line followed by a byte other than a newline.
   const withoutLastByte = line.subarray(0, lengthWithoutPadding(line)).subarray(0, -1);
   return parseLine(withoutLastByte, lineNumber, checksum) === null;
@@ -251,8 +258,11 @@ function parseTerminatedLine(
     : null;
 }
 
-/** Detects unwritten space in a line. A single zero in the middle may be a bit flip instead. */
-function hasHole(line: Uint8Array): boolean {
+/**
+ * Detects unwritten space in a line: a leading zero byte, or two zero bytes in a row. A single zero
+ * in the middle does not count, because it may be a bit flip.
+ */
+function hasUnwrittenBytes(line: Uint8Array): boolean {
   return line[0] === 0 || line.some((byte, index) => byte === 0 && line[index + 1] === 0);
 }
 

@@ -29,11 +29,15 @@ const FIELD_PATTERNS = {
   why: '.*',
 } as const;
 
-/** The text of each result, by its code. Programs depend on both, so neither may change. */
+/**
+ * The text of each result, by its code. Programs depend on the codes and the texts, so neither may
+ * change, even where the wording is awkward.
+ */
 const TEMPLATES = {
   done: 'ok',
   /** A `set` that changed its key a second or later time in one instance, like 17.2. */
   doneAs: 'ok, as {version}',
+  /** The new value after an `add`. */
   sum: '{sum}',
   noKey: 'there is no such key',
   /** The condition `if VERSION` failed: the key has this other version. */
@@ -48,6 +52,7 @@ const TEMPLATES = {
   token: 'token {token}',
   /** The lock has another holder. */
   held: 'held by {owner}, token {token}',
+  /** No client holds the lock. */
   notHeld: 'the lock is not held',
   /** The answer to a `lock` query. */
   heldFor: 'held by {owner}, token {token}, for {ms} ms since instance {since}',
@@ -55,7 +60,7 @@ const TEMPLATES = {
   manyLocks: '{count} locks are held already',
   /** An `expire` came too late: the lock was renewed, or has a new holder. */
   renewed: 'renewed or taken meanwhile',
-  /** A failed transaction: `why` is the result of the part that failed. */
+  /** A failed transaction: command number `part` failed, with the result `why`. */
   part: 'part {part}: {why}',
 } as const;
 

@@ -1,7 +1,10 @@
 /**
- * Compatibility entry point: three mixin layers of the EPaxos server, with the scope that they had
- * in earlier releases. In those releases, the compaction layer also helped lagging servers catch
- * up, `Commands` was a complete store, and `Reads` was applied before `Commands`.
+ * Three mixins of the EPaxos server, for programs written for earlier releases. Each is composed of
+ * current mixins, and keeps its old name and behaviour:
+ *
+ * - `Forgetting` is compaction, together with catch-up for lagging servers.
+ * - `Reads` is quorum reads. Those programs apply it before `Commands`.
+ * - `Commands` is a complete key-value store.
  */
 
 import { Laggards as SnapshotCatchUp } from '../../beyond/leaderless/catch-up.ts';
@@ -39,5 +42,6 @@ export function Commands<TBase extends Constructor<Forgetting & Recovery>>(Base:
     WithStore as unknown as Constructor<Store & CommandQueue & Recovery>,
   );
   // `CallbackReads` must wrap `CurrentReads`, which would otherwise consume its replies.
+  // `StoreSize` adds the getter `size`.
   return StoreSize(CallbackReads(Status(WithReads)));
 }

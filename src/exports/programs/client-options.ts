@@ -1,5 +1,6 @@
 /**
- * Compatibility entry point: `node/client-options.ts`, whose `readClientOptions` took a boolean.
+ * Keeps the import path `node/client-options.ts` working for programs written for earlier versions.
+ * There, `readClientOptions` took a boolean that says whether stdin is a terminal.
  */
 import {
   type ClientOptions,

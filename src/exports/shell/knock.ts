@@ -8,14 +8,16 @@
  * The probe is one byte, which servers ignore. It needs its own socket, because a connected socket
  * receives from only one peer, and the server's socket must keep receiving from all.
  *
- * On Windows, Node does not report these errors, so for a loopback address a timeout is used.
+ * On Windows, Node does not report these errors, so a port on a loopback address counts as closed
+ * if the caller has not ended the probe within a timeout.
  */
 import { createSocket } from 'node:dgram';
 import { type Address, isLoopback } from '../../shell/config/cluster.ts';
 import { familyOf } from '../../shell/net/udp-socket.ts';
 
 /**
- * The probe's only byte. It must differ from the first bytes of `witness.ts`'s datagrams, 4 and 5.
+ * The probe's only byte. It must not be 4 or 5, because the datagrams of `witness.ts` begin with
+ * those bytes.
  */
 const PROBE = Uint8Array.of(6);
 

@@ -2,7 +2,9 @@
  * The bootstrap check of versions 1.1 and 1.2, which detects that a server has lost its state file.
  * Each server records in its marker file (`A.mark` for server A, next to its state file) which
  * peers have saved state. Before a server without a state file starts, it asks its peers whether
- * they have such a record of it. The exports keep the names that they had in those versions.
+ * they have such a record of it. A server that has saved state is said to have *voted*, and a peer
+ * with a record of that is a *witness*. The exports and methods keep the names that they had in
+ * those versions.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -25,8 +27,9 @@ export type Say = (to: Uid, datagram: Uint8Array) => void;
 export class Witness {
   readonly #directory: string;
   readonly #uid: Uid;
-  /** The peers known to have saved state. `#recorded` has those that are recorded on disk. */
+  /** The peers known to have saved state. */
   readonly #voters: Set<Uid>;
+  /** Those of `#voters` that are recorded in the marker file. */
   readonly #recorded: Set<Uid>;
   #hasState = false;
   /** The running poll, if any. */
@@ -66,6 +69,7 @@ export class Witness {
   /** Handles a peer's datagram. Returns null if it is neither a question nor an answer. */
   take(from: Uid, datagram: Uint8Array): ReassemblyResult | null {
     const [kind, hasVoted] = datagram;
+    // `hear` passes a peer's answer to the running poll.
     if (kind === ANSWER) this.#poll?.hear(from, hasVoted === 1);
     // These datagrams hold no `whole` message for the replica. The caller sends `answer` back.
     if (kind !== QUESTION) return kind === ANSWER ? { whole: null, answer: null } : null;
@@ -74,7 +78,10 @@ export class Witness {
     return { whole: null, answer: Uint8Array.of(ANSWER, Number(this.#voters.has(from))) };
   }
 
-  /** Asks the peers whether this server has voted. Returns one that says so, or null. */
+  /**
+   * Asks the peers whether this server has voted. Returns a peer that says yes, or null. `network`
+   * looks up the peers' addresses.
+   */
   async ask(
     peers: readonly Uid[],
     send: Say,

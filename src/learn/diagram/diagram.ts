@@ -4,6 +4,8 @@
  *
  * A row is one *turn* of one server: all that one datagram or timer caused there. Turns with
  * nothing to show get no row, and neither do sync messages between servers that are caught up.
+ *
+ * Some fields of the types below keep their names of version 1.2, which programs rely on.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -94,12 +96,14 @@ export interface Arrow {
   readonly fromRow: number;
   /** The row in which the arrow ends. The arrow of a lost message ends just below this row. */
   readonly toRow: number;
+  /** What became of the message. */
   readonly end: ArrowOutcome;
 }
 
 /** A range of rows in which a server keeps one role. `toRow` is exclusive. */
 export interface RoleSpan {
   readonly uid: Uid;
+  /** The server's role in these rows. */
   readonly condition: ServerRole;
   /** The server whose colour the span is drawn in: the master for a follower, otherwise `uid`. */
   readonly owner: Uid;
@@ -111,6 +115,7 @@ export interface RoleSpan {
 export interface ServerViewAt {
   readonly row: number;
   readonly uid: Uid;
+  /** The displayed state. */
   readonly standing: ServerView;
 }
 
@@ -120,9 +125,11 @@ export interface ViolationAt {
 }
 
 export interface DiagramOptions {
-  /** The servers of the cluster. This and the next two default to what the events show. */
+  /** The servers of the cluster. The default is all servers that the events name. */
   readonly uids?: readonly Uid[];
+  /** The servers whose traces are available. The default is those that have an event. */
   readonly traced?: readonly Uid[];
+  /** The violations to mark. The default is the first violation of each invariant. */
   readonly violations?: readonly Violation[];
   /** Whether each server considered itself master after each turn, if known. */
   readonly beliefs?: MasterBeliefs;
@@ -192,8 +199,8 @@ export function buildDiagram(events: readonly TraceEvent[], options: DiagramOpti
 function pickColouredServers(uids: readonly Uid[], arrows: readonly Arrow[]): readonly Uid[] {
   if (uids.length <= MAX_HUES) return uids;
   const counts = new Map<Uid, number>();
-  for (const { owner } of arrows) {
-    if (owner !== null) counts.set(owner, (counts.get(owner) ?? 0) + 1);
+  for (const { owner: proposer } of arrows) {
+    if (proposer !== null) counts.set(proposer, (counts.get(proposer) ?? 0) + 1);
   }
   const busiest = [...counts].sort(([, a], [, b]) => b - a).slice(0, MAX_HUES);
   return busiest.map(([uid]) => uid).sort();
@@ -386,7 +393,9 @@ function believesItIsMaster({ events }: Turn, masterBeliefs: MasterBeliefs): boo
 }
 
 function violationCaption({ invariant }: Violation): Caption {
+  // A `LineText` has an optional value, with text `before` and `after` it.
   const text = { before: `VIOLATES ${invariant}: ${invariantNameOf(invariant)}` };
+  // `words` is a caption's text, and `mood` its style.
   return { icon: null, words: text, mood: 'alarm' };
 }
 
@@ -463,9 +472,10 @@ function buildTimelines(
   for (const turn of turns) {
     const { server: uid, events } = turn;
     const before = latest.get(uid)?.standing ?? NOT_STARTED_VIEW;
-    const traced =
+    // A turn without events is an inferred kill.
+    const viewFromTrace =
       events.length === 0 ? viewAfterCrash(before) : events.reduce(viewAfterEvent, before);
-    const view = viewWithMasterBelief(traced, believesItIsMaster(turn, masterBeliefs));
+    const view = viewWithMasterBelief(viewFromTrace, believesItIsMaster(turn, masterBeliefs));
     if (view === before) continue;
     const entry = { row: Math.min(rowOf(turn), endRow - 1), uid, standing: view };
     latest.set(uid, entry);

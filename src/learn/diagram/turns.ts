@@ -19,7 +19,10 @@ export interface Turn {
   readonly events: readonly TraceEvent[];
 }
 
-/** One datagram to one server. Each duplicate counts separately. */
+/**
+ * One datagram to one server. Each duplicate counts separately. Some fields keep their names of
+ * version 1.2, which programs rely on.
+ */
 export interface Datagram {
   readonly message: Message;
   /** The sender, or null for a client. */
@@ -74,10 +77,12 @@ class TurnGrouper {
   readonly #sent: SentDatagram[] = [];
   readonly #sentByKey = new Map<string, SentDatagram>();
   readonly #datagrams: Datagram[] = [];
+  /** The ranges of turn positions in which a server was down. `to` is exclusive. */
   readonly #downtimes: { readonly uid: Uid; readonly from: number; to: number }[] = [];
   /** Starts that follow no stop, crash or failure: the server must have been killed before. */
   readonly #restartsAfterKill: {
     readonly uid: Uid;
+    /** The server's last turn before the kill, and the turn in which it restarted. */
     readonly last: Turn | null;
     readonly start: Turn;
   }[] = [];
@@ -199,6 +204,7 @@ class TurnGrouper {
         turn.position > (last?.position ?? -1) &&
         turn.position < start.position,
     );
+    // The half step places the kill between two traced turns.
     const position = missed === undefined ? start.position - 0.5 : missed.turn.position + 0.5;
     this.#downtimes.push({ uid: server, from: Math.floor(position), to: start.position });
     return { position, at: missed?.turn.at ?? start.at, server, events: [] };

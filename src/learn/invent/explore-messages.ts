@@ -10,7 +10,7 @@ import { INVARIANT } from '../checker/invariants/numbers.ts';
 import { CORRECT_RULES, type Rules } from '../simulation/broken/roles.ts';
 import { type Exploration, Explorer } from '../simulation/explorer/explorer.ts';
 import { messageText } from '../simulation/explorer/format.ts';
-import { ExploredServer, type Turn } from '../simulation/explorer/server.ts';
+import { ExploredServer, type Turn as StepResult } from '../simulation/explorer/server.ts';
 import { type Protocol, SERVERS } from './checker.ts';
 import { memoryToSave, rolesOf } from './roles.ts';
 import { MAX_STATES } from './scenarios.ts';
@@ -39,6 +39,7 @@ export function exploreMessages(protocol: Protocol): Exploration & { hasCrashes:
     },
   };
   const withoutCrashes = explore(recordingRules, { crashes: 0 });
+  // `memoryToSave` is undefined if the promised id and the accepted proposal are the whole state.
   const hasExtraFields = instances.some(
     ({ acceptor }) => memoryToSave(acceptor.state, SERVERS) !== undefined,
   );
@@ -46,6 +47,7 @@ export function exploreMessages(protocol: Protocol): Exploration & { hasCrashes:
   return { ...explore(rules, { crashes: 1 }), hasCrashes: true };
 }
 
+/** Returns a server's rules, with the user's protocol as its proposer, acceptor and learner. */
 function rulesOf(protocol: Protocol): Rules {
   return {
     ...CORRECT_RULES,
@@ -57,7 +59,7 @@ function explore(rules: Rules, { crashes }: { crashes: number }): Exploration {
   const exploration = new Explorer({
     servers: SERVERS.length,
     proposers: PROPOSER_COUNT,
-    proposals: 1,
+    proposals: 1, // rounds per proposer
     crashes,
     maxStates: MAX_STATES,
     invariants: [INVARIANT.agreement],
@@ -68,7 +70,10 @@ function explore(rules: Rules, { crashes }: { crashes: number }): Exploration {
   return step.value;
 }
 
-/** Replays a schedule that the explorer has found. Yields after each step. */
+/**
+ * Replays a schedule that the explorer has found: a list of steps, each given as lines of text.
+ * Yields after each step.
+ */
 export function* replayMessages(
   protocol: Protocol,
   schedule: readonly (readonly string[])[],
@@ -87,17 +92,21 @@ export function* replayMessages(
     const [event = ''] = lines;
     const [uid = ''] = event.split(' ');
     const entry = servers.get(uid);
-    if (entry === undefined) throw new Error(`the step "${event}" names no server`);
+    if (entry === undefined) {
+      const expected = `it must begin with one of the servers ${SERVERS.join(', ')}`;
+      throw new Error(`cannot replay the step "${event}": ${expected}`);
+    }
     const { server, state } = entry;
     const received = sent.get(event);
-    let turn: Turn = { effects: [], after: state };
-    if (received !== undefined) turn = server.receive(state, received.from, received.message);
-    else if (event.endsWith('starts a round')) turn = server.startRound(state);
+    // A step's result: its saves and sends (`effects`), and the server's state `after` it.
+    let result: StepResult = { effects: [], after: state };
+    if (received !== undefined) result = server.receive(state, received.from, received.message);
+    else if (event.endsWith('starts a round')) result = server.startRound(state);
 
-    const crashes = lines.at(-1)?.endsWith('crashes and restarts') === true;
-    const effects = crashes
-      ? turn.effects.slice(0, lines.length - LINES_BESIDES_EFFECTS)
-      : turn.effects;
+    const endsInCrash = lines.at(-1)?.endsWith('crashes and restarts') === true;
+    const effects = endsInCrash
+      ? result.effects.slice(0, lines.length - LINES_BESIDES_EFFECTS)
+      : result.effects;
     let { disk } = state;
     for (const effect of effects) {
       if (effect.kind === 'save') {
@@ -109,7 +118,8 @@ export function* replayMessages(
         sent.set(`${to} receives ${messageText(message)} from ${uid}`, { from: uid, message });
       }
     }
-    entry.state = (crashes ? server.restarted(disk, turn.after.roundsLeft) : null) ?? turn.after;
+    entry.state =
+      (endsInCrash ? server.restarted(disk, result.after.roundsLeft) : null) ?? result.after;
     yield;
   }
 }

@@ -19,7 +19,10 @@ export interface FinalAttempt {
   readonly acceptedBy: readonly Uid[];
 }
 
-/** Simulates one more round after a counterexample's schedule, without `crashedServer`. */
+/**
+ * Simulates one more round, without `crashedServer`, after the steps of a counterexample that the
+ * model checker has found.
+ */
 export function simulateFinalAttempt(
   { world: model, schedule }: Counterexample,
   crashedServer: Uid,
@@ -29,6 +32,7 @@ export function simulateFinalAttempt(
   const extendedModel = model.withExtraRound(survivors[0] as Uid);
   const round = state.rounds.length;
   const id = extendedModel.idOfRound(round);
+  // `memories` holds each acceptor's state. `prepare` returns null if the acceptor refuses.
   const promisedBy = survivors.filter((uid) => {
     return model.protocol.prepare(state.memories[uid] as AcceptorMemory, id.number) !== null;
   });
@@ -41,10 +45,10 @@ export function simulateFinalAttempt(
     acceptedBy: [],
   };
   if (promisedBy.length < model.prepareQuorum) return withoutProposal;
-  // The extra round starts as null, which means that it has not begun.
+  // Add the extra round as null, which marks a round that has not begun.
   const beforePrepare = { ...state, rounds: [...state.rounds, null] };
-  const asked = promisedBy.slice(0, model.prepareQuorum);
-  const afterPrepare = extendedModel.applyStep(beforePrepare, { round, asked });
+  const promiseQuorum = promisedBy.slice(0, model.prepareQuorum);
+  const afterPrepare = extendedModel.applyStep(beforePrepare, { round, asked: promiseQuorum });
   if (afterPrepare === null) return withoutProposal;
   const acceptedBy = survivors.filter(
     // `applyStep` returns null if the server refuses.

@@ -1,6 +1,8 @@
 /**
  * Splits the playback of a Paxos run into *frames*. The page of "Invent it" shows one frame per
- * click on its main button, and each click delivers at most one message.
+ * click on its main button, and each click delivers at most one message. A *schedule* is a list of
+ * steps that the model checker has chosen, and its *playback* is the list of events that those
+ * steps cause.
  */
 import type { Scene } from '../playground/scene.ts';
 import type { ClusterModel } from './checker.ts';
@@ -9,7 +11,10 @@ import { type Playback, type PlaybackEvent, play, scheduleOf } from './playback.
 import { buildPlaybackScene, isDelivery } from './scenes.ts';
 import type { Counterexample } from './trials.ts';
 
-/** What the page shows between two clicks. */
+/**
+ * What the page shows between two clicks. Some fields keep their names of version 1.2, which
+ * programs rely on.
+ */
 export interface Frame {
   /** The picture of the servers and their messages. */
   readonly scene: Scene;
@@ -56,8 +61,9 @@ function groupByClick(model: ClusterModel, events: readonly PlaybackEvent[]): Pl
   for (const [index, event] of events.entries()) {
     const previous = events[index - 1];
     const isSameRound = previous?.round === event.round;
-    const isStarting = previous?.kind === 'prepare' || previous?.kind === 'propose';
-    if (isSameRound && isStarting && !isDelivery(model, event)) eventGroups.at(-1)?.push(event);
+    const followsPhaseStart = previous?.kind === 'prepare' || previous?.kind === 'propose';
+    if (isSameRound && followsPhaseStart && !isDelivery(model, event))
+      eventGroups.at(-1)?.push(event);
     else eventGroups.push([event]);
   }
   return eventGroups;

@@ -2,6 +2,10 @@
  * The view model of the tutorial "Invent it": a *screen* is what the page shows between two clicks
  * on its main button, as plain data. In the tutorial's example, the value to agree on is the
  * customer who gets the last seat.
+ *
+ * A *schedule* is one order in which messages are delivered. A *playback* is the list of events
+ * that a schedule causes under the reader's protocol, and a *frame* is the part of a playback that
+ * one click reveals.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Scene } from '../playground/scene.ts';
@@ -135,19 +139,22 @@ export function replayScreens(
   const frames = playbackFrames(replay, detail);
   const last = frames.at(-1) as Frame;
   const ending = { ...endingScreen(replay, last), takeaway, nextLabel };
+  // The divergence is the first event of the replay that differs from the original.
   const divergence = findDivergence(original, replay);
   if (divergence === null) {
     return [{ ...ending, narration: `The same schedule still fails. ${narrationOf(last)}` }];
   }
   const index = frames.findIndex(({ events }) => events.includes(divergence.event));
   const [before, after] = frames.slice(index - 1) as [Frame, Frame];
-  const where = index === 1 ? 'from its start' : 'paused just before your rule takes effect';
+  const pausePosition =
+    index === 1 ? 'from its start' : 'paused just before your rule takes effect';
+  const { next: labelBeforeDivergence } = before;
   const paused: Screen = {
     ...NO_EXTRAS,
     title: 'The same schedule, with your new rule',
-    narration: `${opening} Here is the schedule that just failed, ${where}.`.trim(),
+    narration: `${opening} Here is the schedule that just failed, ${pausePosition}.`.trim(),
     picture: clusterPicture(before),
-    nextLabel: before.next,
+    nextLabel: labelBeforeDivergence,
   };
   const scene = withReplyInFlight(replay, detail, after.scene, divergence.event);
   const divergenceScreen: Screen = {

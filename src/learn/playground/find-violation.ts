@@ -1,7 +1,8 @@
 /**
- * Finds an invariant violation and turns it into a story. The simulator runs the schedule of one
- * seed: its random client actions and faults. If the run violates an invariant, the schedule is
- * minimised and written out as a story, with one command per delivery.
+ * Finds an invariant violation and turns it into a story (a script of simulator commands). The
+ * simulator runs the *schedule* of one seed, which is a list of random client actions and faults.
+ * If the run violates an invariant, the schedule is minimised and written out as a story, with one
+ * command per delivery.
  *
  * The story uses the same seed, so the same timers fire at the same times. Faults that no story
  * command can express are removed from the schedule first. Others can be expressed only roughly: a
@@ -89,7 +90,10 @@ function withoutPermanentFaults(schedule: Schedule): Schedule {
   return { ...schedule, actions };
 }
 
-/** Runs a schedule, and returns a story whose commands reproduce the run. */
+/**
+ * Runs a schedule, and returns a story whose commands reproduce the run. `variant` is the kind of
+ * cluster to run it on.
+ */
 export function scheduleToStory(
   schedule: Schedule,
   variant: Variant,
@@ -105,6 +109,7 @@ export function scheduleToStory(
 interface Datagram {
   readonly from: Uid;
   readonly to: Uid;
+  /** The sender's sequence number. */
   readonly seq: number;
   readonly type: string;
 }
@@ -153,6 +158,7 @@ class StoryWriter {
     cluster.push(`seed ${seed}`);
     const slowDiskUids = uids.filter((uid) => (saveMs[uid] ?? 0) > 0);
     this.#commands = [cluster.join(' ')];
+    // The command `break` injects a deliberate bug.
     if (bugName !== null) this.#commands.push(`break ${bugName}`);
     for (const uid of slowDiskUids) this.#commands.push(`save takes ${saveMs[uid]} at ${uid}`);
     const timedCommands = actions.flatMap((action) => {
@@ -177,12 +183,12 @@ class StoryWriter {
       const key = `${event.from}${event.server}${event.seq}`;
       deliveryCounts.set(key, (deliveryCounts.get(key) ?? 0) + 1);
     }
-    let turn = '';
+    let previousTurnKey = '';
     for (const event of events) {
-      const name = `${event.server} ${event.turn}`;
-      const isNewTurn = name !== turn;
-      turn = name;
-      if (isNewTurn) this.#beginTurn(event, crashes.get(name) ?? null);
+      const turnKey = `${event.server} ${event.turn}`;
+      const isNewTurn = turnKey !== previousTurnKey;
+      previousTurnKey = turnKey;
+      if (isNewTurn) this.#beginTurn(event, crashes.get(turnKey) ?? null);
       if (event.event === 'send') {
         for (const to of event.to) {
           const { seq, server: from, message } = event;
@@ -224,8 +230,8 @@ class StoryWriter {
    * Starts a server with or without leases, as it started in the run. If that differs from the rest
    * of the cluster, `switch to` selects the other kind of server for this start only.
    */
-  #start({ server, layers }: EventOf<'start'>): void {
-    const hasLeases = layers.includes('MasterLeases');
+  #start({ server, layers: mixinNames }: EventOf<'start'>): void {
+    const hasLeases = mixinNames.includes('MasterLeases');
     const switchCommand = (leases: boolean) => `switch to ${leases ? 'leases' : 'plain'}`;
     const differsFromCluster = hasLeases !== this.#hasLeases;
     if (differsFromCluster) this.#commands.push(switchCommand(hasLeases));
@@ -307,6 +313,7 @@ class StoryWriter {
 
 /** Formats a membership change as the arguments of the story command `change`. */
 function formatChange({ remove, vote, join, follow, isForced }: MembersChange): string {
+  // `join` adds non-voters that will vote later, `vote` voters, and `follow` permanent non-voters.
   const byRole = { join, vote, follow };
   const clauses: string[] = [];
   if (remove.length > 0) clauses.push(`remove ${remove.join(' ')}`);
@@ -325,8 +332,8 @@ function formatChange({ remove, vote, join, follow, isForced }: MembersChange): 
 function firstCrashPerTurn(events: readonly TraceEvent[]): ReadonlyMap<string, Crash> {
   const crashes = new Map<string, Crash>();
   for (const event of events) {
-    const name = `${event.server} ${event.turn}`;
-    if (event.event === 'crash' && !crashes.has(name)) crashes.set(name, event);
+    const turnKey = `${event.server} ${event.turn}`;
+    if (event.event === 'crash' && !crashes.has(turnKey)) crashes.set(turnKey, event);
   }
   return crashes;
 }

@@ -19,6 +19,7 @@ const EXECUTE_EVENT = 'done';
 
 /** Returns the client's command without its dependencies, or null for a no-op. */
 function commandIn(link: Link): Link | null {
+  // An EPaxos link (log entry) holds the command in its field `placed`.
   return 'placed' in link ? link.placed : link;
 }
 
@@ -37,7 +38,7 @@ export function leaderlessChain(
       number,
       isChosen: !unchosenInstances.includes(number),
       value: text,
-      id: '',
+      id: '', // no proposal id is shown
     });
   }
   return [...instances.values()].sort((a, b) => a.number - b.number).slice(-MAX_SHOWN_COMMANDS);
@@ -59,7 +60,7 @@ export function countVotes(
   return {
     by: voters,
     servers: serverCount,
-    missing: Math.max(0, quorumOf(serverCount) - voters.length),
+    missing: Math.max(0, quorumOf(serverCount) - voters.length), // votes short of a quorum
   };
 }
 

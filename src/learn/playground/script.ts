@@ -3,8 +3,8 @@
  * commands.
  *
  * A story is a text file with simulator commands. Its `#` comments are paragraphs of narration, and
- * a command may be followed by `----` and its recorded output. Format 2 adds headings and
- * questions.
+ * a command may be followed by `----` and its recorded output. Version 2 of the story format adds
+ * headings and questions.
  */
 import { escapeStoryComment, escapeStoryLine } from '../simulation/story/escaping.ts';
 import {
@@ -25,7 +25,7 @@ export type ScriptItem = Paragraph | { readonly kind: 'command'; readonly text: 
 /** The maximum number of commands in a story. */
 export const MAX_STORY_COMMANDS = 10_000;
 
-/** An item, and the number of the line on which it starts. */
+/** A paragraph or a command, and the number of the line on which it starts. */
 export interface NumberedItem {
   readonly item: ScriptItem;
   readonly lineNumber: number;
@@ -71,11 +71,12 @@ export function parseNumberedScript(story: string): readonly NumberedItem[] {
     }
   }
   endParagraph(story.split(/\r?\n/).length + 1);
-  const commands = items.filter(({ item }) => item.kind === 'command').length;
-  if (commands === 0) throw new Error('this text contains no story commands');
-  if (commands > MAX_STORY_COMMANDS) {
+  const commandCount = items.filter(({ item }) => item.kind === 'command').length;
+  if (commandCount === 0) throw new Error('this text contains no story commands');
+  if (commandCount > MAX_STORY_COMMANDS) {
     throw new Error(
-      `this story has ${commands} commands, and at most ${MAX_STORY_COMMANDS} are played`,
+      `the story is too long: it has ${commandCount} commands, ` +
+        `and the limit is ${MAX_STORY_COMMANDS}`,
     );
   }
   return items;

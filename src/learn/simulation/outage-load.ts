@@ -24,7 +24,7 @@ export interface Workload {
 
 /** Longer than any run: a client that gave up would hide a part of the backlog. */
 const TIMEOUT_MS = 3_600_000;
-/** The shares of a mixed workload. The other operations are writes. */
+/** The probability of each kind of operation in a mixed workload. The others are writes. */
 const READ_SHARE = 0.1;
 const SIZE_QUERY_SHARE = 0.05;
 const LOCK_SHARE = 0.05;
@@ -55,7 +55,7 @@ export class Load {
   #offeredCount = 0;
   #startedCount = 0;
 
-  /** `onFailure` is called if an operation ends without an answer. */
+  /** `world` is the simulated cluster. `onFailure` is called if an operation ends unanswered. */
   constructor(world: World, workload: Workload, onFailure: (why: string) => void) {
     this.#world = world;
     this.#workload = workload;
@@ -66,7 +66,7 @@ export class Load {
     );
   }
 
-  /** The number of operations so far. */
+  /** The number of operations added by `offer` so far. */
   get offeredCount(): number {
     return this.#offeredCount;
   }
@@ -106,8 +106,9 @@ export class Load {
       server,
       timeoutMs: TIMEOUT_MS,
       mayMove: true, // the client may fail over to other servers
-      reached: KNOWN_INSTANCE,
+      reached: KNOWN_INSTANCE, // an instance number that the log is known to have reached
     };
+    // Sends the request, and retries it until it is answered or times out.
     session.inquire(request, options, (outcome) => {
       if (outcome.outcome !== 'answered') {
         const { lastWord: lastError } = outcome;

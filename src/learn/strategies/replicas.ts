@@ -1,6 +1,8 @@
 /**
  * The replica classes of `server.ts`, for each combination of two strategies: how a server catches
- * up, and how competing proposers retry (`Resolution`).
+ * up, and how competing proposers retry (`Resolution`). Each strategy is a mixin. By default, a
+ * server polls its peers (`CatchUp`) and retries with backoff (`BackoffResolution`). `Gossip`
+ * replaces the first, and `TakingTurns` the second.
  */
 import { ClientAnswers } from '../../client/answers.ts';
 import type { Resolution } from '../../contracts.ts';

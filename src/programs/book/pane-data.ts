@@ -10,6 +10,7 @@ import { escapeHtml } from './render/html.ts';
 import type { SourceData, StoryData } from './site-data.ts';
 import { runStories, type StoryRun } from './stories/run-stories.ts';
 
+/** Returns a file's highlighted lines, with the lines that the reader added or removed marked. */
 export async function readSourceData(files: ProjectFiles, path: string): Promise<SourceData> {
   const original = await files.readOriginalLines(path);
   const lines = files.readLines(path);
@@ -34,13 +35,17 @@ export async function readStoryData(
   return new Map(results.runs.map((run) => [run.path, compareWithFile(run, files)]));
 }
 
+/**
+ * Pairs each line of a run's output with its line number in the story file, which records the
+ * expected output. The number is null if the file lacks the line.
+ */
 function compareWithFile(run: StoryRun, files: ProjectFiles): StoryData {
-  const { path, lines, verdict, matchesFile } = run;
+  const { path, lines, verdict: failureMessage, matchesFile } = run;
   const texts = lines.map(({ text }) => text);
   const compared = diffLines(files.readLines(path), texts).flatMap(({ oldIndex, newIndex }) => {
     const line = newIndex === null ? undefined : lines[newIndex];
     const recordedLine = oldIndex === null ? null : oldIndex + 1;
     return line === undefined ? [] : [{ ...line, recordedLine }];
   });
-  return { lines: compared, verdict, matchesFile };
+  return { lines: compared, verdict: failureMessage, matchesFile };
 }

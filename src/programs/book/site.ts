@@ -17,7 +17,7 @@ import { DATA_CALLBACK, type SearchEntry, SOURCE_PAGE } from './site-data.ts';
  */
 const ALWAYS_LISTED = /^(?!test\/|src\/exports\/).*\.ts$/;
 
-/** Returns the script that delivers a piece of data to a page. */
+/** Returns a script that passes `value` to the page's callback when a `<script>` tag loads it. */
 export function wrapAsDataScript(value: unknown): string {
   return `${DATA_CALLBACK}(${JSON.stringify(value)});\n`;
 }

@@ -6,10 +6,14 @@ import { Invariants, type Violation } from '../../learn/checker/invariants/check
 import { formatViolationHeadline, formatViolationLocation } from '../../learn/checker/violation.ts';
 import type { ServerState } from '../../state.ts';
 
-/** The events of a run, as an array or a stream, and the servers that they belong to. */
+/**
+ * The events of a run, as an array or a stream, and the servers that they belong to. Some fields
+ * keep their names of version 1.2, which programs rely on.
+ */
 export interface RecordedRun {
   /** The initial server states of traces that start in the middle of the run. */
   readonly resumed: readonly ServerState[];
+  /** All servers of the cluster. */
   readonly uids: readonly Uid[];
   /** The servers among `uids` whose events are present. */
   readonly traced: readonly Uid[];
@@ -53,7 +57,10 @@ export function checkTraces(run: RecordedRun, isHealed: boolean): TraceCheckResu
   return { violation, events: count, remarks: invariants.warnings };
 }
 
-/** Formats a violation as lines: the invariant, the position in the run, and the reason. */
+/**
+ * Formats a violation as lines: the invariant, the position in the run, and the reason. `locate`
+ * returns the trace file and line of an event.
+ */
 export function describeViolation(
   violation: Violation,
   locate: (event: TraceEvent) => string,

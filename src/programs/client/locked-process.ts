@@ -1,5 +1,6 @@
 /**
- * Runs the command of `--hold` as a child process that outlives neither its lock nor the client.
+ * Runs a command while the client holds a distributed lock (`--hold`). The command is a child
+ * process, and is killed if the lock is about to expire or the client dies.
  *
  * The command and its descendants form one process group, which is signalled as a whole. Timers
  * stop while the machine sleeps, so the deadline is enforced by polling a clock that keeps
@@ -58,7 +59,7 @@ function buildExecLine(environment: NodeJS.ProcessEnv): string {
 export interface LockedCommand {
   /** The name of the lock under which the command runs. */
   readonly name: string;
-  /** The lifetime of the lock. */
+  /** How long the lock lasts unless it is renewed, in milliseconds. */
   readonly forMs: number;
   readonly command: readonly string[];
 }
@@ -78,6 +79,7 @@ export class LockedProcess {
   #killAtMs = Number.POSITIVE_INFINITY;
   readonly #pollTimer = setInterval(() => this.#checkDeadline(), POLL_INTERVAL_MS);
 
+  /** Starts the command. `token` is the lock's fencing token. */
   constructor({ name, forMs: lifetimeMs, command }: LockedCommand, token: number) {
     const env = { ...process.env, LOCK_NAME: name, LOCK_TOKEN: `${token}` };
     this.graceMs = Math.min(MAX_GRACE_MS, lifetimeMs / LIFETIME_TO_GRACE_RATIO);
@@ -125,7 +127,10 @@ export class LockedProcess {
       onSignal(signal, () => this.#kill(signal)),
     );
     // Ignore Ctrl-Z: it would suspend the client, which renews the lock, but not the command.
-    const ignoreSuspend = () => console.error(`Ctrl-Z is ignored while ${name} is held`);
+    const ignoreSuspend = () =>
+      console.error(
+        `Ctrl-Z is ignored while the lock ${name} is held: a suspended client cannot renew it`,
+      );
     process.on('SIGTSTP', ignoreSuspend);
     return new Promise((resolve) => {
       const finish = (code: number) => {

@@ -164,7 +164,8 @@ function serverActionSpec(
 }
 
 function noArgumentSpec(kind: 'help' | 'quit', description: string): CommandSpec {
-  const parse = (args: string) => (args === '' ? { kind } : `"${kind}" takes no arguments`);
+  const parse = (args: string) =>
+    args === '' ? { kind } : `"${kind}" takes no arguments, but got "${args}"`;
   return { names: [kind], help: [[kind, description]], parse };
 }
 
@@ -197,7 +198,7 @@ function parseRead(args: string, uids: readonly Uid[]): ClusterCommand | string 
   const server = normalizeUid(name);
   if (!uids.includes(server)) return describeBadServer('read', name, uids);
   if (more.length > 0 || (local !== undefined && local !== 'local')) {
-    return '"read" takes a server and optionally "local", like "read A local"';
+    return `"read" takes a server and optionally "local", like "read A local", but got "${args}"`;
   }
   return { kind: 'read', server, isLocal: local === 'local' };
 }
@@ -228,13 +229,18 @@ function parseDirections(
       normalizeUid(args).replaceAll(/\s/g, ''),
     ) ?? [];
   const name = kind === 'mend' ? 'heal' : kind;
-  if (left === '') return `"${name}" must be followed by A, A->BC or A|BC`;
+  if (left === '') {
+    const forms = 'A (one server), A->BC (one direction) or A|BC (both directions)';
+    return `"${name}" must be followed by servers, like ${forms}${butGot(args)}`;
+  }
   const from = splitGroup(left);
   const to = splitGroup(right);
   const allServers = [...from, ...to];
   const unknownUid = allServers.find((uid) => !uids.includes(uid));
   if (unknownUid !== undefined) return describeBadServer(name, unknownUid, uids);
-  if (new Set(allServers).size < allServers.length) return 'a cut may name each server only once';
+  if (new Set(allServers).size < allServers.length) {
+    return `"${name} ${args}" names a server twice: each server may appear only once`;
+  }
   const forward = from.flatMap((a) => to.map((b): Direction => [a, b]));
   const backward = forward.map(([a, b]): Direction => [b, a]);
   return { kind, directions: operator === '->' ? forward : [...forward, ...backward] };
@@ -260,11 +266,16 @@ function splitGroup(group: string): readonly Uid[] {
 function parseWait(args: string): ClusterCommand | string {
   const ms = Number(args);
   if (/^\d+$/.test(args) && ms <= MAX_WAIT_MS) return { kind: 'wait', ms };
-  return `"wait" must be followed by milliseconds, ${MAX_WAIT_MS} at most`;
+  return `"wait" must be followed by 0 to ${MAX_WAIT_MS} whole milliseconds${butGot(args)}`;
 }
 
 function parseLoss(args: string): ClusterCommand | string {
   const probability = Number(args);
   if (DECIMAL_NUMBER.test(args) && probability <= 1) return { kind: 'loss', probability };
-  return '"loss" must be followed by a probability from 0 to 1, like 0.2';
+  return `"loss" must be followed by a probability from 0 to 1, like 0.2${butGot(args)}`;
+}
+
+/** Returns the end of an error message that quotes the arguments; empty if there are none. */
+function butGot(args: string): string {
+  return args === '' ? '' : `, but got "${args}"`;
 }

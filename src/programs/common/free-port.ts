@@ -44,7 +44,11 @@ export class PortBlocks {
       this.#blockEnd = first + BLOCK_SIZE;
       return;
     }
-    throw new Error('no free port was found for a server');
+    const lastPort = FIRST_PORT + BLOCK_COUNT * BLOCK_SIZE - 1;
+    throw new Error(
+      `cannot find a free port for a server: no block of ports from ${FIRST_PORT} to ${lastPort} ` +
+        `could be reserved on ${LOOPBACK}; stop other demos or tests, and try again`,
+    );
   }
 }
 

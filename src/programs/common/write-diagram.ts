@@ -10,7 +10,10 @@ import { checkOutput, type OutputKind, writeOutput } from './write-output.ts';
 
 /** The text by which an earlier diagram is recognised as safe to overwrite. */
 const DIAGRAM_SIGNATURE = '<title>Space-time diagram of ';
-const DIAGRAM: OutputKind = { name: 'the diagram', sign: DIAGRAM_SIGNATURE };
+const DIAGRAM: OutputKind = {
+  name: 'the diagram',
+  sign: DIAGRAM_SIGNATURE, // `sign` is short for signature
+};
 
 /** Throws a `Failure` if the extension is wrong, or the path holds a file of another kind. */
 export function checkDiagramFile(option: string, path: string): void {
@@ -28,13 +31,14 @@ export function writeDiagram(
   path: string,
   diagram: Diagram,
   theme: ThemeName | null = null,
-  window: RowRange = defaultWindow(diagram),
+  rowRange: RowRange = defaultWindow(diagram),
 ): string {
   const isPage = extname(path) === '.html';
   const text = isPage
-    ? renderDiagramPage(diagram, theme, window)
-    : renderSvg(diagram, THEMES[theme ?? 'light'], window);
+    ? renderDiagramPage(diagram, theme, rowRange)
+    : renderSvg(diagram, THEMES[theme ?? 'light'], rowRange);
+  // The note tells the user if an earlier file was overwritten.
   const replacedNote = writeOutput(DIAGRAM, path, text);
-  const extent = describeRowRange(diagram, window) ?? `all ${diagram.rows.length} rows`;
+  const extent = describeRowRange(diagram, rowRange) ?? `all ${diagram.rows.length} rows`;
   return `the diagram is in ${path}: ${extent}${replacedNote}`;
 }

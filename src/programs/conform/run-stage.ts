@@ -1,4 +1,8 @@
-/** Runs one *stage*, a test case of the conformance test, against a real process. */
+/**
+ * Runs one *stage* (test case) of the conformance test against a user's own server, as a real
+ * process. The testbed owns the process and the sockets. The session checks the server's datagrams,
+ * and records them in a transcript. A `Mistake` is a protocol violation or a missing reply.
+ */
 import { Mistake } from '../../learn/conformance/mistake.ts';
 import { Peers } from '../../learn/conformance/peers.ts';
 import { Session } from '../../learn/conformance/session.ts';
@@ -27,8 +31,8 @@ export interface StageResult {
 }
 
 const WRONG_PORT =
-  `${TESTED_UID} has sent a datagram from another port than its own. Servers recognise ` +
-  'each other by address and port: send from the socket on which you listen.';
+  `Server ${TESTED_UID} sent a datagram from another port than the one it listens on. Servers ` +
+  'recognise each other by address and port: send from the socket on which you listen.';
 
 /** Runs a stage, and leaves no process or file behind. Throws if the command cannot be started. */
 export async function runStage(stage: Stage, options: StageOptions): Promise<StageResult> {

@@ -15,6 +15,7 @@ import { parseWholeNumber } from '../../shell/program.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
 import { findByName } from '../common/find-by-name.ts';
 
+/** The parsed flags. `rule` keeps its name of version 1.2, which programs rely on. */
 export interface LeaderlessOptions {
   /** The maximum number of crashes: 0 or 1. */
   readonly crashes: number;
@@ -35,7 +36,10 @@ export function parseLeaderlessOptions(command: Command): LeaderlessOptions {
     const name = option.attributeName();
     if (SUPPORTED_FLAGS.includes(name) || command.getOptionValueSource(name) !== 'cli') continue;
     const { long } = option;
-    throw new UsageError(`--leaderless cannot be combined with ${long}: its scenarios are fixed`);
+    throw new UsageError(
+      `--leaderless cannot be combined with ${long}: its scenarios are fixed, ` +
+        'so it takes only --crashes and --break',
+    );
   }
   const { crashes, break: name } = command.opts();
   const bug = name === undefined ? null : findByName('--break', name, LEADERLESS_BREAKS);
@@ -52,18 +56,23 @@ export function* leaderlessScenarios(
   // The key that each of A, B and C writes; null means that the server has no command.
   const keys = ['a', 'a', null];
   const instanceOfA = 1;
+  // The value of `recovered`: which servers may run the recovery protocol, and for which instances.
   const recoveryBy = (uid: Uid) => ({ by: [uid], instances: [instanceOfA] });
-  yield ['nobody dies, nobody recovers', { keys }];
+  yield ['no crash, no recovery', { keys }];
   yield ['C recovers the command of A', { keys, recovered: recoveryBy('C') }];
   // C proposes only after it has executed the other two commands, so it must receive their commits.
   const lastProposer = 'C';
   const commitReceivers = [lastProposer];
-  const threeCommands = { keys: ['a', 'a', 'a'], late: lastProposer, told: commitReceivers };
-  yield ['C changes the key, too, once it has executed both', threeCommands];
+  const threeCommands = {
+    keys: ['a', 'a', 'a'],
+    late: lastProposer, // the server that delays its proposal
+    told: commitReceivers, // the servers to which commits are delivered
+  };
+  yield ['C also writes the key, after executing the commands of A and B', threeCommands];
   if (crashes === 0) return;
   for (const crashed of 'ABC') {
     for (const uid of 'ABC') {
-      const name = `${crashed} dies and starts again, ${uid} recovers the command of A`;
+      const name = `${crashed} crashes and restarts, ${uid} recovers the command of A`;
       const serversThatMayCrash = [crashed];
       yield [name, { keys, mortal: serversThatMayCrash, recovered: recoveryBy(uid) }];
     }
@@ -72,6 +81,7 @@ export function* leaderlessScenarios(
 
 /** Explores each scenario and prints the result. Returns true if there is no violation. */
 export function exploreScenarios({ crashes, rule: bug }: LeaderlessOptions): boolean {
+  // `breaking` is the mixin that injects the bug into the server class.
   const bugMixin = bug?.breaking;
   for (const [name, scenario] of leaderlessScenarios(crashes)) {
     const startedMs = performance.now();

@@ -20,14 +20,18 @@ const ABBREVIATIONS: Readonly<Record<string, Readonly<Record<string, string>>>> 
   '--read': { read_only: 'true' },
   '--verbose': { loglevel: 'verbose' },
 };
-/** The same for flags with a value, by npm setting: npm expands `--to` to `--token-description`. */
-const RENAMED: Readonly<Record<string, string>> = {
+/**
+ * Flags with a value that npm takes for abbreviations, keyed by the setting that results. For
+ * example, npm expands `--to` to `--token-description`.
+ */
+const FLAG_BY_EXPANDED_SETTING: Readonly<Record<string, string>> = {
   replace_registry_host: '--replace',
   token_description: '--to',
 };
 /** npm has these flags, too, so they may have been meant for npm. */
 const FLAGS_SHARED_WITH_NPM = ['--force', '--json', '--no-color', '--quiet', '--verbose'];
 
+/** A flag that npm kept for itself. `option` is this program's definition of the flag, if any. */
 interface SwallowedFlag {
   readonly flag: string;
   readonly option: Option | undefined;
@@ -68,9 +72,12 @@ function swallowedFlags(command: Command): readonly SwallowedFlag[] {
     if (isSet && expectedSettings.some(([name]) => settings.has(name))) found.set(flag, null);
   }
   for (const [name, value] of settings) {
-    if (value === 'false') continue; // inherited: npm itself writes false as an empty string
+    // npm writes false as an empty string, so `false` was inherited from the environment.
+    if (value === 'false') continue;
     // npm stores `--state-dir` as `state_dir`, and `--no-color` as an empty `color`.
-    const typedFlag = RENAMED[name] ?? `--${value === '' ? 'no-' : ''}${name.replaceAll('_', '-')}`;
+    const typedFlag =
+      FLAG_BY_EXPANDED_SETTING[name] ??
+      `--${value === '' ? 'no-' : ''}${name.replaceAll('_', '-')}`;
     const isNumber = /^[0-9]+$/.test(name);
     const short = isNumber ? `-${name}` : findOption(command, `-${name}`)?.long;
     const similarFlag = value === 'true' ? closestName(typedFlag, flags) : null;
@@ -110,14 +117,14 @@ function readSettingNames(file: string): readonly string[] {
  * flag only if no other word can be that value. Otherwise the result has placeholders.
  */
 function withFlagsRestored(args: readonly string[], flags: readonly SwallowedFlag[]): string[] {
-  const pending = flags.filter(({ option, value }) => option?.required && value === null);
+  const flagsMissingValue = flags.filter(({ option, value }) => option?.required && value === null);
   const valueIndexes = new Map<SwallowedFlag, number>();
-  for (const flag of pending) {
-    const [valueIndex, second] = candidatesFor(flag, args);
-    if (valueIndex !== undefined && second === undefined) valueIndexes.set(flag, valueIndex);
+  for (const flag of flagsMissingValue) {
+    const [valueIndex, otherIndex] = candidatesFor(flag, args);
+    if (valueIndex !== undefined && otherIndex === undefined) valueIndexes.set(flag, valueIndex);
   }
   const taken = new Set(valueIndexes.values());
-  const isCertain = taken.size === pending.length;
+  const isCertain = taken.size === flagsMissingValue.length;
   const restored = flags.flatMap((flag) => {
     if (!flag.option?.required) return [flag.flag];
     const found = isCertain ? args[valueIndexes.get(flag) ?? -1] : undefined;
@@ -125,10 +132,10 @@ function withFlagsRestored(args: readonly string[], flags: readonly SwallowedFla
   });
   const others = args.filter((_, index) => !taken.has(index));
   if (isCertain) return [...others, ...restored];
-  return args.length > pending.length ? ['…', ...restored] : restored;
+  return args.length > flagsMissingValue.length ? ['…', ...restored] : restored;
 }
 
-/** Returns the indexes of the arguments that fit the flag best. */
+/** Returns the indexes of the arguments that look most like a value for this flag. */
 function candidatesFor(flag: SwallowedFlag, args: readonly string[]): readonly number[] {
   // A number like `0.2`, or a range like `0-50`.
   const isNumber = (arg: string) => /^[0-9.]+(?:-[0-9]+)?$/.test(arg);
@@ -139,6 +146,7 @@ function candidatesFor(flag: SwallowedFlag, args: readonly string[]): readonly n
   const wantsPath = /^(?:FILES?|DIR)$/.test(placeholder);
   // Help texts name a server by UID, or by an example such as B.
   const wantsServer = /^(?:UID|[A-E])$/.test(placeholder);
+  // The tests are in order of preference: the first one that any argument passes is used.
   let tests = [isNumber, isWord];
   if (wantsPath) tests = [isPath, isWord];
   if (wantsServer) tests = [isServer];

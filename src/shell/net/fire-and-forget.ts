@@ -53,7 +53,7 @@ export async function fireAndForget(
     if (error instanceof Failure) throw error;
     const target = formatAddress(address);
     if (errorCodeOf(error) !== 'ECONNREFUSED') {
-      throw new Failure(`nothing can be sent to ${target}: ${describeError(error)}`);
+      throw new Failure(`cannot send the message to ${target}: ${describeError(error)}`);
     }
     const source = address.origin === undefined ? '' : ` (the address is from ${address.origin})`;
     throw new Failure(
@@ -95,6 +95,7 @@ async function waitForHandshake(
   try {
     for await (const [bytes] of on(socket, 'message', { signal })) {
       const opened = envelope.open(bytes, (name) => name === uid);
+      // After a handshake, `answers` holds the earlier datagrams, sealed for the server's session.
       if ('answers' in opened && opened.answers.length > 0) return opened.answers;
     }
   } catch (error) {

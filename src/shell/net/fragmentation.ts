@@ -32,6 +32,7 @@ const COUNT_OFFSET = 7;
  */
 const SUPPORT_TTL_MS = 30_000;
 const PROBE_INTERVAL_MS = 1_000;
+/** The probe interval for a peer that has not shown that it supports fragments. */
 const LEGACY_PROBE_INTERVAL_MS = 10_000;
 /** How long an acknowledged probe counts as proof that datagrams of its length arrive. */
 const PROBE_RESULT_TTL_MS = 60_000;
@@ -68,7 +69,10 @@ export interface OutgoingDatagrams {
   readonly probe: Uint8Array | null;
 }
 
-/** The result of handling a received datagram. */
+/**
+ * The result of handling a received datagram. The fields keep their names of version 1.2, which
+ * programs rely on.
+ */
 export interface ReassemblyResult {
   /** The complete message; null if fragments are missing, or for a probe or its acknowledgement. */
   readonly whole: Uint8Array | null;
@@ -82,7 +86,8 @@ export class Fragmenter {
   readonly #maxPeers: number;
   readonly #peers = new Map<string, Peer>();
   /**
-   * The message counter. It starts at random: peers may still hold fragments from before a restart.
+   * The message counter. It starts at a random number, because peers may still hold fragments from
+   * before a restart.
    */
   #messageNumber = Math.floor(Math.random() * 2 ** 32);
 

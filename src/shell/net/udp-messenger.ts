@@ -1,7 +1,7 @@
 /**
  * The messenger of a real server. It encodes, validates and traces messages, and passes the
- * datagrams to the transport (`udp-transport.ts`). It also tracks the peers' protocol versions,
- * and their addresses if the membership changes.
+ * datagrams to the transport (`udp-transport.ts`). The messenger also tracks the peers' protocol
+ * versions, and their addresses if the membership changes.
  *
  * A datagram's HMAC or, without a key, its source address identifies the peer. Any other sender is
  * a client, and may only send client messages. A datagram between servers names the sender's
@@ -99,7 +99,7 @@ const NOT_UNDERSTOOD = 'this server does not understand the request';
 /** Maximum number of datagrams that wait until the server has started. */
 const MAX_EARLY_ARRIVALS = 256;
 /** Release 1.2 sends this single byte to find out whether a port is open. It needs no answer. */
-const PORT_PROBE = 6;
+const PORT_CHECK_BYTE = 6;
 /** An upper bound for the other fields of an accept message plus its envelope. */
 const ACCEPT_OVERHEAD_BYTES = 512;
 const STARTUP_LOOKUP_TIMEOUT_MS = 1_000;
@@ -108,6 +108,10 @@ const PROBE_TIMEOUT_MS = 3_000;
 /** The first protocol version that supports fragments and probes (see `fragmentation.ts`). */
 const FIRST_VERSION_WITH_FRAGMENTS = 2;
 
+/**
+ * Sends and receives the messages of one server over UDP. Some methods keep their names of version
+ * 1.2, which programs rely on.
+ */
 export class UdpMessenger implements Messenger {
   /** Called when a message comes from a server with other flags or another list of servers. */
   onOtherCluster: (source: string) => void = () => {};
@@ -158,13 +162,13 @@ export class UdpMessenger implements Messenger {
     };
     this.transport = new UdpTransport(peers, {
       ...this.listener,
-      own: listenAddresses,
+      own: listenAddresses, // this server's own addresses
       lookup: options.lookup ?? systemLookup,
       envelope: createEnvelope(options.protection?.key ?? null, uid),
       isLoopbackOnly: this.#isLoopbackOnly,
-      after: turns.after.bind(turns),
-      tell: onLookupResult,
-      heardParts: onFragmentOrProbe,
+      after: turns.after.bind(turns), // starts a timer
+      tell: onLookupResult, // called with the result of each DNS lookup
+      heardParts: onFragmentOrProbe, // called when a peer sends a fragment or a probe
     });
   }
 
@@ -192,7 +196,7 @@ export class UdpMessenger implements Messenger {
     await transport.openSockets();
     const bindError =
       listenAddresses[0] === undefined
-        ? 'no address to listen on'
+        ? `server ${uid} has no address to listen on: its host resolves to none; pass --listen`
         : transport.whyUnreachable(listenAddresses[0]);
     if (bindError !== null) {
       messenger.close();
@@ -388,7 +392,7 @@ export class UdpMessenger implements Messenger {
 
   #receive(bytes: Uint8Array, source: Address): void {
     if (this.#receiver === null && this.#peerCheck === null) return;
-    if (bytes.length === 1 && bytes[0] === PORT_PROBE) return;
+    if (bytes.length === 1 && bytes[0] === PORT_CHECK_BYTE) return;
     this.applyMembership();
     // A forged datagram can have source port 0, to which the system refuses to send a reply.
     if (source.port === 0) {
@@ -486,7 +490,7 @@ function checkProtection(address: Address, { key, trustsNetwork }: Protection): 
   if (key !== null || trustsNetwork || isLoopback(address)) return;
   const where = formatAddress(address);
   const advice = 'give all servers and clients a key with --key-file, or pass --trust-network';
-  const risk = `any program that reaches ${where} could change the value`;
+  const risk = `any program that reaches ${where} could change the value that the cluster stores`;
   throw new UsageError(`${risk}: ${advice}`);
 }
 

@@ -66,10 +66,11 @@ export class Turns {
       const immediate = setImmediate(() => this.run(handler));
       return { cancel: () => clearImmediate(immediate) };
     }
+    // Unlike Node's timers, an `Alarm` never fires early.
     return new Alarm(delayMs, () => this.run(handler));
   }
 
-  /** If there are no sinks, callers need not compute events. */
+  /** Whether anything consumes trace events. If not, callers need not compute them. */
   get hasSinks(): boolean {
     return this.#sinks.length > 0;
   }

@@ -1,6 +1,6 @@
 /** The numbers by which reports and the documentation refer to the checker's invariants. */
 export const INVARIANT = {
-  /** No server stops with an error of its own. */
+  /** A server stops with an error only if its disk fails. */
   noServerFails: 0,
   agreement: 1,
   stability: 2,

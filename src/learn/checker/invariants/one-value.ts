@@ -2,7 +2,7 @@
  * Invariant 4: within an instance, a proposal id is used for only one value.
  *
  * A value is a *link*, an entry of the replicated log. A server begins a round by promising to
- * itself.
+ * itself, so such a promise reveals the round's proposal id.
  */
 import type { Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId } from '../../../composable-paxos.ts';
@@ -18,11 +18,10 @@ export const ONE_VALUE_PER_ID: Invariant = {
   sentence: 'no proposal id carries two values in an instance',
   paper: '"Paxos Made Simple", §2.2: different proposals have different numbers',
   // Creates one check per kind of event. A check returns a description of the violation, or null.
-  // In a description, "it" is the server at which the event happened.
   // `run` holds the facts that the checker has derived from the traces so far.
   watch(run) {
     /** The latest round that each server has begun, across restarts. */
-    const roundOf = perServer(run, () => ({
+    const latestRoundOf = perServer(run, () => ({
       instanceNumber: 0,
       id: null as ProposalId | null,
     }));
@@ -32,7 +31,8 @@ export const ONE_VALUE_PER_ID: Invariant = {
       const proposal = findProposalById(run.instances.at(instanceNumber), id);
       if (proposal === null || isSameLink(proposal.link, link)) return null;
       const values = `${describeLink(proposal.link)} and for ${describeLink(link)}`;
-      return `in instance ${instanceNumber} ${formatOptionalId(id)} stands for ${values}`;
+      const idText = formatOptionalId(id);
+      return `in instance ${instanceNumber}, proposal id ${idText} is used both for ${values}`;
     };
 
     return {
@@ -45,14 +45,14 @@ export const ONE_VALUE_PER_ID: Invariant = {
       /** Checks that a proposer never reuses an id, which could then carry a second value. */
       promise: ({ to, instanceNumber, proposalId }, server) => {
         if (to !== server.uid) return null;
-        const round = roundOf(server);
+        const round = latestRoundOf(server);
         const { id } = round;
         const isNewInstance = round.instanceNumber !== instanceNumber;
         round.instanceNumber = instanceNumber;
         round.id = proposalId;
         if (isNewInstance || compareProposalIds(proposalId, id) > 0) return null;
-        const earlier = `it has begun a round with ${formatOptionalId(id)} before`;
-        return `${earlier}, and begins one with ${formatOptionalId(proposalId)}`;
+        const earlier = `the server has begun a round with ${formatOptionalId(id)} before`;
+        return `${earlier}, and now uses ${formatOptionalId(proposalId)} instead of a higher id`;
       },
     };
   },

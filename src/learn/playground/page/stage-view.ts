@@ -30,7 +30,10 @@ import { buttonOrDiv, h, type Props, replaceContent } from './dom.ts';
 import { hueOf } from './hues.ts';
 import { positionStyle, rem, sizeOf } from './lengths.ts';
 
-/** The attributes and listeners for each kind of element. Without them, it is not interactive. */
+/**
+ * The attributes and listeners for each kind of element. An element without them is not
+ * interactive. Some fields keep their names of version 1.2, which programs rely on.
+ */
 export interface StageHandlers {
   readonly server?: (server: SceneServer) => Props;
   readonly message?: (message: SceneMessage) => Props;
@@ -41,9 +44,9 @@ export interface StageHandlers {
 }
 
 /**
- * Renders a scene into `container`, sized to fill it. With the density `calm`, only the next
- * message is shown with its text. With `full`, each message is a small chip that the user can
- * select.
+ * Renders a scene into `container`, sized to fill it. `density` is the level of detail. With
+ * `calm`, only the next message is shown with its text. With `full`, each message is a small chip
+ * that the user can select.
  */
 export function drawStage(
   container: HTMLElement,
@@ -62,7 +65,13 @@ function stageView(
 ): (Node | null)[] {
   const area = sceneArea(scene, size, density);
   const layout = layOutScene(scene, area, density);
-  const { form: sizeClass, letter: nextMessageBox, piles: stacks, marks: markers } = layout;
+  const {
+    form: sizeClass, // of the servers' cards
+    letter: nextMessageBox,
+    piles: stacks, // one stack of messages for each sender and receiver
+    marks: markers, // symbols for the messages other than the next one
+    isBrief: omitsPayloads,
+  } = layout;
   const { link: connectionHandlers } = handlers;
   const { isBelow: bannerReplacesLegend } = area;
   // A scene can outline two groups of voters, such as the quorums of two rounds.
@@ -85,7 +94,7 @@ function stageView(
         ),
       ),
       nextMessageBox === null ? null : nextMessageView(scene, nextMessageBox, handlers),
-      ...stacks.map((stack) => stackView(scene, stack, layout.isBrief, handlers)),
+      ...stacks.map((stack) => stackView(scene, stack, omitsPayloads, handlers)),
       overflowCounterView(layout, handlers),
     ),
     bannerReplacesLegend ? null : legendView(scene, inBothGroups, markers.length > 0),
@@ -129,7 +138,7 @@ function nextMessageView(
 function stackView(
   scene: Scene,
   { shown, rest: hidden, from, to, ...box }: MessageStack,
-  isBrief: boolean,
+  omitsPayloads: boolean,
   handlers: StageHandlers,
 ): HTMLElement {
   const route = `from ${from ?? 'a client'} to ${to}`;
@@ -142,7 +151,7 @@ function stackView(
     'div.message-stack',
     { style: positionStyle(box) },
     ...shown.map((message, index) => {
-      const chip = chipView(scene, message, isBrief, handlers);
+      const chip = chipView(scene, message, omitsPayloads, handlers);
       return index < shown.length - 1 ? chip : h('div.last', chip, counter);
     }),
   );
@@ -150,12 +159,17 @@ function stackView(
 
 /** Renders all messages in flight as a list, for a stage that has no room to show them all. */
 export function messageListView(scene: Scene, handlers: StageHandlers): HTMLElement {
-  const isBrief = true;
-  const chips = scene.messages.map((message) => chipView(scene, message, isBrief, handlers));
+  const omitsPayloads = true;
+  const chips = scene.messages.map((message) => chipView(scene, message, omitsPayloads, handlers));
   return h('div.in-flight', { role: 'group', 'aria-label': 'messages in flight' }, ...chips);
 }
 
-function chipView(scene: Scene, message: SceneMessage, isBrief: boolean, handlers: StageHandlers) {
+function chipView(
+  scene: Scene,
+  message: SceneMessage,
+  omitsPayloads: boolean,
+  handlers: StageHandlers,
+) {
   const { name, type, id, instance, carries: payload, to } = message;
   const isNext = scene.next === name;
   return buttonOrDiv(
@@ -170,7 +184,7 @@ function chipView(scene: Scene, message: SceneMessage, isBrief: boolean, handler
     h('span.to', `${formatMessageRoute(message)} `),
     `${type} `,
     id === '' ? null : h('b', `${id} `),
-    isBrief ? null : `${instance} ${payload}`.trim(),
+    omitsPayloads ? null : `${instance} ${payload}`.trim(),
   );
 }
 

@@ -1,4 +1,7 @@
-/** An interning table: numbers items in order of first appearance; equal items share a number. */
+/**
+ * An interning table. It gives each distinct item a number, in order of first appearance, so equal
+ * items share a number.
+ */
 export class InternTable<T> {
   readonly #items: T[] = [];
   readonly #numbers = new Map<string, number>();
@@ -11,7 +14,10 @@ export class InternTable<T> {
     const existing = this.#numbers.get(key);
     if (existing !== undefined) return existing;
     if (this.#items.length > 0xffff) {
-      throw new Error('the interning table is full: more than 65536 distinct items');
+      throw new Error(
+        'the model checker cannot number more than 65536 distinct items in one interning table: ' +
+          'explore a smaller configuration',
+      );
     }
     this.#numbers.set(key, this.#items.length);
     return this.#items.push(item) - 1;
@@ -20,7 +26,9 @@ export class InternTable<T> {
   /** Returns the item with this number. Throws if there is none. */
   item(number: number): T {
     if (number >= this.#items.length) {
-      throw new Error(`the interning table has no item number ${number}`);
+      throw new Error(
+        `cannot look up item ${number}: the interning table has only ${this.#items.length} items`,
+      );
     }
     return this.#items[number] as T;
   }

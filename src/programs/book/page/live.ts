@@ -1,7 +1,7 @@
 /// <reference lib="dom" />
 /**
- * Keeps a served page up to date while the reader edits the project. The page polls, because an
- * event stream per tab would use up the browser's six connections to the server.
+ * Keeps a page of the documentation site up to date while the reader edits the project. The page
+ * polls, because an event stream per tab would use up the browser's six connections to the server.
  */
 import { CHANGES_ROUTE, type Changes } from '../site-data.ts';
 import { siteUrl } from './dom.ts';
@@ -11,7 +11,10 @@ import type { Pane } from './pane.ts';
 const POLL_INTERVAL_MS = 500;
 const RETRY_INTERVAL_MS = 3_000;
 
-/** Polls for changes after `version`, for as long as the page is open. */
+/**
+ * Polls for files that have changed since `version` of the project, for as long as the page is
+ * open. `pane` is the panel beside the text that shows source code.
+ */
 export async function watchForEdits(version: number, pane: Pane): Promise<void> {
   const changes = document.hidden ? { version, paths: [] } : await fetchChanges(version);
   if (changes !== null && changes.paths.length > 0) applyChanges(changes.paths, pane);

@@ -1,7 +1,7 @@
 /// <reference lib="dom" />
 /**
  * The search dialog. `/` or Ctrl-K opens the dialog, the arrow keys select a result, and Enter
- * opens the result.
+ * opens the result. `h` creates an HTML element.
  */
 import { closestTo, elementById, h, hasModifier, selectAll, siteUrl } from './dom.ts';
 import { loadSearchIndex } from './load-data.ts';
@@ -58,25 +58,29 @@ async function showResults(input: HTMLInputElement): Promise<void> {
   const items = results.slice(0, MAX_RESULTS).map((result) => resultView(result, query));
   elementById('book-results').replaceChildren(...items);
   status.textContent =
-    index === null ? 'The search index cannot be loaded.' : describeCount(results.length, query);
+    index === null
+      ? 'The search index cannot be loaded. Check your connection, and reload the page.'
+      : describeCount(results.length, query);
 }
 
 function describeCount(count: number, query: string): string {
   if (query === '') return '';
-  if (count === 0) return `No page or file header has “${query}”.`;
+  if (count === 0) return `No page or source file header contains “${query}”.`;
   if (count > MAX_RESULTS) return `The best ${MAX_RESULTS} of ${count} results`;
   return count === 1 ? '1 result' : `${count} results`;
 }
 
 function resultView({ entry, snippet }: SearchResult, query: string): HTMLElement {
+  // `splitAtMatches` alternates between other text and matches, so the odd parts are the matches.
   const marked = (text: string) =>
     splitAtMatches(text, query).map((part, index) => (index % 2 === 1 ? h('mark', part) : part));
-  const place = entry.page === entry.title ? 'Page' : (entry.page ?? 'Source file');
+  // `entry.page` is the title of the page that contains the result, or null for a source file.
+  const origin = entry.page === entry.title ? 'Page' : (entry.page ?? 'Source file');
   const link = h(
     'a',
     { href: siteUrl(entry.url) },
     h('strong', ...marked(entry.title)),
-    h('small', place),
+    h('small', origin),
     h('span', ...marked(snippet)),
   );
   return h('li', link);

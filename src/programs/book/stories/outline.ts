@@ -13,6 +13,7 @@ import type { CodeLocation } from './results.ts';
 /** The index of a line of the bundle, from 0. */
 export type BundleLine = number;
 
+/** A *header* is the first line of a class, a method or an `if`. */
 const CLASS_HEADER = /\bclass\b.*\{$/;
 const IF_HEADER = /^\s*(?:\} )?(?:else )?if \(/;
 /** Matches `return` or `throw`, at the start of a line or after `if (…)`. */
@@ -90,8 +91,8 @@ export class BundleOutline {
   }
 
   /**
-   * Returns the nearest `if` above a line, in the same block, that leaves by a statement that
-   * matches `exitPattern`; null if there is none.
+   * Returns the nearest `if` above a line, in the same block, whose body exits with a statement
+   * that matches `exitPattern`; null if there is none.
    */
   guardAbove(line: BundleLine, exitPattern: RegExp = EXIT): BundleLine | null {
     const depth = this.#depthAt(line);
