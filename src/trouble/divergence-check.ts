@@ -1,8 +1,8 @@
 /**
- * Divergence detection. Two servers at the same instance have applied the same links, so they must
- * have the same state. If they do not, a disk or memory has failed or a file was edited, and Paxos
- * itself would never notice. So a server that polls its peers includes a digest of its state. If
- * two digests differ, both servers report it, since neither knows which is right. A server stops
+ * Divergence detection. Two servers at the same instance have applied the same log entries, so they
+ * must have the same state. If they do not, a disk or memory has failed or a file was edited, and
+ * Paxos itself would never notice. So a server that polls its peers includes a digest of its state.
+ * If two digests differ, both servers report it, since neither knows which is right. A server stops
  * only if a quorum agrees on a digest other than its own. A single peer is not enough: that peer's
  * state may be the wrong one.
  */
@@ -17,7 +17,7 @@ const REPORT_INTERVAL_MS = 5_000;
 export class DivergenceCheck {
   readonly #latest = new Map<Uid, { readonly digest: string; readonly atMs: number }>();
 
-  /** Forgets all digests. Call it when a new instance opens. */
+  /** Forgets all digests. Call it when this server moves on to another instance. */
   clear(): void {
     this.#latest.clear();
   }

@@ -45,6 +45,8 @@ export function toLegacyReply(reply: AnyReply): object | null {
   const { rejoin: _, ...report } = reply;
   // Early clients know `reign` and `log` only from servers that store a log.
   if (isRecord(report.log)) {
+    // They expect only the oldest entry's instance, the snapshot's instance, the digest and the
+    // size.
     const { firstKept, snapshotAt, digest, size } = report.log;
     return { ...report, log: { firstKept, snapshotAt, digest, size } };
   }

@@ -8,7 +8,7 @@
 import { FatalStateError } from '../trouble/cluster-check.ts';
 
 export const NEWER_VERSION_MESSAGE =
-  'a newer version of this program wrote it: start that version again';
+  'a newer version of this program wrote this data: run that version instead';
 
 /**
  * Throws `FatalStateError` unless the `version` field is absent or an integer of at most `latest`.

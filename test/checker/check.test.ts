@@ -191,23 +191,27 @@ suite('readTraces', () => {
     [
       'a line that is not an object',
       'null\n',
-      /:1 is not an event of a trace: it is not an object$/,
+      /:1 is not an event of a trace: expected a JSON object, got \S+$/,
     ],
     [
       'an event without a time',
       '{"at":"1"}\n',
-      /:1 .*: the timestamp "at" is not a number of milliseconds$/,
+      /:1 .*: invalid "at": expected a time in milliseconds, /,
     ],
-    ['an event without a server', '{"at":1}\n', /:1 .*: "server" is not a server name$/],
+    [
+      'an event without a server',
+      '{"at":1}\n',
+      /:1 .*: invalid "server": expected a server name, but the field is missing$/,
+    ],
     [
       'an event without a turn number',
       '{"at":1,"server":"A"}\n',
-      /:1 .*: "turn" is not a whole number$/,
+      /:1 .*: invalid "turn": expected a whole number, /,
     ],
     [
       'an event without a kind',
       '{"at":1,"server":"A","turn":1}\n',
-      /:1 .*: "event" is not a string$/,
+      /:1 .*: invalid "event": expected an event name, /,
     ],
     [
       'a send event without recipients',

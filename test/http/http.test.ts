@@ -199,7 +199,7 @@ const INVALID_REQUESTS: readonly HttpExchange[] = [
   ['GET /kv/a#b', /^400 .* printable ASCII/],
   ['GET /kv/\u00e9', '400 the request is not valid HTTP'],
   ['GET /kv/a?local&local', '400 duplicate parameter "local"'],
-  ['GET /kv/a?local=no', '400 local must be true or false'],
+  ['GET /kv/a?local=no', '400 the query parameter "local" must be true or false'],
   ['GET /kv/a?x=1', '400 this path takes local, not "x"'],
   ['PUT /kv/a?local x', '400 this path takes lock, token, not "local"'],
   ['GET /status?x', '400 this path takes no parameters, not "x"'],

@@ -91,7 +91,7 @@ test('a message that no layer handles is ignored, and the reason is traced', () 
   server.replica.receive('B', { type: 'sync_request', instanceNumber: 1, digest: '00000000' });
   const reasons = server.decisions.map((decision) => decision.event === 'ignore' && decision.why);
   assert.deepEqual(reasons.slice(1), [
-    'no layer here answers read',
+    'this server does not support read requests',
     'no layer here knows sync_request',
   ]);
 });

@@ -254,7 +254,7 @@ suite('A shared key', () => {
     const file = join(temporaryDirectory(t), 'key');
     writeFileSync(file, 'too short\n', { mode: 0o600 });
     const isShortKeyError = ({ message }: Error) =>
-      /cannot be used: it has [0-9]+ bytes, but the minimum is 16/.test(message) &&
+      /cannot be used: the key has [0-9]+ bytes, but the minimum is 16/.test(message) &&
       !message.includes('short');
     assert.throws(() => loadSharedKey(file, {}), isShortKeyError);
     assert.throws(() => loadSharedKey(undefined, { PAXOS_KEY: 'short' }), isShortKeyError);

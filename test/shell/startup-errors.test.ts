@@ -109,7 +109,7 @@ suite('A server that cannot start from its state', () => {
       'its version',
       (directory) => write(directory, { ...state, version: 9 }),
       [],
-      /: start that version again$/,
+      /: run that version instead$/,
     ],
     [
       'the file behind a link',

@@ -123,7 +123,7 @@ test('JSON may have comments and trailing commas, and an error names the line', 
     ['{"A": 1', /^Error: line 1 is not JSON: \S/],
     ['{"A": "1\n"}', /^Error: line 1 is not JSON: a string has no closing "/],
     ['```json\n{"A": 1}\n```', /^Error: line 1 is not JSON: [^\n]+$/],
-    ['{"A": "1",\n"B": {"A": "2:"},\n"A": "2"}', /^Error: line 3 names "A" a second time$/],
+    ['{"A": "1",\n"B": {"A": "2:"},\n"A": "2"}', /^Error: line 3 has the duplicate key "A"$/],
   ];
   for (const [text, expected] of invalidCases) assert.throws(() => parseJson(text), expected, text);
 });

@@ -40,7 +40,7 @@ export async function submitCommand(
   const { 'request-id': id } = headers;
   if (id !== undefined && !REQUEST_ID_PATTERN.test(`${id}`)) {
     const example = '9f86d081884c7d65-40-7 (16 hexadecimal digits, an instance, a counter)';
-    throw new HttpError(400, `Request-Id must be like ${example}`);
+    throw new HttpError(400, `invalid header: Request-Id must be like ${example}`);
   }
   const bytes = encodedBytes(command);
   if (bytes > MAX_VALUE_BYTES) {
@@ -104,6 +104,7 @@ export async function findCommandHash(
     return commandHash;
   }
   await waitUntilApplied(replica, instanceNumber);
+  // A link is a log entry. It may be a batch of the links of several requests.
   const [logEntry] = replica.linksFrom(instanceNumber, 1) ?? [];
   const batch = logEntry === undefined ? [] : unbatchLink(logEntry);
   const link = batch.find((entry) => 'request' in entry && entry.request === requestId);
@@ -117,6 +118,7 @@ export async function wasKeyCreated(
   key: string,
   version: string,
 ): Promise<boolean> {
+  // `isNew` means that the key did not exist before. Only a leaderless replica has `effectOf`.
   if (replica.effectOf !== undefined) return replica.effectOf(requestId)?.isNew === true;
   await waitUntilApplied(replica, instanceNumber);
   const { changes = [] } = replica.changesFrom(instanceNumber) ?? {};
@@ -172,7 +174,7 @@ export async function runQuery(context: RequestContext, queryText: string): Prom
   const { clients, patienceMs: timeoutMs, query, replica } = context;
   const local = query.get('local') ?? 'false';
   if (!['', 'true', 'false'].includes(local))
-    throw new HttpError(400, 'local must be true or false');
+    throw new HttpError(400, 'the query parameter "local" must be true or false');
   const isLocal = local !== 'false';
   const request: SessionRequest =
     isLocal || replica.hasLeases
@@ -201,7 +203,7 @@ export async function queryStore(
 /** Reads the first undecided ("open") instance from an up-to-date server; null if none answers. */
 export async function queryOpenInstance(context: RequestContext): Promise<number | null> {
   try {
-    // Every reply names that instance, so the cheapest query will do.
+    // Every reply names that instance, so the cheapest query (`size`) will do.
     return (await runQuery(context, 'size')).instanceNumber;
   } catch (error) {
     if (error instanceof HttpError) return null;

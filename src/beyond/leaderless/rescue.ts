@@ -25,7 +25,7 @@ import { createNoOp, type EpaxosLink } from './links.ts';
 import type { PreAcceptRecord } from './messages.ts';
 import { LeaderlessReplica } from './replicas.ts';
 
-/** A new instance: it has seen no pre-accept, and no value is chosen. */
+/** The state of a new instance: no pre-accept has been `seen`, and no value is `chosen`. */
 const INITIAL_STATE: InstanceState = { ...EMPTY_ACCEPTOR_STATE, seen: null, chosen: null };
 const NOT_ACCEPTED = { lastAcceptedId: null, lastAcceptedValue: null };
 const NOTHING_MISSING_MESSAGE =
@@ -38,6 +38,7 @@ class RescuedServer extends LeaderlessReplica {
 
   override start(): void {
     super.start();
+    // The saved instances are grouped into pages, each a record by instance number.
     for (const page of Object.values(this.instancePages satisfies InstancePages)) {
       for (const [number, state] of Object.entries(page)) {
         this.savedInstances.set(Number(number), state);
@@ -52,9 +53,11 @@ class RescuedServer extends LeaderlessReplica {
 
   /** A measure of how many instances this server has executed, for comparing servers. */
   get progress(): number {
-    // The set holds a prefix of each server's instances, and single instances beyond the prefixes.
+    // The executed instances are stored as two lists: for each proposing server, the number up to
+    // which all its instances are executed; and the executed instances beyond those numbers.
     const [prefixEnds, beyondPrefix] = this.executedInstances.serialized;
-    // With n servers, each one's instance numbers are n apart, so one instance adds n to the sum.
+    // With n servers, each server owns every nth instance number. So an instance within a prefix
+    // adds n to the sum, and an instance beyond the prefixes must count as much.
     const beyondWeight = beyondPrefix.length * this.uids.length;
     return prefixEnds.reduce((sum, number) => sum + number, beyondWeight);
   }

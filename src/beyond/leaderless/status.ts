@@ -14,16 +14,17 @@ import { MAX_CLIENT_TABLE_SIZE } from '../store/client-table.ts';
 import type { Change } from '../store/state-machine.ts';
 import type { Reads } from './reads.ts';
 
-const FIXED_MEMBERS_MESSAGE = 'without a leader, the members are always those of the cluster file';
+const FIXED_MEMBERS_MESSAGE =
+  'a leaderless cluster cannot list or change its members: they are those of its cluster file';
 /** The reason for refusing each type of request that EPaxos does not support. */
 const REFUSAL_MESSAGES: { readonly [Type in ClientMessage['type']]?: string } = {
-  read: 'a store has no single value: read a key',
-  transfer: 'a leaderless cluster has no master',
+  read: 'this server is a key-value store, so a read must name a key',
+  transfer: 'cannot transfer the master lease: a leaderless cluster has no master',
   members: FIXED_MEMBERS_MESSAGE,
   change: FIXED_MEMBERS_MESSAGE,
 };
 
-/** What a request did. */
+/** What a request did. Its fields keep their names of version 1.2, which programs rely on. */
 export interface Effect {
   /** The FNV-1a hash of the request's command. */
   readonly command: number;
@@ -40,14 +41,17 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
       return `${clusterName(this.configuredServers, /* hasLeases */ false)} with no leader`;
     }
 
-    /** Commands have no total order, so there is no log, and nothing to watch. */
+    /** Whether all commands have one total order. In EPaxos they do not, so there is no log. */
     override get hasOneOrder(): boolean {
       return false;
     }
 
     // The HTTP server expects a log and a change feed. Both are empty here.
+
+    /** The first instance whose changes a client can watch. */
     readonly watchableFrom = 1;
 
+    /** Returns the log entries from some instance on: here, none. */
     override linksFrom(): null {
       return null;
     }
@@ -65,7 +69,8 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
      * effect. It stands in for the log position in replies and request ids.
      */
     get reached(): number {
-      // Every new command is ordered after the last executed barrier (see `interference.ts`).
+      // A barrier is a command that conflicts with all others, so every new command is ordered
+      // after the last executed barrier.
       return this.conflictIndex.lastBarrier.version + 1;
     }
 
@@ -80,10 +85,9 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
     /** Replaces the log position in a reply by a version, or by the latest instance. */
     protected override reply(client: ClientAddress, message: Reply): void {
       switch (message.type) {
-        // The replies to a ping, to a read and to a query.
-        case 'reached':
-        case 'value':
-        case 'found':
+        case 'reached': // the reply to a ping
+        case 'value': // the reply to a read
+        case 'found': // the reply to a query
           return super.reply(client, { ...message, instanceNumber: this.reached });
         case 'status_report':
           return super.reply(client, {

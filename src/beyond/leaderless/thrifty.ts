@@ -31,7 +31,7 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
   return class Thrifty extends Base {
     /** This server's latest pre-accept or accept in each uncommitted instance. */
     readonly #sentRequests = new Map<number, SentRequest>();
-    /** The servers that did not answer in time, and when this one noticed. */
+    /** The servers that did not answer in time, and when this server noticed that. */
     readonly #silentSinceMs = new Map<Uid, number>();
 
     override receive(from: Uid, message: PeerMessage): void {
@@ -87,7 +87,7 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
       super.fallBackToSlowPath(instanceNumber);
     }
 
-    /** Uses the short timeout for accept, too: one silent server is enough to stall the round. */
+    /** Retransmits an accept after the short fast-path timeout: one silent server can stall it. */
     protected override retransmitTimeoutMsFor(request: PrepareOrAccept | PreAccept): number {
       return request.type === 'accept'
         ? this.fastPathTimeoutMs

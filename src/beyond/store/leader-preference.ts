@@ -43,7 +43,7 @@ export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: 
       if (isCaughtUp) this.#handOver();
     }
 
-    /** Called after `link` was chosen. It is null after a catch-up that skipped instances. */
+    /** Called when the log has advanced: by the entry `link`, or by a catch-up if that is null. */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       const holder = this.chain.lease?.holder ?? null;
@@ -52,13 +52,13 @@ export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: 
     }
 
     /**
-     * Runs for master if this server is preferred and the lease has just been given up. This hook
-     * is called whenever the server may have something to propose.
+     * Called when the server may have something to propose. Runs for master if this server is
+     * preferred and the lease has just been given up.
      */
     protected override pursue(): void {
       const shouldRunForMaster = this.#isLeaseFree && this.preferredMaster === this.uid;
       this.#isLeaseFree = false;
-      if (shouldRunForMaster) this.stand();
+      if (shouldRunForMaster) this.stand(); // stands for election
       super.pursue();
     }
 
@@ -71,6 +71,7 @@ export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: 
       this.#resignedAtMs = now;
       const { instanceNumber } = this;
       const why = `${this.preferredMaster} is preferred: the lease goes back`;
+      // The trace has no event for a handover. A `timer` event shows the reason in the terminal.
       this.environment.trace({ event: 'timer', instanceNumber, why });
       this.resign(() => {});
     }

@@ -23,13 +23,13 @@ import type { ChangeMessage, LinksMessage, SnapshotChunk } from './messages.ts';
 
 /** The display names of messages, where they differ from the message type. */
 export const STORE_MESSAGE_LABELS: Partial<Record<Message['type'], string>> = {
-  snapshot_request: 'next part',
+  snapshot_request: 'next part', // asks for the next chunk of a snapshot
   snapshot_chunk: 'snapshot',
-  level_request: 'level?', // a progress poll
+  level_request: 'level?', // asks which instance a server has reached; `level` answers
   members_report: 'answer',
   changed: 'answer',
-  extent_request: 'how far', // the poll of a quorum read
-  extent: 'so far', // the answer to that poll
+  extent_request: 'how far', // a quorum read asks for the first instance without a vote
+  extent: 'so far', // the answer to `extent_request`
   accepted_id: 'accepted',
   chosen_id: 'chosen',
   quorum_query: 'query',
@@ -37,7 +37,7 @@ export const STORE_MESSAGE_LABELS: Partial<Record<Message['type'], string>> = {
   found: 'answer',
 };
 
-/** Marks a change that adds a voter even if it has not caught up. Stories use the same words. */
+/** Marks a change that adds a voter whether or not it has caught up (is "level"). */
 const FORCED_CHANGE_LABEL = 'level or not';
 
 /** Messages that are frequent or not interesting, and therefore shown only on demand. */
@@ -98,9 +98,10 @@ export function describeSentStoreMessage(message: PeerMessage): LineText | null 
 /** Describes a reply to a client; null if it has no text here. */
 export function describeStoreReply(message: Reply): LineText | null {
   switch (message.type) {
-    case 'answered':
+    case 'answered': // the result of a command
       return { before: 'the answer is ', value: message.answer };
     case 'found': {
+      // The result of a query, which may be stale unless `isCurrent`.
       const before = message.isCurrent ? 'it is ' : 'it may still be ';
       return message.found === null
         ? { before: `${before}not there` }
@@ -122,7 +123,7 @@ export function isStoreEvent(event: {
 }
 
 export function describeStoreEvent(event: StoreEvent | MembersEvent): StyledText {
-  if (event.event === 'apply') return { words: describeAnswers(event.answers) };
+  if (event.event === 'apply') return unstyled(describeAnswers(event.answers));
   return event.event === 'snapshot' ? describeSnapshotEvent(event) : describeMembersEvent(event);
 }
 
@@ -155,19 +156,23 @@ function describeMembersEvent({ what, voters, others: nonVoters }: MembersEvent)
   switch (what) {
     case 'changed':
       return colouredEventText(`from here on ${memberList}`, 'quorum');
-    case 'overtaken':
+    case 'overtaken': // a competing change was chosen first
       return colouredEventText('another change came before mine', 'trouble');
     case 'past': // a quorum of the new members has saved the change
       return eventText(`a quorum of ${memberList} knows it`);
     case 'removed':
       return colouredEventText('I am no longer a member', 'trouble');
-    case 'left':
+    case 'left': // this removed server shuts down
       return colouredEventText(`${memberList} can do without me: I end`, 'quorum');
   }
 }
 
+function unstyled(text: LineText): StyledText {
+  return { words: text };
+}
+
 function eventText(text: string): StyledText {
-  return { words: { before: text } };
+  return unstyled({ before: text });
 }
 
 function colouredEventText(text: string, colour: LineTone): StyledText {
@@ -240,6 +245,8 @@ const EVENTS_ON_SAME_LINE: OutcomeEvents = {
   chosen_id: ['advance'],
 };
 
+// Registers these texts with the terminal output.
+// Some fields keep their names of version 1.2, which programs rely on.
 TEXT_PROVIDERS.push({
   verbs: STORE_MESSAGE_LABELS,
   chatter: STORE_VERBOSE_MESSAGES,

@@ -5,20 +5,23 @@
  *
  * Here `if 17` requires that the key has version 17. The conditions are those of single commands,
  * and all of them are checked before anything changes. `check KEY if VERSION` only checks a
- * version, and `held NAME TOKEN` checks a lock. A transaction is one command in one link, and
- * servers apply links one after the other. So no client ever sees half of a transaction, and no
+ * version, and `held NAME TOKEN` checks a lock. A transaction is one command in one log entry, and
+ * servers apply entries one after the other. So no client ever sees half of a transaction, and no
  * lock is needed.
  */
 import { formatResult, parseResult } from './results.ts';
 import { quoteWord, splitWords } from './state-machine.ts';
 
+/** The error for a part with another verb. It is stored as an answer, so its wording is frozen. */
 const UNKNOWN_VERB_MESSAGE = 'it is no set, delete, check or held';
 
 /** One command of a transaction. */
 export interface TransactionPart {
   /** The part as a single command. A check becomes a conditional `set` that is never applied. */
   readonly line: string;
+  /** The key that the part changes or checks; null if it checks a lock. */
   readonly key: string | null;
+  /** True for `set` and `delete`, false for `check` and `held`. */
   readonly isChange: boolean;
 }
 

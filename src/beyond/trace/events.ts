@@ -43,24 +43,30 @@ const EVENT_SCHEMAS: { readonly [Name in TraceEvent['event']]: Fields } = {
  * read.
  */
 export function validateTraceEvent(line: unknown): string | null {
-  if (!isRecord(line)) return 'it is not an object';
+  if (!isRecord(line)) return `expected a JSON object, got ${excerpt(line)}`;
   // Every event has a time, a server, and a turn: the number of the handler run that emitted it.
   const { at, server, turn, event, ...fields } = line;
-  if (!isMs(at)) return 'the timestamp "at" is not a number of milliseconds';
-  if (!isUid(server, ANY_UID)) return '"server" is not a server name';
-  if (!isCount(turn)) return '"turn" is not a whole number';
-  if (typeof event !== 'string') return '"event" is not a string';
-  if (!Object.hasOwn(EVENT_SCHEMAS, event)) return `there is no event ${excerpt(event)}`;
+  if (!isMs(at)) return describeInvalidField('at', 'a time in milliseconds', at);
+  if (!isUid(server, ANY_UID)) return describeInvalidField('server', 'a server name', server);
+  if (!isCount(turn)) return describeInvalidField('turn', 'a whole number', turn);
+  if (typeof event !== 'string') return describeInvalidField('event', 'an event name', event);
+  if (!Object.hasOwn(EVENT_SCHEMAS, event)) return `unknown event name ${excerpt(event)}`;
   const schema = EVENT_SCHEMAS[event as TraceEvent['event']];
   const problem = validateFields(fields, schema, ANY_UID) ?? checkFieldRelations(fields, event);
   return problem === null ? null : `in "${event}", ${problem}`;
 }
 
+function describeInvalidField(name: string, expected: string, value: unknown): string {
+  const actual = value === undefined ? 'but the field is missing' : `got ${excerpt(value)}`;
+  return `invalid "${name}": expected ${expected}, ${actual}`;
+}
+
 /** Checks the constraints between fields that are each valid alone. */
 function checkFieldRelations(fields: Record<string, unknown>, event: string): string | null {
   const { link, chain, acceptedId, acceptedValue } = fields;
+  // A server advances either by one log entry (`link`), or by copying a peer's state (`chain`).
   if (event === 'advance' && (link === null) === (chain === null)) {
-    return 'exactly one of link and chain must be set';
+    return 'exactly one of the fields "link" and "chain" must be null';
   }
   if (event === 'save' && (acceptedId === null) !== (acceptedValue === null)) {
     return 'acceptedId and acceptedValue must both be set, or both be null';

@@ -15,7 +15,7 @@ import {
   isPeerMessage,
   UPGRADE_HINT,
 } from '../../wire/datagrams.ts';
-import { encodeClaim } from '../../wire/storage-id-claims.ts';
+import { encodeClaim as encodeStorageIds } from '../../wire/storage-id-claims.ts';
 import { Mistake, type Rule } from './mistake.ts';
 import { checkSafety } from './safety-checks.ts';
 import {
@@ -60,7 +60,7 @@ export interface Wait {
 export interface Testbed {
   /** Sends a datagram to the server under test from the port of a peer, or of `CLIENT`. */
   send(from: Uid, datagram: Uint8Array): void;
-  /** Resolves with null when the wait is over, or else with a sentence on why it has failed. */
+  /** Resolves with null on success, or else with the reason and whether the server still runs. */
   wait(wait: Wait): Promise<{ readonly why: string; readonly isRunning: boolean } | null>;
   /** Starts the server, with a working disk. It may take a while until the server listens. */
   start(): Promise<void>;
@@ -217,8 +217,9 @@ export class Session {
   #checkStorageReply(to: Uid, reply: Uint8Array): void {
     if (this.#newPeers.has(to) && reply[1] === STORAGE_REPLY_NO) return;
     const why =
-      `${TESTED_UID} has sent ${to} the bytes ${reply.subarray(0, 2).join(' ')}. Answer only ` +
-      'the byte 4, and with the bytes 5 0: any other answer keeps a new server from starting.';
+      `${TESTED_UID} has sent ${to} the bytes ${reply.subarray(0, 2).join(' ')}. Send a storage ` +
+      'reply only in answer to a storage query (the byte 4), and always send the bytes 5 0 ' +
+      '("I do not know you"): any other reply keeps a new server from starting.';
     const evidence = withoutRepeats(this.#transcript.filter(({ kind }) => kind === 'bytes'));
     this.fail(new Mistake('binary', why, evidence));
   }
@@ -247,5 +248,13 @@ function withoutRepeats(entries: Transcript): Transcript {
  */
 function storageIdTrailerOf(uid: Uid): string {
   const id = uid.toLowerCase().repeat(8);
-  return encodeClaim({ uid, id, hasState: true, predatesId: false, olderPeers: [], peers: {} });
+  // `predatesId` and `olderPeers` concern disks from releases that had no disk ids.
+  return encodeStorageIds({
+    uid,
+    id,
+    hasState: true,
+    predatesId: false,
+    olderPeers: [],
+    peers: {},
+  });
 }

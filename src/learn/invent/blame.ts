@@ -1,6 +1,7 @@
 /**
  * Finds the wrong answer that made a protocol fail. In "Invent it", the user designs a protocol by
- * answering four design questions: see `designs.ts`.
+ * answering four design questions (`designs.ts`). A `DesignDecision` names one question, and a
+ * `Design` holds the answers to all four.
  *
  * The counterexample is replayed with one of the user's answers replaced by the answer of Paxos. If
  * the replay diverges, the replaced answer is to blame, at the step where it diverges.
@@ -66,6 +67,7 @@ function firstDivergence(
   );
   let state = model.initialState;
   for (const [index, { step, state: originalState }] of schedule.entries()) {
+    // `asked` lists the servers that say yes in phase 1.
     const hasQuorum = !isPrepareStep(step) || step.asked.length >= model.acceptQuorum;
     const next = hasQuorum ? model.applyStep(state, step) : null;
     const value = originalState.rounds[step.round]?.value;
@@ -81,10 +83,12 @@ function firstDivergence(
 
 /** Why each wrong answer fails, by the answer's key in `designs.ts`. */
 const EXPLANATIONS: Readonly<Record<DesignDecision, Readonly<Record<string, string>>>> = {
+  // When does a server say yes to a prepare?
   prepare: {
     yes: 'This yes is not a promise: the server goes on to accept what older proposals ask for.',
     first: 'If the first proposer goes down, nobody else may ever propose.',
   },
+  // When does a server accept a proposal?
   accept: {
     always: 'The server said yes to a higher id, and accepts an older proposal all the same.',
     first: 'Each server sticks to its first value, and the votes can be split for ever.',
@@ -93,10 +97,12 @@ const EXPLANATIONS: Readonly<Record<DesignDecision, Readonly<Record<string, stri
       'A server that was never asked has promised nothing. It accepts under a high id, and then ' +
       'an older proposal overwrites that.',
   },
+  // How many servers must say yes?
   quorum: {
     one: 'With one yes, a value is chosen before any other server has heard of it.',
     all: 'As soon as one server is down, the others wait for it for ever.',
   },
+  // Which value does the proposer propose?
   propose: {
     own: 'The proposer has heard of another value, which may be chosen already, and ignores it.',
     accepted: 'The servers name two values, and the proposer continues with the older one.',

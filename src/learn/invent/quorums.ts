@@ -93,6 +93,7 @@ function describeDisjointQuorums(protocol: Protocol, sizes: QuorumSizes): Quorum
  */
 function chooseWithDisjointQuorums(model: ClusterModel): Counterexample | null {
   const { servers, prepareQuorum, acceptQuorum } = model;
+  // A step with `asked` is phase 1 with those servers. A step with `acceptor` is one phase 2 vote.
   const steps: Step[] = [
     { round: 0, asked: servers.slice(0, prepareQuorum) },
     ...servers.slice(0, acceptQuorum).map((acceptor) => ({ round: 0, acceptor })),
@@ -108,6 +109,6 @@ function chooseWithDisjointQuorums(model: ClusterModel): Counterexample | null {
     schedule.push({ step, state });
   }
   const chosen = model.chosenValues(state);
-  const crashedServer = null;
-  return chosen.length > 1 ? { world: model, schedule, chosen, down: crashedServer } : null;
+  // `world` is the model of the run. `down` would name a crashed server, but none crashes here.
+  return chosen.length > 1 ? { world: model, schedule, chosen, down: null } : null;
 }

@@ -16,13 +16,14 @@ export function isCollision({ values }: ChosenSlot): boolean {
 
 /**
  * Returns the slots that fit into `widthEm`, in order, and at least one. The first collision is
- * always among them. Next come the latest chosen values, and the open instance if room is left.
+ * always among them. Next come the latest chosen values and, if room is left, the empty slot of
+ * the undecided instance.
  */
 export function fitSlots(slots: readonly ChosenSlot[], widthEm: number): readonly ChosenSlot[] {
   const collision = slots.find(isCollision);
   const others = slots.filter((slot) => slot !== collision);
   const filled = others.filter(({ values }) => values.length > 0).reverse();
-  const open = others.filter(({ values }) => values.length === 0);
+  const undecided = others.filter(({ values }) => values.length === 0);
   const shown = new Set<ChosenSlot>();
   let usedEm = CAPTION_EM;
   for (const slot of [...(collision === undefined ? [] : [collision]), ...filled]) {
@@ -30,7 +31,7 @@ export function fitSlots(slots: readonly ChosenSlot[], widthEm: number): readonl
     shown.add(slot);
     usedEm += slotWidthEm(slot);
   }
-  for (const slot of open) {
+  for (const slot of undecided) {
     usedEm += slotWidthEm(slot);
     if (shown.size === 0 || usedEm <= widthEm) shown.add(slot);
   }

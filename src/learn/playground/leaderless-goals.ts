@@ -5,7 +5,7 @@ import { commands, eventsOfKind, type Goal } from './goal.ts';
 export const LEADERLESS_GOALS: readonly Goal[] = [
   {
     name: 'circle', // the exercise's id in URLs
-    level: 2,
+    level: 2, // the difficulty
     title: 'A dependency cycle',
     task:
       'This cluster has no leader. Let two servers change the same key, and get both commands ' +
@@ -14,11 +14,12 @@ export const LEADERLESS_GOALS: readonly Goal[] = [
       'Give “set color red” to A and “set color blue” to B, before you deliver anything.',
       'Let A and B ask each other before either has an answer. Deliver nothing to C, which would ' +
         'put one command first.',
-      'A and B wait for C for half a second. Let time pass, and they go on without it.',
+      'A and B wait for C for half a second. Let time pass, and they go on without C.',
     ],
     lesson:
       'No order can respect both dependencies, and none needs to. All servers execute the ' +
       'commands of a cycle in the order of their instance numbers.',
+    // The script that sets up the cluster.
     story: 'cluster A B C without a leader\n\nstart A B C\n\ndeliver all\n',
     solution: commands(
       'submit A set color red; submit B set color blue',

@@ -1,6 +1,9 @@
 /**
- * The data of the timeline of a story session: the positions of all its moments (the snapshots of
- * the simulated run), and the intervals in which each server keeps the same state.
+ * The data for the playground's timeline: a slider over a simulated run, with one row per server
+ * that shows when the server was down, idle, proposing or master.
+ *
+ * The run executes a script of *items*, such as commands. While an item executes, snapshots of the
+ * cluster are taken, called *moments*. A `Position` names an item and one of its moments.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { ServerSnapshot } from './cluster-snapshot.ts';
@@ -18,12 +21,13 @@ export interface StateInterval {
   readonly kind: 'down' | 'calm' | 'candidate' | 'master';
 }
 
+/** The timeline of a run. Some fields keep their names of version 1.2, which programs rely on. */
 export interface Timeline {
   /** The positions of all moments, including those after the current one. */
   readonly places: readonly Position[];
   /** The index of the current moment in `places`. */
   readonly now: number;
-  /** The intervals of all servers. Each is drawn as a strip in its server's lane. */
+  /** The intervals of all servers. Each is drawn as a strip in its server's row. */
   readonly strips: readonly StateInterval[];
 }
 
@@ -32,7 +36,7 @@ const START: Position = { item: 0, moment: 0 };
 
 export const EMPTY_TIMELINE: Timeline = { places: [START], now: 0, strips: [] };
 
-/** Builds the timeline from all steps that the session has executed. */
+/** Builds the timeline from a session's executed steps (`known`) and current position (`place`). */
 export function buildTimeline(session: Pick<StorySession, 'known' | 'place'>): Timeline {
   const { known: allSteps, place: current } = session;
   const positions: Position[] = [START];
@@ -42,13 +46,13 @@ export function buildTimeline(session: Pick<StorySession, 'known' | 'place'>): T
     const index = positions.push(position) - 1;
     const { stage: cluster } = moment;
     const { cards: servers = [] } = cluster ?? {};
-    for (const [lane, server] of servers.entries()) {
+    for (const [row, server] of servers.entries()) {
       const { uid } = server;
       const kind = intervalKind(server);
       const previous = latestIntervals.get(uid);
       if (previous?.kind === kind) previous.to = index;
       else {
-        const interval = { uid, lane, from: Math.max(0, index - 1), to: index, kind };
+        const interval = { uid, lane: row, from: Math.max(0, index - 1), to: index, kind };
         latestIntervals.set(uid, interval);
         intervals.push(interval);
       }
@@ -67,11 +71,11 @@ export function timelineIndex(positions: readonly Position[], current: Position)
 }
 
 function intervalKind({
-  condition,
+  condition: processState,
   isMaster,
   round: ownProposalId,
 }: ServerSnapshot): StateInterval['kind'] {
-  if (condition !== 'running') return 'down';
+  if (processState !== 'running') return 'down';
   if (isMaster) return 'master';
   return ownProposalId === null ? 'calm' : 'candidate';
 }

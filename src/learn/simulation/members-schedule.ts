@@ -55,8 +55,8 @@ export function generateMembersSchedule(
   const schedule = generateSchedule(seed, servers, seconds, applicableFaults);
   const changes = generateChanges(new Random(seed, 'changes'), schedule);
   const adjustedActions = schedule.actions.map((action) => {
-    // Whether a disk may be lost depends on the current members. So the disk is lost at once, and
-    // not when the server has passed some crash point `skip` times.
+    // A disk loss can normally be deferred to a crash `point` in the server's code, after `skip`
+    // passes. Here it happens at once, because the current members decide whether it is allowed.
     if (action.do === 'lose disk') return { ...action, point: 'now' as const, skip: 0 };
     return isProbeAction(action) ? { ...action, atMs: action.atMs + EXTRA_RECOVERY_MS } : action;
   });
@@ -77,7 +77,7 @@ export function generateMembersSchedule(
 function generateChanges(random: Random, { uids, healMs, actions }: Schedule): Action[] {
   const changeAt = (atMs: number): Action => {
     const uid = random.pick(uids);
-    // The change itself is picked from this seed when the action runs.
+    // The request goes to server `uid`. Which change it asks for is drawn later, from this seed.
     const seed = random.next();
     return { atMs, do: 'change', uid, luck: seed };
   };

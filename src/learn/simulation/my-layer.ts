@@ -4,7 +4,8 @@
  * need. If you add your layer to `replicas.ts`, the simulator tests it under all faults.
  *
  * The *open instance* is the first Paxos instance whose value this server does not know yet. A
- * *link* is an entry of the replicated log.
+ * *link* is an entry of the replicated log. Some hooks keep their terse names of version 1.2,
+ * because programs override them.
  */
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
@@ -27,7 +28,7 @@ export function MyLayer<TBase extends Constructor<ReplicatedValue>>(Base: TBase)
       super.stop();
     }
 
-    /** Finishes pending work before a graceful shutdown, and then calls `done`. */
+    /** Called when a graceful shutdown begins. Finishes pending work, and then calls `done`. */
     override retire(done: () => void): void {
       super.retire(done);
     }
@@ -79,12 +80,12 @@ export function MyLayer<TBase extends Constructor<ReplicatedValue>>(Base: TBase)
       super.pursue();
     }
 
-    /** Starts a round in the open instance. */
+    /** Called when a new Paxos round is to start in the open instance. */
     protected override drive(): void {
       super.drive();
     }
 
-    /** Runs phase 2: asks all acceptors to accept a link. */
+    /** Called when phase 2 is to start. Asks all acceptors to accept a link. */
     protected override lead(): void {
       super.lead();
     }
@@ -94,7 +95,7 @@ export function MyLayer<TBase extends Constructor<ReplicatedValue>>(Base: TBase)
       return super.nextLink();
     }
 
-    /** Sends a prepare or an accept to all acceptors. */
+    /** Called when a prepare or an accept is to be sent to all acceptors. */
     protected override ask(message: wire.PrepareOrAccept): void {
       super.ask(message);
     }
@@ -104,7 +105,7 @@ export function MyLayer<TBase extends Constructor<ReplicatedValue>>(Base: TBase)
       super.resign(done);
     }
 
-    /** Tries to become master as soon as that is allowed. */
+    /** Called when the server is to stand for election as master, as soon as that is allowed. */
     protected override stand(): void {
       super.stand();
     }

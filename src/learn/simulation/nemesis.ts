@@ -5,7 +5,9 @@
  *
  * A new fault needs a row here, and in `schedule.ts` its fields and a row that generates it.
  *
- * A *story* is a text script that replays a run command by command: see `story/story.ts`.
+ * A *schedule* is the list of timed actions for one run. A *story* is a text script that replays a
+ * run command by command: see `story/story.ts`. The `World` is the simulated cluster. Some actions
+ * and fields keep their names of version 1.2, which programs rely on.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -27,6 +29,7 @@ const NO_REPLY_ADDRESS = '';
 
 /** Network connections, each in one direction: `[from, to]`. */
 type Connections = readonly (readonly [Uid, Uid])[];
+/** An action's `do` field names its type. It starts at `atMs`, and may last `forMs`. */
 type ActionType = Action['do'];
 
 interface Handler<TAction extends Action> {
@@ -72,6 +75,7 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
       else machine.crash(point, hasPowerCut, occurrencesToSkip);
     },
   },
+  // The disk is gone for good. (`wipe disk` only hides it for a while.)
   'lose disk': {
     format: ({ uid, point }) => `lose disk ${uid}${formatCrashPoint(point)}`,
     begin: (nemesis, action) => {
@@ -116,6 +120,7 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
     begin: ({ world }, { uid }) => world.machine(uid).pause(),
     end: (nemesis, { uid }) => nemesis.resume(uid),
   },
+  // The whole machine is suspended, not only the server's process.
   sleep: {
     format: ({ uid }) => `sleep ${uid}`,
     isUntraced: true,
@@ -128,6 +133,7 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
     isUntraced: true,
     begin: ({ world }, { uid, byMs }) => world.machine(uid).clock.shiftWallClock(byMs),
   },
+  // A client (`c1` in a story) asks server `uid` to hand the master lease to server `to`.
   transfer: {
     format: ({ uid, to }) => `transfer ${uid} c1 to ${to}`,
     begin: (nemesis, { uid, to }) => nemesis.transfer(uid, to),
@@ -139,8 +145,14 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
   // Toggles master leases on all servers, by restarting them with the other replica class.
   switch: {
     format: () => 'restart all servers with master leases toggled',
-    begin: (nemesis) => nemesis.restartAllWith(nemesis.participants.other),
-    end: (nemesis) => nemesis.restartAllWith(nemesis.participants.own),
+    begin: (nemesis) => {
+      const { other: classWithLeasesToggled } = nemesis.participants;
+      nemesis.restartAllWith(classWithLeasesToggled);
+    },
+    end: (nemesis) => {
+      const { own: classUnderTest } = nemesis.participants;
+      nemesis.restartAllWith(classUnderTest);
+    },
   },
   cut: {
     format: ({ links: connections }) => `cut ${formatConnections(connections)}`,
@@ -214,7 +226,7 @@ export class Nemesis {
   readonly pendingPermanentFaults = new Map<Uid, PermanentFault>();
   /** The servers that are killed once they have installed a snapshot. */
   readonly uidsToCrashAfterSnapshot = new Set<Uid>();
-  /** The servers that have a permanent fault. */
+  /** The permanent fault of each server that has one. A fault's `how` names its type. */
   readonly permanentFaults = new Map<Uid, PermanentFault>();
   readonly #schedule: Schedule;
   readonly #networkFaults = new Set<Action>();
@@ -241,6 +253,7 @@ export class Nemesis {
   observe(event: TraceEvent): void {
     const uid = event.server;
     const machine = this.world.machine(uid);
+    // The event `lead` means that the server starts phase 2 of a round.
     const pendingFault = event.event === 'lead' ? this.pendingPermanentFaults.get(uid) : undefined;
     if (pendingFault !== undefined) this.injectPermanentFault(uid, pendingFault);
     const hasInstalled = event.event === 'snapshot' && event.what === 'installed';
@@ -434,9 +447,9 @@ function connectionsCutBy(uid: Uid, fault: PermanentFault, uids: readonly Uid[])
   switch (fault.how) {
     case 'cut off':
       return [...outbound, ...inbound];
-    case 'deaf':
+    case 'deaf': // receives nothing
       return inbound;
-    case 'mute':
+    case 'mute': // sends nothing
       return outbound;
     case 'heard by one':
       return [...inbound, ...outbound.filter(([, other]) => other !== fault.by)];

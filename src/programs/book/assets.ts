@@ -55,7 +55,7 @@ export async function buildSitePlayground(root: string, previewImageUrl?: string
   } catch (error) {
     const reason = (error as { stderr?: string }).stderr?.trim() || describeError(error);
     throw new FailureWithAdvice(`the playground cannot be built: ${reason}`, [
-      'Its lessons need a correct protocol: undo any "Break it" edit with git checkout.',
+      'The build runs the Paxos code. If you edited it in a "Break it" exercise, use git checkout.',
     ]);
   } finally {
     process.off('exit', kill);

@@ -20,9 +20,11 @@ export interface JsonLine {
   readonly number: number;
 }
 
-/** A kind of file. `name` and `writer` are used in messages. */
+/** A kind of file. Some fields keep their names of version 1.2, which programs rely on. */
 export interface JsonLinesFormat {
+  /** What messages call such a file. */
   readonly name: string;
+  /** What messages call the program that writes the file, such as "server". */
   readonly writer: string;
   /**
    * Tests whether a parsed line can be the first that the writer writes after it starts or

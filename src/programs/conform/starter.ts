@@ -19,7 +19,7 @@ type Message = { type: string; [field: string]: any };
 const STORAGE_QUERY = 4;
 /** The reply "no". Without a reply, that server waits half a second before it starts. */
 const STORAGE_REPLY_NO = Uint8Array.of(5, 0);
-/** The checksum of the chain before instance 1. */
+/** The digest (checksum) of the empty replicated log. */
 const EMPTY_CHAIN_DIGEST = '5645545f';
 
 const { positionals, values } = parseArgs({

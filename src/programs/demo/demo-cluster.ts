@@ -96,7 +96,9 @@ export class DemoCluster {
     narrate(rewriteCommandsForNpx(`$ node --import tsx client.ts ${uid} ${quotedArgs.join(' ')}`));
     const client = this.#spawnProgram('client.ts', ...this.#clusterFlags(), uid, ...args);
     await this.#processes.get(client);
-    if (client.exitCode !== 0) throw new Failure(`the client's request failed at server ${uid}`);
+    if (client.exitCode !== 0) {
+      throw new Failure(`the client's request to server ${uid} failed: see its output above`);
+    }
   }
 
   /** Returns the content of a server's state file, or null if there is none yet. */
@@ -107,7 +109,8 @@ export class DemoCluster {
   /** Returns all events that a server has traced so far, across restarts. */
   eventsOf(uid: Uid): readonly TraceEvent[] {
     const trace = this.#traces.get(uid);
-    if (trace === undefined) throw new Error(`there is no server ${uid}`);
+    if (trace === undefined)
+      throw new Error(`the demo has no server ${uid}: expected one of ${this.uids.join(' ')}`);
     return trace.read();
   }
 
@@ -168,7 +171,8 @@ export class DemoCluster {
   #checkServers(): void {
     for (const [uid, { exitCode, signalCode }] of this.#servers) {
       if (exitCode !== null || signalCode !== null) {
-        throw new Failure(`server ${uid} exited unexpectedly with ${exitCode ?? signalCode}`);
+        const status = exitCode === null ? `signal ${signalCode}` : `exit code ${exitCode}`;
+        throw new Failure(`server ${uid} exited unexpectedly with ${status}`);
       }
     }
   }

@@ -23,6 +23,7 @@ import type { Capture, FakeInputs, UserGlobals } from './user-globals.ts';
  * An offset of about 400 days. It changes every field of a date, and whether the timestamp is odd.
  */
 const CLOCK_OFFSET_MS = 34_567_891_235;
+/** Two extreme fakes of `Math.random` and the clock. A pure function answers alike under both. */
 const LOW_INPUTS: FakeInputs = { random: 0, clockOffsetMs: -CLOCK_OFFSET_MS };
 const HIGH_INPUTS: FakeInputs = { random: 1 - Number.EPSILON, clockOffsetMs: CLOCK_OFFSET_MS };
 
@@ -54,6 +55,7 @@ export class ImpureFunctionError extends Error {
 export class UserFile {
   /** The protocol to check. */
   readonly protocol: RecordedProtocol;
+  /** Intercepts the user's console output, random numbers and clock. */
   readonly #globals: UserGlobals;
   readonly #original: Protocol;
   /** A second instance of the module, whose variables have not seen the checker's calls. */
@@ -111,8 +113,8 @@ export class UserFile {
   }
 
   /**
-   * Returns the console output of a schedule, with each line's step and function. `replay` must
-   * call the protocol as the schedule does, and yield after each step.
+   * Returns the console output of a schedule (a sequence of protocol steps), with each line's step
+   * and function. `replay` must call the protocol as the schedule does, and yield after each step.
    */
   outputOf(replay: (protocol: Protocol) => Iterable<void>): string[] {
     const output: string[] = [];

@@ -35,14 +35,14 @@ export const NO_AUTHENTICATION: Envelope = {
 /** Creates a secret key. Throws an `Error` if the bytes are too few or only whitespace. */
 export function createSharedKey(bytes: Uint8Array): KeyObject {
   if (bytes.length < MIN_KEY_BYTES) {
-    throw new Error(`it has ${bytes.length} bytes, but the minimum is ${MIN_KEY_BYTES}`);
+    throw new Error(`the key has ${bytes.length} bytes, but the minimum is ${MIN_KEY_BYTES}`);
   }
   const isBlank = Buffer.from(bytes).toString().trim() === '';
-  if (isBlank) throw new Error('it is nothing but white space');
+  if (isBlank) throw new Error('the key is nothing but white space: use a random secret');
   return createSecretKey(bytes);
 }
 
-/** Whether a name has the form that `createEnvelope` generates for clients: 16 hex digits. */
+/** Whether a sender's name is that of a client: 16 hex digits, generated in `hmac-envelope.ts`. */
 export function isClientName(name: string): boolean {
   return /^[0-9a-f]{16}$/.test(name);
 }

@@ -119,6 +119,7 @@ function* splitAfterNewlines(bytes: Uint8Array): Generator<Uint8Array> {
   }
 }
 
+/** Returns "line N" for the line in which `token` first occurs. */
 function lineOfFirst(token: string, bytes: Uint8Array): string {
   const [before = ''] = new TextDecoder().decode(bytes).split(token);
   return `line ${before.split(/\r\n?|\n/).length}`;
@@ -225,7 +226,7 @@ function checkDuplicateKeys(text: string): void {
     if (token === '}') openObjects.pop();
     if (name === undefined) continue;
     if (openObjects.at(-1)?.has(name)) {
-      throw new Error(`line ${lineAt(text, index)} names ${name} a second time`);
+      throw new Error(`line ${lineAt(text, index)} has the duplicate key ${name}`);
     }
     openObjects.at(-1)?.add(name);
   }

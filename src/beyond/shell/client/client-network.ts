@@ -64,9 +64,9 @@ export class ClientNetwork {
     this.#transport = new UdpTransport(cluster, {
       envelope: authenticator,
       lookup,
-      after: setBackgroundTimer,
-      tell: onLookupResult,
-      failed: (why) => this.#ignore(`the network: ${why}`),
+      after: setBackgroundTimer, // schedules the transport's timers
+      tell: onLookupResult, // called after a DNS lookup
+      failed: (why) => this.#ignore(`a network error: ${why}`),
       receive: (bytes, source) => this.#receive(bytes, source),
     });
   }
@@ -104,8 +104,8 @@ export class ClientNetwork {
     if (!this.#transport.addressBook.has(to)) return this.#askForMembers();
     if (this.#transport.addressOf(to) === null) return; // the failed lookup was already reported
     this.#sequenceNumber += 1;
-    // This is a retransmission, so the reply may have been too long for the network. A probe tells
-    // the server that it may fragment its replies to this client.
+    // If this is a retransmission, the reply may have been too long for the network. So first send
+    // a short datagram that tells the server that it may fragment its replies to this client.
     if (this.#sent.has(message)) this.#transport.send(to, FRAGMENTATION_PROBE);
     this.#sent.add(message);
     // If the datagram is lost, the client retries.

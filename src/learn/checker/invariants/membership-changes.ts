@@ -46,8 +46,8 @@ export class MembershipChangeChecker {
   recordChosen(chosenLink: ChosenLink): void {
     const { instanceNumber, link, before: chainBefore, isAgain: isDuplicate } = chosenLink;
     if (isDuplicate || !isMembersLink(link) || chainBefore === null) return;
-    const baseMembership = link.of;
-    const currentMembership = chainBefore.membership?.since ?? 0;
+    const { of: baseMembership } = link;
+    const { since: currentMembership = 0 } = chainBefore.membership ?? {};
     if (baseMembership === currentMembership) this.#applied.set(instanceNumber, link);
   }
 
@@ -58,7 +58,8 @@ export class MembershipChangeChecker {
     this.#lastAcknowledged = Math.max(this.#lastAcknowledged, instanceNumber);
     if (this.#wasApplied(request, instanceNumber))
       return this.checkSavedByNewQuorum(instanceNumber);
-    return `the change ${request} did not take effect in instance ${instanceNumber}`;
+    const reply = `the server reports membership change ${request} as made`;
+    return `${reply} in instance ${instanceNumber}, but it did not take effect there`;
   }
 
   /**
@@ -68,8 +69,10 @@ export class MembershipChangeChecker {
   checkRefusal(request: RequestId, { uid, instanceNumber }: Server): string | null {
     const acknowledged = this.#acknowledgedAtArrival.get(request) ?? 0;
     if (instanceNumber > acknowledged) return null;
-    const position = `${uid} is at instance ${instanceNumber}`;
-    return `${position}, but the members changed in instance ${acknowledged}`;
+    return (
+      `server ${uid} refuses request ${request} permanently, but is out of date: it is still at ` +
+      `instance ${instanceNumber}, and the members changed in instance ${acknowledged}`
+    );
   }
 
   /**
@@ -87,8 +90,10 @@ export class MembershipChangeChecker {
     }
     const count = countSetBits(savedMask & voterMask);
     if (count >= quorum) return null;
-    const members = `${count} of the new members are past instance ${changeInstance}`;
-    return `it reports the change as done, but only ${members}`;
+    return (
+      `the server treats the membership change of instance ${changeInstance} as complete, but ` +
+      `only ${count} of the new voters have saved it, and a quorum is ${quorum}`
+    );
   }
 
   /**

@@ -1,8 +1,7 @@
 /**
  * Invariant 2: a server reports a value as chosen only if it is the chosen one.
  *
- * A value is a *link*, an entry of the replicated log. An instance `isForgotten` if the checker
- * lacks some of its events.
+ * A value is a *link*, an entry of the replicated log.
  */
 import type { Link } from '../../../chain.ts';
 import type { Invariant } from './invariant.ts';
@@ -20,10 +19,13 @@ export const STABILITY: Invariant = {
   watch(run) {
     const { instances, areAllServersTraced } = run;
 
+    /** Checks a server's report that `link` is chosen in this instance. */
     const checkAnnounced = (instanceNumber: number, link: Link) => {
-      const { chosen, isForgotten } = instances.at(instanceNumber);
-      if (chosen === null && isForgotten) return null;
-      if (chosen === null) return `no quorum has accepted ${describeLink(link)} yet`;
+      const { chosen, isForgotten: hasMissingEvents } = instances.at(instanceNumber);
+      if (chosen === null && hasMissingEvents) return null;
+      if (chosen === null) {
+        return `the server reports ${describeLink(link)} as chosen, but no quorum has accepted it`;
+      }
       if (isSameLink(chosen, link)) return null;
       return `in instance ${instanceNumber} ${describeLink(chosen)} was chosen`;
     };
@@ -31,13 +33,15 @@ export const STABILITY: Invariant = {
     /** Checks that a server opens an instance only after the previous one is decided. */
     const checkOpened = (instanceNumber: number) => {
       // The log before this instance is null until the previous link is chosen.
-      const { before: logBefore, isForgotten } = instances.at(instanceNumber);
-      if (logBefore !== null || !areAllServersTraced || isForgotten) return null;
-      return `nothing is chosen yet in instance ${instanceNumber - 1}`;
+      const { before: logBefore, isForgotten: hasMissingEvents } = instances.at(instanceNumber);
+      if (logBefore !== null || !areAllServersTraced || hasMissingEvents) return null;
+      const action = `the server has moved on to instance ${instanceNumber}`;
+      return `${action}, but nothing is chosen yet in instance ${instanceNumber - 1}`;
     };
 
     return {
       chosen: ({ instanceNumber, value }) => checkAnnounced(instanceNumber, value),
+      // The server has entered `instanceNumber`: by applying `link` or, if null, by a catch-up.
       advance: ({ instanceNumber, link }) =>
         (link === null ? null : checkAnnounced(instanceNumber - 1, link)) ??
         checkOpened(instanceNumber),

@@ -13,7 +13,7 @@ import { type ExpertState, SPEEDS } from './expert-state.ts';
 
 const MAX_SERVERS = 9;
 
-/** Renders the main playback buttons. */
+/** Renders the main playback buttons. `button` takes a label, an id, a handler and attributes. */
 export function playbackButtonsView(app: ExpertState): Node[] {
   const play = app.isPlaying ? '❚❚ Pause' : '▶ Play';
   return [
@@ -39,7 +39,9 @@ export function speedControlsView(app: ExpertState): Node[] {
   ];
 }
 
-/** Renders the buttons for the page as a whole: lessons, sharing, keys, book and theme. */
+/**
+ * Renders the buttons for the page as a whole: lessons, sharing, shortcuts, documentation, theme.
+ */
 export function pageButtonsView(app: ExpertState): Node[] {
   const backToLessons = () => {
     location.hash = 'lessons';
@@ -68,7 +70,7 @@ function rerenderingSelect(
   });
 }
 
-/** Renders the cluster settings: size, features, broken rule and seed. */
+/** Renders the cluster settings: size, features, injected bug (`broken`) and seed. */
 export function clusterSettingsView(app: ExpertState): HTMLElement[] {
   const { choice: settings } = app;
   const counts = Array.from(

@@ -11,10 +11,14 @@ import { INVARIANT } from '../../checker/invariants/numbers.ts';
 import { SmallMembersStoreReplica } from '../replicas.ts';
 import { defineBugs } from './layers.ts';
 
-/** In the simulator, each bug must cause a violation of one of its `invariants`. */
+/**
+ * The bugs, by the name that selects them on the command line. In the simulator, each bug must
+ * cause a violation of one of its `invariants`. `store` and `leases` mark a bug that needs a
+ * key-value store or master leases.
+ */
 export const MEMBERSHIP_BUGS = defineBugs(['members'], {
   'quorum-of-founders': {
-    description: 'a quorum is counted as before the members changed',
+    description: 'the quorum size is computed from the initial members, not the current ones',
     invariants: [INVARIANT.liveness, INVARIANT.adoptsAcceptedValue],
     replicaClass: class QuorumOfFounders extends MembersReplica {
       override get quorum(): number {
@@ -53,13 +57,14 @@ export const MEMBERSHIP_BUGS = defineBugs(['members'], {
     invariants: [INVARIANT.sameState],
     replicaClass: class SnapshotWithoutMembers extends SmallMembersStoreReplica {
       protected override takeSnapshot(): SnapshotSource {
-        const { head } = super.takeSnapshot();
-        const { membership: _, ...chain } = head.chain;
+        // A snapshot is a header with the log's state (`chain`), and the store's data in pieces.
+        const { head: header } = super.takeSnapshot();
+        const { membership: _, ...chain } = header.chain;
         const pieces = [...this.captureStatePieces()];
         const state = this.createStateBuilder();
         for (const piece of pieces) state.add(piece);
         const digest = combineDigests(digestOf(chain), state.digest);
-        return { head: { ...head, chain, digest }, pieces };
+        return { head: { ...header, chain, digest }, pieces };
       }
     },
     store: true,

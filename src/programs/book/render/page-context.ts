@@ -1,4 +1,7 @@
-/** Resolves the references of one page, and collects them for the build and its checks. */
+/**
+ * Resolves the references of one page of the book (the documentation site), and collects them for
+ * the build and its checks.
+ */
 import { posix } from 'node:path';
 import { sitePathOf } from '../../../learn/playground/site-paths.ts';
 import { isImage, isPage, type ProjectFiles } from '../project-files.ts';
@@ -14,12 +17,15 @@ export class PageContext {
   readonly path: string;
   /** The links to sections, as `PAGE#ID`. They can be checked once all pages are rendered. */
   readonly sectionLinks = new Set<string>();
+  /** The paths of the source files, stories (scripted runs) and images that the page refers to. */
   readonly sources = new Set<string>();
   readonly stories = new Set<string>();
   readonly images = new Set<string>();
   /** Dead links, stale quotations and markup errors. */
   readonly problems = new Set<string>();
-  /** Whether the page has a listing whose source file the pane beside the text shows. */
+  /**
+   * Whether the page quotes a source file. The code pane, beside the text, then shows that file.
+   */
   hasCode = false;
 
   constructor(files: ProjectFiles, path: string) {

@@ -1,7 +1,7 @@
 /**
  * For each line that a story (a scripted simulation) prints, finds the call stack that caused it.
- * The terminal output merges the arrival of a message with its outcome into one line, so a line's
- * own event is not always the one that explains it.
+ * One line may merge two events: the arrival of a message, and its outcome (such as a promise). The
+ * line then refers to the arrival, but the useful call stack is that of the outcome.
  */
 import type { Stamp, TraceEvent } from '../../../beyond/trace/events.ts';
 import type { Line } from '../../../learn/simulation/story/story.ts';
@@ -10,7 +10,7 @@ import { isOutcomeOf } from '../../../trace/console.ts';
 import type { CauseFinder } from './cause-finder.ts';
 import type { CodeLocation } from './results.ts';
 
-/** Events that may come between a message and its outcome without ending the merged line. */
+/** The events (a disk write, a lost datagram) that may come between a message and its outcome. */
 const INTERLEAVED_EVENTS = new Set(['save', 'lost']);
 
 /** Finds the call stacks for the output of one story, after it has run. */
@@ -29,12 +29,12 @@ export class OutputStacks {
   }
 
   /**
-   * Returns the call stack for a line of output, innermost frame first. The line's `stamp` is the
-   * event that began it, or null if the line does not come from a server.
+   * Returns the call stack for a line of output, innermost frame first. `firstEvent` is the event
+   * that began the line, or null if the line does not come from a server.
    */
-  stackOf({ stamp }: Line): CodeLocation[] {
-    const turn = stamp === null ? [] : (this.#turns.get(turnKey(stamp)) ?? []);
-    const index = turn.indexOf(stamp as TraceEvent);
+  stackOf({ stamp: firstEvent }: Line): CodeLocation[] {
+    const turn = firstEvent === null ? [] : (this.#turns.get(turnKey(firstEvent)) ?? []);
+    const index = turn.indexOf(firstEvent as TraceEvent);
     const [event, ...later] = index < 0 ? [] : turn.slice(index);
     if (event === undefined) return [];
     if (event.event === 'receive') return this.#stackOfArrival(event, event.message, later[0]);
@@ -55,6 +55,7 @@ export class OutputStacks {
       : this.#causeFinder.findForReplyToSelf(event);
   }
 
+  /** Returns the stack of the message's outcome if that is `next`, or else of its handler. */
   #stackOfArrival(
     arrival: TraceEvent,
     message: Message,
