@@ -1,21 +1,22 @@
 /**
  * The content of a terminal line, without its time, server and direction, and helpers that build
  * it. In `promise 3.A #3 2 of 3: I LEAD`, the verb is followed by a proposal id, an instance and
- * the words that explain the event.
+ * a text that explains the event.
  */
 import type { ProposalId } from '../composable-paxos.ts';
 import type { LineText, LineTone, StyledText } from '../wire/text-providers.ts';
 
+/** The content of one line. Some fields keep their names of version 1.2, which programs rely on. */
 export interface LineContent {
   /** The message type or event name that the line shows. */
   readonly verb: string;
   readonly proposalId: ProposalId | null;
   readonly instanceNumber: number | null;
-  /** The words at the end of the line: a quoted value, with text `before` and `after` it. */
+  /** The text at the end of the line: a quoted value, with text `before` and `after` it. */
   readonly words: LineText;
-  /** Sets the colour of the words, for example red for trouble. */
+  /** The tone, which sets the colour of the text: for example, red for a fault. */
   readonly mood: LineTone;
-  /** Whether the line is routine chatter, which is shown only with `--verbose`. */
+  /** Whether the line is routine, and so is shown only with `--verbose`. */
   readonly isChatter: boolean;
 }
 
@@ -68,8 +69,8 @@ export function withText(
 
 /** Returns a copy of a line whose text begins with `prefix`. */
 export function withPrefix(prefix: string, content: LineContent): LineContent {
-  const { words } = content;
-  return withText(content, { ...words, before: prefix + (words.before ?? '') });
+  const { words: text } = content;
+  return withText(content, { ...text, before: prefix + (text.before ?? '') });
 }
 
 /** Returns a copy of a line that needs `--verbose` if, and only if, `condition` is true. */
@@ -93,9 +94,9 @@ export function isVerboseOnlyLine(content: LineContent): boolean {
 export function styledLineContent(
   verb: string,
   event: { readonly instanceNumber: number; readonly proposalId?: ProposalId },
-  { words, mood, isChatter = false }: StyledText,
+  { words: text, mood: tone, isChatter: isVerboseOnly = false }: StyledText,
 ): LineContent {
-  return verboseOnlyIf(isChatter, instanceLineContent(verb, event, words, mood));
+  return verboseOnlyIf(isVerboseOnly, instanceLineContent(verb, event, text, tone));
 }
 
 /** Converts a plain string to `LineText` without a value. */

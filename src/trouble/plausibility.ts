@@ -22,7 +22,7 @@ export const MAX_NUMBER_LEAP = 2 ** 20;
  */
 export const MAX_INSTANCE_LEAP = 2 ** 36;
 
-/** The prefix of the reason given for an implausible message. */
+/** The prefix of the reason that a server prints when it ignores an implausible message. */
 export const IMPLAUSIBLE_PREFIX = 'not believed';
 
 /** Returns the highest proposal number in a message. */
@@ -39,15 +39,15 @@ export function highestNumberIn(message: ProposalMessage): number {
 export class PlausibilityCheck {
   /** The instance to which `#exceededLimit` applies. */
   #instanceNumber = 0;
-  /** The limit that a rejected proposal number last exceeded. */
+  /** The limit that was in force when a proposal number was last rejected; 0 if none was. */
   #exceededLimit = 0;
 
   /**
    * Returns why a message is implausible, or null if it is plausible. `openInstance` is our first
    * undecided instance, and `highestNumber` the highest proposal number seen in it.
    *
-   * Each rejected proposal number raises the limit by one leap. Forged messages may have pushed a
-   * peer's number far above ours. That peer keeps sending requests and nacks, so the limit
+   * Each rejected proposal number raises the limit by `MAX_NUMBER_LEAP`. Forged messages may have
+   * pushed a peer's number far above ours. That peer keeps sending requests and nacks, so the limit
    * eventually reaches its number, and the peer is not shut out forever.
    */
   whyImplausible(message: PeerMessage, openInstance: number, highestNumber: number): string | null {

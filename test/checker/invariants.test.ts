@@ -536,7 +536,7 @@ suite('Checking proposals:', () => {
     ],
     [
       'with a lease of an earlier run',
-      /did not ask for in this run/,
+      /has not requested since its last start/,
       () => runWithMasterA().crash('A').start('A', LEASE_LAYERS).lead('A', id(1, 'A')),
     ],
     [
@@ -710,7 +710,7 @@ suite('Checking batches:', () => {
   testViolation(
     11,
     'answers in another order',
-    /it reports .*, but another server reported/,
+    /this server reports .*, but another server reported/,
     () => {
       const requests = [null, null];
       const applied = { event: 'apply', instanceNumber: 1, requests, digest: '01234567' } as const;

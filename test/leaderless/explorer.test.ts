@@ -16,8 +16,8 @@ test('two conflicting commands are ordered in every message delivery order', () 
 });
 
 for (const [name, expectedMessage] of [
-  ['names-nothing', /^neither of #1 and #2 comes after the other one$/],
-  ['proposes-what-it-saw', /^#1 chosen \[null,\[\]\], and it was \[\{"update":"set a A"/],
+  ['names-nothing', /^#1 and #2 write the same key, but neither depends on the other$/],
+  ['proposes-what-it-saw', / for #1 chosen: first \[\{"update":"set a A".*, then \[null,\[\]\]$/],
 ] as const) {
   const bug = LEADERLESS_BUG_MIXINS.find((rule) => rule.name === name);
   test(`the EPaxos model checker finds a short counterexample if ${bug?.breaks}`, () => {

@@ -266,7 +266,7 @@ suite('A playground URL', () => {
     }
     await assert.rejects(parseFragment('lie=AZ'), /cut off or damaged/);
     const bomb = deflateRawSync(Buffer.alloc(50_000_000, 'a')).toString('base64url');
-    await assert.rejects(parseFragment(`story=${bomb}`), /too long to be played/);
+    await assert.rejects(parseFragment(`story=${bomb}`), /exceeds the limit of/);
   });
 });
 

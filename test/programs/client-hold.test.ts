@@ -113,7 +113,10 @@ test('--hold ends the command and its children if the lock is lost', NEEDS_SH, a
   };
   const task = { name: 'job', forMs: 3_000, command: sh('sleep 60 & wait') };
   assert.equal(await runWithLock(store.ask, task, 5_000), LOCK_LOST_EXIT_CODE);
-  assert.equal(stderrLines.at(-1), 'error: job is lost: the lock is not held');
+  assert.equal(
+    stderrLines.at(-1),
+    'error: lost lock job, so the command was stopped: the lock is not held',
+  );
   assert.equal(store.count('unlock'), 0);
 });
 
@@ -183,7 +186,7 @@ test('--hold waits for a taken lock, and fails if it stays taken', NEEDS_SH, asy
   const attempt = runWithLock(store.ask, { name: 'job', forMs: 1_000, command }, 400);
   await assert.rejects(attempt, {
     exitCode: 125,
-    message: /did not get job in time: held by bob, token 1/,
+    message: /timed out waiting for lock job: held by bob, token 1/,
   });
   assert.equal(stderrLines[0], 'waiting for job: held by bob, token 1');
   setTimeout(() => store.machine.apply('unlock job 1', 1_000), 300);
@@ -217,7 +220,7 @@ test('--hold warns if --for is too short to survive a master failover', NEEDS_SH
   const stderrLines = captureStderr(t);
   const store = new FakeStore();
   const command = sh('exit 0');
-  const warning = /^warning: with --for 10000, .*master is lost.*--for 30000 survives a failover$/;
+  const warning = /^warning: with --for 10000, .*failed master.*--for 30000 survives a failover$/;
   for (const [hasLeases, forMs, isWarned] of [
     [true, 10_000, true],
     [true, FAILOVER_SAFE_LOCK_MS, false],
@@ -249,7 +252,7 @@ test('--hold sends no lock command to a server without a store', async () => {
     return { outcome: 'refused', lastWord: 'A says: this server is not a store' };
   };
   const task = { name: 'job', forMs: 30_000, command: sh('exit 0') };
-  const pattern = /^refused permanently: A says: this server is not a store$/;
+  const pattern = /^the request for lock job was refused: A says: this server is not a store$/;
   await assert.rejects(runWithLock(ask, task, 5_000), { exitCode: 125, message: pattern });
   assert.ok(requests.every(({ type }) => type !== 'request'));
 });

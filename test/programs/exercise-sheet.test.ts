@@ -88,7 +88,7 @@ suite('The exercises of a chapter', () => {
     assert.throws(() => parseChapter(unclosed, 'x'), /x:3: this block has no end/);
     assert.throws(() => parseChapter(`${unclosed}\n----\n`, 'x'), /x:3: this block has no end/);
     const unfenced = '.Question: Why?\n[%collapsible]\nBecause.\n';
-    assert.throws(() => parseChapter(unfenced, 'x'), /x:2: there is no answer between/);
+    assert.throws(() => parseChapter(unfenced, 'x'), /x:2: expected an answer between/);
   });
 
   test('match the collapsible answers in number, across the whole book', () => {

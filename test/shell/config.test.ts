@@ -48,12 +48,12 @@ suite('A cluster configuration', () => {
   });
 
   const invalidCases: [string, unknown, RegExp][] = [
-    ['is not an object', ['127.0.0.1:1234'], /not an object/],
-    ['is null', null, /not an object/],
+    ['is not an object', ['127.0.0.1:1234'], /must be an object/],
+    ['is null', null, /must be an object/],
     ['is empty', {}, /names no server/],
     ['has ten servers', servers(10), /10 servers, but the maximum is 9/],
     ['has a uid of two letters', { AB: 'a:1' }, /invalid server name "AB"/],
-    ['names a server twice', { A: 'a:1', a: 'a:2' }, /it names A twice/],
+    ['names a server twice', { A: 'a:1', a: 'a:2' }, /names server A twice/],
     ['has a version that is text', { version: '1.0', A: 'a:1' }, /must be a whole number/],
     [
       'has a uid called __proto__',
@@ -87,7 +87,7 @@ suite('A cluster file', () => {
     ['is not JSON', '{"A": ', /cannot be used: line 1 is not JSON/],
     ['has a bad address', '{\n// "B": "b:1",\n"A": "a:1",\n"B": "b"}', /line 4: the address of B/],
     ['has an address twice', '{"B": "a:1",\n"A": "a:1"}', /line 2: B and A have the same address/],
-    ['is not a cluster', '[]', /cannot be used: it is not an object/],
+    ['is not a cluster', '[]', /cannot be used: the cluster must be an object/],
   ];
   for (const [description, text, expected] of invalidFiles) {
     test(`that ${description} is named in the error`, (t) => {

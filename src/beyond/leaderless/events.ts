@@ -4,9 +4,9 @@ import { isCount, isLargePositiveInteger, isLink, isRequestId } from '../../wire
 import { type EventsOf, isText } from '../../wire/replica-events.ts';
 import { isListOf, isUid, orNull, type Shape } from '../../wire/shapes.ts';
 import type { Command, EpaxosLink } from './links.ts';
-import './messages.ts';
+import './messages.ts'; // registers the validators of EPaxos's log entries
 
-/** The name that each event has in trace files. */
+/** The name that each event has in trace files. The names are fixed by the trace format. */
 export const EPAXOS_EVENT = {
   preAcceptAnswered: 'seen',
   preAcceptCounted: 'heard',
@@ -16,6 +16,7 @@ export const EPAXOS_EVENT = {
 
 const instanceFields = { instanceNumber: isLargePositiveInteger };
 // `isLink` accepts a log entry of any kind. The casts narrow only the static type.
+/** Validates the value of an instance: a command with its dependencies. */
 const isEpaxosLinkField = isLink as Shape<never> as Shape<EpaxosLink>;
 const isCommand = isLink as Shape<never> as Shape<Command>;
 
@@ -40,7 +41,7 @@ export const LEADERLESS_EVENT_SCHEMAS = {
     value: isCommand,
     /** The ids of the client requests that took effect; null where no client waits. */
     requests: isListOf(orNull(isRequestId)),
-    /** Their results. For a barrier (see `interference.ts`), the digest of the state. */
+    /** Their results. For a barrier (a no-op ordered against all commands), the state's hash. */
     answers: isListOf<string>(isText),
   },
 };

@@ -2,12 +2,15 @@
  * `Leaderless`: the safety core of a variant of EPaxos (Egalitarian Paxos), in which many instances
  * are undecided at a time. `instance.ts` describes the protocol. Each instance has an *owner* (the
  * paper's command leader). Its value, an `EpaxosLink`, is a command together with its dependencies:
- * the instances that it comes `after`. A value that is chosen is also called committed.
+ * the instances that it comes `after`. A value that is chosen is also called committed. A *barrier*
+ * is a command that changes nothing, but is ordered against all others, so that all servers have
+ * the same state when they execute it.
  *
- * This class is a `ReplicatedValue` whose log stays empty. The base class handles one undecided
- * instance; this class does the same for each of many: it answers messages, counts votes and saves
- * its state before it sends. Timeouts and retries are left to the mixin layer `Recovery`. A
- * committed command is executed as soon as all its direct and indirect dependencies are committed.
+ * Through `Instances`, this class extends the Multi-Paxos core `ReplicatedValue`, but leaves its
+ * log empty. That core handles one undecided instance; this class does the same for each of many:
+ * it answers messages, counts votes and saves its state before it sends. Mixins (*layers*) add the
+ * rest: `Recovery`, for example, adds timeouts and retries. A committed command is executed as soon
+ * as all its direct and indirect dependencies are committed.
  *
  * Four rules are added to those of `replicated-value.ts`:
  *
@@ -92,7 +95,12 @@ export class Leaderless extends Instances {
       // The snapshot covers this instance, so its outcome is no longer needed.
       if (chosen === null) this.discardInstance(number);
     }
-    this.pursue(); // lets the layers propose commands and answer reads that were waiting
+    this.#resumeWaitingWork();
+  }
+
+  /** Lets the layers propose the commands and answer the reads that were waiting. */
+  #resumeWaitingWork(): void {
+    this.pursue();
   }
 
   /** Discards the executed instances for which `isOld` is true. A snapshot must cover them. */
@@ -106,8 +114,10 @@ export class Leaderless extends Instances {
 
   override receive(from: Uid, message: PeerMessage): void {
     const { type, instanceNumber } = message;
-    if (this.namesInstanceTooFarAhead(message))
-      return this.traceIgnored(instanceNumber, `${IMPLAUSIBLE_PREFIX}: too far`);
+    if (this.namesInstanceTooFarAhead(message)) {
+      const reason = 'the message names an instance that no server can have reached yet';
+      return this.traceIgnored(instanceNumber, `${IMPLAUSIBLE_PREFIX}: ${reason}`);
+    }
     const isRequest = type === 'pre_accept' || type === 'prepare' || type === 'accept';
     if (this.isCompacted(instanceNumber)) {
       if (isRequest) return this.onCompactedInstanceRequested(from, instanceNumber);
@@ -151,7 +161,7 @@ export class Leaderless extends Instances {
     const instance = this.getOrCreateInstance(instanceNumber);
     // A promise means that another server is recovering this instance.
     if (instance.hasPromised) {
-      return this.traceIgnored(instanceNumber, 'another server finishes it');
+      return this.traceIgnored(instanceNumber, 'another server is recovering this instance');
     }
     if (command === null || from !== instance.owner) {
       const reason = 'a pre-accept must come from the owner and carry a command';
@@ -195,6 +205,7 @@ export class Leaderless extends Instances {
     const count = promisesFrom.length;
     const tally = { instanceNumber, proposalId, count, servers: this.uids.length };
     if (!isQuorum) return this.environment.trace({ event: 'count', of: 'promise', ...tally });
+    // `lead` traces that phase 1 is won, and `bound` is the value that the proposer must adopt.
     this.environment.trace({ event: 'lead', ...tally, bound: highestAcceptedValue });
     // The proposer is bound to an accepted value, if there is one. Otherwise it proposes the
     // owner's command if the fast path may have committed it, or else a no-op.
@@ -244,7 +255,7 @@ export class Leaderless extends Instances {
     if (dependencies.length > MAX_INITIAL_DEPENDENCIES) return null;
     const link = createEpaxosLink(command, dependencies);
     this.getOrCreateInstance(instanceNumber).startPreAccept();
-    this.ask({ type: 'pre_accept', instanceNumber, link });
+    this.ask({ type: 'pre_accept', instanceNumber, link }); // sends it to all servers
     return instanceNumber;
   }
 
@@ -264,7 +275,10 @@ export class Leaderless extends Instances {
     if (instance.chosen === null) this.ask({ ...instance.prepare(), instanceNumber });
   }
 
-  /** Sends a request to all servers. Rule 1: this server answers, and saves, before it sends. */
+  /**
+   * Called when a request must go to all servers. Rule 1: this server answers the request itself,
+   * and saves, before it sends.
+   */
   protected override ask(request: PrepareOrAccept | PreAccept): void {
     if (request.type !== 'pre_accept') return super.ask(request);
     this.receive(this.uid, request);
@@ -308,7 +322,10 @@ export class Leaderless extends Instances {
   /** Called when this server learns that an instance is committed. */
   protected onCommitted(_instanceNumber: number, _link: EpaxosLink): void {}
 
-  /** Executes a command. Called in execution order, once all its dependencies are committed. */
+  /**
+   * Executes a command. Called in execution order, once all its dependencies are committed. The
+   * version is the same at every server, and above those of all earlier interfering commands.
+   */
   protected executeCommand(_instanceNumber: number, _command: Command, _version: number): void {}
 
   /** Called after each strongly connected component has been executed. */
@@ -395,7 +412,7 @@ export class Leaderless extends Instances {
       this.onComponentExecuted();
     }
     this.#isExecuting = false;
-    this.pursue(); // lets the layers propose commands and answer reads that were waiting
+    this.#resumeWaitingWork();
   }
 
   /**

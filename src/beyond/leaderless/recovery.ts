@@ -8,8 +8,10 @@
  * on those of a crashed owner do not wait long. A server whose round is refused backs off for a
  * random time. `recovery-window.ts` limits these rounds, so that they cannot overload a cluster.
  *
- * An owner waits a few measured round-trip times for a fast quorum before it takes the slow path.
- * So the timeout is milliseconds on a local network, and longer between continents.
+ * An owner first sends *pre-accept*. If a fast quorum agrees with the command's dependencies, the
+ * command is committed at once (the fast path). The owner waits a few measured round-trip times for
+ * that, and then runs Paxos's accept phase instead (the slow path). So the timeout is milliseconds
+ * on a local network, and longer between continents.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
@@ -46,6 +48,7 @@ interface Timeout {
 export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
   return class Recovery extends Base {
     readonly #timeouts = new Map<number, Timeout>();
+    /** Limits how many recoveries run at once, and tracks the backoff of each instance. */
     readonly #recoveryWindow = new RecoveryWindow();
     /** The prepare messages that `#recoverAll` is collecting; null at any other time. */
     #batchedPrepares: Prepare[] | null = null;
@@ -71,7 +74,10 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
       super.receive(from, message);
     }
 
-    /** Sends a pre-accept, prepare or accept, and sets its retransmission timeout. */
+    /**
+     * Called when a pre-accept, prepare or accept must go to all servers. Sets its retransmission
+     * timeout, and sends it.
+     */
     protected override ask(request: PrepareOrAccept | PreAccept): void {
       if (request.type === 'prepare' && this.#batchedPrepares !== null) {
         this.#batchedPrepares.push(request);
@@ -193,8 +199,9 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     /**
-     * Saves this server's own promises together (group commit), and then asks the others. With a
-     * save for each missed instance, a server whose disk is busy would never catch up.
+     * Starts recovery of these instances. Saves this server's own promises in one write (group
+     * commit), and then sends the prepares. With a save for each missed instance, a server whose
+     * disk is busy would never catch up.
      */
     #recoverAll(numbers: readonly number[]): void {
       const prepares: Prepare[] = [];
@@ -206,7 +213,7 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
         this.markInstanceChanged(prepare.instanceNumber);
       }
       if (prepares.length > 0) this.save();
-      for (const prepare of prepares) this.ask(prepare);
+      for (const prepare of prepares) this.ask(prepare); // sends it to all servers
     }
 
     #retransmit(number: number, request: PrepareOrAccept | PreAccept): void {

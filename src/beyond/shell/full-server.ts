@@ -11,7 +11,7 @@ import { type Address, addressOf, parseAddress } from '../../shell/config/cluste
 import { UdpMessenger } from '../../shell/net/udp-messenger.ts';
 import { type ClusterMembers, PlainServer, type ReplicaClass } from '../../shell/plain-server.ts';
 import { describeError, Failure } from '../../shell/runtime/failure.ts';
-import type { Sink, Turns } from '../../shell/runtime/turns.ts';
+import type { Turns as EventRunner, Sink } from '../../shell/runtime/turns.ts';
 import { explainMissingAddress, explainUnusableState } from '../../shell/startup-errors.ts';
 import type { StateFile } from '../../shell/storage/state-directory.ts';
 import type { ServerState } from '../../state.ts';
@@ -20,7 +20,7 @@ import { HttpServer } from '../http/server.ts';
 import { withPreferredMaster } from '../store/leader-preference.ts';
 import type { Store } from '../store/store.ts';
 import { Watch } from '../store/watch.ts';
-import { join } from './join.ts';
+import { join as joinCluster } from './join.ts';
 import { JournalFile } from './journal-file.ts';
 import type { ServerOptions } from './server-options.ts';
 import { readStateOnDisk } from './state-on-disk.ts';
@@ -56,17 +56,18 @@ export class FullServer extends PlainServer<ServerOptions> {
     const onEvent: Sink['show'] = (event) => {
       if (event.event === 'members' && event.what === 'left') setImmediate(() => this.leave());
     };
+    // A sink gets each event through `show`, and `endTurn` after each run of an event handler.
     return [...sinks, { show: onEvent, endTurn: () => {} }];
   }
 
-  protected override async openMessenger(eventRunner: Turns): Promise<UdpMessenger> {
+  protected override async openMessenger(eventRunner: EventRunner): Promise<UdpMessenger> {
     const { uid, cluster } = this.options;
     this.#messenger = await UdpMessenger.open(uid, cluster, eventRunner, this.options);
     return this.#messenger;
   }
 
   /** Binds the HTTP port, after the UDP port. */
-  protected override async onPortBound(eventRunner: Turns): Promise<void> {
+  protected override async onPortBound(eventRunner: EventRunner): Promise<void> {
     const { http } = this.options;
     if (http === null) return;
     this.#httpServer = await HttpServer.open(http, { ...this.options, turns: eventRunner });
@@ -88,13 +89,13 @@ export class FullServer extends PlainServer<ServerOptions> {
   }
 
   async #findMembers(file: StateFile, listenAddress: Address): Promise<ClusterMembers> {
-    const { cluster, join: joinThrough, hasMembers: hasDynamicMembership } = this.options;
+    const { cluster, join: serverToJoin, hasMembers: hasDynamicMembership } = this.options;
     const stored = hasDynamicMembership ? this.#loadState(file) : null;
-    if (stored === null && joinThrough !== null) {
-      return join(this.options, listenAddress);
+    if (stored === null && serverToJoin !== null) {
+      return joinCluster(this.options, listenAddress);
     }
     const hasSavedMembers =
-      stored !== null && (joinThrough !== null || isRecord(stored['membership']));
+      stored !== null && (serverToJoin !== null || isRecord(stored['membership']));
     if (!hasSavedMembers) return super.findMembers(file, listenAddress);
     const { members: initialVoters } = stored;
     return { founders: Array.isArray(initialVoters) ? initialVoters : [], cluster };

@@ -33,9 +33,9 @@ import { InvalidFunctionError } from './own-protocol.ts';
 const OWN_VALUE_PLACEHOLDER = 'its own value';
 
 /**
- * The acceptor state of an invented protocol. `promisedId` is the highest id to which the server
- * has said yes, in whichever field the protocol stores its promise. Proposers rely on `promisedId`
- * to pick a higher id, and to reuse no id after a crash.
+ * The acceptor state of an invented protocol. `promisedId` is the highest id that the server
+ * has promised or accepted, wherever the protocol's memory stores that. Proposers rely on
+ * `promisedId` to pick a higher id, and to reuse no id after a crash.
  */
 class InventedAcceptorState<Value> implements AcceptorState<Value> {
   readonly promisedId: ProposalId | null;
@@ -174,7 +174,7 @@ class InventedAcceptor<Value> extends Acceptor<Value> {
     const nextMemory = this.#protocol.prepare(this.#memory, this.#codec.encode(proposalId));
     if (nextMemory === null) return this.nack(proposalId);
     const { acceptedId: lastAcceptedId, acceptedValue: lastAcceptedValue } = this.state;
-    this.#recordYes(proposalId, nextMemory);
+    this.#recordVote(proposalId, nextMemory);
     return { type: 'promise', proposalId, lastAcceptedId, lastAcceptedValue };
   }
 
@@ -184,7 +184,7 @@ class InventedAcceptor<Value> extends Acceptor<Value> {
     const value = JSON.stringify(proposalValue);
     const nextMemory = this.#protocol.accept(this.#memory, id, value);
     if (nextMemory === null) return this.nack(proposalId);
-    this.#recordYes(proposalId, nextMemory);
+    this.#recordVote(proposalId, nextMemory);
     return { type: 'accepted', proposalId, proposalValue };
   }
 
@@ -199,7 +199,8 @@ class InventedAcceptor<Value> extends Acceptor<Value> {
     return state instanceof InventedAcceptorState ? state.memory : this.#codec.toMemory(state);
   }
 
-  #recordYes(proposalId: ProposalId, memory: AcceptorMemory): void {
+  /** Updates the state after the protocol has granted a prepare or an accept. */
+  #recordVote(proposalId: ProposalId, memory: AcceptorMemory): void {
     const { promisedId } = this.state;
     const isNewId = compareProposalIds(proposalId, promisedId) > 0;
     if (!isNewId && JSON.stringify(memory) === JSON.stringify(this.#memory)) return;
@@ -226,9 +227,11 @@ class InventedProposer<Value> extends Proposer<Value> {
    * accepted values that the promises of this round have reported. A new round starts without it.
    */
   protected override highestAccepted(message: PromiseMessage<Value>) {
-    const { heard = [] } = this.state as ProposerState<Value> & { heard?: readonly Accepted[] };
+    const { heard: reportedEarlier = [] } = this.state as ProposerState<Value> & {
+      heard?: readonly Accepted[];
+    };
     const reported = this.#codec.toAccepted(message.lastAcceptedId, message.lastAcceptedValue);
-    const allReported = reported === null ? heard : [...heard, reported];
+    const allReported = reported === null ? reportedEarlier : [...reportedEarlier, reported];
     const value = this.#protocol.propose(OWN_VALUE_PLACEHOLDER, allReported);
     const source = allReported.find((accepted) => accepted.value === value);
     return {

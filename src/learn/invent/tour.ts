@@ -1,4 +1,11 @@
-/** The reader's position in the guided tour of "Invent it", and the screens around it. */
+/**
+ * The reader's position in the guided tour "Invent it", in which the reader derives Paxos by fixing
+ * one broken protocol after another.
+ *
+ * Each *chapter* plays a *failure*, a schedule of messages that breaks the protocol so far, and
+ * asks how to fix it. Each *answer* changes some rules, and the failure is replayed under them. The
+ * right answer is the chapter's *solution*. A *screen* is one picture with its text.
+ */
 import { ALL_DESIGNS } from './designs.ts';
 import { FINALE_SCREENS } from './finale.ts';
 import { play } from './playback.ts';
@@ -39,7 +46,9 @@ const URL_POSITION = /^tour\/(\w+)(?:\/(\w+))?(?::(\d+))?$/;
 const LAST_SCREEN = Number.POSITIVE_INFINITY;
 
 export class Tour implements Walkthrough {
+  /** The screens of the current failure or answer. */
   screens: readonly Screen[] = [PROBLEM_SCREEN];
+  /** The index of the screen that is shown. */
   index = 0;
   #chapterIndex = START;
   /** The answer whose consequences are being shown, or null. */
@@ -78,6 +87,10 @@ export class Tour implements Walkthrough {
     return this.#chapterIndex !== START;
   }
 
+  /**
+   * Shows the next screen. The last screen of a wrong answer leads back to the question. At the
+   * question, this method chooses the right answer.
+   */
   advance(): void {
     const chapter = CHAPTERS[this.#chapterIndex];
     if (this.index < this.screens.length - 1) this.index += 1;
@@ -99,6 +112,7 @@ export class Tour implements Walkthrough {
     }
   }
 
+  /** Chooses the answer with this key to the current chapter's question. */
   answer(key: string): void {
     const answer = CHAPTERS[this.#chapterIndex]?.answers.find((other) => other.key === key);
     if (answer !== undefined) this.#goTo(this.#chapterIndex, answer, 0);
@@ -125,6 +139,7 @@ function failureScreens(chapterIndex: number, failedAnswers: ReadonlySet<TourAns
   const { failure, question, questionPictureIndex, answers, texts } = CHAPTERS[
     chapterIndex
   ] as Chapter;
+  // `detail` says what the page must show to explain these rules.
   const { protocol, detail } = rulesAfterChapters(chapterIndex);
   const captions = { ...failure, title: failure.name, nextLabel: 'Fix it' };
   const screens = playbackScreens(play(protocol, failure), detail, captions);
@@ -132,9 +147,10 @@ function failureScreens(chapterIndex: number, failedAnswers: ReadonlySet<TourAns
     return { key: answer.key, label: answer.label, hasFailed: failedAnswers.has(answer) };
   });
   const lastScreen = questionScreen(screens.at(-1) as Screen, question, options);
-  const earlier = questionPictureIndex === undefined ? undefined : screens[questionPictureIndex];
+  const pictureScreen =
+    questionPictureIndex === undefined ? undefined : screens[questionPictureIndex];
   return withTexts(
-    [...screens, earlier ? withEarlierPicture(lastScreen, earlier) : lastScreen],
+    [...screens, pictureScreen ? withEarlierPicture(lastScreen, pictureScreen) : lastScreen],
     texts,
   );
 }
@@ -160,6 +176,7 @@ function answerScreens(chapterIndex: number, answer: TourAnswer): Screen[] {
   return withTexts([...replay, ...nextFailure], texts);
 }
 
+/** Replaces the computed texts of some screens with handwritten ones, given by screen index. */
 function withTexts(screens: readonly Screen[], texts: ScreenTexts = {}): Screen[] {
   return screens.map((screen, index) => ({ ...screen, ...texts[index] }));
 }

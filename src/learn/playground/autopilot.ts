@@ -1,6 +1,6 @@
 /**
  * Automatic play. Each message in flight is delivered after a pseudo-random delay, and timers fire
- * in between. The output is ordinary story commands, the same that a user would have given.
+ * in between. The output is ordinary simulator commands, the same that a user would have typed.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -73,7 +73,7 @@ export function findStopEvent(
 
 function stopConditionFor(event: TraceEvent): StopCondition | null {
   if (event.event === 'chosen') return 'chosen';
-  if (event.event === 'refused') return 'nack';
+  if (event.event === 'refused') return 'nack'; // a proposer has received a nack
   // `ours`: the server has won the lease.
   return event.event === 'lease' && event.what === 'ours' ? 'master' : null;
 }

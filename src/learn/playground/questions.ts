@@ -1,6 +1,7 @@
 /**
- * Parses and writes what story format 2 adds to comments: headings, and questions that the user
- * answers before the next command reveals the right answer.
+ * Parses and writes the comments of a story (a script of commands for the simulated cluster). Since
+ * story format 2, a comment can be a heading, or a question that the user answers before the next
+ * command reveals the right answer.
  *
  *     # story format 2
  *     #
@@ -13,7 +14,6 @@
  *
  * `-` is a wrong answer, `+` the right one, and the text after `=>` explains it. `!` is what a
  * server prints in the next step: the proof that the answer is right.
- *
  */
 
 export interface Answer {
@@ -50,8 +50,8 @@ export function parseFormatVersion(story: string): number {
   const format = Number(FORMAT_DECLARATION.exec(first.trimEnd())?.[1] ?? 1);
   if (format >= 1 && format <= NEWEST_FORMAT) return format;
   throw new Error(
-    `this story is of format ${format}, and this program reads up to ${NEWEST_FORMAT}: ` +
-      'use a newer version',
+    `this story is of format ${format}, but this program reads only formats 1 to ` +
+      `${NEWEST_FORMAT}: use a newer version of the program`,
   );
 }
 
@@ -92,7 +92,7 @@ function parseQuestion(lines: readonly string[], lineNumber: number): Paragraph 
 
 function findQuestionProblem({ answers, proof }: Question): string | null {
   const rightCount = answers.filter(({ isRight }) => isRight).length;
-  if (answers.length < 2) return 'needs at least two answers';
+  if (answers.length < 2) return 'needs at least two answers: add "+ …" or "- …" lines';
   if (rightCount === 0) return 'has no right answer: mark one with "+"';
   if (rightCount > 1) return `has ${rightCount} right answers; expected exactly one`;
   const unexplained = answers.find(({ why: explanation }) => explanation === '');

@@ -7,6 +7,7 @@ import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { possibleQuorums, type Scene } from './scene.ts';
 
+/** The box of one quorum. */
 export interface QuorumAttempt {
   readonly uids: readonly Uid[];
   /** Whether this quorum has promised in the current round. */
@@ -21,7 +22,7 @@ export interface QuorumAttempt {
  * two: the proposer, and the sender of one promise.
  */
 export function quorumAttempts(scene: Scene, events: readonly TraceEvent[]): QuorumAttempt[] {
-  const [value = ''] = scene.chosen[0]?.values ?? [];
+  const [chosenValue = ''] = scene.chosen[0]?.values ?? [];
   // The sender and the receiver of each promise that reported an accepted value.
   const reportingPairs = events.flatMap((event) => {
     if (event.event !== 'receive' || event.message.type !== 'promise') return [];
@@ -34,6 +35,6 @@ export function quorumAttempts(scene: Scene, events: readonly TraceEvent[]): Quo
     if (!isTried) return attempt(isCurrentQuorum ? 'being tried' : 'not tried yet');
     const reporters =
       acceptorsWithValue.length > 1 ? 'both report' : `${acceptorsWithValue.join('')} reports`;
-    return attempt(`${reporters} “${value}”`);
+    return attempt(`${reporters} “${chosenValue}”`);
   });
 }

@@ -1,8 +1,8 @@
 /**
  * Encodes and parses the URL fragments of the playground.
  *
- * - `#story=…`: a whole story, compressed so that 200 commands fit into a URL that any browser or
- *   chat program accepts.
+ * - `#story=…`: a whole story (a script of simulator commands, with paragraphs of comment),
+ *   compressed so that 200 commands fit into a URL that any browser or chat program accepts.
  * - `#break=…`, `#goal=…`: a cluster with a broken rule, or an exercise, in the expert view.
  * - `#at=02-duel`: one of the project's stories. `#at=02-duel:12` plays its first 12 paragraphs and
  *   commands.
@@ -30,9 +30,10 @@ export type ExpertRoute =
   | { readonly kind: 'at'; readonly name: string; readonly item: number | null }
   | { readonly kind: 'free' };
 
-/** A parsed URL fragment. */
+/** A parsed URL fragment. Some fields keep their names of version 1.2, which programs rely on. */
 export type PlaygroundRoute =
   | ExpertRoute
+  /** A run that violates an invariant. `text` is the lesson that replays it. */
   | { readonly kind: 'lie'; readonly text: string }
   | { readonly kind: 'exercise'; readonly name: string }
   /** `pressed` is the number of steps to play first: how often the main button was pressed. */
@@ -86,11 +87,11 @@ export async function parseFragment(rawFragment: string): Promise<PlaygroundRout
   if (kind === 'story' || kind === 'lie') return { kind, text: await decompressStory(value) };
   if (kind === 'at' || kind === 'lesson') {
     const [, name, count] = NAME_AND_COUNT.exec(value) ?? [];
-    const item = count === undefined ? null : Number(count);
-    if (name !== undefined && kind === 'at') return { kind, name, item };
+    const stepCount = count === undefined ? null : Number(count);
+    if (name !== undefined && kind === 'at') return { kind, name, item: stepCount };
     // An unknown lesson is passed on, so that the page can report it.
     if (kind === 'lesson')
-      return { kind, name: name ?? value.slice(0, MAX_NAME_LENGTH), pressed: item ?? 0 };
+      return { kind, name: name ?? value.slice(0, MAX_NAME_LENGTH), pressed: stepCount ?? 0 };
   } else if (kind !== undefined && NAME.test(value)) {
     return { kind: kind as 'break' | 'goal' | 'exercise', name: value };
   }
@@ -99,14 +100,16 @@ export async function parseFragment(rawFragment: string): Promise<PlaygroundRout
 
 /** Decompresses the story in a URL. Throws an `Error` for the user if it is corrupt or too long. */
 export async function decompressStory(base64: string): Promise<string> {
-  const corruptError = new Error('the story in the address bar is cut off or damaged');
+  const corruptError = new Error(
+    'the story in the address bar is cut off or damaged: check that you copied the whole URL',
+  );
   if (!/^[\w-]+$/.test(base64)) throw corruptError;
   try {
     return await decompressText(base64, MAX_CHARACTERS);
   } catch (error) {
     const isLong = error instanceof RangeError;
     throw isLong
-      ? new Error('the story in the address bar is too long to be played')
+      ? new Error(`the story in the address bar exceeds the limit of ${MAX_CHARACTERS} characters`)
       : corruptError;
   }
 }

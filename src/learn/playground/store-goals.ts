@@ -1,6 +1,9 @@
 /**
  * Goals (exercises that the playground checks) for the key-value store, and for clusters whose
  * membership changes.
+ *
+ * A goal starts from a *story*, a script of simulator commands, and inspects the trace events of
+ * the user's run. A *link* is an entry of the replicated log, which is called the *chain*.
  */
 
 import { isBatch } from '../../beyond/store/links.ts';
@@ -81,6 +84,7 @@ function isBatchRecovered(
  * applied between the two answers.
  */
 function hasDeduplicatedAnswer({ events }: RunState): boolean {
+  // A store replies to a command with a message of the type `answered`.
   const answers = events.flatMap(({ server, ...event }, index) =>
     event.event === 'reply' && event.message.type === 'answered'
       ? [{ server, index, ...event.message }]
@@ -165,7 +169,7 @@ export const STORE_GOALS: readonly Goal[] = [
     story: CLUSTER_WITH_SPARE,
     isReached: (run) => {
       const hasLostDisk = eventsOfKind(run, 'crash').some(
-        ({ server, lost }) => server === 'B' && lost === 'disk',
+        ({ server, lost: lostData }) => server === 'B' && lostData === 'disk',
       );
       const isReplaced = voterSets(run).some((voters) => voters.join('') === 'ACD');
       const serverD = serversOf(run).find(({ uid }) => uid === 'D');
@@ -192,7 +196,7 @@ export const STORE_GOALS: readonly Goal[] = [
       events.some(
         (event, index) =>
           event.event === 'crash' &&
-          event.where === 'half a broadcast' &&
+          event.where === 'half a broadcast' && // the crash point: after some of the sends
           isBatchRecovered(events.slice(0, index), events.slice(index), event.server),
       ),
   },
@@ -261,6 +265,7 @@ export const STORE_GOALS: readonly Goal[] = [
       const hasInjectedFault =
         eventsOfKind(run, 'crash').length > 0 ||
         eventsOfKind(run, 'stop').some(({ server }) => server !== first.server);
+      // `handing back`: the master has begun to give up its lease.
       const handover = eventsOfKind(run, 'lease').find(
         ({ what, server }) => what === 'handing back' && server === first.server,
       );

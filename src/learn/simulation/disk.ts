@@ -21,7 +21,10 @@ import type { Random } from './random.ts';
 export const SAVE_STEPS = ['write', 'sync', 'rename', 'sync directory'] as const;
 export type SaveStep = (typeof SAVE_STEPS)[number];
 
-/** The additional steps of saving and loading a journal (write-ahead log). */
+/**
+ * The additional steps of saving and loading a journal (write-ahead log). A line is *torn* if a
+ * crash has left it incomplete.
+ */
 export const JOURNAL_STEP = {
   /** The fsync after a line is appended. */
   syncLine: 'line sync',
@@ -41,7 +44,9 @@ export type SkippableStep =
   | 'storage ids' // noticing, by the random id of its disk, that a peer has lost its state
   | (typeof JOURNAL_STEP)[keyof typeof JOURNAL_STEP];
 
-/** A step of a save or a load. */
+/**
+ * A step of a save or a load. Some fields keep their names of version 1.2, which programs rely on.
+ */
 export interface Step {
   /**
    * The fault injection point that precedes this step: there the process may be killed, or the disk
@@ -65,9 +70,12 @@ export interface OpenDisk {
   save(state: ServerState): readonly Step[];
 }
 
-/** The simulator's interface to a disk, for inspection and fault injection. */
+/**
+ * The simulator's interface to a disk, for inspection and fault injection. Some members keep their
+ * names of version 1.2, which programs rely on.
+ */
 export interface VirtualDisk {
-  /** Whether the state was lost. */
+  /** Whether the disk once had a state file, and no longer has one. */
   readonly isLost: boolean;
   /** Whether a server that starts from this disk may vote. */
   readonly votes: boolean;
@@ -79,7 +87,7 @@ export interface VirtualDisk {
   open(skipped: readonly SkippableStep[]): OpenDisk;
   /** Flips a bit in the state. */
   flipBit(random: Random): void;
-  /** Replaces the value, as a person with an editor could. */
+  /** Replaces the replicated value in the file, as a person with an editor could. */
   edit(currentValue: string): void;
   /**
    * Repairs the file: undoes a bit flip or an edit by restoring the latest state. An older copy
@@ -95,7 +103,10 @@ export interface VirtualDisk {
   powerCut(fraction: number): DiskLoss;
 }
 
-/** Tests whether a server with this state may vote in its current instance. */
+/**
+ * Tests whether a server with this state may vote in its current instance. After losing its state,
+ * a server votes only from the instance `votesFrom` on, which is null until it is known.
+ */
 export function mayVote({ votesFrom, instanceNumber }: ServerState): boolean {
   return votesFrom !== null && votesFrom <= instanceNumber;
 }
@@ -142,6 +153,7 @@ export class Disk implements VirtualDisk {
     return this.#durableFile?.isSynced === true ? this.#durableFile.state : null;
   }
 
+  /** A description of the contents, for display. */
   get words(): string {
     return this.#file === null ? 'nothing' : 'a state file';
   }
@@ -187,6 +199,7 @@ export class Disk implements VirtualDisk {
     this.#isEdited = true;
   }
 
+  /** Undoes a bit flip or an edit. */
   mend(): void {
     this.#corruptedState = null;
   }

@@ -62,11 +62,12 @@ async function answer(
   }
   const [path = '', query] = url.slice(1).split('?');
   if (path === CHANGES_ROUTE) {
+    // An open page asks here what has changed on disk since its last request.
     const changes = site.changesSince(Number(new URLSearchParams(query).get('since')));
     return { status: 200, body: JSON.stringify(changes), type: 'application/json' };
   }
   const sitePath = path === '' ? 'index.html' : unescapeUrl(path);
   const body = await site.read(sitePath);
-  if (body === null) return { status: 404, body: 'the book has no such page; it begins at /' };
+  if (body === null) return { status: 404, body: 'the book has no such page; its first page is /' };
   return { status: 200, body, type: CONTENT_TYPES[posix.extname(sitePath)] };
 }

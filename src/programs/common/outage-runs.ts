@@ -2,7 +2,8 @@
  * `npm run simulate -- --outage`: simulates one outage for each seed, and prints how long recovery
  * took.
  *
- * During the outage the cluster has no quorum for some seconds, while requests keep arriving.
+ * During the outage the cluster has no quorum for some seconds, while requests keep arriving at
+ * half the cluster's *capacity*, which is its throughput under full load before the outage.
  */
 import { performance } from 'node:perf_hooks';
 import { describeKind, type Kind } from '../../beyond/kinds.ts';
@@ -40,13 +41,13 @@ export function simulateOutages(options: OutageOptions): boolean {
       console.log(`to repeat this run: ${command}`);
       return false;
     }
-    const { capacity, resumedMs, drainedMs } = recovery;
+    const { capacity, resumedMs: firstWriteMs, drainedMs: backlogGoneMs } = recovery;
     console.log(
-      `  capacity ${Math.round(capacity)}/s; first write after ${formatSeconds(resumedMs)}, ` +
-        `backlog gone after ${formatSeconds(drainedMs)}`,
+      `  capacity ${Math.round(capacity)}/s; first write after ${formatSeconds(firstWriteMs)}, ` +
+        `backlog gone after ${formatSeconds(backlogGoneMs)}`,
     );
     seeds += 1;
-    slowestMs = Math.max(slowestMs, resumedMs);
+    slowestMs = Math.max(slowestMs, firstWriteMs);
   }
   const seedCount = seeds === 1 ? '1 seed' : `${seeds} seeds`;
   console.log(`${seedCount}, no failure: the slowest first write took ${formatSeconds(slowestMs)}`);

@@ -43,7 +43,10 @@ export class ConditionWaiter {
     for (const wake of this.#waiters.splice(0)) wake();
   }
 
-  /** Returns the first result of `condition` that is not false or nullish. Throws on timeout. */
+  /**
+   * Returns the first result of `condition` that is not false or nullish. On timeout, throws an
+   * error that consists of `description` and the result of `hint`.
+   */
   async waitFor<T>(
     description: string,
     condition: () => T | false | null | undefined,

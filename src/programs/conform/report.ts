@@ -1,6 +1,7 @@
 /**
- * The results of `npm run conform`, as text for people and as JSON for graders. A *stage* is one
- * test case.
+ * The results of `npm run conform`, as text for people and as JSON for graders. That command tests
+ * a user's own Paxos server. A *stage* is one test case, and a *mistake* is the reason why it
+ * failed.
  */
 import { join, relative } from 'node:path';
 import { RULE_DOC_PATHS, type Rule } from '../../learn/conformance/mistake.ts';
@@ -15,7 +16,7 @@ import type { ColourScheme } from '../../trace/line.ts';
 import { printable, shorten } from '../../trace/printable.ts';
 import type { StageResult } from './run-stage.ts';
 
-const PACKAGE = join(import.meta.dirname, '..', '..', '..');
+const PACKAGE_DIRECTORY = join(import.meta.dirname, '..', '..', '..');
 /** Enough for the error and the stack trace of Node or Python. */
 const MAX_STDERR_LINES = 20;
 const MAX_STDERR_COLUMNS = 200;
@@ -31,14 +32,15 @@ export function formatResult(
   colours: ColourScheme,
   directory: string,
 ): string[] {
+  // `excerpt` is the part of the recorded messages that shows the mistake.
   const { stage, mistake, excerpt, stderr } = result;
   if (mistake === null) return [`✓ ${formatStage(stage)}`];
   const stderrLines = lastLines(stderr).map((line) => `    | ${printable(line)}`);
   return [
-    colours.trouble(`✗ ${formatStage(stage)}`),
+    colours.trouble(`✗ ${formatStage(stage)}`), // the colour of errors
     ...excerpt.map((entry) => `    ${formatEntry(entry, colours)}`),
     ...mistake.message.split('\n').map((line) => `  ${printable(line)}`),
-    ...(stderrLines.length === 0 ? [] : ['  The end of its stderr:', ...stderrLines]),
+    ...(stderrLines.length === 0 ? [] : ["  The end of the server's stderr:", ...stderrLines]),
     `  See ${docPathOf(mistake.rule, directory)}`,
   ];
 }
@@ -81,7 +83,7 @@ export function toJson(selected: readonly Stage[], results: readonly StageResult
 }
 
 function docPathOf(rule: Rule, directory: string): string {
-  return relative(directory, join(PACKAGE, RULE_DOC_PATHS[rule]));
+  return relative(directory, join(PACKAGE_DIRECTORY, RULE_DOC_PATHS[rule]));
 }
 
 function lastLines(text: string): string[] {

@@ -64,7 +64,9 @@ function findBlockEnd(
   path: string,
 ): number {
   const end = lines.indexOf(fence, start + 1);
-  if (end === -1) throw new Failure(`${path}:${start + 1}: this block has no end`);
+  if (end === -1) {
+    throw new Failure(`${path}:${start + 1}: this block has no end: close it with ${fence}`);
+  }
   return end;
 }
 
@@ -72,7 +74,8 @@ function parseAnswer(markerIndex: number, lines: readonly string[], path: string
   const start = markerIndex + 1;
   const fence = lines[start] ?? '';
   if (!EXAMPLE_FENCE.test(fence)) {
-    throw new Failure(`${path}:${markerIndex + 1}: there is no answer between ==== and ====`);
+    const expected = 'expected an answer between two ==== lines after [%collapsible]';
+    throw new Failure(`${path}:${markerIndex + 1}: ${expected}`);
   }
   const end = findBlockEnd(fence, start, lines, path);
   return { answer: lines.slice(start + 1, end), end };
@@ -87,7 +90,10 @@ function parseQuestion(markerIndex: number, from: number, lines: readonly string
 
   const end = isTitled ? index : index + 1;
   const start = lines.slice(from, end).findLastIndex((line) => EXERCISE.test(line));
-  if (start === -1) throw new Failure(`${path}:${markerIndex + 1}: this answer has no question`);
+  if (start === -1) {
+    const advice = 'title it ".Question: …", or put a paragraph "Exercise: …" before it';
+    throw new Failure(`${path}:${markerIndex + 1}: this answer has no question: ${advice}`);
+  }
   const question = lines.slice(from + start, end).filter((line) => !EXAMPLE_FENCE.test(line));
   return question.map((line, position) =>
     position === 0 ? line.replace(HEADING_OR_TITLE_PREFIX, '') : line,

@@ -64,19 +64,21 @@ export class EntryError extends Error {
 
 /** Validates the contents of a cluster file or `config.ts`. Throws an `Error` if invalid. */
 export function parseCluster(config: unknown): Cluster {
-  if (!isRecord(config)) throw new Error('it is not an object like {"A": "127.0.0.1:1234"}');
+  if (!isRecord(config))
+    throw new Error('the cluster must be an object like {"A": "127.0.0.1:1234"}');
   const { version, ...servers } = config;
   if (version !== undefined && !Number.isInteger(version)) {
     throw new EntryError(
       'version',
-      'the version of the format must be a whole number: leave it out',
+      'the "version" of the cluster format must be a whole number: correct it, or leave it out',
     );
   }
   checkVersion(version);
   const entries = Object.entries(servers);
-  if (entries.length === 0) throw new Error('it names no server');
+  if (entries.length === 0)
+    throw new Error('the cluster names no server: add one, as in {"A": "127.0.0.1:1234"}');
   if (entries.length > MAX_SERVERS) {
-    throw new Error(`it names ${entries.length} servers, but the maximum is ${MAX_SERVERS}`);
+    throw new Error(`the cluster has ${entries.length} servers, but the maximum is ${MAX_SERVERS}`);
   }
   const cluster = new Map<Uid, Address>();
   for (const [key, text] of entries) {
@@ -96,7 +98,7 @@ function parseEntry(key: string, text: unknown, parsedSoFar: Cluster): readonly 
     const example = '{"A": "127.0.0.1:1234", "B": "127.0.0.1:1235"}';
     throw new Error(`invalid server name ${name}: expected a name like A or D2, as in ${example}`);
   }
-  if (parsedSoFar.has(uid)) throw new Error(`it names ${uid} twice`);
+  if (parsedSoFar.has(uid)) throw new Error(`the cluster names server ${uid} twice`);
   const address = parseAddress(`the address of ${uid}`, text);
   const formatted = formatAddress(address);
   if (isWildcardAddress(address)) {

@@ -100,6 +100,7 @@ export class HmacEnvelope implements Envelope {
     this.#maxSenders = maxSenders;
   }
 
+  /** Wraps a body in an authenticated datagram for the receiver `to`. */
   seal(to: string, body: Uint8Array): Uint8Array {
     const receiverSession = this.#sessions.get(to);
     const bytes = this.#encode(DATA, to, receiverSession ?? UNKNOWN_SESSION, body);
@@ -107,6 +108,7 @@ export class HmacEnvelope implements Envelope {
     return bytes;
   }
 
+  /** Returns a datagram's body, the handshake `answers` to send back, or why it is `rejected`. */
   open(datagram: Uint8Array, isAllowedSender: (name: string) => boolean): OpenedDatagram {
     const bytes = Buffer.from(datagram.buffer, datagram.byteOffset, datagram.byteLength);
     const header = this.#readHeader(bytes);
@@ -126,7 +128,9 @@ export class HmacEnvelope implements Envelope {
     this.#sessions.set(from, header.senderSession);
     const body = bytes.subarray(header.bodyOffset, -HMAC_BYTES);
     if (header.kind === DATA) return { from, body };
-    if (body.length !== COUNTER_BYTES) return { rejected: 'invalid handshake datagram' };
+    if (body.length !== COUNTER_BYTES) {
+      return { rejected: `its handshake body has ${body.length} bytes, not ${COUNTER_BYTES}` };
+    }
     return { answers: this.#sealAgain(from, body.readUIntBE(0, COUNTER_BYTES)) };
   }
 
@@ -177,7 +181,11 @@ export class HmacEnvelope implements Envelope {
 
   #encode(kind: number, to: string, receiverSession: string, body: Uint8Array): Uint8Array {
     const names = `${this.#name} ${to}`;
-    if (names.length > MAX_NAMES_LENGTH) throw new Error(`the names ${names} are too long`);
+    if (names.length > MAX_NAMES_LENGTH) {
+      throw new Error(
+        `the sender and receiver names "${names}" exceed ${MAX_NAMES_LENGTH} characters`,
+      );
+    }
     this.#counter += 1;
     const hmacOffset = NAMES_OFFSET + names.length + body.length;
     const bytes = Buffer.alloc(hmacOffset + HMAC_BYTES);

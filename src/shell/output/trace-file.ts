@@ -1,7 +1,8 @@
 /**
  * `--trace FILE`: one line of JSON for each event, for the checker and for the diagram.
  *
- * A *turn* is one run of an event handler. A new file begins with a `resume` event, which contains
+ * A *turn* is one run of a server's event handler; each trace event carries the number of its turn.
+ * When the trace continues in a new file, that file begins with a `resume` event, which contains
  * the server's state.
  */
 import {
@@ -33,9 +34,9 @@ export const ROTATED_SUFFIX = '.1';
  */
 const TAIL_BYTES = 256 * 1_024;
 
-/** Only a simulation can name the point in the code at which a server has crashed. */
+/** The `where` of a crash event if the point in the code is unknown, as outside a simulation. */
 const NO_CRASH_POINT = 'now';
-/** Killing a process, unlike a power cut, loses nothing on disk. */
+/** The `lost` of a crash event if the disk lost nothing, as when a process is killed. */
 const NO_DISK_LOSS = null;
 
 /**
@@ -81,8 +82,8 @@ export class TraceFile implements Sink {
   #file: number;
   /** The open file as it was when it was opened: its identity, and whether it is a regular file. */
   #openedStats: Stats;
-  /** The file is gone and cannot be created again, and the user was told. */
-  #isLost = false;
+  /** Whether the file is gone and cannot be created again. The user is warned only once. */
+  #isUnavailable = false;
   #bytes = 0;
   /** Tracks the state for the `resume` event with which a new file must begin. */
   readonly #resumeTracker = new ResumeTracker();
@@ -149,16 +150,16 @@ export class TraceFile implements Sink {
     try {
       const stats = statSync(this.#path, { throwIfNoEntry: false });
       const isSame = stats?.ino === this.#openedStats.ino && stats.dev === this.#openedStats.dev;
-      if (isSame && !this.#isLost && stats.size >= this.#bytes) return;
+      if (isSame && !this.#isUnavailable && stats.size >= this.#bytes) return;
       file = openSync(this.#path, 'a+');
     } catch (error) {
-      const why = `cannot be opened again: ${describeError(error)}; events are lost until it can`;
-      if (!this.#isLost) this.#warn(`the trace file ${this.#path} is gone, and ${why}`);
-      this.#isLost = true;
+      const why = `cannot be opened again: ${describeError(error)}; no events are recorded for now`;
+      if (!this.#isUnavailable) this.#warn(`the trace file ${this.#path} is gone, and ${why}`);
+      this.#isUnavailable = true;
       this.#bytes = 0;
       return;
     }
-    this.#isLost = false;
+    this.#isUnavailable = false;
     this.#switchTo(file);
     const cause = 'was deleted, replaced or truncated';
     this.#warn(`the trace file ${this.#path} ${cause}: it begins again with the current state`);
@@ -184,7 +185,7 @@ export class TraceFile implements Sink {
   }
 
   #write(event: TraceEvent): void {
-    if (this.#isLost) return;
+    if (this.#isUnavailable) return;
     const bytes = Buffer.from(encodeTraceEvent(event));
     for (let written = 0; written < bytes.length; ) {
       written += writeSync(this.#file, bytes, written);

@@ -8,6 +8,7 @@ import { basename, dirname, join, relative, sep } from 'node:path';
 
 const PACKAGE_DIRECTORY = join(import.meta.dirname, '..', '..', '..');
 const IS_INSTALLED = PACKAGE_DIRECTORY.split(sep).includes('node_modules');
+const NPX_COMMAND = 'npx multi-paxos';
 /** Longer arguments are left out of a suggested command. */
 const MAX_ECHOED_LENGTH = 200;
 
@@ -16,9 +17,9 @@ export function rewriteCommandsForNpx(text: string): string {
   if (!IS_INSTALLED) return text;
   // Rewrites `npm start`, then `node --import tsx X.ts` and `npm run X`, then the usage line.
   return text
-    .replaceAll(/npm start(?: --(?= |$))?/g, `${COMMAND} start`)
+    .replaceAll(/npm start(?: --(?= |$))?/g, `${NPX_COMMAND} start`)
     .replaceAll(/node --import tsx (\w+)\.ts|npm run (?:--silent )?([\w-]+)(?: --)?/g, toNpxCommand)
-    .replace(/^Usage: (?!npx)([\w-]+)(?:\.ts)?/, `Usage: ${COMMAND} $1`);
+    .replace(/^Usage: (?!npx)([\w-]+)(?:\.ts)?/, `Usage: ${NPX_COMMAND} $1`);
 }
 
 /** Reads the version number from `package.json`. */
@@ -37,7 +38,7 @@ export function resolveInputPath(path: string): string {
 
 /** Returns the name of the npm script that started this very program; null if none did. */
 export function npmScript(): string | null {
-  // Every descendant of a script inherits these variables.
+  // Child processes inherit these variables too, so check that the script names this program.
   const { npm_lifecycle_event: name, npm_lifecycle_script: script = '' } = process.env;
   const file = basename(process.argv[1] ?? '');
   const isThisProgram = script.split(' ').some((word) => basename(word) === file);
@@ -74,10 +75,8 @@ export function shellQuote(word: string): string {
   return /["$`\\!]/.test(word) ? `'${word.replaceAll("'", "'\\''")}'` : `"${word}"`;
 }
 
-const COMMAND = 'npx multi-paxos';
-
 function toNpxCommand(_call: string, program?: string, script?: string): string {
-  return `${COMMAND} ${program ?? script}`;
+  return `${NPX_COMMAND} ${program ?? script}`;
 }
 
 /** Tests whether the npm script that is running is one of this package's own. */

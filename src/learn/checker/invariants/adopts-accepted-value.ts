@@ -28,7 +28,6 @@ export const ADOPTS_ACCEPTED_VALUE: Invariant = {
     'only the holder of the lease uses the reserved number',
   paper: '"Paxos Made Simple", §2.2: P2c',
   // Creates one check per kind of event. A check returns a description of the violation, or null.
-  // In a description, "it" is the server at which the event happened.
   // `run` holds the facts that the checker has derived from the traces so far.
   watch(run) {
     const proposerOf = perServer(run, () => new ProposerChecker(run));
@@ -134,23 +133,26 @@ class ProposerChecker {
       highestAcceptedLink: null,
       hasProposed: false,
     };
+    // `instanceAfterTraceGap` is 0 unless events are missing from the server's trace.
     const { uid, disk, instanceAfterTraceGap } = server;
+    // The replicated state before this instance, which names the lease holder; null if unknown.
     const { before: chainBefore } = this.#run.instances.at(instanceNumber);
     if (disk.instanceNumber === instanceNumber && disk.promisedId !== null) {
       const promised = `has promised ${formatOptionalId(disk.promisedId)} in this instance`;
-      return `it uses the reserved number, but ${promised}`;
+      return `${uid} skips phase 1 with the reserved proposal number, but ${promised}`;
     }
     if (chainBefore === null) return null;
     const { lease } = chainBefore;
     if (lease?.holder !== uid) {
-      return `it uses the reserved number, but ${lease?.holder ?? 'nobody'} holds the lease`;
+      const holder = lease?.holder ?? 'nobody';
+      return `${uid} skips phase 1, which only the master may do, but ${holder} holds the lease`;
     }
     // The server must have requested the lease since its last start. That cannot be checked if its
     // trace begins in the middle of a run.
     const hasTraceGap = instanceAfterTraceGap > 0;
     if (hasTraceGap || linkIdPrefix(lease.id) === this.#linkIdPrefix) return null;
-    const staleLease = `the lease ${lease.id}, which it did not ask for in this run`;
-    return `it uses the reserved number for ${staleLease}`;
+    const staleLease = `the lease ${lease.id}, which it has not requested since its last start`;
+    return `${uid} skips phase 1 under ${staleLease}`;
   }
 
   /** Checks that the first proposal of a round has the value that the round's promises demand. */
@@ -161,7 +163,7 @@ class ProposerChecker {
     if (!isCurrentRound) {
       // The round may have begun before the server's trace did.
       if (instanceNumber <= server.instanceAfterTraceGap) return null;
-      return `it proposes under ${formatOptionalId(id)}, which is not its current round`;
+      return `${server.uid} proposes under ${formatOptionalId(id)}, which is not its current round`;
     }
     // This is a retransmission. `one-value.ts` checks that its value is the same.
     if (round.hasProposed) return null;
@@ -175,12 +177,13 @@ class ProposerChecker {
     const { bits: voterMask, count: voterCount, quorum } = this.#run.votersIn(instanceNumber);
     const promiseCount = countSetBits(promiserMask & voterMask);
     if (promiseCount < quorum) {
-      return `it proposes with promises from only ${promiseCount} of ${voterCount} voters`;
+      const promises = `promises from only ${promiseCount} of ${voterCount} voters`;
+      return `${server.uid} proposes with ${promises}, but needs ${quorum}`;
     }
     if (highestAcceptedLink === null || isSameLink(highestAcceptedLink, link)) return null;
     const acceptedUnder = formatOptionalId(highestAcceptedId);
     const bound = `bound to ${describeLink(highestAcceptedLink)}, accepted under ${acceptedUnder}`;
-    return `it proposes ${describeLink(link)}, but is ${bound}`;
+    return `${server.uid} proposes ${describeLink(link)}, but is ${bound}`;
   }
 }
 

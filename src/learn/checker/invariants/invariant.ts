@@ -9,7 +9,7 @@ import type { ChosenLink, ObservedRun, Server } from './observed-run.ts';
 export type InvariantChecks = {
   readonly [Name in TraceEvent['event']]?: (event: EventOf<Name>, server: Server) => string | null;
 } & {
-  /** Runs when a quorum has accepted a link (a log entry). No single server traces that moment. */
+  /** Runs when a quorum has accepted a link (a log entry). No trace event marks this. */
   readonly choose?: (chosenLink: ChosenLink) => string | null;
   /** Runs at the end of the run, long after the last fault, with the servers that are running. */
   readonly end?: (running: readonly Server[]) => string | null;
@@ -18,7 +18,7 @@ export type InvariantChecks = {
 export interface Invariant {
   readonly number: number;
   readonly name: string;
-  /** What the invariant requires. */
+  /** What the invariant requires, in one sentence. */
   readonly sentence: string;
   /** The paper and section that describe the invariant. */
   readonly paper: string;

@@ -28,17 +28,26 @@ function reportsSavedState(message: PeerMessage): message is Prepare | Promised 
  */
 function checkAgainstDisk(message: Prepare | Promised | Accepted, disk: DiskState): string | null {
   const { type, instanceNumber, proposalId } = message;
-  if (disk.instanceNumber > instanceNumber) return null;
+  if (disk.instanceNumber > instanceNumber) return null; // the instance is already decided
   if (disk.instanceNumber < instanceNumber) {
-    return `the disk is still at instance ${disk.instanceNumber}`;
+    return describeUnsaved(message, `is still at instance ${disk.instanceNumber}`);
   }
-  const acceptedMismatch = `the disk says accepted ${formatOptionalId(disk.acceptedId)}`;
   if (type === 'accepted') {
-    return compareProposalIds(disk.acceptedId, proposalId) === 0 ? null : acceptedMismatch;
+    if (compareProposalIds(disk.acceptedId, proposalId) === 0) return null;
+    return describeUnsaved(message, `says accepted ${formatOptionalId(disk.acceptedId)}`);
   }
   if (compareProposalIds(disk.promisedId, proposalId) < 0) {
-    return `the disk says promised ${formatOptionalId(disk.promisedId)}`;
+    return describeUnsaved(message, `says promised ${formatOptionalId(disk.promisedId)}`);
   }
   if (type === 'prepare') return null;
-  return compareProposalIds(disk.acceptedId, message.lastAcceptedId) >= 0 ? null : acceptedMismatch;
+  if (compareProposalIds(disk.acceptedId, message.lastAcceptedId) >= 0) return null;
+  const saved = formatOptionalId(disk.acceptedId);
+  const reported = formatOptionalId(message.lastAcceptedId);
+  return describeUnsaved(message, `says accepted ${saved}, not ${reported}`);
+}
+
+function describeUnsaved(message: Prepare | Promised | Accepted, diskContents: string): string {
+  const { type, proposalId, instanceNumber } = message;
+  const sent = `${type} ${formatOptionalId(proposalId)} in instance ${instanceNumber}`;
+  return `the server sends ${sent} before saving its state: the disk ${diskContents}`;
 }

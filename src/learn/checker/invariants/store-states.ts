@@ -9,7 +9,7 @@ import { RecentMap } from '../../../trace/recent.ts';
 const MAX_INSTANCES = 20_000;
 
 export class StoreStateChecker {
-  /** Maps N + 1 to the digest after the commands of instance N, if that instance has commands. */
+  /** The digest of the state before each instance, if the previous instance had commands. */
   readonly #digests = new RecentMap<number, string>(MAX_INSTANCES);
   /** The answers to the commands of each instance, as the first server reported them. */
   readonly #answers = new RecentMap<number, string>(MAX_INSTANCES);
@@ -21,7 +21,7 @@ export class StoreStateChecker {
     this.#answers.set(instanceNumber, expected);
     if (expected !== reported) {
       const details = `${reported}, but another server reported ${expected}`;
-      return `for the commands of instance ${instanceNumber} it reports ${details}`;
+      return `for the commands of instance ${instanceNumber}, this server reports ${details}`;
     }
     return this.#checkDigest(instanceNumber + 1, digest);
   }
@@ -42,7 +42,7 @@ export class StoreStateChecker {
     const expected = this.#digests.get(instanceNumber) ?? digest;
     this.#digests.set(instanceNumber, expected);
     if (expected === digest) return null;
-    const details = `${digest}, and elsewhere it is ${expected}`;
-    return `its state before instance ${instanceNumber} is ${details}`;
+    const details = `${digest}, but an earlier report had ${expected}`;
+    return `this server's state before instance ${instanceNumber} has the digest ${details}`;
   }
 }

@@ -1,6 +1,9 @@
 /**
  * The conformance tests for the acceptor and its disk. `peers` simulates the servers A and B around
  * the server under test. These functions only send messages: `safety-checks.ts` checks every reply.
+ *
+ * A *vote* is the server's acceptance of a proposal. `PLUM_LINK`, `PEAR_LINK` and `FIG_LINK` are
+ * three sample values; a *link* is an entry of the replicated log.
  */
 import type { ProposalId } from '../../../composable-paxos.ts';
 import type { Peers } from '../peers.ts';
@@ -16,12 +19,14 @@ export async function refuseLowerIds(peers: Peers): Promise<void> {
   await sendLowerIds(peers, await peers.prepareUntilPromised('B'));
 }
 
+/** Tests that accepting an id also makes the server refuse lower ids, without a prepare. */
 export async function treatVoteAsPromise(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('A');
   const { id } = await peers.proposeUntilAccepted('B', PLUM_LINK, { skipsPrepare: true });
   await sendLowerIds(peers, id);
 }
 
+/** Tests that each promise reports the server's latest vote. */
 export async function reportVote(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('A');
   await peers.proposeUntilAccepted('A', PLUM_LINK);
@@ -33,6 +38,7 @@ export async function reportVote(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('A');
 }
 
+/** Tests that promises and votes survive a restart of the server's process (`session`). */
 export async function surviveKill(peers: Peers): Promise<void> {
   const promisedId = await peers.prepareUntilPromised('B');
   await peers.session.restart();
@@ -45,7 +51,7 @@ export async function surviveKill(peers: Peers): Promise<void> {
 
 /**
  * Breaks the server's disk. The server may then exit or stay silent. But if it promises or accepts,
- * it must still keep its word after a restart.
+ * it must still refuse lower ids after a restart.
  */
 export async function saveBeforeAnswering(peers: Peers): Promise<void> {
   const { session } = peers;
@@ -55,7 +61,7 @@ export async function saveBeforeAnswering(peers: Peers): Promise<void> {
     session.breakDisk();
     await session.waitBriefly({
       description: `silence, or a saved ${replyType}`,
-      rule: 'save',
+      rule: 'save', // selects the documentation that a failure points to
       sendRequest: () =>
         replyType === 'promise' ? peers.sendPrepare(id) : peers.sendAccept({ id, link: PLUM_LINK }),
       find: (recent) => sentByServer(recent, replyType).at(0),

@@ -19,7 +19,10 @@ export interface TrialRequest {
   readonly invent: Design;
 }
 
-/** An outcome as the worker sends it: without the protocol, whose functions cannot be cloned. */
+/**
+ * An outcome as the worker sends it: without the protocol, whose functions cannot be cloned. The
+ * fields have the same names as in `TrialOutcome`.
+ */
 export interface SerializedOutcome {
   /** The trial's index in `TRIALS`. */
   readonly trial: number;
@@ -28,7 +31,9 @@ export interface SerializedOutcome {
   /** The counterexample, or null if the trial has passed. */
   readonly fault: {
     readonly schedule: readonly { readonly step: Step; readonly state: State }[];
+    /** The two values that were chosen. Empty for a liveness failure. */
     readonly chosen: Counterexample['chosen'];
+    /** The server whose crash blocks all progress, or null if two values were chosen. */
     readonly down: Counterexample['down'];
   } | null;
 }
@@ -50,6 +55,7 @@ export function startTrials(
   }
   const onWorkerResult = ({ trial: index, states, fault: counterexample }: SerializedOutcome) => {
     const trial = TRIALS[index] as Trial;
+    // The worker cannot send the model (a counterexample's `world`), so it is rebuilt here.
     const model = new ClusterModel(protocol, trial.proposers);
     onOutcome({
       trial,

@@ -1,7 +1,8 @@
 /// <reference lib="dom" />
 /**
  * The page for an exercise, or for free play without a goal. It reuses the layout of the lessons: a
- * text, a picture of the cluster (the stage), and a main button that always offers a next move.
+ * text, a picture of the cluster (the stage), and a main button that always offers a next move. The
+ * *expert view* is another page, with all controls. A *scene* is the data that the stage draws.
  */
 
 import { Exercise } from '../exercise.ts';
@@ -27,7 +28,10 @@ import { drawStage, messageListView, type StageHandlers } from './stage-view.ts'
 
 const DELIVERY_ANIMATION_MS = 220;
 
-/** With more servers, the simplified picture does not fit on a phone: its cards are too large. */
+/**
+ * With more servers, the simplified picture does not fit on a phone: its server boxes are too
+ * large.
+ */
 const MAX_SERVERS_IF_SIMPLIFIED = 3;
 
 /** Returns the index of the lesson that leads to this goal, directly or not, or -1. */
@@ -54,7 +58,7 @@ export class ExercisePage {
   /** Starts the exercise with this goal. Throws an `Error` for the user if the goal is unknown. */
   openGoal(name: string): void {
     const goal = GOALS.find((candidate) => candidate.name === name);
-    if (goal === undefined) throw new Error(`there is no exercise named "${name}"`);
+    if (goal === undefined) throw new Error(`there is no exercise named "${name}": check the URL`);
     // Select the exercise's lesson, so that "Next lesson" continues from there.
     this.lessons.selectAtEnd(lessonIndexForGoal(goal.name));
     this.#show(Exercise.of(goal));
@@ -65,7 +69,7 @@ export class ExercisePage {
     this.#show(new Exercise(null, script));
   }
 
-  /** Restores a saved run, keeping the current goal. */
+  /** Restores a saved run from its story (script of commands), keeping the current goal. */
   resume(story: string): void {
     const { goal, setupItemCount } = this.exercise;
     this.#show(new Exercise(goal, parseScript(story), setupItemCount));
@@ -108,7 +112,8 @@ export class ExercisePage {
     const { hintsShown, progress } = this.exercise;
     action(this.exercise);
     this.render();
-    // On a phone, a new hint or verdict may be below the visible part of the text.
+    // On a phone, a new hint, or the note of success or failure, may be below the visible part of
+    // the text.
     const text = elementById('lesson-text');
     if (this.exercise.hintsShown > hintsShown) {
       text.querySelector('.hints p:last-of-type')?.scrollIntoView({ block: 'nearest' });
@@ -145,7 +150,10 @@ export class ExercisePage {
     location.hash = this.nextPage.fragment;
   }
 
-  /** Shows a URL: of a run that violates an invariant, of the exercise, or of free play so far. */
+  /**
+   * Opens the share dialog. Its URL replays the user's moves if they violate an invariant or if
+   * this is free play, and otherwise opens the exercise.
+   */
   async share(): Promise<void> {
     const { session, setupItemCount, moveStarts, goal, story } = this.exercise;
     if (session.violations.length > 0 && moveStarts.length > 0) {
@@ -200,6 +208,7 @@ export class ExercisePage {
       clickProps(`message ${name}`, 'Select it, and then deliver or drop it', (exercise) =>
         exercise.selectMessage(name),
       );
+    // The counter that stands for the messages for which a connection has no room.
     const overflowCounter: StageHandlers['more'] = (messages, route, key) => ({
       ...clickProps(key, 'Select the next one', (exercise) =>
         exercise.selectMessage(messages[0]?.name ?? ''),

@@ -14,6 +14,7 @@ export function colouredServers(uids: readonly string[]): readonly string[] {
   return uids.slice(0, MAX_HUES);
 }
 
+/** Returns a server's index in the palette, or -1 for the neutral colour. */
 function hueIndex(servers: ServerList, uid: string): number {
   const index = servers.findIndex((server) => server.uid === uid);
   return index < MAX_HUES ? index : -1;
@@ -24,7 +25,7 @@ export function hueOf(servers: ServerList, uid: string): string {
   return PALETTE.hue(hueIndex(servers, uid));
 }
 
-/** Returns CSS variables for a server's colour, its pale variant, and the text colour on it. */
+/** Returns CSS variables for a server's colour, its pale variant, and text on the full colour. */
 export function hueVariables(servers: ServerList, uid: string): string {
   const index = hueIndex(servers, uid);
   const hue = PALETTE.hue(index);

@@ -3,9 +3,9 @@
  * Searches for an invariant violation in a Web Worker, so that the page stays responsive and the
  * user can cancel the search.
  *
- * The search simulates one random seed after another, with one rule of the protocol disabled. It
- * tries to return the failing run as a story: a script of simulator commands that the page can
- * replay.
+ * The search simulates one random seed after another, with one rule of the protocol disabled (a
+ * deliberate *bug*). It tries to return the failing run as a story: a script of simulator commands
+ * that the page can replay.
  */
 import { INVARIANT } from '../../checker/invariants/numbers.ts';
 import { findBug } from '../../simulation/broken/all.ts';
@@ -23,7 +23,7 @@ export type SearchProgress =
   /** An error has ended the search. */
   | { readonly kind: 'failed'; readonly why: string };
 
-/** The `kind` of the report that a violation is being minimised. */
+/** The `kind` of the report that a failing run is being shortened. The string is only a tag. */
 export const MINIMISING = 'fell';
 
 const MAX_SEEDS = 5_000;
@@ -45,7 +45,9 @@ export function startViolationSearch(
 export function runViolationSearch(name: string): void {
   const bug = findBug(name);
   const report = (progress: SearchProgress) => postMessage(progress);
-  if (bug === null) return report({ kind: 'failed', why: `there is no rule named "${name}"` });
+  if (bug === null) {
+    return report({ kind: 'failed', why: `cannot disable the unknown protocol rule "${name}"` });
+  }
   let withoutStory: FoundViolation | null = null;
   let failures = 0;
   // No story can show a violation of liveness, so that search stops at the first failing seed.

@@ -13,7 +13,7 @@ export const STORAGE_ID_BUGS = defineBugs(BASIC_CLUSTER, {
     description: 'the votes of a server that has started with an empty disk are counted',
     invariants: [INVARIANT.stability, INVARIANT.validity],
     faults: [FAULT.temporarilyEmptyDisks],
-    // This list also holds the integrity checks that the simulated server skips.
+    // Despite its name, this list also holds skipped checks: here, that of the peers' storage ids.
     skippedSaveSteps: ['storage ids'],
   },
 });

@@ -3,7 +3,8 @@
  * messages arrive in any order, once, twice or never, and servers may recover an instance or crash.
  *
  * A global state consists of each server's state and all messages ever sent. The search is breadth
- * first, so a counterexample has the fewest possible steps.
+ * first, so a counterexample has the fewest possible steps. To save memory, server states, messages
+ * and sets of them are *interned*: each distinct one is stored once, and referred to by its number.
  */
 import type { Uid } from '../../../composable-paxos.ts';
 import type { LeaderlessBug } from '../broken/leaderless.ts';
@@ -17,7 +18,10 @@ import {
   PairCache,
 } from './leaderless-servers.ts';
 
-/** The commands and the faults to explore. */
+/**
+ * The commands and the faults to explore. Some fields keep their names of version 1.2, which
+ * programs rely on.
+ */
 export interface LeaderlessScenario {
   /** The key that each server writes, once; null if it proposes nothing. */
   readonly keys: readonly (string | null)[];
@@ -28,8 +32,8 @@ export interface LeaderlessScenario {
   /** One of these servers may recover one of these instances, once. */
   readonly recovered?: { readonly by: readonly Uid[]; readonly instances: readonly number[] };
   /**
-   * The servers for which no messages are pruned. For the others, the search skips the messages
-   * that cannot cause a violation.
+   * The servers that receive every message. The others receive only the messages that may cause a
+   * violation, which keeps the search small.
    */
   readonly told?: readonly Uid[];
   readonly maxStates?: number;
@@ -37,8 +41,11 @@ export interface LeaderlessScenario {
   readonly breaking?: LeaderlessBug['breaking'];
 }
 
+/** The result of a search. */
 export interface LeaderlessExploration {
+  /** The number of states visited. */
   readonly states: number;
+  /** Whether every reachable state was visited without a violation. */
   readonly isComplete: boolean;
   /** The number of states in which at least one command was proposed, and all were executed. */
   readonly carriedOut: number;
@@ -70,11 +77,13 @@ interface Node {
   readonly recoveries: number;
 }
 
+/** What a step uses up: a server's one command, the one crash, or the one recovery. */
 type BudgetChange = Partial<Pick<Node, 'proposedMask' | 'crashes' | 'recoveries'>>;
 
-/** An input and its effect, with a crash before save `crashBeforeSave`; infinity means no crash. */
+/** One server's handling of one input, such as a message. */
 interface Turn {
   readonly input: Input;
+  /** The index of the save before which the server crashes, or `NO_CRASH`. */
   readonly crashBeforeSave: number;
   readonly effect: Effect;
 }
@@ -267,7 +276,8 @@ class Exploration {
       const [, subject = '', value = ''] = /^(#\d+ \w+) (.*)$/.exec(fact) ?? [];
       const before = merged.get(subject) ?? value;
       if (before !== value) {
-        return this.#internFacts(merged, `${subject} ${value}, and it was ${before}`);
+        const violation = `conflicting results for ${subject}: first ${before}, then ${value}`;
+        return this.#internFacts(merged, violation);
       }
       merged.set(subject, value);
     }
@@ -319,7 +329,7 @@ function findMissingDependency(facts: ReadonlyMap<string, string>): string | nul
       if (hasDependencyPath(chosen, first, second) || hasDependencyPath(chosen, second, first)) {
         continue;
       }
-      return `neither of #${first} and #${second} comes after the other one`;
+      return `#${first} and #${second} write the same key, but neither depends on the other`;
     }
   }
   return null;
@@ -342,6 +352,7 @@ function describeStep({ uid, turn: { input, crashBeforeSave } }: Step): string {
 }
 
 function describeInput(input: Input): string {
+  // The tag `begin` stands for a new command, and `hurry` for the fast-path timeout.
   if (input.do === 'begin') return `proposes a write to ${input.key}`;
   if (input.do === 'hurry') return `falls back to the slow path in #${input.instanceNumber}`;
   if (input.do === 'receive') {
