@@ -1,7 +1,7 @@
 /**
- * The contracts between *layers*, the mixins that make up a replica. A layer names the contract
- * that its base class must implement, not a class, so any strategy that implements the contract can
- * take the place of the default one.
+ * The contracts between *layers*, the mixins that make up a replica (the protocol code of one
+ * server). A layer names the contract that its base class must implement, not a class, so any
+ * strategy that implements the contract can take the place of the default one.
  *
  *   - `Resolution`  starts Paxos rounds until a value is chosen; by default `BackoffResolution`
  *   - `Queue`       keeps clients' values until they are chosen; by default `UpdateQueue`
@@ -23,14 +23,16 @@ import type { ReplicatedValue } from './replicated-value.ts';
  * A replica that gets a value chosen in the *open instance*, the first one that is undecided. It
  * retries after a lost message or a refusal, and finishes a round whose proposer has died.
  *
- * Other layers call the hook `pursue` to signal new work. As long as the hook `nextLink` has
- * something to propose, the replica must then start rounds. It starts each one through the hook
- * `drive`, which must call `prepare`.
+ * An implementation uses three *hooks*, methods of `ReplicatedValue` that layers override:
+ *
+ *   - `pursue`    is called by other layers when there may be something to propose.
+ *   - `nextLink`  returns the next log entry to propose. Start rounds until it returns null.
+ *   - `drive`     starts one round, and must call `prepare`. Start every round through it.
  */
 export declare class Resolution extends ReplicatedValue {
   /** True while this server itself works on the open instance. */
   protected get isBusy(): boolean;
-  /** True if another server may have left a round unfinished: then take over after a timeout. */
+  /** True if another server may have left a round unfinished, so this one may have to take over. */
   protected get mayBeUnfinished(): boolean;
   /** An estimate of the time from a prepare or accept to a quorum's answer. */
   protected get roundTripMs(): number;
@@ -54,7 +56,7 @@ export interface Refusal {
 export declare class Queue extends ReplicatedValue {
   /** Returns why the queue refuses new links at the moment, or null if it accepts them. */
   protected reasonToRefuse(): Refusal | null;
-  /** Traces that a client's value is turned away. The caller replies to the client, if needed. */
+  /** Called when a client's value is refused, to trace that. It sends the client no reply. */
   protected turnAway(value: string, why: string): void;
   /** Adds a link. Call `reasonToRefuse` first. */
   protected enqueue(link: ClientLink): void;
@@ -70,7 +72,7 @@ export declare class Queue extends ReplicatedValue {
   protected whenEmpty(callback: () => void): void;
 }
 
-/** A replica that elects a master. It also overrides `isMaster` and the related `Hooks`. */
+/** A replica that elects a master. It also overrides `isMaster` and the related hooks. */
 export declare class Leases extends ReplicatedValue {
   /** The holder of the lease that this server must still honour, or null. */
   protected get activeLeaseHolder(): Uid | null;

@@ -1,7 +1,7 @@
 /**
  * `BackoffResolution`: a mixin that makes sure that a value is eventually chosen in the *open
  * instance*, the first one that is undecided. A refused proposer waits a random time. (An
- * alternative is to let the servers propose in turns.)
+ * alternative is to rotate the proposer.)
  *
  * Paxos is always safe, but a round ends only if a proposer keeps asking. Three things go wrong:
  *
@@ -12,10 +12,11 @@
  *     makes it finish the value that it finds. Silence means that nothing *new* arrives.
  *     Retransmissions do not count, because their sender may be unable to reach a quorum.
  *
- * A round that takes over may find nothing to finish. The others then hear a prepare and a silence,
- * just as if its proposer had died, and the servers could take over from each other forever. So
- * after one empty round in an instance, a server takes over only if it has accepted a value. That
- * is enough: if a value is chosen, every quorum contains a server that has accepted it.
+ * A server that takes over may find no value to propose, and then sends no accept. To the others,
+ * that looks as if it had died after its prepare, so the servers could take over from each other
+ * forever. So after one such empty round in an instance, a server takes over only if it has
+ * accepted a value. That is enough: if a value is chosen, every quorum contains a server that has
+ * accepted it.
  *
  * A round trip takes half a millisecond in one data centre, half a second around the world, and
  * two seconds on slow disks. So a server measures its own rounds, and waits at least one round trip
@@ -32,7 +33,7 @@ import type { Constructor, ReplicatedValue } from './replicated-value.ts';
 export const RETRANSMIT_INTERVAL_MS = 1_000;
 const FIRST_BACKOFF_MS = 5;
 const MAX_BACKOFF_MS = 2_000;
-/** After this much silence, plus up to as much again, a server finishes what others began. */
+/** A server takes over the open instance after a silence of 1 to 2 times this long. */
 const SILENCE_MS = 3_000;
 /** A round trip that seems to take longer than this is treated as a loss. */
 const MAX_ROUND_TRIP_MS = 5_000;
@@ -41,7 +42,7 @@ const MAX_ROUND_TRIP_MS = 5_000;
  * Retransmits, backs off when refused, and takes over when other servers fall silent. Depends on no
  * other mixin.
  *
- * At any time a server is asking (`#retransmitTimer` is set), waiting after a refusal
+ * At any time a server is awaiting a quorum (`#retransmitTimer` is set), waiting after a refusal
  * (`#backoffTimer`), listening to others (`#silenceTimer`), or idle. `isBusy` means one of the
  * first two.
  */
@@ -83,19 +84,22 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       super.stop();
     }
 
-    /** Called when there may be something to propose. Starts a round, unless one is running. */
+    /**
+     * Called when there may be something to propose. Starts a round (`drive`) if the server is not
+     * busy and has a log entry to propose (`nextLink`).
+     */
     protected override pursue(): void {
       super.pursue();
       if (!this.isBusy && !this.isCatchingUp && this.nextLink() !== null) this.drive();
     }
 
-    /** Starts a round with phase 1. */
+    /** Called when a round is to start. Begins phase 1. */
     protected override drive(): void {
       super.drive();
       this.prepare();
     }
 
-    /** Sends a prepare or an accept to all acceptors, and repeats it until a quorum answers. */
+    /** Called when a prepare or an accept is to be sent. Repeats it until a quorum answers. */
     protected override ask(request: PrepareOrAccept): void {
       this.#cancelAll();
       this.#askedAtMs = this.environment.clock.now();
@@ -103,7 +107,7 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       super.ask(request);
     }
 
-    /** Starts phase 2, once a quorum has promised. */
+    /** Called when a quorum has promised. Begins phase 2. */
     protected override lead(): void {
       this.#measureRoundTrip();
       super.lead();
@@ -159,7 +163,7 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       return this.acceptorState.acceptedValue !== null;
     }
 
-    /** Repeats exactly this request: an id must never carry a second value. */
+    /** Repeats exactly this request: a proposal id must never be used for a second value. */
     #retransmitLater(request: PrepareOrAccept): void {
       this.#retransmitTimer = this.environment.clock.after(this.#retransmitIntervalMs, () => {
         this.#traceTimer(`no quorum has answered: send ${request.type} again`);

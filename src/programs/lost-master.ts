@@ -1,4 +1,4 @@
-/** `npm run lost-master`: measures the duration of a master failover in the simulator. */
+/** `npm run lost-master`: measures in the simulator how long a master (leader) failover takes. */
 import { Command } from 'commander';
 import {
   MASTER_LOSSES,
@@ -11,7 +11,10 @@ const CLUSTER_SIZES = [3, 4, 5];
 const COLUMN_WIDTH = 14;
 const MAX_RUNS = 10_000;
 
-/** Formats the shortest and longest time without a master over `runs` seeds, in seconds. */
+/**
+ * Simulates `runs` failovers, and formats the shortest and longest time without a master, in
+ * seconds. `loss` is the way in which the master fails, and labels the table row.
+ */
 function measure(loss: MasterLoss, servers: number, runs: number): string {
   const times = Array.from({ length: runs }, (_, index) =>
     measureFailoverMs(loss, servers, index + 1),

@@ -5,6 +5,8 @@
  *
  * A *storage id* identifies a saved state, so that peers notice if a server has lost its disk. A
  * state is *intact* if its checksum is valid.
+ *
+ * The messages are about the server that prints them, so "its state file" is that server's.
  */
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -35,7 +37,9 @@ const MAX_QUOTED_NAME_LENGTH = 20;
 export function describeMissingState({
   stateDirectory,
 }: Pick<PlainOptions, 'stateDirectory'>): string {
-  const advice = 'start it where it was started before, or name its directory with --state-dir';
+  const advice =
+    'start the server from the same working directory as before, ' +
+    'or pass its state directory with --state-dir';
   return `it has no state in ${resolve(stateDirectory)}: ${advice}`;
 }
 
@@ -62,7 +66,9 @@ export function explainUnusableState(error: unknown, file: StateFile, options: O
   if (error instanceof FatalStateError) return failure(why, newClusterAdvice);
   if (file.isIntact) return failure(`${why}; its checksum is valid, so ${NEWER_VERSION_MESSAGE}`);
   if (isIrregularFile(options)) {
-    return failure(`${why}; move the real file there, or name its directory with --state-dir`);
+    return failure(
+      `${why}; move the real state file to that path, or pass its directory with --state-dir`,
+    );
   }
   const keepDataAdvice =
     why === STATE_IS_MISSING
@@ -100,8 +106,8 @@ export function adviceAfterStop(error: unknown, options: Options): string[] {
   }
   if (fs.existsSync(options.stateDirectory)) return [];
   return [
-    'Its state directory was removed while it ran. If a quorum of the others still has a state,',
-    'you can keep the data: start it again, and follow its advice.',
+    'The state directory was removed while the server ran. If a quorum of the other servers still',
+    'has its state, you can keep the data: start this server again, and follow the printed advice.',
     ...adviceToStartOver(options),
   ];
 }
@@ -116,7 +122,7 @@ export function adviceForOtherCluster(source: string, { uid, cluster }: Options)
   ];
 }
 
-/** Returns the advice for a server that has learned from which instance on it may vote again. */
+/** Returns the advice for a server that lost its state, once it knows when it may vote again. */
 export function adviceWhileRejoining({ uid, isMaster: usesLeases }: Options): string[] {
   const when = usesLeases ? 'in about ten seconds' : 'after two more values are chosen';
   return [`${uid} votes again ${when}. Keep the other servers running until then.`];
@@ -159,20 +165,20 @@ function describeWrongOwner(state: Record<string, unknown>, { stateDirectory }: 
   const owner = String(state['uid']).slice(0, MAX_QUOTED_NAME_LENGTH);
   const isMisnamed = UID.test(owner) && !hasState(stateDirectory, owner);
   const advice = isMisnamed
-    ? `start that server, after you have renamed the file for ${owner}`
+    ? `start that server, after you have changed the server name in the file name to ${owner}`
     : 'start that server';
   return `it belongs to server ${JSON.stringify(owner)}: ${advice}, or choose another --state-dir`;
 }
 
 function describeMissingFlag(state: Record<string, unknown>, options: Options): string | null {
-  // Only the mixins of a leaderless server save `instances`.
+  // `kept` holds the data that mixins save. Only a leaderless server has `instances` there.
   const { kept: mixinState } = state;
   const isLeaderlessState = isRecord(mixinState) && isRecord(mixinState['instances']);
   if (isLeaderlessState && !options.isLeaderless) {
-    return 'a leaderless server wrote it: start it with --leaderless';
+    return 'a leaderless server wrote the file: start this server with --leaderless';
   }
   if (options.hasMembers || state['membership'] === undefined) return null;
-  return 'the members of its cluster have changed: start it with --members';
+  return 'the file records a membership change: start this server with --members';
 }
 
 function hasJournal(directory: string, uid: Uid): boolean {
@@ -198,7 +204,7 @@ function isIrregularFile({ stateDirectory, uid }: Options): boolean {
   return paths.some((path) => fs.lstatSync(path, { throwIfNoEntry: false })?.isFile() === false);
 }
 
-/** Explains why a server does not start with an empty disk: `peer` has counted its votes. */
+/** Explains why a server must not start without a state: `peer` knows that it has voted before. */
 export function explainLostState(peer: Uid, options: Options): Failure {
   const directory = resolve(options.stateDirectory);
   const { uid } = options;
@@ -217,7 +223,7 @@ function adviceForWrongStorage(peer: Uid, options: Options): string[] {
   ];
 }
 
-/** A saved state. With reconfiguration, it lists every name that a member has ever had. */
+/** A saved state. With reconfiguration, `used` lists every name that a member has ever had. */
 type StateWithNames = ServerState & { readonly membership?: { readonly used: readonly Uid[] } };
 
 /** Explains why a server has no address: neither the cluster file nor its state has one. */

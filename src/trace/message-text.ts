@@ -2,11 +2,13 @@
  * The terminal texts for messages, at the sender and at the receiver.
  *
  * This file covers the basic server. Extensions, such as the key-value store, register the texts
- * for their own messages in `wire/text-providers.ts`.
+ * for their own messages in `wire/text-providers.ts`, and `registered` looks those texts up.
+ *
+ * The servers speak in the first person. A server's *open* instance is its first undecided one.
  */
-import type {} from '../client/messages.ts'; // declares the messages that it handles
+import type {} from '../client/messages.ts'; // adds the client messages to `Message`
 import type { Message, PeerMessage, Reply } from '../messages.ts';
-import type {} from '../trouble/rejoin-strategy.ts'; // declares the messages that it handles
+import type {} from '../trouble/rejoin-strategy.ts'; // adds the rejoin messages to `Message`
 import { type LineText, registered } from '../wire/text-providers.ts';
 import {
   currentValueText,
@@ -36,7 +38,10 @@ function summarizeMessage(message: Message): LineText {
   return 'value' in message && message.value !== null ? { value: message.value } : {};
 }
 
-/** `isAdoptedValue`: the sender must propose this value, because a promise has reported it. */
+/**
+ * A function that returns the text for a message. `isAdoptedValue` is true for an accept whose
+ * value the sender had to adopt from a promise.
+ */
 type TextFormatter<M> = (message: M, isAdoptedValue: boolean) => LineText | string;
 
 /** The texts for sent messages. `before` and `after` surround the quoted `value`. */
@@ -52,14 +57,16 @@ const SENT_TEXTS: {
       : { before: 'please accept ', value },
   accepted: ({ proposalValue: value }) => ({ before: 'I accepted ', value }),
   sync_request: () => 'have I missed anything?',
+  // "It" is the receiver, which gets the sender's state.
   catchup: (message) => ({ before: 'it is behind: ', ...currentValueText(message.currentValue) }),
+  // A server that has lost its disk asks for its peers' open instances before it votes again.
   rejoin_request: () => 'I have lost my votes: what do you have open?',
   rejoin_answer: () => 'this instance is open here',
   forward: ({ value }) => ({ before: 'please propose ', value }),
   forward_refused: ({ why }) => `no: ${why}`,
 };
 
-/** The texts for replies to clients. */
+/** The texts for replies to clients. "Here" is the instance that the line shows. */
 const REPLY_TEXTS: {
   readonly [Type in Reply['type']]?: TextFormatter<Extract<Reply, { type: Type }>>;
 } = {
@@ -82,7 +89,7 @@ export function sentMessageContent(message: PeerMessage, isAdoptedValue: boolean
   return verboseOnlyIf(isPeriodic(message), withText(messageContent(message), text, tone));
 }
 
-/** Describes a lost datagram. `message` is undefined if its content is not known. */
+/** Describes the lost datagram number `seq`. `message` is undefined if its content is unknown. */
 export function lostMessageContent(
   message: Message | undefined,
   seq: number,

@@ -76,7 +76,7 @@ suite('A key watched with --on-change', () => {
       signal,
     );
     assert.equal(readFileSync(file, 'utf8'), 'k=1 1\nk=2 3 2\nk=none \n');
-    const exitMessage = 'error: sh ended with 3';
+    const exitMessage = 'error: sh ended with exit code 3';
     assert.deepEqual(stderrLines, [
       exitMessage,
       'cannot read the current value of k: no server answers',

@@ -56,7 +56,7 @@ suite('A server with only the files that server.ts loads at startup', () => {
     const [bytes] = await once(client, 'message');
     const reply = JSON.parse(String(bytes));
     assert.equal(reply.isFinal, true);
-    assert.match(reply.why, /not a store: start all of them with --store/);
+    assert.match(reply.why, /not a store: start all servers with --store/);
   });
 
   test('still explains why it cannot start if its state file is missing', async (t) => {

@@ -109,7 +109,7 @@ suite('After a server has skipped instances by catching up,', () => {
     const server = restoredServer().ask('c1', request).jump(200, { forgottenUpTo: 99 });
     assert.equal(server.replies.length, 1);
     assert.match(JSON.stringify(server.replies), /"refused".*is no longer known/);
-    assert.deepEqual(server.dropReasons, ['it may have been chosen: nobody knows any more']);
+    assert.deepEqual(server.dropReasons, ['the request is too old: nobody knows if it was chosen']);
   });
 
   test('a request that is newer than all evicted clients keeps waiting', () => {
@@ -129,7 +129,7 @@ suite('A queued client request', () => {
     const requests = [{ client: CLIENT, number: 2, instanceNumber: 4 }];
     const server = restoredServer().ask('c1', request).jump(9, { requests });
     assert.deepEqual([server.replies, server.waiting], [[], 0]);
-    assert.deepEqual(server.dropReasons, ['its client has gone on to something else']);
+    assert.deepEqual(server.dropReasons, ['a later request of the same client has taken effect']);
   });
 
   test('leaves the queue if its client stops retrying', () => {

@@ -79,13 +79,19 @@ suite('A server that cannot start from its state', () => {
       '--members',
       (directory) => save(directory, { membership }),
       [],
-      /: start it with --members$/,
+      /: start this server with --members$/,
       ['--members'],
     ],
     ['--store', journal, [], /: start it with --journal, or with --store /, ['--journal']],
     ['its earlier flags', leaderless, [], /with --store or --leaderless /, ['--leaderless']],
     ['no --store', save, ['--store'], /: omit that flag$/, []],
-    ['--leaderless', leaderless, ['--store'], /: start it with --leaderless$/, ['--leaderless']],
+    [
+      '--leaderless',
+      leaderless,
+      ['--store'],
+      /: start this server with --leaderless$/,
+      ['--leaderless'],
+    ],
     ['no --leaderless', save, ['--leaderless'], /: omit that flag, /, []],
     [
       'its own file',
@@ -119,13 +125,13 @@ suite('A server that cannot start from its state', () => {
         symlinkSync(join(directory, 'there.json'), join(directory, 'A.json'));
       },
       [],
-      /it is a symbolic link; move the real file there/,
+      /it is a symbolic link; move the real state file to that path/,
     ],
     [
       'the file in place of a pipe',
       (directory) => execFileSync('mkfifo', [join(directory, 'A.json')]),
       [],
-      /it is not a regular file; move the real file there/,
+      /it is not a regular file; move the real state file to that path/,
     ],
   ];
   const options = new Map([
@@ -153,7 +159,7 @@ suite('A server that cannot start from its state', () => {
     save(directory, { uid: 'B' });
     assert.match(
       start(directory, []),
-      /start that server, after you have renamed the file for B, or/,
+      /start that server, after you have changed the server name in the file name to B, or/,
     );
     new JsonStateFile(directory, 'B').save({ ...state, uid: 'B' });
     assert.match(start(directory, []), /"B": start that server, or choose another --state-dir$/);

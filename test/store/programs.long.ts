@@ -56,5 +56,5 @@ test('a server without a store refuses a query, and suggests --store', async (t)
   const cluster = await startCluster(t);
   const exit = await client(cluster, 'A', '--read', 'get color');
   assert.equal(exit.code, 1);
-  assert.match(exit.stderr, /this server is not a store: start all of them with --store, /);
+  assert.match(exit.stderr, /this server is not a store: start all servers with --store, /);
 });

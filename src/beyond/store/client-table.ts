@@ -30,7 +30,7 @@ interface ClientEntry {
   readonly answer: string;
 }
 
-/** A table entry as it appears in a snapshot. */
+/** A table entry as a *piece*: one of the JSON values that make up a snapshot. */
 type ClientEntryPiece = readonly [
   client: string,
   requestNumber: number,
@@ -40,7 +40,7 @@ type ClientEntryPiece = readonly [
 
 /**
  * The latest request of each client, and its answer. The table is replicated state: servers that
- * have applied the same links hold the same entries.
+ * have applied the same log entries hold the same entries.
  */
 export class ClientTable {
   readonly #maxClients: number;
@@ -95,7 +95,7 @@ export class ClientTable {
   }
 
   /**
-   * Returns a copy of the table as JSON values, the *pieces* of a snapshot. The first piece is
+   * Returns a copy of the table as snapshot pieces. The first piece is
    * `#evictedUpTo`, and each further piece is an entry.
    */
   snapshot(): Iterable<unknown> {
@@ -111,10 +111,13 @@ export class ClientTable {
   restore(piece: unknown): void {
     if (isNonNegativeInteger(piece)) return this.#setEvictedUpTo(piece);
     if (!isClientEntryPiece(piece))
-      throw new Error('invalid client table entry: expected [client, number, instance, answer]');
+      throw new Error(
+        'invalid client table entry in the snapshot: expected [client, request number, ' +
+          `instance number, answer of at most ${MAX_ANSWER_LENGTH} characters]`,
+      );
     const [client, number, instanceNumber, answer] = piece;
     if (this.#entries.has(client))
-      throw new Error('the client table has two entries for one client');
+      throw new Error('invalid snapshot: its client table has two entries for one client');
     this.#put(client, { number, instanceNumber, answer });
   }
 

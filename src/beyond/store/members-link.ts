@@ -1,5 +1,9 @@
 /**
- * The membership link, which reconfigures the cluster, and the membership that the chain stores.
+ * Reconfiguration as an entry of the replicated log. The log is called the *chain*, and an entry a
+ * *link*. This file defines the link that changes the members, and how the chain's state applies
+ * it.
+ *
+ * The short field names (`used`, `of`, `by`, `since`) are part of the wire and disk formats.
  */
 import {
   CHAIN_EXTENSIONS,
@@ -25,7 +29,7 @@ export type Roster = Readonly<Record<Uid, Member>>;
 
 /**
  * A reconfiguration: "from the next instance on, these are all the members." The link names the
- * previous change, and takes effect only if that is still the latest one. So of two concurrent
+ * previous change, and takes effect only if no other change was chosen since. So of two concurrent
  * changes, only one takes effect. See `members.ts`.
  */
 export interface MembersLink {
@@ -64,6 +68,7 @@ export function isMembersLink(link: object): link is MembersLink {
   return 'members' in link;
 }
 
+// Registers the new kind of link with the chain.
 LINK_KINDS.members = { apply: applyChange };
 // Includes the membership in the chain's digest. The `mix` functions add data to a hash.
 CHAIN_EXTENSIONS.set('membership', (hash: number, membership: Membership) => {
@@ -76,7 +81,8 @@ function applyChange(chain: ChainState, link: MembersLink, instanceNumber: numbe
   const { members, used: usedNames, of: previousChangeInstance, by: requestId } = link;
   const latestChangeInstance = chain.membership?.since ?? 0;
   if (previousChangeInstance !== latestChangeInstance) return chain; // another change came first
-  // Names are never reused, so the latest update id of a removed server can be dropped.
+  // The chain records the id of each server's latest update. A removed server's name is never
+  // reused, so its entry can be dropped.
   const latest = Object.entries(chain.latestUpdateIds).filter(([uid]) =>
     Object.hasOwn(members, uid),
   );

@@ -1,5 +1,6 @@
 /**
- * `QuorumReads`: linearizable reads that need neither a master nor a link in the chain.
+ * `QuorumReads`: linearizable reads that need neither a master nor a new *link*, an entry in the
+ * *chain* (the replicated log).
  *
  * The basic server has two kinds of linearizable read. A master reads from memory while its clock
  * says that its lease is valid. Or the read is a link of the chain, which costs as much as a write:
@@ -11,14 +12,15 @@
  * **Why is nothing missed?** Take a change that any client was told of before the read began.
  *
  *   1. It was chosen, in some instance `i`: a quorum had accepted it, each on its disk.
- *   2. Any two quorums share a server, so one of those that are asked had accepted in `i`. It
- *      answers with the first instance in which it has accepted *nothing*: `i + 1` or a later one.
- *   3. The server waits until it has reached the highest answer. By then it has applied all earlier
- *      instances, including `i`. The same argument covers any value that an earlier read returned.
+ *   2. Any two quorums share a server, so one of the polled servers had accepted in `i`. It
+ *      reports the first instance in which it has accepted *nothing*: `i + 1` or a later one.
+ *   3. The reading server waits until it has reached the highest report. By then it has applied all
+ *      earlier instances, including `i`. The same holds for any value that an earlier read
+ *      returned.
  *
  * If a value is accepted but not chosen yet, the read waits for it. If its proposer has crashed, a
  * server that has accepted it finishes the round after a timeout, as usual. A server that has lost
- * its disk does not know what it has accepted, so it does not answer until it may vote again.
+ * its disk does not know what it has accepted, so it does not report until it may vote again.
  *
  * **Incompatible with masters.** A quorum may have accepted a value that the master does not yet
  * know to be chosen. A client could see it in a quorum read, then ask the master, which reads from
@@ -27,7 +29,7 @@
  * **With reconfiguration** (`members.ts`), the server asks the voters of its current instance, and
  * starts over if the voters change before the read completes. Suppose the members changed before
  * the read began, and this server does not know it yet. Then a quorum of the servers that it asks
- * had accepted the change, so their answers make it catch up past the change.
+ * had accepted the change, so their reports make it catch up past the change.
  *
  * This mixin has no timer: each retry of the client makes the server ask its peers again.
  */
@@ -44,14 +46,14 @@ import type { QuorumReadPoll, QuorumReadReport } from './messages.ts';
 import { checkLongQuery } from './queries.ts';
 import type { Store } from './store.ts';
 
-/** A pending read: it waits for a quorum of answers, and then for this server to catch up. */
+/** A pending read: it waits for a quorum of reports, and then for this server to catch up. */
 interface QuorumRead {
   readonly client: ClientAddress;
   readonly query: string;
   readonly requestedAtMs: number;
   /** The voting members when they were asked. */
   readonly voters: readonly Uid[];
-  /** The id that matches answers to this read. It is unique, even across restarts. */
+  /** The id that matches reports to this read. It is unique, even across restarts. */
   readonly pollId: LinkId;
   /** The first instance in which each server has accepted nothing, as reported so far. */
   readonly reports: ReadonlyMap<Uid, number>;
@@ -59,8 +61,8 @@ interface QuorumRead {
 
 /**
  * Answers `quorum_query` from local state, once a quorum has reported its progress and this server
- * has caught up. On the wire, the poll is called `extent_request` and a report `extent`. `Base`
- * must include `Store`.
+ * has caught up. On the wire, the poll is called `extent_request` and a report `extent`, and both
+ * carry the poll's id in the field `question`. `Base` must include `Store`.
  */
 export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TBase) {
   return class QuorumReads extends Base {
@@ -73,7 +75,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
       const { requestId, query } = message;
       const existing = this.#reads.get(requestId);
       if (existing === undefined && this.#isFull) {
-        const why = `${MAX_WAITING} quorum reads are already waiting`;
+        const why = `this server is overloaded: ${MAX_WAITING} quorum reads are already waiting`;
         return this.refuseClient(client, requestId, { why, master: null });
       }
       const refusal = existing === undefined ? checkLongQuery(query, this.#reads.size) : null;
@@ -88,7 +90,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
       return this.#reads.size >= MAX_WAITING;
     }
 
-    /** Creates the initial fields of a read, with a new id and only this server's own answer. */
+    /** Creates the initial fields of a read, with a new id and only this server's own report. */
     get #newRead(): Pick<QuorumRead, 'pollId' | 'voters' | 'reports'> {
       const reports = new Map(this.canVote ? [[this.uid, this.firstUnacceptedInstance]] : []);
       return { pollId: this.newLinkId(), voters: this.uids, reports };
@@ -125,7 +127,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
     }
 
     protected receiveQuorumReadReport(from: Uid, message: QuorumReadReport): void {
-      if (this.isImplausible(message)) return;
+      if (this.isImplausible(message)) return; // no server can have reached that instance yet
       const { question: pollId, instanceNumber } = message;
       const requestId = this.#requestIds.get(pollId) ?? '';
       const read = this.#reads.get(requestId);
@@ -140,15 +142,15 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
     }
 
     /**
-     * Answers the reads that have become ready. This hook is called whenever the server may be able
-     * to make progress, in particular after the chain has advanced.
+     * Called when the server may be able to make progress, in particular after the chain has
+     * advanced. Answers the reads that have become ready.
      */
     protected override pursue(): void {
       super.pursue();
       for (const requestId of this.#reads.keys()) this.#answerIfReady(requestId);
     }
 
-    /** The number of servers that must answer, including this one. */
+    /** The number of servers that must report, including this one. */
     protected get requiredReports(): number {
       return this.quorum;
     }

@@ -1,7 +1,7 @@
 /**
  * Compares a user's protocol with Paxos, by giving both the same inputs. Only their replies and
  * proposed values are compared, so it does not matter how the protocol is written, or in which
- * field it stores its promise.
+ * field of its *memory* (an acceptor's state) it stores its promise.
  */
 import {
   type Accepted,
@@ -21,10 +21,11 @@ export type Comparison =
   | { readonly kind: 'incomplete' };
 
 /**
- * The ids that are tried. They have different numbers of digits, to catch a protocol that compares
- * ids as strings.
+ * The proposal ids that are tried. They have different numbers of digits, to catch a protocol that
+ * compares ids as strings.
  */
 export const COMPARED_IDS: readonly number[] = [2, 3, 4, 9, 10, 21, 100, 1_001, 1_000_000];
+/** The longest list of promises that is passed to `propose`. */
 export const MAX_COMPARED_PROMISES = 9;
 export const MAX_ACCEPTOR_STATES = 2_000;
 /** Longer lists of promises are tried only in ascending and descending order. */
@@ -91,7 +92,7 @@ function compareAcceptors(protocol: Protocol): Comparison {
   return { kind: 'same' };
 }
 
-/** Whether a proposer could send this request. None sends a second value under the accepted id. */
+/** Whether a proposer could send this request. A proposal id is never used for two values. */
 function isPossible({ accepted }: AcceptorMemory, { id, value }: Request): boolean {
   return value === null || id !== accepted?.id || value === accepted.value;
 }
@@ -135,7 +136,10 @@ function listProposalSets(): Accepted[][] {
   );
 }
 
-/** Returns lists that say which of three proposals each promise reports, shortest first. */
+/**
+ * Returns the patterns of promises to try, shortest first. For example, `[0, 2, 2]` stands for
+ * three promises: one reports proposal 0 of a set, and two report proposal 2.
+ */
 function listPromisePatterns(): number[][] {
   const patterns: number[][] = [];
   for (let length = 0; length <= MAX_COMPARED_PROMISES; length += 1) {

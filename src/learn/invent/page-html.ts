@@ -1,8 +1,13 @@
 /**
- * The HTML containers of the tutorial "Invent it", which the script fills, and their CSS.
+ * The empty HTML containers of the tutorial "Invent it", and their CSS. In the tutorial, the reader
+ * designs a consensus protocol for servers that sell one seat to one of two customers.
+ *
+ * The page has a header, a side column with the outcome (`verdict`) and the design questions, the
+ * picture of the cluster (`stage`), and a footer with the playback buttons (`steps`).
  *
  * The colours come from `diagram/palette.ts`: `--ink` is for text, `--quiet` for muted text,
- * `--guide` for borders, and `--trouble` for errors.
+ * `--guide` for borders, and `--trouble` for errors. `--hue` is the colour of one server or
+ * customer, and `--onHue` is for marks on top of that colour.
  */
 import { pxToRem } from '../playground/px-to-rem.ts';
 

@@ -3,9 +3,10 @@
  * vote decides, to Paxos. In its example two customers, “plum” and “pear”, want the last seat, and
  * the servers must agree on who gets it.
  *
- * Each chapter shows one failure and asks one question about it. The schedules are fixed, so that
- * each isolates one idea, but what happens in them is computed by playing them under the reader's
- * rules. After changing a schedule, check the screen indexes in `texts` and `questionPictureIndex`.
+ * Each chapter shows one failure and asks one question about it. The failure comes from a
+ * *schedule*, a fixed order of events that isolates one idea. Its outcome is computed by playing it
+ * under the reader's rules, one screen at a time. After changing a schedule, check the screen
+ * indexes in `texts` and `questionPictureIndex`.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Protocol, Step } from './checker.ts';
@@ -17,11 +18,13 @@ import type { Screen } from './screens.ts';
 /** A schedule that breaks a protocol, with the texts around it. */
 export interface FailingSchedule extends Schedule {
   readonly name: string;
+  /** The text before the schedule is played. */
   readonly opening: string;
+  /** The conclusion after it is played. */
   readonly takeaway: string;
 }
 
-/** Texts for single screens, by the index in their URL. They replace the computed texts. */
+/** Texts that replace the generated ones on single screens, by the screen's index in its URL. */
 export type ScreenTexts = Readonly<Record<number, Partial<Pick<Screen, 'narration' | 'note'>>>>;
 
 export interface TourAnswer {
@@ -32,7 +35,7 @@ export interface TourAnswer {
   readonly rules: Partial<Protocol>;
   /** What the page must show from now on, to explain these rules. */
   readonly detail: DetailLevel;
-  /** Introduces the terms that the replay uses. */
+  /** The text before the schedule is replayed under these rules. It introduces new terms. */
   readonly opening?: string;
   /** The conclusion of the replay. */
   readonly takeaway: string;
@@ -66,20 +69,20 @@ const prepare = (round: number, ...asked: Uid[]): Step => ({ round, asked });
 /** This server accepts the round's value. */
 const accept = (round: number, acceptor: Uid): Step => ({ round, acceptor });
 
-/** Returns one of the answers of `designs.ts` as a change to a protocol. */
-function answerFor(decision: DesignDecision, key: string): Partial<Protocol> {
+/** Returns the rule that the answer `key` gives for a design decision, as a protocol change. */
+function ruleFor(decision: DesignDecision, key: string): Partial<Protocol> {
   return { [decision]: answerOf({ ...NAIVE_DESIGN, [decision]: key }, decision).decide };
 }
 
-const MAJORITY_QUORUM = answerFor('quorum', 'majority');
-const UNANIMOUS_QUORUM = answerFor('quorum', 'all');
-const ANSWER_FIRST_PROPOSER_ONLY = answerFor('prepare', 'first');
-const PROMISE_ON_PREPARE = answerFor('prepare', 'promise');
-const KEEP_FIRST_VALUE = answerFor('accept', 'first');
-const ACCEPT_UNLESS_PROMISED_HIGHER = answerFor('accept', 'unless');
-const PROMISE_ON_ACCEPT = answerFor('accept', 'promise');
-const ADOPT_ANY_VALUE = answerFor('propose', 'accepted');
-const ADOPT_HIGHEST_VALUE = answerFor('propose', 'highest');
+const MAJORITY_QUORUM = ruleFor('quorum', 'majority');
+const UNANIMOUS_QUORUM = ruleFor('quorum', 'all');
+const ANSWER_FIRST_PROPOSER_ONLY = ruleFor('prepare', 'first');
+const PROMISE_ON_PREPARE = ruleFor('prepare', 'promise');
+const KEEP_FIRST_VALUE = ruleFor('accept', 'first');
+const ACCEPT_UNLESS_PROMISED_HIGHER = ruleFor('accept', 'unless');
+const PROMISE_ON_ACCEPT = ruleFor('accept', 'promise');
+const ADOPT_ANY_VALUE = ruleFor('propose', 'accepted');
+const ADOPT_HIGHEST_VALUE = ruleFor('propose', 'highest');
 
 const SERVER_DOWN: FailingSchedule = {
   name: 'A server is down',

@@ -1,6 +1,9 @@
 /**
  * Detects idle traffic: the sync requests that servers keep exchanging when all are caught up. A
- * sync request asks a peer whether it is ahead. A user should not have to step through them.
+ * sync request asks a peer whether it is ahead. A user of the playground should not have to step
+ * through them.
+ *
+ * In a `ClusterSnapshot`, `cards` are the servers' states and `flights` the messages in flight.
  */
 import type { ClusterSnapshot, InFlightMessage } from './cluster-snapshot.ts';
 
@@ -40,6 +43,7 @@ export function oldestRelevantMessage(cluster: ClusterSnapshot): InFlightMessage
 export function isIdle({ cards: servers, flights: inFlight, hasLeases }: ClusterSnapshot): boolean {
   const running = servers.filter(({ condition }) => condition === 'running');
   const instances = new Set(running.map(({ instanceNumber }) => instanceNumber));
+  // A server has work if it runs a round, has queued values, or has promised in its instance.
   const hasWorkInProgress = running.some(
     ({ round: ownProposalId, waiting: queueLength, promisedId }) =>
       ownProposalId !== null || queueLength > 0 || promisedId !== null,

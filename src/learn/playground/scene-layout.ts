@@ -1,6 +1,7 @@
 /**
  * Lays out a scene (the data for the picture of the cluster) on the stage, the area in which it is
- * drawn. Each server is a card, and the rest depends on the `Density`.
+ * drawn. Each server is drawn as a card, and the `Density` selects how messages are drawn. A *cut*
+ * is a connection that the user has disconnected.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import {
@@ -44,7 +45,7 @@ const WIDE_SIZES: Sizes = {
 const GAP_PX = 8;
 const SMALL_STAGE_WIDTH_PX = 520;
 const SMALL_STAGE_HEIGHT_PX = 340;
-/** Sizes for a small stage, in pixels. `widthFraction` is the share of one card. */
+/** Sizes for a small stage, in pixels. A card takes at most `widthFraction` of the width. */
 const NARROW_SIZES = {
   card: { width: 168, height: 98 },
   widthFraction: 0.47,
@@ -59,8 +60,9 @@ const CUT_LABEL_OFFSET_PX = 30;
 const MARKER_SIZE_PX = 11;
 /** The distance between the candidate positions of a marker along its connection. */
 const MARKER_SEARCH_STEP_PX = 4;
-/** The first candidate position of a marker: along its connection, and to the side of it. */
+/** The distance from the sender's centre to the first candidate position of a marker. */
 const MARKER_START_PX = 15;
+/** The distance of a marker from its connection's line. */
 const MARKER_OFFSET_PX = 8;
 
 /** The marker for a message in flight, with its direction as an angle. */
@@ -69,7 +71,10 @@ export interface MessageMarker extends Point {
   readonly degrees: number;
 }
 
-/** The positions of everything on the stage. */
+/**
+ * The positions of everything on the stage. Some fields keep their names of version 1.2, which
+ * programs rely on.
+ */
 export interface SceneLayout {
   readonly cards: ReadonlyMap<Uid, Box>;
   /** The size class of the cards. */
@@ -78,7 +83,7 @@ export interface SceneLayout {
    * In the simplified layout: the box of the message that arrives next, or null if there is none.
    */
   readonly letter: (Box & { readonly message: SceneMessage }) | null;
-  /** In the simplified layout: the other messages. */
+  /** In the simplified layout: the markers of all other messages. */
   readonly marks: readonly MessageMarker[];
   /** In the full layout: every message, in one stack per sender and receiver. */
   readonly piles: readonly MessageStack[];
@@ -99,11 +104,12 @@ const STRIP_PX = { large: 60, small: 40, short: 30 };
 /** A stage below this height gets the shortest strip. */
 const SHORT_STAGE_HEIGHT_PX = 340;
 
-/** The area left for the scene itself. */
+/** The part of the stage that the strip, the violation banner and the legend leave free. */
 export interface SceneArea extends Size {
   readonly top: number;
   /** Whether the violation banner is below the scene, in place of the legend. */
   readonly isBelow: boolean;
+  /** The height of the strip of chosen values. */
   readonly stripHeight: number;
 }
 

@@ -48,6 +48,7 @@ export function findVoteGroups(
     const others = groups.get(label)?.uids.filter((other) => other !== uid) ?? [];
     const members = [...others, uid];
     groups.delete(label); // re-insert, so that the most recent group comes last
+    // A group is drawn in the colour of its `owner`.
     groups.set(label, { kind, owner: colourUid, label, uids: members, id });
   }
   const ordered = [...groups.values()];
@@ -81,8 +82,9 @@ function largestAgreement(votes: readonly Vote[], label: string): number {
  * returns the pre-accepts of all instances instead.
  */
 function latestVotes(events: readonly TraceEvent[]): readonly Vote[] {
-  // The server that learns a value may start the next instance in the same turn (its handling of
-  // one message). That does not count as activity yet, so that the chosen instance stays visible.
+  // A *turn* is a server's handling of one message. In the turn in which a server learns that a
+  // value is chosen, it may already vote in the next instance. Such a vote does not make that
+  // instance the latest one, so the picture still shows the quorum that chose the value.
   const chosen = events.findLast(({ event }) => event === 'chosen');
   const isInChosenTurn = ({ server, turn }: TraceEvent) =>
     server === chosen?.server && turn === chosen.turn;
@@ -112,7 +114,7 @@ function toVote(event: TraceEvent): Vote | null {
     const label = withCurlyQuotes(`accepted ${formatShortValue(value)}`);
     return { instanceNumber, kind: 'accepted', uid, colourUid, id: proposalId, label };
   }
-  // A leaderless server has pre-accepted a command.
+  // The event `seen` means that a leaderless server has pre-accepted a command.
   if (event.event === 'seen') {
     const { instanceNumber, from: colourUid } = event;
     const label = `pre-accepted #${instanceNumber}`;

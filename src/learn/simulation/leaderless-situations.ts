@@ -19,6 +19,7 @@ const COMPACTION_PREDICATES = {
   chosen: {
     'a no-op chosen': ({ value }) => {
       if (!isEpaxosLink(value)) return false;
+      // A chosen value holds a command (`placed`), which is null for a no-op.
       const { placed: command } = value;
       return command === null;
     },
@@ -39,10 +40,11 @@ const COMPACTION_PREDICATES = {
   },
 } satisfies PredicateTable;
 
+/** An instance's *owner* is the server that proposed its command. */
 const LATE_REPLY_TO_OWNER = 'a late reply to the owner of a compacted instance';
 /**
- * Snapshots are taken at a *barrier*, a command that conflicts with all others. In this case the
- * server knows of a no-op on which the barrier does not depend.
+ * A server takes a snapshot when it executes a *barrier*, a command that conflicts with all others.
+ * In this situation it knows of a chosen no-op that is not among the barrier's dependencies.
  */
 const NO_OP_AFTER_BARRIER = 'a snapshot taken while a no-op outside its barrier is known';
 
@@ -60,8 +62,8 @@ export class LeaderlessSituations extends SituationCounter<LeaderlessSituation> 
   /** The instances in which each server knows that a no-op was chosen. */
   readonly #noOpInstances = new Map<Uid, Set<number>>();
   /**
-   * The turn (the number of the event handler call) in which each server last got a pre-accept
-   * reply. Only an instance's owner, the server that proposed its command, gets such replies.
+   * The turn in which each server last got a pre-accept reply, which only an owner gets. A *turn*
+   * is one call of a server's event handler, so events with the same turn have the same cause.
    */
   readonly #lastPreAcceptedTurn = new Map<Uid, number>();
 

@@ -9,6 +9,7 @@
 const WARM_UP_ROUNDS = 12;
 
 export class Random {
+  // The generator's state: three 32-bit words and a counter.
   #a: number;
   #b: number;
   #c: number;

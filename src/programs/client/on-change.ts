@@ -43,7 +43,7 @@ export async function watchKey(
     const result = await Promise.race([sendRequest(request, REQUEST_TIMEOUT_MS), aborted]);
     if (result === null) return;
     if (result.outcome === 'refused') {
-      const { lastWord: reason } = result;
+      const { lastWord: reason } = result; // the server's reason for the refusal
       if (request.type === 'query') throw new Failure(`refused permanently: ${reason}`);
       // A cluster with a master refuses quorum reads, so read from the master instead.
       request = { type: 'query', query, isLocal: false };
@@ -70,7 +70,10 @@ function parseEntry(key: string, entry: string | null): KeyState {
   return { key, value, version };
 }
 
-/** Runs the command and waits for it. A failure is printed, and does not stop the polling. */
+/**
+ * Runs the command with the key's state in its environment, and waits for it. A failure is printed,
+ * and does not stop the polling.
+ */
 function runCommand(
   [program = '', ...args]: readonly string[],
   { key, value, version }: KeyState,
@@ -82,7 +85,9 @@ function runCommand(
   const printError = (why: string) => console.error(`error: ${program} ${why}`);
   return new Promise((resolve) => {
     if (`${key}${value}`.includes('\0')) {
-      printError('cannot be passed a value that contains a zero byte');
+      printError(
+        'was not run: an environment variable cannot hold the zero byte in the key or its value',
+      );
       return resolve();
     }
     const child = spawn(program, args, { stdio: 'inherit', env, signal });
@@ -91,7 +96,8 @@ function runCommand(
       if (child.pid === undefined) resolve();
     });
     child.once('exit', (code, exitSignal) => {
-      if (code !== 0 && !signal.aborted) printError(`ended with ${code ?? exitSignal}`);
+      const cause = code === null ? `signal ${exitSignal}` : `exit code ${code}`;
+      if (code !== 0 && !signal.aborted) printError(`ended with ${cause}`);
       resolve();
     });
   });

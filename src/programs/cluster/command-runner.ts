@@ -1,4 +1,7 @@
-/** Executes the commands typed at the cluster prompt, and prints their results. */
+/**
+ * Executes the commands typed at the prompt of `npm run cluster`, which runs several servers on
+ * this machine, and prints their results.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { AsyncClient } from '../../beyond/shell/client/async-client.ts';
 import { ClientNetwork } from '../../beyond/shell/client/client-network.ts';
@@ -79,7 +82,7 @@ export class ClusterCommandRunner {
 
   async #execute(command: ClusterCommand): Promise<void> {
     switch (command.kind) {
-      // Fire and forget.
+      // Fire and forget: submit a value, and expect no reply.
       case 'fire':
         return this.#sendWithoutWaiting(command.server, command.value);
       case 'set':
@@ -91,7 +94,7 @@ export class ClusterCommandRunner {
       case 'cut':
         this.#cluster.cut(command.directions);
         return this.#print('the connection is cut; "heal" restores it');
-      // The user typed `heal`, or its alias `mend`.
+      // The user typed `heal`, or its alias `mend`. Without `directions`, it restores everything.
       case 'mend':
         this.#cluster.heal(command.directions);
         if (command.directions !== undefined) return this.#print('these connections are restored');

@@ -1,4 +1,9 @@
-/** Runs all checks of a user's protocol, from the smallest to the largest, until one fails. */
+/**
+ * Model-checks a consensus protocol that a user has written as the functions `prepare`, `accept`
+ * and `propose`. Runs the checks from the smallest to the largest, until one fails.
+ *
+ * A *schedule* is the sequence of steps that leads to a violation.
+ */
 import {
   type AcceptorMemory,
   ClusterModel,
@@ -27,12 +32,12 @@ import { type ProtocolCheckResult, violationOf } from './results.ts';
 import type { UserFile } from './user-file.ts';
 
 /**
- * The result of a check. Its `kind` is `explored` for the last check, and `tried` for all others.
- * Its field `wrong` describes the violation, or is null.
+ * The result of a check. Its `kind` is `explored` for the search through all message orders, and
+ * `tried` for all other checks. Its field `wrong` describes the violation, or is null.
  */
 type Result = Exclude<ProtocolCheckResult, { kind: 'error' }>;
 
-/** Yields the result of each check. Throws if a function fails, or turns out not to be pure. */
+/** Yields the result of each check. Throws if a user's function throws or is not pure. */
 export function* runChecks(file: UserFile): Generator<Result> {
   for (const result of listResults(file)) {
     file.assertPure();
@@ -58,6 +63,7 @@ function* listResults(file: UserFile): Generator<Result> {
 
 function checkScenario(file: UserFile, scenario: Scenario): Result {
   const { stateCount: states, isComplete, counterexample } = runScenario(file.protocol, scenario);
+  // Only a counterexample to liveness has a crashed server.
   const { down: crashedServer = null } = counterexample ?? {};
   const isLivenessFailure = crashedServer !== null;
   return {
@@ -96,6 +102,7 @@ function checkQuorums(file: UserFile): Result {
   };
 }
 
+/** Tries every order of messages. `verdict` is the closing text, shown only if all of them pass. */
 function checkMessages(file: UserFile, verdict: readonly string[]): Result {
   const { states, isComplete, hasCrashes, violation } = exploreMessages(file.protocol);
   const schedule = violation?.schedule ?? [];
@@ -169,6 +176,7 @@ function* replayCounterexample(
     promisedBy,
     value,
   } = simulateFinalAttempt(counterexample, crashedServer);
+  // A *memory* is an acceptor's state.
   const memories = survivors.map((uid) => before.memories[uid] as AcceptorMemory);
   const promises = memories.map((memory) => protocol.prepare(memory, id.number));
   if (value === null) return;

@@ -1,4 +1,4 @@
-/** Builds the playground as one self-contained HTML page. */
+/** Builds the playground, an interactive Paxos simulator, as one self-contained HTML page. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
@@ -57,7 +57,9 @@ function readLessons() {
     try {
       checkLesson(readFileSync(join(LESSONS, `${name}.txt`), 'utf8'));
     } catch (error) {
-      throw new Error(`${name}: ${error instanceof Error ? error.message : error}`);
+      throw new Error(
+        `lesson ${name}.txt is invalid: ${error instanceof Error ? error.message : error}`,
+      );
     }
   }
   return lessons;

@@ -1,6 +1,6 @@
 /**
- * Follows the growing traces of a running cluster, like `tail -f`. There is one file per server, or
- * one for all of them.
+ * Follows the growing traces (event logs) of a running cluster, like `tail -f`. There is one file
+ * per server, or one for all of them.
  *
  * The servers are not known in advance. So whenever a new server appears, or a file is replaced,
  * all files are read again from the start.
@@ -20,7 +20,10 @@ import { TraceError } from '../common/trace.ts';
 /** How long a trace may stay empty before a note is printed. */
 const EMPTY_NOTICE_AFTER_MS = 1_000;
 
-/** The callbacks that receive the events and notes. */
+/**
+ * The callbacks that receive the events and notes. They keep their names of version 1.2, which
+ * programs rely on.
+ */
 export interface TraceFollower {
   /**
    * Called when reading starts or starts over. `uids` are all servers, and `tracedUids` those that
@@ -56,6 +59,7 @@ export class FollowedTraces {
   #servers = new TracedServers();
   readonly #reportedNotes = new Set<string>();
   readonly #excluded = new Map<string, Exclusion>();
+  /** The comma-separated paths of the traces without an event, and when that list last changed. */
   #emptyPaths = '';
   #emptySinceMs = 0;
 
@@ -81,6 +85,7 @@ export class FollowedTraces {
     } catch (error) {
       if (!(error instanceof TraceError)) throw error;
       this.close();
+      // A `LateServerError` only means that a new server has appeared, so the trace is valid.
       if (!(error instanceof LateServerError)) this.#exclude(error);
       return true;
     }

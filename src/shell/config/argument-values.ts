@@ -31,7 +31,9 @@ export function expandPath(input: string): string {
     return input;
   }
   if (!HOME_OF_USER.test(path)) return expanded;
-  throw new UsageError(`the path ${quoted} starts with ~USER: use ~/ or an absolute path`);
+  throw new UsageError(
+    `the path ${quoted} starts with ~USER, which is not expanded: use ~/ or an absolute path`,
+  );
 }
 
 /**
@@ -62,6 +64,7 @@ export function normalizeValues(command: Command): readonly string[] {
   for (const option of command.options) {
     const name = option.attributeName();
     const source = command.getOptionValueSource(name);
+    // In Commander, `required` means that the option takes a value.
     if (!option.required || source === undefined || VERBATIM_OPTION.test(option.flags)) continue;
     const normalize = (text: unknown) => {
       if (typeof text !== 'string') return text;
@@ -77,6 +80,7 @@ export function normalizeValues(command: Command): readonly string[] {
     const normalized = Array.isArray(value) ? value.map(normalize) : normalize(value);
     command.setOptionValueWithSource(name, normalized, source);
   }
+  // `resolveInputPath` falls back to a file that ships with the installed package.
   const [first] = command.registeredArguments;
   const arePaths = first !== undefined && PATH_PLACEHOLDER.test(`<${first.name()}>`);
   return arePaths ? command.args.map(locatePath).map(resolveInputPath) : command.args;

@@ -21,7 +21,7 @@ export const SHORT_HELP: readonly FlagHelp[] = [
   ['--help all', 'all flags, with examples'],
 ];
 
-/** The flags that configure the key-value store and membership changes. */
+/** The flags that configure the key-value store and membership changes. Links are log entries. */
 export const STORE_AND_MEMBERSHIP_FLAGS: readonly FlagHelp[] = [
   ['--prefer <UID>', 'with --master: hand the lease to this server once it has caught up'],
   ['--keep-links <N>', 'with --store: keep at least this many links (default: 10000)'],
@@ -44,7 +44,7 @@ export const EXTENSION_FLAGS: readonly FlagHelp[] = [
 ];
 
 const NOT_A_STORE =
-  'this server is not a store: start all of them with --store, and with an empty --state-dir';
+  'this server is not a store: start all servers with --store, and with an empty --state-dir';
 const FIXED_MEMBERS = 'the members of this cluster never change: start all servers with --members';
 
 /** The reason for refusing each type of client request that only an extension handles. */
@@ -52,5 +52,5 @@ export const EXTENSION_REQUEST_REFUSALS: ReadonlyMap<string, string> = new Map([
   ['query', NOT_A_STORE],
   ['quorum_query', NOT_A_STORE],
   ['members', FIXED_MEMBERS],
-  ['change', FIXED_MEMBERS],
+  ['change', FIXED_MEMBERS], // a request to change the members
 ]);

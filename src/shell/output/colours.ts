@@ -33,9 +33,11 @@ export function createColourScheme(uids: readonly Uid[]): ColourScheme {
       const hue = hues.get(proposer);
       return hue === undefined ? text : chalk.hex(hue.text)(text);
     },
-    // Problems, reached quorums, and events that came too late to matter.
+    // A problem, such as a refusal or a lost message.
     trouble: (text) => chalk.red(text),
+    // A quorum has been reached.
     quorum: (text) => chalk.bold(text),
+    // An event that came too late to matter.
     dim: (text) => chalk.dim(text),
   };
 }

@@ -48,25 +48,28 @@ export interface FileSystem
 
 const { O_RDONLY, O_WRONLY, O_CREAT, O_EXCL } = constants;
 const { O_NOFOLLOW, O_NONBLOCK, O_DIRECTORY } = constants;
-/** For people who open the marker file. "It" is the state, and "its next start" the server's. */
+/** The content of the marker file, for people who open it. The server never reads it. */
 const MARKER_TEXT =
-  'This server has kept a state here. If it is missing, its next start says what to do.\n';
+  'A server has saved its state here. If the state file is missing, start the server for advice.\n';
 const DIRECTORY_MODE = 0o700;
 const FILE_MODE = 0o600;
 
-/** A server's state on disk: a JSON file or a journal. */
+/**
+ * A server's state on disk, in one of two formats: a JSON file or a journal. Some members keep
+ * their names of version 1.2, which programs rely on.
+ */
 export interface StateFile extends Storage {
   readonly path: string;
-  /** The path of a file in the other format whose state the next save takes over, or null. */
+  /** During a migration from a JSON file to a journal, the path of the JSON file; else null. */
   readonly takesOver: string | null;
   /** Whether a checksum has verified the loaded state. False also if the file has none. */
   readonly isIntact: boolean;
   /** Reads a journal's state without changing anything, for an error message. May throw. */
   peek?(): unknown;
   /**
-   * Completes a migration once the server has accepted the loaded state, by removing the file in
-   * the other format. The server must not send anything before this returns. Throws a `Failure` if
-   * the file cannot be removed.
+   * Completes a migration, so that the file in the old format is never loaded again. Call it once
+   * the loaded state is validated, and before the server sends anything. Throws a `Failure` if the
+   * old file cannot be replaced.
    */
   settle(): void;
   /**
@@ -123,7 +126,7 @@ export class StateDirectory {
   readonly #platform: NodeJS.Platform;
   /** The directory's file descriptor. It stays open because many saves fsync it. */
   readonly #directory: number;
-  #isMarked = false;
+  #hasMarkerFile = false;
 
   /**
    * Opens the state directory of server `uid`, creating it if necessary, without changing its
@@ -226,7 +229,7 @@ export class StateDirectory {
 
   /** Durably creates the marker file, unless it exists. */
   createMarkerFile(): void {
-    if (this.#isMarked) return;
+    if (this.#hasMarkerFile) return;
     if (!this.has(this.#markerPath)) {
       const flags = O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW;
       this.#writeAndClose(
@@ -235,7 +238,7 @@ export class StateDirectory {
       );
       this.sync();
     }
-    this.#isMarked = true;
+    this.#hasMarkerFile = true;
   }
 
   /** Writes the bytes to a new file, fsyncs it and closes it. */

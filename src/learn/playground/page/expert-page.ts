@@ -2,6 +2,9 @@
 /**
  * The page of the expert view, which is the playground with all controls: composes its views and
  * handles its keyboard shortcuts. `app` is the page's state, and `app.changed` requests a render.
+ *
+ * The *stage* is the picture of the cluster. Note that `app.stage` is the cluster that it shows.
+ * `h` creates an HTML element.
  */
 
 import { formatServerStatus } from '../labels.ts';
@@ -78,7 +81,6 @@ function isKeyHandledBy(target: EventTarget | null, key: string): boolean {
 
 export class ExpertPage {
   readonly app: ExpertState;
-  /** The picture of the cluster. */
   readonly #stage = elementById('stage');
   readonly #playbackButtons = elementById('time');
   readonly #speedControls = elementById('pace');
@@ -172,16 +174,18 @@ export class ExpertPage {
     const hadFocus = stage.contains(document.activeElement);
     this.#drawStage(stage);
     const { menu } = app;
+    const { owner: anchorKey = null } = menu ?? {};
     if (menu !== null) {
       const view = menuView(app, menu, stage);
       stage.append(view);
-      const isNewMenu = this.#menuAnchorKey !== menu.owner;
+      const isNewMenu = this.#menuAnchorKey !== anchorKey;
       if (isNewMenu) view.querySelector('button')?.focus();
     }
-    this.#menuAnchorKey = menu?.owner ?? null;
+    this.#menuAnchorKey = anchorKey;
     // The focused element may be gone, such as a delivered message. Focus the next message then.
     if (!hadFocus || stage.contains(document.activeElement)) return;
-    (stage.querySelector<HTMLElement>('.chip') ?? stage).focus({ preventScroll: true });
+    const firstMessage = stage.querySelector<HTMLElement>('.chip');
+    (firstMessage ?? stage).focus({ preventScroll: true });
   }
 
   #drawStage(container: HTMLElement): void {
@@ -191,7 +195,7 @@ export class ExpertPage {
     const scene = buildScene(session, nextMessage);
     if (cluster === null || scene === null) {
       const suggestion = session.hasNext
-        ? 'go on with the story'
+        ? 'press the right arrow key to continue the story'
         : 'choose a cluster or a story above';
       return replaceContent(container, h('p.empty', `No cluster yet: ${suggestion}.`));
     }
@@ -214,6 +218,7 @@ export class ExpertPage {
     if (this.#input.value !== app.inputText) this.#input.value = app.inputText;
     const { stage: cluster } = app;
     const running = cluster === null ? [] : runningServers(cluster);
+    // The messages that the user has held back, and may put in flight again.
     const { kept: heldBack = [] } = cluster ?? {};
     const bringBack = (name: string) => app.runCommand(`bring back ${name}`);
     replaceContent(
@@ -253,6 +258,7 @@ export class ExpertPage {
       () => diagramView(app, widthPx),
       () => scrollToCurrentRow(this.#diagram),
     );
+    // The playback position: how many script items have run, and the point within the last one.
     const { place: position } = app.session;
     const terminalDependencies = [
       position.item,

@@ -3,6 +3,9 @@
  *
  * Normally a lock expires only through an `expire` command in the replicated log. That command
  * names the grant or renewal that it ends, so that a delayed copy cannot end a later one.
+ *
+ * Each broken store extends `SmallStoreReplica`, the correct replica with small limits for
+ * simulation.
  */
 
 import { KeyValue } from '../../../beyond/store/key-value.ts';
@@ -34,7 +37,7 @@ function withoutToken(command: string): string {
   return command.replace(/^(set \S+ (?:"(?:[^"\\]|\\.)*"|\S+)) if-token .*/, '$1');
 }
 
-/** Omits a piece of a snapshot, `[section, content]`, if it holds a lock. */
+/** Omits a piece (one record of a snapshot, `[section, content]`) if it holds a lock. */
 const withoutLocks = (piece: StorePiece) => (isLockPiece(piece[1]) ? null : piece);
 
 /** Returns a store class that rewrites each chosen command with `rewrite` before applying it. */

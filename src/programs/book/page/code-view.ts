@@ -1,7 +1,9 @@
 /// <reference lib="dom" />
 /**
  * The upper part of the documentation site's code pane: one source file, with the lines under
- * discussion marked.
+ * discussion marked. If the reader has edited the file, the view shows the edits as a diff.
+ *
+ * `h` creates an HTML element.
  */
 import { locateChange, locateQuotation } from '../quotation.ts';
 import type { SourceData } from '../site-data.ts';
@@ -13,8 +15,9 @@ import { loadSource } from './load-data.ts';
 export type Focus =
   | { readonly kind: 'top' }
   | { readonly kind: 'line'; readonly line: number }
+  /** The lines that a listing in the text quotes. */
   | { readonly kind: 'quotation'; readonly lines: readonly string[] }
-  /** The line that a "Break it" exercise changes: see `locateChange`. */
+  /** The line that an exercise asks the reader to edit: it has `text`, and is inside `name`. */
   | { readonly kind: 'exercise'; readonly text: string; readonly name: string }
   /** The lines that the reader has edited. */
   | { readonly kind: 'edits' };
@@ -72,7 +75,7 @@ export class CodeView {
       return row;
     });
     indentWrappedLines(this.#rows);
-    const error = h('p.message', `${path} cannot be loaded.`);
+    const error = h('p.message', `${path} cannot be loaded. Is “npm run book” still running?`);
     this.#container.replaceChildren(...(source === null ? [error] : this.#rows));
     elementById('book-file').textContent = path;
     const isEdited = this.#rows.some(isEdit);
@@ -102,6 +105,7 @@ export class CodeView {
   }
 }
 
+/** Whether the reader has added (`ins`) or removed (`del`) this row. */
 function isEdit(row: HTMLElement): boolean {
   return row.localName !== 'div';
 }

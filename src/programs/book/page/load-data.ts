@@ -1,5 +1,11 @@
 /// <reference lib="dom" />
-/** Loads the data scripts that `site-data.ts` describes, and caches their values. */
+/**
+ * Loads the data of the documentation site (the *book*) on demand, and caches it: source files,
+ * runs of stories, and the search index.
+ *
+ * A page that is opened from `file://` cannot use `fetch`. So each data file is a script, which
+ * passes its value to a global callback.
+ */
 import {
   DATA_CALLBACK,
   SEARCH_SCRIPT,
@@ -13,6 +19,7 @@ import {
 import { siteUrl } from './dom.ts';
 
 const cache = new Map<string, Promise<unknown>>();
+/** The value that each script element has passed to the callback. */
 const received = new WeakMap<Element, unknown>();
 /**
  * A cache-busting counter that is appended to each URL: a browser may reuse a script that the page
@@ -31,7 +38,7 @@ export function loadSource(path: string): Promise<SourceData | null> {
 
 export async function loadStory(path: string): Promise<StoryData> {
   const story = await load<StoryData>(scriptPathOf(STORY_SCRIPTS, path));
-  return story ?? { error: `${path} cannot be loaded. Is the book still being served?` };
+  return story ?? { error: `${path} cannot be loaded. Is “npm run book” still running?` };
 }
 
 /** Resolves to null if the index cannot be loaded. */

@@ -1,16 +1,20 @@
 /// <reference lib="dom" />
 /**
- * The code pane. In a wide window it stands beside the text and follows the reader from listing to
- * listing. In a narrow one it is a sheet over the text, and shows only what the reader selects.
+ * The code pane of the documentation site. It shows a source file, and below it the run of a
+ * *story* (a scripted simulation).
+ *
+ * In a wide window the pane is beside the text, and shows the file of the listing that the reader
+ * has scrolled to. In a narrow window it is a sheet over the text, and shows only what the reader
+ * selects.
  */
 import { SOURCE_PAGE } from '../site-data.ts';
 import { CodeView } from './code-view.ts';
 import { closestTo, elementById, hasModifier, selectAll, WIDE_WINDOW } from './dom.ts';
 import { StoryView } from './story-view.ts';
 
-/** The listings and headings that the pane follows. */
+/** Selects the *targets*: the listings and headings that name a file or a story for the pane. */
 const TARGETS = 'article [data-file], article [data-story]';
-/** The pane shows the last target above this fraction of the window's height. */
+/** The pane shows the last target above the *reading line*, at this fraction of the window. */
 const READING_LINE = 0.55;
 /** After the reader has selected something, the pane keeps it until the page scrolls this far. */
 const PIN_DISTANCE_PX = 200;
@@ -26,8 +30,9 @@ export class Pane {
   readonly #story = new StoryView(this.#code);
   readonly #targets = selectAll(TARGETS);
   readonly #toggle = elementById('book-toggle-pane');
-  /** The target at the reading line when the pane last followed, or was last given a selection. */
+  /** The target that was at the reading line at the last scroll update or selection. */
   #followed: HTMLElement | null = null;
+  /** The scroll position at the reader's last selection; null once the page has scrolled away. */
   #pinnedAtY: number | null = null;
 
   constructor() {
@@ -87,6 +92,7 @@ export class Pane {
     if (scrollY > 0) scrollBy(0, (anchor?.getBoundingClientRect().top ?? 0) - top);
   }
 
+  /** Opens the pane for something that the reader has selected, and pins that selection. */
   #openForReader(target: HTMLElement | null): void {
     this.#setOpen(true);
     this.#pinSelection();
@@ -114,6 +120,7 @@ export class Pane {
     if (!WIDE_WINDOW.matches) control.scrollIntoView({ block: 'nearest' });
   }
 
+  /** Updates the pane after a scroll, unless a selection is pinned. */
   #follow(): void {
     if (!this.#isOpen || !WIDE_WINDOW.matches) return;
     if (this.#pinnedAtY !== null && Math.abs(scrollY - this.#pinnedAtY) < PIN_DISTANCE_PX) return;
@@ -150,6 +157,7 @@ export class Pane {
     const { file, story, text = '', name = '' } = target.dataset;
     this.#markActive(target);
     if (file !== undefined && story !== undefined) {
+      // An exercise: the reader edits the line with `text` in the declaration `name`.
       void this.#story.show(story, EXERCISE_HINT);
       void this.#code.show(file, { kind: 'exercise', text, name });
     } else if (story !== undefined) {

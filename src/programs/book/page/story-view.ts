@@ -3,6 +3,8 @@
  * The lower part of the documentation site's code pane. It shows a run of a *story* (a scripted
  * simulation), and whether the output still matches the output recorded in the story's file.
  * Selecting a line of output shows the source line that caused it, and its call stack.
+ *
+ * `h` creates an HTML element.
  */
 import type { ComparedStoryLine, StoryData } from '../site-data.ts';
 import type { CodeLocation } from '../stories/results.ts';
@@ -21,8 +23,8 @@ export class StoryView {
   #lines: readonly ComparedStoryLine[] = [];
   #rows: HTMLElement[] = [];
   /**
-   * The index of the selected line. With no selection it is -1, or a fraction such as 2.5 that lies
-   * between two lines.
+   * The index of the selected line. With no selection it is -1, or a fraction: at 2.5, a step
+   * forward selects line 3, and a step back selects line 2.
    */
   #cursor = -1;
   /** Counts requests, so that a slow run cannot replace one that was asked for later. */
@@ -74,8 +76,8 @@ export class StoryView {
   }
 
   /**
-   * Shows a story, and selects one of the lines with these numbers in the story's file: the first
-   * whose code is known, or else the first.
+   * Shows a story, and selects one of its output lines. `numbers` are the candidates, as line
+   * numbers in the story's file. Prefers the first candidate that has a call stack.
    */
   async showLines(path: string, numbers: readonly number[]): Promise<void> {
     if (!(await this.#load(path))) return;
@@ -117,9 +119,10 @@ export class StoryView {
     this.#lines = story === null || 'error' in story ? [] : story.lines;
     this.#rows = this.#lines.map(({ text, kind, recordedLine }) => {
       const row = h(`div.line.${kind}`, text);
+      // An output line has changed if the story's file has no such line.
       row.classList.toggle('changed', kind === 'output' && recordedLine === null);
       row.classList.toggle('violation', text.startsWith('✗'));
-      // The output follows its command directly, to save space.
+      // To save space, hide blank lines and the separator between a command and its output.
       row.hidden = text === '' || kind === 'separator';
       return row;
     });

@@ -12,7 +12,7 @@ import type { RenderedPage } from './render-page.ts';
 
 /** Captures the first doc comment of a file, if only a shebang and line comments precede it. */
 const LEADING_DOC_COMMENT = /^(?:(?:#!|\/\/).*\n)*\/\*\*([\s\S]*?)\*\//;
-/** Captures a first line that is a `#` comment, such as the title of a story. */
+/** Captures a first line that is a `#` comment, such as the title of a story (a test script). */
 const LEADING_HASH_COMMENT = /^#+ (.*)/;
 /** Matches the asterisk that starts a comment's line, and the marks for bold text and for code. */
 const COMMENT_MARKUP = /^ *\*|\*\*|`/gm;
@@ -20,6 +20,7 @@ const COMMENT_MARKUP = /^ *\*|\*\*|`/gm;
 const EMPHASIS = /(?<= )\*(\w[\w ]*)\*/g;
 const SENTENCE_BOUNDARY = /(?<=[.?]) (?=[A-Z])/;
 
+/** Returns one entry for the page's introduction, and one for each of its sections. */
 export async function indexPage({ document, context, title }: RenderedPage) {
   const url = sitePathOf(context.path);
   const entries: SearchEntry[] = [{ url, title, page: title, text: await readOwnText(document) }];
