@@ -194,7 +194,7 @@ function captionUpdate(event: EventOf<'update'>, turn: readonly TraceEvent[]): C
       return muted({ before: 'keeps ', value, after: ` waiting${queuePosition}` });
     }
     case 'refused':
-      return error({ before: `refused, ${why}: `, value });
+      return error({ before: 'refuses ', value, after: `: ${why}` });
     case 'dropped':
       return muted({ before: 'drops ', value, after: `: ${why}` });
     case 'lost':
