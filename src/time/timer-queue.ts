@@ -12,7 +12,7 @@ export interface TimerEntry {
 
 export class TimerQueue {
   #heap: TimerEntry[] = [];
-  #order = 0;
+  #nextOrder = 0;
 
   /** The time of the next entry that is not cancelled, or infinity if there is none. */
   get nextAtMs(): number {
@@ -21,8 +21,8 @@ export class TimerQueue {
   }
 
   add(atMs: number, action: () => void): TimerEntry {
-    const entry: TimerEntry = { atMs, order: this.#order, act: action };
-    this.#order += 1;
+    const entry: TimerEntry = { atMs, order: this.#nextOrder, act: action };
+    this.#nextOrder += 1;
     this.#siftUp(this.#heap.length, entry);
     return entry;
   }

@@ -27,14 +27,15 @@ const ROUTINE_EVENTS = new Set([
   'timer',
   'promise',
   'accept',
-  'refuse',
+  'refuse', // this server has sent a nack
   'count', // a vote was counted, without completing a quorum
   'heard', // a leaderless server has received an answer
   'ignore',
-  'lost',
+  'lost', // a datagram was lost
 ]);
 /**
  * The messages and events of proposers that keep preempting each other while there is no quorum.
+ * `refused` is the event of receiving a nack.
  */
 const DUEL_STEPS = new Set(['prepare', 'promise', 'nack', 'refused', 'backoff', 'save']);
 /** A message is shown when it is new, and at its first retransmission. */
@@ -46,7 +47,7 @@ const REMEMBERED_MESSAGES = 4_096;
 /** How often one message was sent or received. */
 interface MessageCount {
   times: number;
-  /** The latest datagram that carried it. A copy that the network made has the same number. */
+  /** The sequence number of the latest datagram that carried it. A duplicate has the same one. */
   seq: number;
   readonly firstAtMs: number;
 }
@@ -56,10 +57,11 @@ export class RetransmissionFilter {
   readonly #lines: ConsoleLines;
   readonly #isVerbose: boolean;
   readonly #counts = new RecentMap<string, MessageCount>(REMEMBERED_MESSAGES);
-  /** The events of this turn, as long as it may be nothing but a retransmission. */
+  /** This turn's events, held back in case it is only a retransmission; null once it is shown. */
   #held: TraceEvent[] | null = [];
+  /** Whether this turn contains a retransmission that should be hidden. */
   #hasRepeat = false;
-  /** The latest datagram that was not shown. Its loss may be reported in a later turn. */
+  /** The sequence number of the last hidden datagram. A later turn may report its loss. */
   #hiddenSeq: number | null = null;
   /** The servers that have not answered; null unless this server lacks a quorum. */
   #missing: Set<Uid> | null = null;
@@ -119,6 +121,7 @@ export class RetransmissionFilter {
     return count;
   }
 
+  /** Prints which servers have not answered, once a request has waited long enough. */
   #reportMissing(event: EventOf<'send'>, { firstAtMs }: MessageCount): void {
     const { message, to, at } = event;
     const answers = ANSWERS[message.type];
@@ -134,6 +137,7 @@ export class RetransmissionFilter {
     this.#showQuorumLine(event, `none: no answer from ${names}; I keep asking`, 'trouble');
   }
 
+  /** Prints that the quorum is back, if this event proves it. */
   #reportQuorum(event: TraceEvent): void {
     if (provesQuorum(event))
       this.#showQuorumLine(event, 'back: enough servers answer again', 'quorum');

@@ -19,7 +19,7 @@ export interface LineText {
 /** The style of a line. `quorum`: a quorum was reached. `dim`: the event was too late to matter. */
 export type LineTone = 'plain' | 'trouble' | 'quorum' | 'dim';
 
-/** The display text and style of an event. */
+/** The text and style of an event. Its fields keep their names of version 1.2. */
 export interface StyledText {
   /** The explanation at the end of the line. */
   readonly words: LineText;
@@ -34,7 +34,8 @@ export type OutcomeEvents = Partial<Record<Message['type'], readonly TraceEvent[
 
 /**
  * The display texts that one extension provides for its own messages, events and links (log
- * entries). Each function returns null for those of other extensions.
+ * entries). Each function returns null for those of other extensions. Some fields keep their names
+ * of version 1.2, which programs rely on; `registered` below reads them under plainer ones.
  */
 export interface TextProvider {
   /** The verb that a line shows for each message type, if it differs from the type's name. */
@@ -47,7 +48,7 @@ export interface TextProvider {
   readonly tells?: readonly Message['type'][];
   /** The events that report the outcome of each message type. */
   readonly consequences?: OutcomeEvents;
-  /** The text of the start line of a server with these mixins, if it has a saved state. */
+  /** The text that a server prints when it starts from a saved state. `layers` names its mixins. */
   readonly ofStart?: (layers: readonly string[]) => LineText | null;
   /** The summary of a message, used on both the sender's and the receiver's line. */
   readonly ofMessage?: (message: Message) => LineText | null;

@@ -49,7 +49,7 @@ async function checkInThread(t: TestContext, text: string): Promise<ProtocolChec
 const MISTAKES: readonly (readonly [string, string, number | null, RegExp])[] = [
   ['return memory;', 'return memory.accepted!.id ? memory : null;', 22, /^Cannot read prop.* null/],
   ['return memory;', 'return memory..x;', 22, /^Expected identifier/],
-  ['return memory;', 'return true as never;', 21, /^prepare returns true, neither null nor /],
+  ['return memory;', 'return true as never;', 21, /^prepare returns true, but must return null /],
   ['return memory;', 'for (;;);', 21, /^prepare does not terminate$/],
   [
     'return memory;',
@@ -59,7 +59,7 @@ const MISTAKES: readonly (readonly [string, string, number | null, RegExp])[] = 
   ],
   ['return 1;', 'return 0;', 31, /^quorum returns 0, not a number from 1 to 3$/],
   ['return own;', 'throw "no idea";', 36, /^no idea$/],
-  ['return own;', 'return "x";', 36, /^propose returns "x", neither its own value nor one /],
+  ['return own;', 'return "x";', 36, /^propose returns "x", but must return either its own /],
   ['export function quorum', 'function quorum', 31, /^quorum is missing: /],
   [
     'export function quorum',

@@ -297,9 +297,9 @@ suite('The cluster of a story', () => {
 
   test('rejects invalid clock rates, and injected bugs that do not apply to the cluster', () => {
     const invalidCases: [readonly string[], RegExp][] = [
-      [['cluster A B clocks C 2'], /^there is no server C$/],
-      [['cluster A B clocks A 0'], /^a clock runs at 0\.1 to 10 times the true rate, not 0$/],
-      [['cluster A B clocks A ..'], /not \.\.$/],
+      [['cluster A B clocks C 2'], /: there is no server C in the cluster$/],
+      [['cluster A B clocks A 0'], /^invalid clock rate for server A: expected 0\.1 to 10, got 0$/],
+      [['cluster A B clocks A ..'], /got \.\.$/],
       [['cluster A B clocks'], /is not a story command/],
       [['cluster A B', 'break applies-twice'], /in a cluster of stores without leases only$/],
       [['cluster A B of stores', 'break first-value'], /of servers without leases only$/],

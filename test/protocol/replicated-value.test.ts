@@ -24,8 +24,8 @@ test('ReplicatedValue.jump throws unless its target is a later instance', () => 
   const jumping = replica as Jumping;
   jumping.start();
   jumping.jumpTo(7, EMPTY_CHAIN);
-  assert.throws(() => jumping.jumpTo(7, EMPTY_CHAIN), /only grows/);
-  assert.throws(() => jumping.jumpTo(3, EMPTY_CHAIN), /only grows/);
+  assert.throws(() => jumping.jumpTo(7, EMPTY_CHAIN), /already at #7/);
+  assert.throws(() => jumping.jumpTo(3, EMPTY_CHAIN), /already at #7/);
   assert.equal(jumping.instanceNumber, 7);
 });
 

@@ -40,11 +40,11 @@ function tellerWith(kind = ''): StoryInterpreter {
 
 test('a story refuses a wait or a save time of more than an hour', () => {
   const runLongWait = () => executeStory('cluster A B C\n\nstart A B C\n\nwait 9999999999999\n');
-  assert.throws(runLongWait, /^Error: line 5: a `wait` is an hour at most, 3600000 milliseconds$/);
+  assert.throws(runLongWait, /^Error: line 5: cannot wait \S+ ms: the limit is 3600000 ms /);
   const teller = tellerWith();
   const nowMs = teller.world?.nowMs ?? 0;
-  assert.throws(() => teller.execute('wait 3600000.1'), /an hour at most/);
-  assert.throws(() => teller.execute('save takes 3600001 at A'), /^Error: a save takes an hour/);
+  assert.throws(() => teller.execute('wait 3600000.1'), /the limit is 3600000 ms/);
+  assert.throws(() => teller.execute('save takes 3600001 at A'), /^Error: a save cannot take/);
   assert.equal(teller.world?.nowMs, nowMs);
   teller.execute('drop all');
   for (const uid of 'ABC') teller.execute(`stop ${uid}`);

@@ -80,8 +80,8 @@ test('invalid membership changes are refused with a reason', () => {
       { follow: { F: 'b:1' } },
       /^b:1 is the address of B already, so F cannot use it: if B is gone, remove it first$/,
     ],
-    [{ vote: makeAddresses(8), isForced: true }, /^no more than 9 servers may vote$/],
-    [{ join: makeAddresses(8) }, /^at most 9 members may be non-voting$/],
+    [{ vote: makeAddresses(8), isForced: true }, /make 10 servers voters, but the limit is 9$/],
+    [{ join: makeAddresses(8) }, /10 non-voters, but the limit is 9$/],
   ];
   for (const [fields, expected] of cases) {
     const why = change(fields);

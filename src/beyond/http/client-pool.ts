@@ -31,7 +31,10 @@ function isWrite(request: SessionRequest): request is Extract<SessionRequest, { 
   return request.type === 'request';
 }
 
-/** Creates the result of a write that the pool did not submit. `lastWord` is the reason. */
+/**
+ * Creates the result of a write that the pool did not submit. `not asked` means that it timed out
+ * before it was sent. The field `lastWord` holds the reason.
+ */
 function notSubmitted(
   outcome: 'refused' | 'not asked',
   reason: string,
@@ -46,6 +49,7 @@ interface PooledSession {
   readonly uids: readonly Uid[];
   /** The ids of its messages that await a reply. */
   readonly pendingIds: Set<RequestId>;
+  /** The id of its current write; null if it has sent none for the current HTTP request. */
   requestId: RequestId | null;
 }
 
@@ -70,8 +74,8 @@ export class ClientPool {
    * - `getVoters` returns the current voters, as the same array until they change.
    * - `pickServer` returns the server to ask first: this one, or the master if `mayFailOver` is
    *   true.
-   * - `getCurrentInstance` returns an instance that the log has reached, or null if unknown. It
-   *   goes into new request ids, and saves the session a round trip.
+   * - `getCurrentInstance` returns an instance that the log has reached, or null if unknown. A new
+   *   request id must contain such an instance, so this saves the session from asking a server.
    * - `send` sends a message to this server or another one.
    */
   constructor(
@@ -104,14 +108,22 @@ export class ClientPool {
     if (!isWrite(request)) return this.#sendWithSession(request, timeoutMs, mayFailOver);
     const { requestId = null } = request;
     if (requestId !== null && this.#replyHandlers.has(requestId)) {
-      return notSubmitted('refused', 'this server is already processing this request', requestId);
+      return notSubmitted(
+        'refused',
+        'a write with the same request id is still in flight on this server',
+        requestId,
+      );
     }
     const deadlineMs = performance.now() + timeoutMs;
     await this.#acquireWriteSlot();
     const remainingMs = deadlineMs - performance.now();
     try {
       if (remainingMs > 0) return await this.#sendWithSession(request, remainingMs, mayFailOver);
-      return notSubmitted('not asked', 'too many writes are pending on this server', requestId);
+      return notSubmitted(
+        'not asked',
+        'the write timed out before it was sent: too many writes are pending on this server',
+        requestId,
+      );
     } finally {
       this.#activeWrites -= 1;
       this.#queuedWrites.shift()?.();
@@ -186,7 +198,7 @@ export class ClientPool {
     });
   }
 
-  /** Returns an idle session or a new one. Drops sessions that were created for former members. */
+  /** Returns an idle session or a new one. Drops sessions created for an outdated voter list. */
   #takeSession(uids: readonly Uid[]): PooledSession {
     for (
       let pooled = this.#idleSessions.pop();

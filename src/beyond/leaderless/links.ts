@@ -6,7 +6,10 @@
 import { type ClientLink, LINK_KINDS, type Link, type LinkId, unbatchLink } from '../../chain.ts';
 import type { BatchLink } from '../store/links.ts';
 
-/** A client's command, a batch of them, or a barrier (see `interference.ts`). */
+/**
+ * A client's command, a batch of commands, or a *barrier*: a command that changes nothing but
+ * conflicts with all others (see `interference.ts`).
+ */
 export type Command = ClientLink | BatchLink;
 
 /** A command and its dependencies. The field names are part of the wire and disk formats. */
@@ -28,7 +31,7 @@ declare module '../../chain.ts' {
 LINK_KINDS.placed = {
   // EPaxos servers keep no log (chain), so applying the link leaves the chain unchanged.
   apply: (chain) => chain,
-  // Lists the client commands that the link carries.
+  // Returns the individual client commands in the link.
   carried: ({ placed: command }) => (command === null ? [] : unbatchLink(command)),
 };
 

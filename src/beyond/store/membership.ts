@@ -3,7 +3,9 @@
  *
  * A change can `remove` servers, make them voters (`vote`), and add non-voters that will vote later
  * (`join`, with the role `joining`) or never (`follow`, with the role `passive`). `used` lists
- * every server name that the cluster has ever had.
+ * every server name that the cluster has ever had, because a name may not be reused. A
+ * `MembersLink` is the log entry that records a membership, and a `Roster` maps server names to
+ * members.
  */
 
 import type { Uid } from '../../composable-paxos.ts';
@@ -74,7 +76,7 @@ export function isChangeInEffect(
 
 /**
  * Returns the member entry for a server that is to vote, or an error message. A joining server is
- * promoted, a voter may change its address, and an unknown server is added only if forced.
+ * promoted, a voter may change its address, and an unknown server is added only with `--force`.
  */
 function makeVoter(
   uid: Uid,
@@ -84,7 +86,7 @@ function makeVoter(
 ): Member | string {
   const existing = members[uid];
   if (existing === undefined) {
-    // An address is required only if forced. Otherwise the server supplies it when it joins.
+    // Only a forced change needs an address. Otherwise the server supplies it when it joins.
     const newAddress = isForced ? address : '';
     const why = validateNewMember(uid, newAddress, usedNames);
     if (why !== null) return why;
@@ -121,11 +123,13 @@ function validateMembers(
 ): string | null {
   const voters = [...members.values()].filter(({ role }) => role === 'voting').length;
   if (voters === 0) return 'the last server that votes cannot be removed';
-  if (voters > MAX_VOTERS) return `no more than ${MAX_VOTERS} servers may vote`;
-  if (members.size - voters > MAX_NON_VOTERS)
-    return `at most ${MAX_NON_VOTERS} members may be non-voting`;
+  if (voters > MAX_VOTERS)
+    return `the change would make ${voters} servers voters, but the limit is ${MAX_VOTERS}`;
+  const nonVoters = members.size - voters;
+  if (nonVoters > MAX_NON_VOTERS)
+    return `the change would leave ${nonVoters} non-voters, but the limit is ${MAX_NON_VOTERS}`;
   if (usedNames.length > MAX_USED_NAMES)
-    return `no more than ${MAX_USED_NAMES} server names can ever be used`;
+    return `the change would exceed the cluster's lifetime limit of ${MAX_USED_NAMES} server names`;
   const owners = new Map<string, Uid>();
   for (const [uid, { address }] of members) {
     const owner = owners.get(address);

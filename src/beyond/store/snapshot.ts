@@ -17,7 +17,7 @@ import { digestOf } from './links.ts';
 import { detachString } from './memory.ts';
 import { MAX_PART_BYTES, SNAPSHOT_TEXT, type SnapshotChunk } from './messages.ts';
 
-/** The state after all links before `instanceNumber`. It never changes. */
+/** The immutable state after applying all links (log entries) before `instanceNumber`. */
 export interface Snapshot {
   readonly instanceNumber: number;
   /** The text. All parts but the last have the same length. */
@@ -32,9 +32,11 @@ export interface SnapshotHeader {
   readonly digest: string;
 }
 
-/** The source of a snapshot. The pieces are JSON data, and are read later. */
+/** The data from which a snapshot is written. */
 export interface SnapshotSource {
+  /** The header. */
   readonly head: SnapshotHeader;
+  /** The state as JSON data, one piece per line. The writer iterates over it lazily. */
   readonly pieces: Iterable<unknown>;
 }
 
@@ -44,7 +46,7 @@ export interface StateBuilder {
   add(piece: unknown): void;
   /** The digest of everything that was added so far. */
   readonly digest: string;
-  /** Makes this the live state. */
+  /** Installs the restored state: it replaces the live one. */
   use(): void;
 }
 
@@ -145,7 +147,9 @@ export class SnapshotReader {
     const lines = (this.#rest + text).split('\n');
     this.#rest = lines.pop() ?? '';
     if (this.#rest.length > MAX_LINE_LENGTH)
-      throw new Error('the snapshot has a line that is too long');
+      throw new Error(
+        `the snapshot has a line that is too long: the limit is ${MAX_LINE_LENGTH} characters`,
+      );
     for (const line of lines) this.#read(parseLine(line));
   }
 
@@ -165,7 +169,10 @@ export class SnapshotReader {
   #read(line: unknown): void {
     if (this.#header !== null) return this.#state.add(line);
     if (isRecord(line)) checkVersion(line['version']);
-    if (!isHeader(line, this.#uids)) throw new Error('the snapshot has an invalid header');
+    if (!isHeader(line, this.#uids))
+      throw new Error(
+        'the snapshot has an invalid header: expected valid instanceNumber, chain and digest',
+      );
     this.#header = line;
   }
 }

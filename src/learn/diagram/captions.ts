@@ -30,11 +30,12 @@ export type CaptionEmphasis =
   /** A detail, in grey. */
   | 'quiet';
 
-/** One caption: an optional icon, its text and its emphasis. */
+/** One caption. Some fields keep their names of version 1.2, which programs rely on. */
 export interface Caption {
   readonly icon: Icon | null;
   /** The text: a quoted `value`, with plain text `before` and `after` it. */
   readonly words: LineText;
+  /** The emphasis. */
   readonly mood: CaptionEmphasis;
 }
 
@@ -174,23 +175,23 @@ function captionSend(
   const { instanceNumber, proposalId, proposalValue: value } = message;
   const isSameInstance = (other: TraceEvent) =>
     'instanceNumber' in other && other.instanceNumber === instanceNumber && other.server === server;
-  const accepts = turn.some(
+  const hasAcceptedOwn = turn.some(
     (other) => other.event === 'accept' && other.from === server && isSameInstance(other),
   );
-  const leads = turn.some((other) => other.event === 'lead' && isSameInstance(other));
-  if (!accepts && !leads) return null;
-  const icon = accepts ? { accepted: instanceNumber, owner: proposalId.uid } : null;
+  const hasStartedPhase2 = turn.some((other) => other.event === 'lead' && isSameInstance(other));
+  if (!hasAcceptedOwn && !hasStartedPhase2) return null;
+  const icon = hasAcceptedOwn ? { accepted: instanceNumber, owner: proposalId.uid } : null;
   return plain({ before: `proposes #${instanceNumber} `, value }, icon);
 }
 
 /** Captions a change in the server's queue of values to propose. */
 function captionUpdate(event: EventOf<'update'>, turn: readonly TraceEvent[]): Caption | null {
-  const { what: change, value, waiting, why } = event;
+  const { what: change, value, waiting: queueLength, why } = event;
   switch (change) {
     case 'queued': {
       const startsRound = turn.some(({ event: name }) => name === 'promise' || name === 'lead');
       if (startsRound) return null;
-      const queuePosition = waiting > 1 ? `, position ${waiting} in the queue` : '';
+      const queuePosition = queueLength > 1 ? `, position ${queueLength} in the queue` : '';
       return muted({ before: 'keeps ', value, after: ` waiting${queuePosition}` });
     }
     case 'refused':
@@ -276,9 +277,9 @@ function captionReply({ message }: EventOf<'reply'>, turn: readonly TraceEvent[]
       return muted(`answers: chosen in #${message.instanceNumber}`);
     case 'value':
       return captionReadResult(message.value, 'no value yet', message.isCurrent);
-    case 'answered':
+    case 'answered': // the result of a key-value store's command
       return muted({ before: 'answers ', value: message.answer });
-    case 'found':
+    case 'found': // the result of a key-value store's query
       return captionReadResult(message.found, 'not found', message.isCurrent);
     case 'reached': // the reply to a client that asks for the position of the log (the chain)
       return muted(`answers: the chain is at #${message.instanceNumber}`);
@@ -385,6 +386,7 @@ export function isRefusal({ why }: EventOf<'ignore'>): boolean {
   return why.includes('lease') || why.includes('vote');
 }
 
+/** Describes what a crash has destroyed. */
 function describeCrashLoss({ lost }: EventOf<'crash'>): string {
   switch (lost) {
     case 'save':

@@ -3,7 +3,8 @@
  * state at the row under the cursor. The page follows the browser's light or dark colour scheme. It
  * makes no network requests, except that a live page subscribes to updates from its server.
  *
- * The picture has one vertical *lane* per server, and one row for each step that a server takes.
+ * The picture has one vertical *lane* per server, and one row for each step that a server takes. A
+ * *live* page follows a running cluster, and shows only its latest rows.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/event-text.ts';
@@ -72,7 +73,9 @@ const STATIC_POLICY =
 /** The policy of a live page, which may also connect to its own server. */
 export const LIVE_POLICY = `${STATIC_POLICY}; connect-src 'self'`;
 
-/** An empty run, shown until the first event arrives. */
+/**
+ * An empty run, shown until the first event arrives. `earlier` lists violations in dropped rows.
+ */
 export const NO_RUN: LatestPart = { diagram: buildDiagram([]), rowsBefore: 0, earlier: [] };
 
 /**
@@ -143,7 +146,8 @@ function drawPicture(layout: Layout, rowsBefore: number): string {
   const { width, diagram, height } = layout;
   const overview = drawOverview(layout, PALETTE);
   const top = { ...overview, svg: drawPatterns(diagram, PALETTE) + overview.svg };
-  // One group per layer, so that a live update to one layer does not shift the others' elements.
+  // One SVG group per drawing layer, so that a live update to one does not shift the elements of
+  // the others.
   const { lanes, arrows, rows, violated: violationTint } = drawLayers(layout, PALETTE, rowsBefore);
   const layers = [lanes, arrows, rows, violationTint].map(
     (layer) => `<g>\n${layer.join('\n')}\n</g>`,
@@ -263,6 +267,7 @@ export function renderServerCard(uid: Uid, index: number): string {
 export function buildPageData({ diagram, rows }: Layout): Omit<PageData, 'before'> {
   const lastRow = rows.at(-1)?.row.number ?? 0;
   const { uids, standings: stateChanges } = diagram;
+  // A `standing` is a server's state from a given row on. `words` fields hold display text.
   const initialStates = uids.map((uid) => ({ row: 0, uid, standing: NOT_STARTED_VIEW }));
   return {
     rows: rows.map((placed) => buildRowData(placed, diagram)),
@@ -284,7 +289,7 @@ function buildRowData({ row, top, bottom, time: shortTime }: PlacedRow, diagram:
     number,
     server: uid,
     time: formatWithUnit(diagram, atMs),
-    short: shortTime,
+    short: shortTime, // the time as the left column shows it
     at: timestampMs,
     clock: formatTimeOfDay(timestampMs),
     top,
@@ -305,7 +310,13 @@ function describeRow({ asked: requestLabel, phrases: captions, late: lateNote }:
 
 /** Formats a server's state for its card. */
 function formatCardFields(view: ServerView) {
-  const { round, promises, leads: hasQuorum, waiting, leaseUntilMs } = view;
+  const {
+    round,
+    promises: promiseCount,
+    leads: hasQuorum,
+    waiting: queueLength,
+    leaseUntilMs,
+  } = view;
   const { instanceNumber, promisedId, acceptedId, acceptedValue, chain } = view;
   const { currentValue } = chain;
   const accepted =
@@ -319,8 +330,8 @@ function formatCardFields(view: ServerView) {
     round:
       round === null
         ? 'none'
-        : `${formatId(round)}: ${hasQuorum ? 'leading' : 'preparing'}, ${promises} promised`,
-    queue: waiting === 0 ? 'empty' : `${waiting} waiting`,
+        : `${formatId(round)}: ${hasQuorum ? 'leading' : 'preparing'}, ${promiseCount} promised`,
+    queue: queueLength === 0 ? 'empty' : `${queueLength} waiting`,
     leaseUntil: leaseUntilMs,
     promised: promisedId === null ? 'nothing' : formatId(promisedId),
     accepted,

@@ -3,6 +3,10 @@
  * design questions. The panel lets the reader change each answer, model-checks the result, and
  * plays any counterexample. In the tutorial's example, the value to agree on is the customer who
  * gets the last seat.
+ *
+ * A *design* is one set of answers, and a *decision* names one of the questions. Each answer has a
+ * short *key*, such as `always`. A *screen* is one step of the walkthrough. The *blame* lists the
+ * decisions that caused a failure.
  */
 import { type Blame, explainWrongAnswer, findBlame } from './blame.ts';
 import {
@@ -104,6 +108,7 @@ export class Panel implements Walkthrough {
     return isRevealed ? (this.#failure?.blame.decisions ?? []) : [];
   }
 
+  /** Goes to the next screen. On the last one, gives the blamed question the answer of Paxos. */
   advance(): void {
     const [decision] = this.blamedDecisions;
     if (this.index < this.screens.length - 1) this.#index = this.index + 1;
@@ -114,6 +119,7 @@ export class Panel implements Walkthrough {
     this.#index = Math.max(0, this.index - 1);
   }
 
+  /** Answers the question that is blamed for the failure. */
   answer(key: string): void {
     const [decision] = this.blamedDecisions;
     if (decision !== undefined) this.changeAnswer(decision, key);
@@ -134,6 +140,7 @@ export class Panel implements Walkthrough {
     this.#check(design, 0);
   }
 
+  /** Starts to model-check a design, and goes to the screen at `index`. */
   #check(design: Design, index: number): void {
     this.#cancelTrials();
     this.design = design;
@@ -141,6 +148,7 @@ export class Panel implements Walkthrough {
     this.#index = index;
     this.#resultScreens = [CHECKING_SCREEN];
     this.#failure = null;
+    // An outcome may be reported before `#startTrials` returns. That needs no `onProgress` call.
     let isInBackground = false;
     this.#cancelTrials = this.#startTrials(design, (outcome) => {
       this.outcomes = [...this.outcomes, outcome];

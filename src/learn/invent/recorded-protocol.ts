@@ -2,6 +2,8 @@
  * Detects functions of a user's protocol that are not pure. The model checker calls one set of
  * functions for all servers and all schedules, in no particular order. Its verdict therefore means
  * nothing if a result depends on anything but the arguments, such as a module-level variable.
+ *
+ * A *memory* is the state of one acceptor, which `prepare` and `accept` take and return.
  */
 import type { AcceptorMemory, Protocol } from './checker.ts';
 import type { ProtocolFunctionName } from './own-protocol.ts';
@@ -18,10 +20,11 @@ export interface Inconsistency {
 export interface RecordedCall {
   readonly functionName: ProtocolFunctionName;
   readonly args: readonly unknown[];
-  /** The result as JSON, or `THROWS`. */
+  /** The call's result as JSON, or `THROWS` if the function threw. */
   readonly answer: string;
 }
 
+/** The text that stands for the result of a call that threw. */
 const THROWS = 'an error';
 
 /** A protocol that calls the user's function once for each distinct input, and records the call. */
@@ -51,8 +54,9 @@ export class RecordedProtocol implements Protocol {
   }
 
   /**
-   * Returns the calls since the last time, in the order most likely to expose hidden state: errors
-   * and refusals first, since earlier calls may have caused them, and then the newest first.
+   * Returns and clears the recorded calls, in the order most likely to expose hidden state: errors
+   * and refusals (null results) first, since earlier calls may have caused them, and then the
+   * newest first.
    */
   takeNewCalls(): RecordedCall[] {
     const isErrorOrRefusal = ({ answer }: RecordedCall) => [THROWS, 'null'].includes(answer);
@@ -83,7 +87,7 @@ export class RecordedProtocol implements Protocol {
   }
 }
 
-/** Repeats a recorded call on `protocol`. Returns null if the answer is the same. */
+/** Repeats a recorded call on `protocol`. Returns null if the result is the same. */
 export function repeatCall(protocol: Protocol, recorded: RecordedCall): Inconsistency | null {
   const { functionName, args, answer: first } = recorded;
   let second: string;

@@ -1,6 +1,7 @@
 /**
  * Builds the *scene*, the picture of the servers and their messages, for one point in the playback
- * of a schedule.
+ * of a schedule. A *schedule* is an order of events that the model checker found, and a *playback*
+ * is its step-by-step replay in the tutorial "Invent it".
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/line-content.ts';
@@ -33,6 +34,7 @@ const MAX_GROUPS = 2;
 /** A point of a playback: the events so far, and the cluster's state after them. */
 interface Point {
   readonly playback: Playback;
+  /** Which concepts (prepares, ids, promises) the tutorial shows at this point. */
   readonly detail: DetailLevel;
   readonly past: readonly PlaybackEvent[];
   readonly state: State;
@@ -56,14 +58,14 @@ export function buildPlaybackScene(
     messages: [...arriving, ...waiting],
     next: arriving[0]?.name ?? null,
     groups: groupsAt(point),
-    enough: 'enough', // the word for a quorum: the reader has not met that term yet
-    owners: PROPOSER_BY_VALUE,
+    enough: 'enough', // the label for a quorum, a term that the tutorial has not introduced yet
+    owners: PROPOSER_BY_VALUE, // each value is drawn in the colour of its owner
   };
 }
 
 /**
- * Returns the scene with the reply to `event` in place of the next message: a nack if the server
- * has refused, and otherwise nothing.
+ * Returns the scene without its next message. If the server refused that message in `event`, adds
+ * the server's nack as the message in flight.
  */
 export function withReplyInFlight(
   { model }: Playback,
@@ -135,6 +137,7 @@ function proposalsInFlight(point: Point): SceneMessage[] {
   });
 }
 
+/** Returns the data for the box that shows one server. */
 function serverAt(point: Point, uid: Uid): SceneServer {
   const { playback, detail, past, state } = point;
   const { model } = playback;
@@ -178,6 +181,7 @@ function headlineOf({ playback, past, state }: Point, uid: Uid, round: number | 
   return value === undefined ? 'asks first' : `proposes “${value}”`;
 }
 
+/** Returns the votes in a round: its acceptances once it has a value, and its promises before. */
 function votesIn({ playback, detail, past, state }: Point, round: number): Votes | null {
   const proposal = state.rounds[round] ?? null;
   if (proposal === null && !detail.showsPrepare) return null;

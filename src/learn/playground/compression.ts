@@ -24,6 +24,6 @@ export async function decompressText(base64: string, maxCharacters: number): Pro
     text += decoder.decode(value, { stream: true });
     if (text.length <= maxCharacters) continue;
     await reader.cancel();
-    throw new RangeError(`more than ${maxCharacters} characters`);
+    throw new RangeError(`the decompressed text exceeds the limit of ${maxCharacters} characters`);
   }
 }

@@ -11,7 +11,7 @@ import { INVARIANT } from '../checker/invariants/numbers.ts';
 
 type EventPairTest = (earlier: TraceEvent, later: TraceEvent) => boolean;
 
-/** Returns the chain link that the event proposes, accepts, chooses or advances by, or null. */
+/** Returns the link (log entry) that the event proposes, accepts, chooses or applies, or null. */
 function chainLinkOf(event: TraceEvent): Link | null {
   if (event.event === 'accept' || event.event === 'chosen') return event.value;
   if (event.event === 'send' && event.message.type === 'accept') return event.message.proposalValue;
@@ -21,7 +21,8 @@ function chainLinkOf(event: TraceEvent): Link | null {
 function instanceOf(event: TraceEvent): number | null {
   if (event.event === 'send' && event.message.type === 'accept')
     return event.message.instanceNumber;
-  // An `advance` event names the instance that it opens. Its link belongs to the one before.
+  // An `advance` event names the instance that the server moves on to. Its link was chosen in the
+  // previous instance.
   if (event.event === 'advance') return event.instanceNumber - 1;
   return 'instanceNumber' in event ? event.instanceNumber : null;
 }

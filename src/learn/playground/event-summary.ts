@@ -1,6 +1,7 @@
 /**
  * Summarises one move of the user in a plain sentence, from the servers' trace events. A move
- * consists of one or more story commands.
+ * consists of one or more story commands. A *link* is an entry of the replicated log: the value
+ * that one instance of Paxos chooses.
  */
 
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
@@ -25,6 +26,7 @@ function formatValue(link: Link): string {
 /** Maps each event name of the trace format to its formatter, most important event first. */
 const EVENT_FORMATTERS: EventFormatters = {
   chosen: ({ server, value }) => `${server} learns that ${formatValue(value)} is chosen.`,
+  // `told`, `seen` and `heard` occur only in EPaxos.
   told: describeCommitReceived,
   crash: ({ server }) => `${server} has crashed. Its card shows what is on its disk.`,
   start: ({ server }) => `${server} runs again, with what is on its disk.`,
@@ -35,6 +37,7 @@ const EVENT_FORMATTERS: EventFormatters = {
     server === from
       ? `${server} proposes ${formatValue(value)}, and accepts it itself.`
       : `${server} accepts ${formatValue(value)}, which ${from} proposes.`,
+  // The event has a `chain` only if the server has copied a peer's state to catch up.
   advance: ({ server, chain, instanceNumber }) =>
     chain === null ? null : `${server} catches up, and goes on with #${instanceNumber}.`,
   promise: ({ server, to, proposalId }) =>
@@ -150,13 +153,14 @@ const COMMAND_SUMMARIES: readonly (readonly [RegExp, string])[] = [
 /**
  * Describes the move that consists of the session's steps (executed commands) from `start` up to
  * but not including `end`. Only one command is described: the last `wait`, or else the first
- * command. The others only skip timers without effect or deliver sync requests.
+ * command. The move's other commands only skip timers without effect or deliver sync requests.
  */
 export function summarizeMove(
   { steps, events }: Pick<StorySession, 'steps' | 'events'>,
   start: number,
   end: number,
 ): string {
+  // A step's `item` is the script line that holds its command.
   const lastWait = steps.slice(start, end).findLastIndex(({ item }) => /^wait /.test(item.text));
   const index = start + Math.max(0, lastWait);
   const step = steps[index];

@@ -1,6 +1,7 @@
 /**
  * The CSS of the lessons: an uncluttered layout with one text, one picture of the cluster (the
- * stage) and one main button. Lengths written as `PX` are not converted to `rem`.
+ * stage) and one main button. `pxToRem` converts each `px` length to `rem`; a length written with
+ * an upper-case `PX` stays in pixels.
  */
 import { pxToRem } from './px-to-rem.ts';
 
@@ -27,6 +28,7 @@ export const LESSON_STYLE = pxToRem(`
 #lesson-text p { margin: 0 0 12px; }
 #lesson-text h2 { font-size: 25px; line-height: 1.25; letter-spacing: -0.01em; color: var(--ink);
   margin: 2px 0 14px; }
+/* The small label above a heading. */
 .kicker { font-size: 13px; letter-spacing: 0.06em; text-transform: uppercase; color: var(--quiet); }
 em { font-style: normal; font-weight: bold; }
 .question { background: var(--panel); border-radius: 14px; padding: 16px 18px 10px;
@@ -35,6 +37,7 @@ em { font-style: normal; font-weight: bold; }
 #lessons .question button { display: block; width: 100%; text-align: left; margin-bottom: 8px;
   padding: 9px 14px; background: var(--background); }
 #lessons .question [aria-pressed=true] { box-shadow: 0 0 0 2px var(--strong); }
+/* The feedback on an answer or a move. */
 .verdict { border-left: 4px solid var(--quiet); background: var(--panel);
   border-radius: 0 10px 10px 0; padding: 10px 14px; margin: 0 0 16px; font-size: 14px; }
 .verdict.right { border-color: var(--good); }

@@ -12,7 +12,10 @@ import { type ProposalId, quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Reply } from '../../messages.ts';
 import { chainAfter, effectsOf } from '../../trace/fold.ts';
 
-/** The initial record of a server. */
+/**
+ * The initial record of a server. Some fields keep their names of version 1.2, which programs rely
+ * on.
+ */
 const NEW_SERVER = {
   isRunning: false,
   hasRun: false,
@@ -28,14 +31,14 @@ const NEW_SERVER = {
   lastEventAt: 0,
   /** The time at which its lease expires; 0 if it is not master. */
   reignsUntil: 0,
-  /** Its open instance. */
+  /** The first instance that is undecided at this server. */
   instanceNumber: 1,
   /** The last turn in which it received a client message. */
   askedIn: -1,
   /** The last turn in which it answered a read that went through the chain. */
   answeredReadIn: -1,
   // Only for stores:
-  /** The length of its update queue. */
+  /** The length of its queue of values to propose. */
   waiting: 0,
   /** Whether it is receiving a snapshot. */
   isReading: false,
@@ -73,7 +76,7 @@ const MAX_MASTER_SILENCE_MS = 6_000;
 interface InstanceRecord {
   /** The servers that have sent a prepare. */
   readonly preparers: Set<Uid>;
-  /** By proposal: the servers that have accepted it. */
+  /** For each proposal id, the servers that have accepted the proposal. */
   readonly accepters: Map<string, Set<Uid>>;
   /** The ids of all values that were accepted. */
   readonly values: Set<LinkId>;
@@ -126,11 +129,11 @@ export class RunRecord {
       .length;
   }
 
-  /** Tests whether this prepare brings the number of proposers in its instance to `servers`. */
-  isDuel({ message, server }: EventOf<'send'>, servers: number): boolean {
+  /** Tests whether a sent prepare raises its instance's competing proposers to `proposerCount`. */
+  isDuel({ message, server }: EventOf<'send'>, proposerCount: number): boolean {
     if (message.type !== 'prepare') return false;
     const { preparers } = this.instance(message.instanceNumber);
-    return !preparers.has(server) && preparers.size === servers - 1;
+    return !preparers.has(server) && preparers.size === proposerCount - 1;
   }
 
   /** Tests whether this is the first server to learn the instance's chosen value. */

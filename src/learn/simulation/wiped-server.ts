@@ -2,11 +2,11 @@
  * A server that was started with an empty disk and without `--rejoin`, as happens when someone
  * starts it from the wrong directory. It uses the address of the real server, which is down.
  *
- * Its events are not traced, so the checker knows nothing of its promises and acceptances. As long
- * as storage ids keep the others from counting them, that makes no difference. If they are counted,
- * an invariant fails.
+ * A *storage id* is a random id of a server's disk. Peers record it, and must not count the votes
+ * of a server whose id has changed.
  *
- * A *storage id* is a random id of a server's disk, which its peers record.
+ * The wiped server's events are not traced, so the invariant checker knows nothing of its promises
+ * and acceptances. If the peers wrongly count these votes, an invariant fails.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { WrongStorageError } from '../../trouble/storage-ids.ts';
@@ -31,11 +31,11 @@ export function isKnownToAll(world: World, uid: Uid): boolean {
 
 /** Creates a machine with an empty disk for server `uid`. The caller starts it. */
 export function createWipedMachine(world: World, uid: Uid): Machine {
-  const { founders, replicaClass, skippedSaveSteps, hasJournals } = world;
+  const { founders: initialMembers, replicaClass, skippedSaveSteps, hasJournals } = world;
   // The machine uses the world's network and timers, but none of its tracing and checks.
   const host: MachineHost = {
     seed: `${world.seed}/wiped at ${world.nowMs}`,
-    founders,
+    founders: initialMembers,
     replicaClass,
     skippedSaveSteps,
     hasJournals,
@@ -50,10 +50,11 @@ export function createWipedMachine(world: World, uid: Uid): Machine {
         world.later(delayMs, () => world.receiverAt(datagram.to).receive(datagram));
       }
     },
+    // Sends a reply to a client.
     carryToClient: (to, answer) => world.carryToClient(to, answer),
     sendIdConflict: (rejected, storageIds) => world.sendIdConflict(rejected, storageIds),
     beforeSend: () => {},
-    afterTurn: () => {},
+    afterTurn: () => {}, // called after the server has handled a datagram or timer
     // The server is expected to stop when it learns that its storage id is wrong.
     failed(_uid, error) {
       if (!(error instanceof WrongStorageError)) world.failed(uid, error);

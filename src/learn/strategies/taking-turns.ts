@@ -14,6 +14,9 @@
  *
  * Safety does not depend on the clocks. If they disagree, slots overlap, and some rounds are
  * refused, as they would be without slots.
+ *
+ * The *open instance* is the first undecided Paxos instance. A *link* is the log entry that an
+ * instance chooses.
  */
 import type { Link } from '../../chain.ts';
 import { RESERVED_NUMBER, type Uid } from '../../composable-paxos.ts';
@@ -29,7 +32,8 @@ const RETRANSMIT_INTERVAL_MS = 1_000;
 const SILENCE_MS = 3_000;
 
 /**
- * Implements `Resolution` by starting rounds only in this server's slot. Depends on no other mixin.
+ * Implements `Resolution`, the policy for when to start and retry rounds, by starting them only in
+ * this server's slot. Depends on no other mixin.
  */
 export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class TakingTurns extends (Base as TBase & Constructor<AbstractResolution>) {
@@ -66,7 +70,7 @@ export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TB
       super.stop();
     }
 
-    /** Runs whenever there may be a link to propose. If there is one, schedules a round for it. */
+    /** Called when there may be a link to propose. If there is one, schedules a round for it. */
     protected override pursue(): void {
       super.pursue();
       if (!this.isBusy && !this.isCatchingUp && this.nextLink() !== null) {
@@ -74,31 +78,31 @@ export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TB
       }
     }
 
-    /** Starts a round now. */
+    /** Called when a round is to start now. Sends its prepare. */
     protected override drive(): void {
       super.drive();
       this.prepare();
     }
 
-    /** Sends a prepare or accept to all servers, and repeats it until a quorum has answered. */
+    /** Called when a prepare or accept is broadcast. Repeats it until a quorum has answered. */
     protected override ask(request: PrepareOrAccept): void {
       this.#retransmitLater(request);
       super.ask(request);
     }
 
-    /** Runs when a server's proposal is seen. Prepares to take over if that server falls silent. */
+    /** Called when a proposal or vote from `from` arrives. Takes over if silence follows. */
     protected override heard(from: Uid): void {
       super.heard(from);
       if (from !== this.uid && !this.isBusy && this.mayBeUnfinished) this.#takeOverAfterSilence();
     }
 
-    /** Gives up the rest of this slot, so that the server that preempted us can finish. */
+    /** Called when our round is refused. Waits one slot, so that the rival proposer can finish. */
     protected override preempted(from: Uid): void {
       super.preempted(from);
       this.#setWorkTimer(this.#slotMs, () => this.#startRoundInOwnSlot());
     }
 
-    /** Runs when a round of ours has a quorum of promises, but no value to propose. */
+    /** Called when a round of ours has a quorum of promises, but no value to propose. */
     protected override rested(): void {
       super.rested();
       this.#cancelTimers();
@@ -107,7 +111,7 @@ export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TB
       if (this.#hasAccepted) this.#takeOverAfterSilence();
     }
 
-    /** Runs when the server has moved on to a later instance. */
+    /** Called when the server has moved on to a later instance. */
     protected override advanced(link: Link | null): void {
       this.#cancelTimers();
       this.#foundNothing = false;

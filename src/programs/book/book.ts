@@ -51,7 +51,10 @@ await runProgram(async (args) => {
   await (output === undefined ? serve(command) : write(output, previewImageUrl));
 });
 
-/** The modules that need development dependencies are imported only after this check. */
+/**
+ * Throws unless this is a clone of the repository with its development dependencies installed. The
+ * modules that need those dependencies are imported only after this check.
+ */
 function checkIsCheckout(): void {
   if (PROJECT.split(sep).includes('node_modules')) {
     throw new FailureWithAdvice('the book needs a checkout, and this is an installed package', [

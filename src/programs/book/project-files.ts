@@ -1,6 +1,6 @@
 /**
- * The project files that the book may show: pages, sources, stories and images. Nothing else is
- * served or published, and `Site.hasSource` narrows the sources further.
+ * The project files that the book (the documentation site) may show: pages, sources, stories and
+ * images. Nothing else is served or published, and `Site.hasSource` narrows the sources further.
  */
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
@@ -17,7 +17,7 @@ export const isPage = (path: string): boolean => path.endsWith('.adoc');
 export const isImage = (path: string): boolean => /\.(?:svg|png)$/.test(path);
 export const isStory = (path: string): boolean => /^test\/stories\/.+\.txt$/.test(path);
 
-/** Paths are relative to the project's root, and use `/` on every platform. */
+/** Lists and reads the files. Paths are relative to the root, and use `/` on every platform. */
 export class ProjectFiles {
   readonly root: string;
   #paths: ReadonlySet<string>;
@@ -85,7 +85,8 @@ export class ProjectFiles {
 
   /**
    * Returns a file as it was before the reader's edits: the version that `git checkout` restores
-   * or, without Git, the version when tracking started. If nothing is tracked, returns the file.
+   * or, without Git, the version when tracking started. If `startTracking` has not recorded the
+   * file, returns its current lines.
    */
   async readOriginalLines(path: string): Promise<string[]> {
     const initialText = this.#initialTexts.get(path);

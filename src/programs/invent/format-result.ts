@@ -1,4 +1,8 @@
-/** Formats the results of `npm run invent` for the terminal. */
+/**
+ * Formats the results of `npm run invent` for the terminal. That program checks a consensus
+ * protocol which the user has written as four functions. A *schedule* is the order of events that
+ * led to a violation.
+ */
 import { formatSchedule } from '../../learn/invent/transcript.ts';
 import { type ProtocolCheckResult, violationOf } from './results.ts';
 
@@ -14,6 +18,7 @@ function describeResult(result: ProtocolCheckResult, file: string): string[] {
   const { name, summary, schedule, notes } = result;
   const violation = violationOf(result);
   if (violation === null) {
+    // The model checker's exploration is the last check, and carries the overall verdict.
     const isLastCheck = result.kind === 'explored';
     const verdict = isLastCheck ? ['', ...result.verdict] : [];
     return [`✓ ${name}: ${summary}`, ...verdict];

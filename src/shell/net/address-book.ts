@@ -32,6 +32,7 @@ export interface LookupReport {
 }
 
 export interface AddressBookOptions {
+  /** Starts a timer. */
   readonly after: (delayMs: number, callback: () => void) => Timer;
   readonly now: () => number;
   /** Tells the user that an address has changed, or that a lookup has failed. */
@@ -50,6 +51,7 @@ interface Entry {
   readonly uid: Uid;
   readonly host: string;
   readonly port: number;
+  /** The IP addresses in use for this server, the preferred one first. */
   addresses: readonly Address[];
   /** The result of the latest lookup, including addresses that belong to another server. */
   resolved: readonly string[];
@@ -182,7 +184,7 @@ export class AddressBook {
     const [first] = unclaimed;
     if (first === undefined) {
       const where = entry.resolved.join(' ');
-      return this.#reportFailure(entry, `it resolves to ${where}, another server's address`);
+      return this.#reportFailure(entry, `its only addresses (${where}) belong to other servers`);
     }
     const before = entry.addresses.map(formatAddress);
     entry.addresses = unclaimed;
@@ -223,8 +225,8 @@ export class AddressBook {
 
   /**
    * Rebuilds the map from addresses to servers. A server on a loopback address is also listed under
-   * the loopback address of the other IP family, with the same port: it sends from there to peers
-   * of that family.
+   * the loopback address of the other IP family, with the same port, because its datagrams to
+   * peers of that family come from that address.
    */
   #rebuildOwners(): void {
     const owners = new Map<string, Uid>();

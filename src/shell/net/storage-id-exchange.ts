@@ -4,14 +4,15 @@
  * A *storage id* is a random id of a server's saved state, by which peers notice a lost disk. A
  * *claim* lists the sender's id and those that it has recorded for its peers. A claim is appended
  * to every message, encoded as white space so that the JSON parsers of earlier releases ignore it.
- * Two short datagrams, which are not JSON, add to that:
+ * There are also two short control datagrams, which are not JSON:
  *
  *   - A *query* (the byte 4) asks "have you recorded a state for me?". A server without a state
- *     sends it when it starts, so that it is refused at once and not only when it first votes.
+ *     sends it when it starts. If it has lost its disk, it then finds out at once, and not only
+ *     when it first votes.
  *   - A *reply* (the byte 5, then 1 for yes or 0 for no, then the claim if yes) answers a query, or
  *     a message whose sender has the wrong id.
  *
- * Releases 1.1 and 1.2 send and understand both, without the claim.
+ * Releases 1.1 and 1.2 send and understand both datagrams, but without the claim.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { PeerMessage } from '../../messages.ts';
@@ -40,7 +41,7 @@ const MAX_QUERY_INTERVAL_MS = 8_000;
 /** Sends a datagram, which may be lost. */
 export type SendDatagram = (to: Uid, datagram: Uint8Array) => void;
 
-/** The check that a messenger applies to datagrams between servers. */
+/** The check that the transport (messenger) applies to datagrams between servers. */
 export interface PeerCheck {
   /** Returns this server's claim, encoded as white space, to append to an outgoing message. */
   messageSuffix(): string;
@@ -94,7 +95,7 @@ export class StorageIdExchange implements PeerCheck {
       };
       this.#query(QUERY_INTERVAL_MS);
     });
-    // After a refusal `#endDelay` stays set, so that later replies do not throw the error again.
+    // After an error `#endDelay` stays set, so that later replies do not throw the error again.
     if (error !== null) throw error;
     this.#endDelay = null;
   }
@@ -124,6 +125,7 @@ export class StorageIdExchange implements PeerCheck {
     return conflict?.why ?? null;
   }
 
+  /** Sends the query to the peers that have not replied, and schedules its repetition. */
   #query(intervalMs: number): void {
     const { storage, send } = this.#options;
     if (storage.hasState || this.#unanswered.size === 0) return;
@@ -137,11 +139,11 @@ export class StorageIdExchange implements PeerCheck {
     const { check, storage } = this.#options;
     const claim = decodeClaim(claimBytesOf(datagram));
     // Without a claim, a "yes" may be about the state that this server has saved since it asked.
-    const isRefused = datagram[1] === YES && this.#unanswered.has(from) && !storage.hasState;
+    const hasLostState = datagram[1] === YES && this.#unanswered.has(from) && !storage.hasState;
     this.#unanswered.delete(from);
     try {
       if (claim !== null) check.verify(from, claim);
-      else if (isRefused) throw new WrongStorageError(from);
+      else if (hasLostState) throw new WrongStorageError(from);
     } catch (error) {
       if (this.#endDelay === null || !(error instanceof WrongStorageError)) throw error;
       this.#endDelay(error);

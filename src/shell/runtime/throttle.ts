@@ -5,7 +5,7 @@ const WINDOW_MS = 1_000;
 
 /**
  * Passes on at most `limit` reports a second. If there are more, the last one follows at the end of
- * the second, with the number of those that were left out.
+ * the second, and its text (`why`) ends with the number of other reports that were suppressed.
  */
 export class Throttle<Report extends { readonly why: string }> {
   readonly #limit: number;
@@ -16,6 +16,7 @@ export class Throttle<Report extends { readonly why: string }> {
   #suppressedCount = 0;
   #lastSuppressed: Report | null = null;
 
+  /** `after` starts a timer. `emit` is called with each report that is passed on. */
   constructor(
     limit: number,
     after: (delayMs: number, callback: () => void) => Timer,

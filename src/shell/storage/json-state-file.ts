@@ -10,7 +10,10 @@
  * that points to the journal. Releases before version 1.0 do not know journals. If the file were
  * missing, they would start with no promises; the stub makes them refuse to start.
  *
- * A separate *marker file* records that a state has existed.
+ * A separate *marker file* records that a state has existed, so that a deleted state file is not
+ * mistaken for a first start.
+ *
+ * In the error messages, "it" is the state file: callers put its path before them.
  */
 
 import { createHash } from 'node:crypto';
@@ -33,7 +36,7 @@ const CHECKSUM_DIGITS = 16;
 
 export class JsonStateFile implements StateFile {
   readonly path: string;
-  /** Always null: a JSON file never takes over the state from a file in another format. */
+  /** The file from which the state is being migrated. Always null: nothing migrates to JSON. */
   readonly takesOver = null;
   /** Whether the loaded state was verified by a checksum. */
   isIntact = false;
@@ -100,7 +103,7 @@ export class JsonStateFile implements StateFile {
     });
   }
 
-  /** Finishes a migration from another file format. Does nothing, because none leads to JSON. */
+  /** Called to finish a migration from another file format. No format migrates to JSON. */
   settle(): void {}
 
   /**
@@ -132,13 +135,16 @@ export class JsonStateFile implements StateFile {
   }
 }
 
-/** Reads a JSON state, changing nothing. Returns null if it has none; throws if corrupt. */
+/**
+ * Reads a server's JSON state file without changing anything. Returns null if the file is missing
+ * or is a stub. Throws if it is corrupt.
+ */
 export function readJsonState(directory: string, uid: Uid): ServerState | null {
   const followSymlinks = true;
   const file = readRegularFile(join(directory, `${uid}.json`), nodeFs, followSymlinks);
   if (file === null) return null;
   const { state } = parseStateFile(file);
-  const isJournalStub = 'see' in state;
+  const isJournalStub = 'see' in state; // only a stub has this field, which names the journal
   return isJournalStub ? null : (state as ServerState);
 }
 

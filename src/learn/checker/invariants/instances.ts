@@ -60,7 +60,7 @@ export class Instances {
     return this.#byNumber.get(number)?.before ?? null;
   }
 
-  /** Starts in the middle of a run. Of the earlier instances, only the resulting chain is known. */
+  /** Starts at instance `number`, in the middle of a run. `chain` is the state before it. */
   beginAt(number: number, chain: ChainState): void {
     if (number < this.#knownFrom) return;
     this.#knownFrom = number + 1;
@@ -69,7 +69,7 @@ export class Instances {
     this.#byNumber.set(number, this.#lastLookedUp);
   }
 
-  /** Forgets instances before `oldest`, since no server returns to them. */
+  /** Evicts the instances before `oldest`, and further old ones while above `MAX_INSTANCES`. */
   forgetBefore(oldest: number): void {
     for (const number of this.#byNumber.keys()) {
       if (number >= oldest && this.#byNumber.size <= MAX_INSTANCES) return;

@@ -2,7 +2,8 @@
  * Invariant 8: no two servers act as master at the same time.
  *
  * A server is master while it holds a *lease*, which it acquires by getting a lease *link* (a log
- * entry) chosen in the chain (the replicated log).
+ * entry) chosen in the chain (the replicated log). Its *term* is the time during which it believes
+ * that it holds the lease.
  */
 
 import type { EventOf } from '../../../beyond/trace/events.ts';
@@ -17,6 +18,7 @@ import { type ObservedRun, perServer, type Server } from './observed-run.ts';
 export const ONE_MASTER: Invariant = {
   number: INVARIANT.oneMaster,
   name: 'One master',
+  // The statement of the invariant, as reports print it.
   sentence:
     'at no moment do two servers believe themselves master; ' +
     'application values enter the chain only through the master',
@@ -33,6 +35,7 @@ export const ONE_MASTER: Invariant = {
       crash: (_, server) => masters.endTerm(server),
       lease: (event, server) => masters.checkLease(server, event),
       lead: (event, server) => masters.onPhase1Won(server, event),
+      // A proposal shows as a sent accept, or as the proposer's acceptance of its own value.
       send: ({ message }, server) =>
         message.type === 'accept'
           ? masters.checkProposal(server, message.proposalId, message.proposalValue)
@@ -63,6 +66,7 @@ interface MasterTerm {
   unauthorizedRound: ProposalId | null;
 }
 
+/** Tracks each server's term. Methods that only record an event return null: no violation. */
 class MasterTracker {
   readonly #run: ObservedRun;
   readonly #termOf: (server: Server) => MasterTerm;
@@ -127,8 +131,9 @@ class MasterTracker {
     // In a mixed cluster, a server without leases may propose only while no server is master.
     const hasOtherMaster = this.#findPeerWithLeases(server) !== null && this.#hasMaster(at);
     const term = this.#termOf(server);
+    const mustBeMaster = server.hasLeases || hasOtherMaster;
     const isAuthorized =
-      !(server.hasLeases || hasOtherMaster) ||
+      !mustBeMaster ||
       adoptedValue !== null ||
       at <= term.maxUntilMs ||
       uidsWithBadClocks.has(server.uid);
@@ -166,8 +171,8 @@ class MasterTracker {
   }
 
   /**
-   * Finds a server with leases that runs concurrently with this one. A killed server cannot trace
-   * its end, so a peer counts only if it has traced an event since this server's start.
+   * Finds a server with leases that runs concurrently with this one. A killed server records no
+   * final event, so a peer counts only if it has traced an event since this server's start.
    */
   #findPeerWithLeases(server: Server): Server | null {
     for (const other of this.#run.servers.values()) {

@@ -21,8 +21,9 @@ interface ExercisePageApi {
   readonly nextPage: { readonly label: string };
   /** Applies an action to the exercise, and renders the result. */
   readonly act: (action: (exercise: Exercise) => void) => void;
-  /** Handles the main button. */
+  /** Called when the user presses the main button. */
   readonly press: () => void;
+  /** Shows a URL with which the user can share the run. */
   readonly share: () => Promise<void>;
 }
 
@@ -31,9 +32,11 @@ const SERVER_STATUS_NOTE =
   'A server that “asks to accept” has answers from a quorum, and has sent out its value. ' +
   'A “waiting” value came from a client, and is not chosen yet.';
 
+/** Renders the task, the status, and the hints or the result. */
 export function exerciseTextView(page: ExercisePageApi): (Node | null)[] {
   const { exercise } = page;
   const { goal, statusText, progress } = exercise;
+  // The scene is the data for the picture of the cluster. The text uses the same colours.
   const scene = exercise.scene ?? EMPTY_SCENE;
   const task =
     goal?.task ?? 'Give a value to a server. You decide which messages arrive, and when.';
@@ -45,6 +48,7 @@ export function exerciseTextView(page: ExercisePageApi): (Node | null)[] {
     statusText === ''
       ? null
       : h('p.verdict', { role: 'status' }, colouredTextView(scene, statusText)),
+    // The goal is reached, no longer reachable (`lost`), or still to be reached (`open`).
     progress === 'reached' ? reachedView(page) : null,
     progress === 'lost' ? unreachableView(page) : null,
     progress === 'open' ? hintsView(page) : null,
@@ -72,6 +76,7 @@ function unreachableView({ exercise }: ExercisePageApi): HTMLElement {
   return h('p.verdict.wrong', { role: 'status' }, text);
 }
 
+/** Renders the result of a solved exercise. */
 function reachedView(page: ExercisePageApi): HTMLElement {
   const { exercise } = page;
   const hasViolation = exercise.session.violations.length > 0;

@@ -42,24 +42,28 @@ class ForgetfulConflictIndex extends ConflictIndex {
   /** Records that a command was executed, and then forgets all instances. */
   override recordExecution(...args: Parameters<ConflictIndex['recordExecution']>): number {
     const version = super.recordExecution(...args);
-    // Instance number 0 means "no instance", so later commands get no dependency.
+    // A barrier is a command on which all later ones depend, in place of the earlier ones. Instance
+    // number 0 means "no instance", so later commands get no dependency.
     this.resetToBarrier({ number: 0, version });
     return version;
   }
 }
 
-/** A deliberate bug of leaderless servers, for both the simulator and the model checker. */
+/**
+ * A deliberate bug of leaderless servers, for both the simulator and the model checker. `breaks` is
+ * its description. In the simulator, the bug must cause a violation of one of its `invariants`.
+ * Some fields keep their names of version 1.2, which programs rely on.
+ */
 export interface LeaderlessBug extends Pick<Bug, 'name' | 'breaks' | 'invariants'> {
   /** Adds the bug to a replica class. */
   readonly breaking: BugMixin;
+  /** The faults that the simulator injects; by default, random ones. */
   readonly faults?: Bug['faults'];
+  /** The cluster size that the bug needs, if the default does not expose it. */
   readonly servers?: number;
 }
 
-/**
- * For each bug, `breaks` is its description, and `breaking` is the mixin that adds it to a replica.
- * In the simulator, the bug must cause a violation of one of its `invariants`.
- */
+/** All deliberate bugs of leaderless servers. Each `name` is an argument of `--break`. */
 export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   {
     name: 'names-nothing',
@@ -85,7 +89,7 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
     breaking: withInstances(
       (Base) =>
         class SmallFastQuorum extends Base {
-          /** Lets so many servers be missing from a fast quorum that only a majority remains. */
+          /** How many servers a fast quorum may lack: here so many that only a majority remains. */
           override get fastQuorumSlack(): number {
             return this.servers - this.proposer.quorum;
           }
@@ -124,7 +128,7 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
               ...answer,
               lastAcceptedId: null,
               lastAcceptedValue: null,
-              seen: this.preAcceptRecord,
+              seen: this.preAcceptRecord, // this server's pre-accept reply
             };
           }
         },
@@ -137,6 +141,7 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
     breaking: withInstances(
       (Base) =>
         class IgnoresOwnPromise extends Base {
+          /** Overlooks a promise, unless a value was also accepted. */
           override get hasPromised(): boolean {
             return this.acceptor.state.acceptedId !== null;
           }

@@ -3,7 +3,8 @@
  * method for each command. `grammar.ts` defines their syntax.
  *
  * A *story* is a text script that drives a simulated cluster step by step. A *turn* is the handling
- * of one datagram or timer by one server.
+ * of one datagram or timer by one server. A *selector* is a pattern for datagrams, such as
+ * `A->B accept`. The *stash* holds datagrams that the story has put aside.
  */
 
 import type { Kind } from '../../../beyond/kinds.ts';
@@ -46,7 +47,7 @@ const MAX_COPIES = 1_000;
 /** Far more than a real cluster may have. The cost of a story is quadratic in this number. */
 const MAX_SERVERS = 100;
 
-/** The invariants about the replicated state. An `edit` violates them. */
+/** The invariants that the `edit` command violates, because it overwrites a server's state. */
 const STATE_INVARIANTS: readonly number[] = [INVARIANT.stability, INVARIANT.sameState];
 
 /** A line of output. `stamp` identifies the server's turn, and is null for a note of the story. */
@@ -63,21 +64,22 @@ export class StoryActions {
   readonly isMasterAfterEvent = new Map<TraceEvent, boolean>();
   readonly #addBug: (correctClass: ReplicaClass) => ReplicaClass;
   #world: World | null = null;
+  /** The features that the servers run with, such as leases or a key-value store. */
   #kind: Kind = {};
   /** The initial voters; null if the members are fixed. */
   #initialVoters: readonly Uid[] | null = null;
   #preferredMaster: Uid | null = null;
   #isEdited = false;
   #stashed: Datagram[] = [];
+  /** The cut connections, as pairs of sender and receiver. */
   #cuts: [Uid, Uid][] = [];
   #output: Line[] = [];
   readonly #clients: StoryClients;
   readonly #onTurnEnded: () => void;
+  /** Prints the terminal lines that are buffered until the end of a turn. */
   #endTurn = () => {};
 
-  /**
-   * `addBug` derives a broken replica class. `onTurnEnded` is called after each turn.
-   */
+  /** `addBug` derives a broken replica class. `onTurnEnded` is called after each turn. */
   constructor(
     addBug: (correctClass: ReplicaClass) => ReplicaClass = (correctClass) => correctClass,
     onTurnEnded: () => void = () => {},
@@ -166,9 +168,12 @@ export class StoryActions {
   createCluster(uids: string, kind: string, seed: string): void {
     const cluster = uids.split(' ');
     if (cluster.length > MAX_SERVERS) {
-      throw new Error(`a story has at most ${MAX_SERVERS} servers, not ${cluster.length}`);
+      throw new Error(
+        `the cluster is too large: expected at most ${MAX_SERVERS} servers, not ${cluster.length}`,
+      );
     }
     const clockRates = parseClockRates(kind, cluster);
+    // The servers whose clocks are so slow that they may act as master after their lease has ended.
     const mayOutlastLease = serversThatMayOutlastLease({
       uids: cluster,
       clockRates,
@@ -252,9 +257,13 @@ export class StoryActions {
   /** Enables a deliberate bug in servers that start from now on. */
   injectBug(name: string): void {
     const bug = findBug(name);
-    if (bug === null) throw new Error(`there is no bug named "${name}"`);
+    if (bug === null)
+      throw new Error(
+        `there is no bug named "${name}": \`npm run simulate -- --help\` lists the bugs`,
+      );
     if (describeClusterKind(bug) !== describeClusterKind(this.#kind)) {
-      throw new Error(`${name} can be broken in a cluster of ${describeClusterKind(bug)} only`);
+      const supported = `it can be injected in a cluster of ${describeClusterKind(bug)} only`;
+      throw new Error(`the bug "${name}" does not apply to this cluster: ${supported}`);
     }
     this.#activeWorld.replicaClass = bug.replicaClass;
     this.#activeWorld.skippedSaveSteps = bug.skippedSaveSteps;
@@ -270,6 +279,7 @@ export class StoryActions {
     return this.#activeWorld.machine(uid);
   }
 
+  /** Starts servers. Both arguments are lists of server names, separated by spaces. */
   start(uids: string, cluster = ''): void {
     // Look up all servers first, so that none starts if one is unknown.
     const machines = uids.split(' ').map((uid) => this.machine(uid));
@@ -311,7 +321,9 @@ export class StoryActions {
   forge(from: Uid, to: Uid, typeName: string): void {
     const type = FORGERIES.find((candidate) => candidate === typeName);
     if (type === undefined) {
-      throw new Error(`\`forge\` takes ${FORGERIES.join(', ')}; not ${typeName}`);
+      throw new Error(
+        `cannot forge a message of type "${typeName}": expected one of ${FORGERIES.join(', ')}`,
+      );
     }
     this.#activeWorld.forge(type, from, to);
   }
@@ -320,7 +332,7 @@ export class StoryActions {
     this.#fromClient(uid, { type: 'propose', value: unescapeStoryValue(escapedValue) });
   }
 
-  /** Sends a client's operation. Repeating the same write or change reuses its request id. */
+  /** Sends a client's operation. A repeated write or membership change reuses its request id. */
   sendRequest(uid: Uid, client: string, request: SessionRequest): void {
     const isWrite = request.type === 'request' || request.type === 'change';
     const requestId = this.#clients.requestId(client, isWrite ? JSON.stringify(request) : null);
@@ -345,12 +357,12 @@ export class StoryActions {
     }
   }
 
-  /** Removes the matching datagrams from those in flight, and calls `act` for each in turn. */
-  #takeFromNetwork(selector: string, act: (datagram: Datagram) => void): void {
+  /** Removes the matching datagrams from those in flight, and calls `handle` for each. */
+  #takeFromNetwork(selector: string, handle: (datagram: Datagram) => void): void {
     for (const datagram of this.#matching(selector)) {
       const { inFlight } = this.#activeWorld;
       inFlight.splice(inFlight.indexOf(datagram), 1);
-      act(datagram);
+      handle(datagram);
     }
   }
 
@@ -393,7 +405,8 @@ export class StoryActions {
   }
 
   wait(ms: number): void {
-    if (ms > MAX_WAIT_MS) throw new Error('a `wait` is an hour at most, 3600000 milliseconds');
+    if (ms > MAX_WAIT_MS)
+      throw new Error(`cannot wait ${ms} ms: the limit is ${MAX_WAIT_MS} ms (one hour)`);
     this.#advanceTime(this.#activeWorld.nowMs + ms);
   }
 
@@ -413,7 +426,8 @@ export class StoryActions {
 
   /** Makes every save of a server take `saveMs`. */
   setSaveDuration(uid: Uid, saveMs: number): void {
-    if (saveMs > MAX_WAIT_MS) throw new Error('a save takes an hour at most, 3600000 milliseconds');
+    if (saveMs > MAX_WAIT_MS)
+      throw new Error(`a save cannot take ${saveMs} ms: the limit is ${MAX_WAIT_MS} ms (one hour)`);
     this.machine(uid).saveMs = saveMs;
   }
 
@@ -437,6 +451,7 @@ export class StoryActions {
     this.#stashed = this.#stashed.filter((_, index) => !selected.has(index));
   }
 
+  /** Crashes a server at the named point. If `powerCut` is not empty, unsynced writes are lost. */
   crash(uid: Uid, pointName: string, powerCut: string): void {
     this.machine(uid).crash(parseCrashPoint(pointName), powerCut !== '');
   }
@@ -450,7 +465,7 @@ export class StoryActions {
       (candidate) => candidate === (pointName === '' ? 'write' : pointName),
     );
     if (step === undefined) {
-      throw new Error(`a save may fail at: ${SAVE_STEPS.join(', ')}; not at "${pointName}"`);
+      throw new Error(`unknown save step "${pointName}": expected one of ${SAVE_STEPS.join(', ')}`);
     }
     this.machine(uid).failNextSave(step);
   }
@@ -497,14 +512,18 @@ function parseUids(text: string): readonly Uid[] {
 function parseClockRates(kind: string, cluster: readonly Uid[]): Readonly<Record<Uid, number>> {
   const rates = [...kind.matchAll(/ ([A-Z]\d*) ([0-9.]+)/g)].map(([, uid = '', text = '']) => {
     const rate = Number(text);
-    if (!cluster.includes(uid)) throw new Error(`there is no server ${uid}`);
+    if (!cluster.includes(uid))
+      throw new Error(
+        `cannot set the clock rate of ${uid}: there is no server ${uid} in the cluster`,
+      );
     if (rate >= 1 / MAX_CLOCK_FACTOR && rate <= MAX_CLOCK_FACTOR) return [uid, rate];
-    throw new Error(`a clock runs at 0.1 to ${MAX_CLOCK_FACTOR} times the true rate, not ${text}`);
+    const range = `${1 / MAX_CLOCK_FACTOR} to ${MAX_CLOCK_FACTOR}`;
+    throw new Error(`invalid clock rate for server ${uid}: expected ${range}, got ${text}`);
   });
   return Object.fromEntries(rates);
 }
 
-/** Returns `added`. Throws if it would exceed the limit together with `others`. */
+/** Returns `added`. Throws if `added` and `others` together exceed `MAX_COPIES` datagrams. */
 function checkCopyLimit(
   others: readonly Datagram[],
   added: readonly Datagram[],
@@ -518,7 +537,7 @@ function parseCrashPoint(pointName: string): CrashPoint {
     (candidate) => candidate === (pointName === '' ? 'now' : pointName),
   );
   if (point !== undefined) return point;
-  throw new Error(`a crash may be at: ${CRASH_POINTS.join(', ')}; not at "${pointName}"`);
+  throw new Error(`unknown crash point "${pointName}": expected one of ${CRASH_POINTS.join(', ')}`);
 }
 
 /**

@@ -20,8 +20,8 @@ export function escapeStoryLine(line: string): string {
   // Double a preceding backslash, or it would pair with the backslash of the new escape.
   return text.replace(
     UNPRINTABLE,
-    (_, pair: string | undefined, slash: string, character: string) =>
-      pair === undefined ? `${slash}${slash}${printable(character)}` : pair,
+    (_, escapedBackslash: string | undefined, backslash: string, character: string) =>
+      escapedBackslash ?? `${backslash}${backslash}${printable(character)}`,
   );
 }
 
@@ -33,8 +33,8 @@ export function escapeStoryComment(line: string): string {
 /** Escapes a value for use in a command. `unescapeStoryValue` is its exact inverse. */
 export function escapeStoryValue(value: string): string {
   // Escape backslashes, and then leading and trailing whitespace, which would otherwise be lost.
-  // The lookbehind makes a match start only at the beginning of a run, which keeps the search
-  // linear.
+  // The lookbehind makes a match start only at the first of several consecutive spaces, which keeps
+  // the search linear.
   const text = value
     .replaceAll('\\', '\\\\')
     .replace(/^\s+|(?<!\s)\s+$/gu, (spaces) =>
