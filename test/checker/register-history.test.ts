@@ -71,7 +71,7 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
     [
       'a read that returns before the write is called',
       'c2 1..2 read x; c1 3..4 write x',
-      'the read of "x" by c2 [1..2] cannot come before the write of "x" by c1 [3..4]',
+      'the read of "x" by c2 [1..2] returned before the write of "x" by c1 [3..4] began',
     ],
     [
       'two reads in opposite order',
@@ -102,7 +102,7 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
     [
       'a refused write that a read sees',
       'c1 1..2 refused write x; c2 3..4 read x',
-      'the read of "x" by c2 [3..4] is impossible: every write of it was refused',
+      'the read of "x" by c2 [3..4] is impossible: every write of "x" was refused',
     ],
   ];
 
@@ -251,7 +251,7 @@ suite('A register operation read from a history file', () => {
     [{ ...valid, outcome: 'fine' }, '"outcome" must be "ok", "unknown" or "refused"'],
     [{ ...valid, return: null }, '"outcome" is "ok", but "return" is null'],
     [{ ...valid, return: '2' }, '"return" must be a number of milliseconds, or null'],
-    [{ ...valid, return: 0 }, '"return" is earlier than "call"'],
+    [{ ...valid, return: 0 }, 'the "return" time 0 is earlier than the "call" time 1'],
   ];
   for (const [value, message] of invalid) {
     test(`is rejected with the error '${message}': ${JSON.stringify(value)}`, () => {

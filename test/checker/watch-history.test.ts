@@ -68,7 +68,7 @@ suite('Replaying the changes of a log', () => {
   test('throws if a link of the log is missing', () => {
     const withGap = new Map(LINKS.map((link, index) => [index + 1, link]));
     withGap.delete(3);
-    assert.throws(() => replayChanges(withGap), { message: /link of instance 3/ });
+    assert.throws(() => replayChanges(withGap), { message: /what instance 3 chose/ });
   });
 });
 
@@ -105,20 +105,23 @@ suite('The history of a watcher', () => {
       const before = ALL_ENTRIES.slice(0, index);
       const after = ALL_ENTRIES.slice(index + 1);
       const end: WatchEntry = { note: 'all told', upTo: LINKS.length };
-      assert.match(findProblem([...before, ...after, end]), /^w was (?:told .* before|never told)/);
+      assert.match(
+        findProblem([...before, ...after, end]),
+        /^watcher w (?:received .* before|never received)/,
+      );
       assert.match(
         findProblem([...before, ...current, ...current, ...after]),
-        /^w was told .* twice/,
+        /^watcher w received .* twice/,
       );
       if (after.length > 0) {
         const overtaken = [...before, ...after.slice(0, 1), ...current, ...after.slice(1)];
-        assert.match(findProblem(overtaken), /^w was told .* before "/);
+        assert.match(findProblem(overtaken), /^watcher w received .* before the earlier change "/);
       }
       const alteredFields = { id: '9', instanceNumber: 3, key: 'x', value: 'other', version: '5' };
       for (const [field, value] of Object.entries(alteredFields)) {
         const other = { ...(CHANGES[index] as LoggedChange), [field]: value };
         const notes = [...before, ...toEntries([other]), ...after];
-        assert.match(findProblem(notes), /^w was told .*, which is not in the log$/);
+        assert.match(findProblem(notes), /^watcher w received .*, which is not in the log$/);
       }
     }
   });
@@ -139,11 +142,20 @@ suite('The history of a watcher', () => {
     for (const [notes, pattern] of [
       [[...ALL_ENTRIES.slice(0, 2), read(5), ...rest], /^nothing$/],
       [[read(5), ...ALL_ENTRIES.slice(4)], /twice, or too late$/],
-      [[read(5), ...ALL_ENTRIES.slice(6)], /before "delete color"/],
-      [[...ALL_ENTRIES, read(5)], /^w read the keys as of instance 5 after it was told "set r1/],
-      [[read(5, keys.slice(1)), ...rest], /^w did not find color as of instance 5/],
-      [[read(8), ...rest], /^w read that color is "blue" as of instance 8, but the log/],
-      [[read(5, other), ...rest], /^w read that n is "7" as of instance 5, but the log/],
+      [[read(5), ...ALL_ENTRIES.slice(6)], /before the earlier change "delete color"/],
+      [
+        [...ALL_ENTRIES, read(5)],
+        /^watcher w read the keys as of instance 5 after it had received "set r1/,
+      ],
+      [[read(5, keys.slice(1)), ...rest], /^watcher w did not find key color as of instance 5/],
+      [
+        [read(8), ...rest],
+        /^watcher w read "blue" .* from key color as of instance 8, but the log/,
+      ],
+      [
+        [read(5, other), ...rest],
+        /^watcher w read "7" .* from key n as of instance 5, but the log/,
+      ],
     ] as const) {
       assert.match(findProblem(notes), pattern);
     }

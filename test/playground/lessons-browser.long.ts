@@ -230,7 +230,7 @@ suite('The lessons in a browser', { skip }, () => {
       const { page } = await openPlayground(t, { hash: `#lesson=${name}` });
       assert.match(
         await page.innerText('#lesson-text .notice'),
-        /^There is no lesson ".*": this is/,
+        /^There is no lesson ".*", so the first/,
       );
       assert.equal(await readHeading(page), 'Three servers, one value');
       await page.click(key('press'));

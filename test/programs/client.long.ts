@@ -186,8 +186,8 @@ suite("At the client's prompt,", () => {
     await client.waitForOutput(/two\r?\nthree\r?\n/);
     client.type('\u0003');
     const { code, stderr } = await client.end();
-    const unsent = 'values that were typed but not sent: 1';
-    assert.deepEqual([code, stderr], [1, `error: given up: ${unknown}; ${unsent}\n`]);
+    const unsent = 'number of typed values that were not sent: 1';
+    assert.deepEqual([code, stderr], [1, `error: stopped by Ctrl-C, so ${unknown}; ${unsent}\n`]);
   });
 
   test('Ctrl-C exits immediately even after Ctrl-D', async (t) => {
@@ -195,7 +195,7 @@ suite("At the client's prompt,", () => {
     await client.waitForOutput(/two\r?\n\n/);
     client.signal('SIGINT'); // stdin is no longer read, so Ctrl-C arrives as a signal
     const { code, stderr } = await client.end();
-    assert.deepEqual([code, stderr], [1, `error: given up: ${unknown}\n`]);
+    assert.deepEqual([code, stderr], [1, `error: stopped by Ctrl-C, so ${unknown}\n`]);
   });
 
   test('Ctrl-D exits after the timeout if no server answers', async (t) => {
@@ -204,7 +204,7 @@ suite("At the client's prompt,", () => {
     const { code, stderr } = await client.end();
     assert.equal(code, 1);
     assert.match(stderr, /^error: no server has answered within 500 ms: the request was not sent/);
-    assert.match(stderr, /; values that were typed but not sent: 2\n$/);
+    assert.match(stderr, /; number of typed values that were not sent: 2\n$/);
   });
 
   test('Ctrl-C and Ctrl-D exit without an error if nothing was typed', async (t) => {

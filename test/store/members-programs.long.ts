@@ -105,8 +105,16 @@ test('--force adds a server that never joined, and names cannot be reused', asyn
 test('a server with different options cannot join, and says why', async (t) => {
   const cluster = await startCluster(t, { master: true, flags: ['--members'] });
   const mismatches: readonly (readonly [string, string[], RegExp])[] = [
-    ['D', [], /that cluster is A B C with leases with members, but this server's flags give A B C/],
-    ['E', ['--master', '--store'], /this server's flags give A B C with leases with a store with/],
+    [
+      'D',
+      [],
+      /cluster is "A B C with leases with members", but this server's flags describe "A B C/,
+    ],
+    [
+      'E',
+      ['--master', '--store'],
+      /this server's flags describe "A B C with leases with a store with/,
+    ],
   ];
   for (const [uid, flags, expected] of mismatches) {
     assertRefused(

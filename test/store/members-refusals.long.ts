@@ -30,7 +30,7 @@ test('invalid membership changes are refused with a reason, and change nothing',
   }
   const store = await (await startJoiningServer(t, cluster, 'D', '--store')).program.end();
   assert.equal(store.code, 1);
-  assert.match(store.stderr, /that cluster is A B with members, but this server's flags give /);
+  assert.match(store.stderr, /cluster is "A B with members", but this server's flags describe /);
   const elsewhere = ['--state-dir', join(cluster.directory, 'elsewhere')];
   const reusedName = await (await startJoiningServer(t, cluster, 'B', ...elsewhere)).program.end();
   assert.match(reusedName.stderr, /the name B is already taken/);
@@ -66,7 +66,7 @@ test('a server that lost its disk may join again only if it never had a vote', a
   await second.program.exited;
   const { code, stderr } = await (await joinWithEmptyDisk()).program.end();
   assert.equal(code, 1);
-  assert.match(stderr, /the name D is already taken, .* join under a new name, like D3\n$/);
+  assert.match(stderr, /the name D is already taken by .* join under a new name, like D3\n$/);
 });
 
 test('server and client reject invalid membership options with exit code 2', async () => {
@@ -75,7 +75,7 @@ test('server and client reject invalid membership options with exit code 2', asy
     [['A', '--join', 'A=127.0.0.1:1', '--listen', '127.0.0.1:2'], /name another server\n$/],
     [['D', '--join', 'A', '--listen', '127.0.0.1:2'], /the address in --join must be like/],
     [['A', '--passive'], /--passive requires --join/],
-    [['A', '--members', '--rejoin'], /replace it using client/],
+    [['A', '--members', '--rejoin'], /Replace the server with client/],
   ];
   for (const [args, expected] of serverCases) {
     const exit = await run('server.ts', ...args);

@@ -1,5 +1,6 @@
 /**
- * `Compaction`: a mixin layer for EPaxos that replaces old instances with snapshots.
+ * `Compaction`: a mixin for EPaxos (the leaderless protocol) that replaces old instances with
+ * snapshots. Each instance holds one command, and belongs to the server that proposed it.
  *
  * Instances cannot be kept until every server has executed them, because a server may never come
  * back. So from time to time a server proposes a *barrier*, a command that depends on all instances
@@ -42,39 +43,51 @@ import { ExecutedSet, type SerializedExecutedSet } from './order.ts';
 
 /** The number of executed instances between two barriers, unless the byte limit comes first. */
 const INSTANCES_PER_BARRIER = 2_000;
-/** The minimum number of characters of a snapshot that one step writes. */
+/** A snapshot is written in steps, each of at least this many characters. */
 const MIN_STEP_CHARACTERS = 64_000;
 /** The pause between two such steps. */
 const STEP_PAUSE_MS = 1;
 /** Compaction stops waiting for a lagging server at this many instances: it may never catch up. */
 const MAX_RETAINED_INSTANCES = 100_000;
 /**
- * Compaction also stops waiting when commands use this many times the byte limit between barriers.
+ * Compaction also stops waiting once the commands since the last snapshot take this many times the
+ * memory that is allowed between two barriers (`#maxBytesPerBarrier`).
  */
 const MAX_BYTES_FACTOR = 4;
 /** An instance holds its command up to three times: as pre-accepted, accepted and committed. */
 const COPIES_PER_COMMAND = 3;
 
 /**
- * The progress (see `#barrierProgress`) below which a barrier starts no snapshot. A query that
- * scans all keys also proposes a barrier, which can come long before a snapshot is due.
+ * *Progress* runs from 0, just after a barrier, to 1, when the next one is due. A barrier at less
+ * than this progress starts no snapshot. Such an early barrier comes from a query that scans all
+ * keys.
  */
 const MIN_PROGRESS_FOR_SNAPSHOT = 1 / 2;
-/** Each server in the rotation proposes a barrier at this much more progress than the previous. */
+/**
+ * The servers are ranked, so that they do not all propose a barrier at once. Each rank waits for
+ * this much more progress than the one before it.
+ */
 const PROGRESS_PER_RANK = 1 / 2;
 /** The tags of a snapshot's first two pieces: the executed instances, and the barrier. */
 const EXECUTED_TAG = 'done';
 const BARRIER_TAG = 'floor';
 
-/** The state that an EPaxos server saves to disk. */
+/**
+ * The state that an EPaxos server saves to disk. Some fields and tags in this file keep their names
+ * of version 1.2, which programs and saved states rely on.
+ */
 export interface SavedInstances {
   readonly snapshot: Snapshot | null;
   /** The incomplete snapshot that is being written or received. */
   readonly next: Snapshot | null;
+  /** The instances in memory, in groups (*pages*) that are rebuilt only if they change. */
   readonly instances: InstancePages;
 }
 
-/** A builder that restores the state from a snapshot. Its fields are named like their tags. */
+/**
+ * A builder that restores the state from a snapshot. `add` takes one piece, and `use` makes the
+ * result the server's state.
+ */
 export interface LeaderlessStateBuilder extends StateBuilder {
   /** The executed instances that the snapshot covers. */
   done: SerializedExecutedSet;
@@ -189,7 +202,7 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
 
     // Persistence.
 
-    /** The state that this layer saves to disk, and gets back in `restore`. */
+    /** Called when the server saves. Returns this mixin's state, which `restore` gets back. */
     protected override get kept(): SavedInstances {
       return {
         snapshot: this.#snapshot,
@@ -217,7 +230,8 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
 
     override start(): void {
       super.start();
-      // An EPaxos server never uses the Multi-Paxos log, so a state with one is from another mode.
+      // An EPaxos server never uses the Multi-Paxos log, so a state with one was saved without
+      // `--leaderless`.
       const hasMultiPaxosLog = this.instanceNumber > 1 || this.acceptorState.promisedId !== null;
       if (hasMultiPaxosLog || !this.canVote) throw new FatalStateError(NOT_LEADERLESS_MESSAGE);
     }
@@ -239,12 +253,15 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
       this.#executedUpToBarrier.add(number);
       if (!isBarrier(command)) return;
       // Each dependency of a barrier stands for that instance and all earlier ones of its owner.
-      const dependencies = this.findInstance(number)?.chosen?.after ?? [];
+      const { after: dependencies = [] } = this.findInstance(number)?.chosen ?? {};
       for (const dependency of dependencies) this.#executedUpToBarrier.addUpTo(dependency);
       this.#executedBarrier = number;
     }
 
-    /** Takes a snapshot or proposes a barrier, if one is due. */
+    /**
+     * Called when a strongly connected component has been executed. Takes a snapshot or proposes a
+     * barrier, if one is due.
+     */
     protected override onComponentExecuted(): void {
       super.onComponentExecuted();
       if (this.#executedBarrier !== null) this.#startSnapshotAt(this.#executedBarrier);
@@ -258,7 +275,7 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
      */
     get #shouldProposeBarrier(): boolean {
       const servers = this.uids.length;
-      // This server's position in a rotation that depends on the last barrier.
+      // The ranks rotate with the instance number of the last barrier.
       const rank =
         (this.ownIndex - (this.conflictIndex.lastBarrier.number % servers) + servers) % servers;
       return this.#barrierProgress >= 1 + rank * PROGRESS_PER_RANK && !this.#hasProposedBarrier;
@@ -276,6 +293,8 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
       const { digest } = this;
       const header = {
         instanceNumber,
+        // The format includes the state of the Multi-Paxos log (the chain), which EPaxos leaves
+        // empty.
         chain: EMPTY_CHAIN,
         digest: combineDigests(digestOf(EMPTY_CHAIN), digest),
       };

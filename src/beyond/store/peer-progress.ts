@@ -1,6 +1,7 @@
 /**
- * `PeerProgress`: tracks each peer's current instance, the first one whose chosen link the peer
- * does not know yet.
+ * `PeerProgress`: a mixin that tracks how far each peer has got in the replicated log. Each Paxos
+ * instance chooses one log entry (a *link*). A server's *current instance* is the first one whose
+ * link it does not know yet.
  *
  * Before a reconfiguration, a server needs to know which peers are reachable, and how many links
  * they lack. Afterwards, it needs to know whether a quorum of the new members has the change on
@@ -25,7 +26,7 @@ interface ProgressReport {
 
 /**
  * Polls peers for their current instance, and answers such polls. On the wire, the poll is called
- * `level_request` and its answer `level`.
+ * `level_request` and its answer `level`. Both carry the poll's id in the field `question`.
  */
 export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>(Base: TBase) {
   return class PeerProgress extends Base {
@@ -48,6 +49,7 @@ export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>
     }
 
     #receiveProgressRequest(from: Uid, message: ProgressRequest): void {
+      // Drop a message whose instance number no server can have reached yet.
       if (this.isImplausible(message)) return;
       const { instanceNumber, question: pollId } = message;
       this.#catchUpIfBehind(from, instanceNumber);
@@ -105,7 +107,10 @@ export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>
       return report !== undefined && report.atMs >= sinceMs ? report.instanceNumber : null;
     }
 
-    /** Returns whether `uid` last reported an instance after this one. True for this server. */
+    /**
+     * Returns whether `uid` last reported an instance above `instanceNumber`. Always true if `uid`
+     * is this server.
+     */
     protected hasAdvancedPast(uid: Uid, instanceNumber: number): boolean {
       return uid === this.uid || (this.#reports.get(uid)?.instanceNumber ?? 0) > instanceNumber;
     }

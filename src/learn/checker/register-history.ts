@@ -102,6 +102,7 @@ interface RegisterChange {
 
 /** One way in which the history so far can be linearized. */
 interface Configuration {
+  /** The register's current value. */
   readonly value: string | null;
   /** When the register was last overwritten. */
   readonly overwrittenMs: number;
@@ -109,6 +110,7 @@ interface Configuration {
   readonly linearized: Set<Operation>;
   /** How many writes with unknown outcomes are used, for each value that is still to be read. */
   readonly unknownUsed: Map<string | null, number>;
+  /** The latest change of the register. It leads to the earlier ones, to explain a failure. */
   readonly latest: RegisterChange;
   /** Whether a later read needs a value that no remaining write can provide. */
   readonly isDeadEnd: boolean;
@@ -211,14 +213,14 @@ class Sweep {
         ? [configuration]
         : this.#linearizeReturning(operation, configuration),
     );
-    this.#retire(operation, successors);
+    this.#removeReturned(operation, successors);
     const viable = successors.filter(({ isDeadEnd }) => !isDeadEnd);
     // If all successors are dead ends, keep one of them to find the read that fails.
     this.#configurations = viable.length > 0 ? this.#prune(viable) : successors.slice(0, 1);
   }
 
   /** Removes a returned operation from the bookkeeping. */
-  #retire(operation: Operation, configurations: readonly Configuration[]): void {
+  #removeReturned(operation: Operation, configurations: readonly Configuration[]): void {
     const { op, value } = operation;
     this.#inFlight.delete(operation);
     for (const { linearized } of configurations) linearized.delete(operation);
@@ -372,9 +374,9 @@ class Sweep {
     const [first] = writes.filter(({ outcome }) => outcome !== 'refused').sort(byCall);
     if (writes.length === 0) return `${formatOperation(read)} is impossible: nobody wrote ${value}`;
     if (first === undefined)
-      return `${formatOperation(read)} is impossible: every write of it was refused`;
+      return `${formatOperation(read)} is impossible: every write of ${value} was refused`;
     if (first.call > (read.return ?? 0)) {
-      return `${formatOperation(read)} cannot come before ${formatOperation(first)}`;
+      return `${formatOperation(read)} returned before ${formatOperation(first)} began`;
     }
     const reason = `every write of ${value} was overwritten by then`;
     return `${formatOperation(read)} is impossible: ${reason}`;

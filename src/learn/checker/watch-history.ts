@@ -29,7 +29,10 @@ export interface StoredKey {
   readonly version: string;
 }
 
-/** One thing that a watcher observed. The field `note` gives its kind. */
+/**
+ * One thing that a watcher observed. The field `note` gives its kind. Some fields and tags here
+ * keep their names of version 1.2, which programs rely on.
+ */
 export type WatchEntry =
   /** The watcher read all its keys as of instance `upTo`, and watches from there. */
   | { readonly note: 'read'; readonly upTo: number; readonly keys: readonly StoredKey[] }
@@ -37,11 +40,11 @@ export type WatchEntry =
   /** A progress notification: the server has delivered all changes up to instance `upTo`. */
   | { readonly note: 'all told'; readonly upTo: number };
 
-/** A watcher's record. It starts from the empty store. */
+/** Everything that one watcher observed. The watcher starts from the empty store. */
 export interface WatcherRecord {
   readonly name: string;
   readonly prefix: string;
-  /** Everything that the watcher observed, in order. */
+  /** The watcher's reads and notifications, in order. */
   readonly notes: readonly WatchEntry[];
 }
 
@@ -53,13 +56,16 @@ export function replayChanges(links: ReadonlyMap<number, Link>): LoggedChange[] 
   for (let instanceNumber = 1; instanceNumber <= links.size; instanceNumber += 1) {
     const link = links.get(instanceNumber);
     if (link === undefined)
-      throw new Error(`no trace contains the link of instance ${instanceNumber}`);
+      throw new Error(
+        `cannot replay the log: no trace shows what instance ${instanceNumber} chose`,
+      );
     const changes: Change[] = [];
-    for (const single of unbatchLink(link).filter(isUpdate)) {
-      const request = 'request' in single ? single.request : null;
+    // A link may be a batch of several client commands.
+    for (const command of unbatchLink(link).filter(isUpdate)) {
+      const request = 'request' in command ? command.request : null;
       // Skip a request that has already been applied.
       if (request !== null && clientTable.statusOf(request) !== 'new') continue;
-      const answer = machine.apply(single.update, instanceNumber);
+      const answer = machine.apply(command.update, instanceNumber);
       changes.push(...machine.changes);
       if (request !== null) clientTable.remember(request, instanceNumber, answer);
     }
@@ -106,7 +112,7 @@ function compareWithLog(
   let deliveredCount = 0;
   for (const entry of entries) {
     const problem = checkEntry(entry, expected, deliveredCount);
-    if (problem !== null) return { problem: `${name} ${problem}`, next: null };
+    if (problem !== null) return { problem: `watcher ${name} ${problem}`, next: null };
     const { note: kind } = entry;
     if (kind === 'change') deliveredCount += 1;
     if (kind === 'read') deliveredCount = countUpTo(expected, entry.upTo);
@@ -139,22 +145,24 @@ function checkEntry(
     const { change } = entry;
     if (next !== undefined && isSameChange(change, next)) return null;
     const index = expected.findIndex((candidate) => isSameChange(candidate, change));
-    if (index < 0) return `was told ${formatChange(change)}, which is not in the log`;
-    if (index < deliveredCount) return `was told ${formatChange(change)} twice, or too late`;
-    return `was told ${formatChange(change)} before ${formatChange(next as LoggedChange)}`;
+    if (index < 0) return `received ${formatChange(change)}, which is not in the log`;
+    if (index < deliveredCount) return `received ${formatChange(change)} twice, or too late`;
+    const skipped = formatChange(next as LoggedChange);
+    return `received ${formatChange(change)} before the earlier change ${skipped}`;
   }
   const { upTo } = entry;
   const isProgressNotification = kind === 'all told';
   if (isProgressNotification) {
     const isMissing = next !== undefined && next.instanceNumber <= upTo;
     return isMissing
-      ? `was never told ${formatChange(next)}, despite progress up to instance ${upTo}`
+      ? `never received ${formatChange(next)}, although the server reported that it had sent ` +
+          `all changes up to instance ${upTo}`
       : null;
   }
   const lastDelivered = expected[deliveredCount - 1];
   if (lastDelivered !== undefined && lastDelivered.instanceNumber > upTo) {
     const laterChange = formatChange(lastDelivered);
-    return `read the keys as of instance ${upTo} after it was told ${laterChange}`;
+    return `read the keys as of instance ${upTo} after it had received ${laterChange}`;
   }
   return checkKeys(entry.keys, expected.slice(0, countUpTo(expected, upTo)), upTo);
 }
@@ -168,14 +176,18 @@ function checkKeys(
   for (const { key, value, version } of keys) {
     const latest = latestByKey.get(key);
     if (latest?.value !== value || latest.version !== version) {
-      const claim = `${key} is ${JSON.stringify(value)} as of instance ${upTo}`;
-      return `read that ${claim}, but the log disagrees`;
+      const actual = `${JSON.stringify(value)} (version ${version})`;
+      const logged =
+        latest === undefined || latest.value === null
+          ? 'no such key'
+          : `${JSON.stringify(latest.value)} (version ${latest.version})`;
+      return `read ${actual} from key ${key} as of instance ${upTo}, but the log has ${logged}`;
     }
     latestByKey.delete(key);
   }
   const unread = [...latestByKey.values()].find(({ value }) => value !== null);
   if (unread === undefined) return null;
-  return `did not find ${unread.key} as of instance ${upTo}, but it exists`;
+  return `did not find key ${unread.key} as of instance ${upTo}, but the log has that key`;
 }
 
 /** Counts the changes in the instances up to and including `upTo`. */
@@ -196,5 +208,5 @@ function isSameChange(a: LoggedChange, b: LoggedChange): boolean {
 
 function formatChange({ id, key, value, version }: LoggedChange): string {
   const command = value === null ? `delete ${key}` : `set ${key} ${JSON.stringify(value)}`;
-  return `"${command}" (${id}, version ${version})`;
+  return `"${command}" (notification ${id}, version ${version})`;
 }

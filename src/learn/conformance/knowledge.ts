@@ -1,6 +1,7 @@
 /**
- * Works out what a server in the conformance test can know about the chain, from the messages that
- * it has seen.
+ * Works out what the server under test (`TESTED_UID`) can know about the chain, from the transcript
+ * of the messages that it has sent and received in the conformance test. The *chain* is the
+ * replicated log. Each Paxos instance chooses one entry of it, a *link*.
  */
 import { applyLink, type ChainState, chainOf, EMPTY_CHAIN, type Link } from '../../chain.ts';
 import { compareProposalIds, type ProposalId, type Uid } from '../../composable-paxos.ts';
@@ -74,7 +75,10 @@ export function chosenLink(instanceMessages: Transcript, quorum: number): Link |
   return chosen?.link ?? null;
 }
 
-/** Returns the chain before an instance, or null if the server cannot know it. */
+/**
+ * Returns the state that the links before an instance produce, or null if the server cannot know
+ * it.
+ */
 export function knownChain(
   transcript: Transcript,
   instanceNumber: number,

@@ -3,6 +3,10 @@
  * breaks a rule of Paxos. The first argument of each `Mistake` selects the section of the
  * documentation that the user is sent to: see `RULE_DOC_PATHS`.
  *
+ * The test plays the server's peers and its client. The *transcript* lists the messages between
+ * them and the server. A *link* is an entry of the replicated log (the *chain*), and so the value
+ * that one Paxos instance chooses. A *vote* is an `accepted` message.
+ *
  * The checks see only the transcript, and have no clock. They also cannot tell in which order the
  * server sent two messages to different peers. So they rely on one fact alone: a message that the
  * test had received before it sent a request was sent before the reply to that request.
@@ -87,8 +91,9 @@ function checkReply(transcript: Transcript, reply: Promised | Accepted): Mistake
   if (cause === undefined) {
     if (isOwnProposal) return null;
     const why =
-      `A reply repeats the id and the instance of its request:\n` +
-      `no server has sent ${requestType} ${formatId(proposalId)} in #${instanceNumber}.`;
+      `${TESTED_UID} answered ${requestType} ${formatId(proposalId)} in instance ` +
+      `${instanceNumber}, which no server has sent.\n` +
+      'A reply must repeat the proposal id and the instance number of its request.';
     const requests = receivedByServer(transcript, requestType).slice(-MAX_SHOWN_REQUESTS);
     return new Mistake('roles', why, requests);
   }
@@ -107,13 +112,16 @@ function brokenPromise(
   cause?: TranscriptEntry,
 ): Mistake {
   const { type, proposalId } = highestPromise.message;
-  const comparison = `${formatId(id)} is below ${formatId(proposalId)}`;
+  const problem =
+    `${TESTED_UID} said yes to proposal ${formatId(id)}, although it had ` +
+    `${type === 'promise' ? 'promised' : 'accepted'} the higher id ${formatId(proposalId)}`;
   if (wasKilledAfter(transcript, highestPromise)) {
-    const why = `A promise is kept, also after a crash: ${comparison}. Save before you answer.`;
+    const why = `${problem} before it crashed.\nSave the state to disk before you answer.`;
     return new Mistake('save', why, [highestPromise, cause]);
   }
-  const rule = type === 'promise' ? 'A promise is kept' : 'To accept is also to promise';
-  return new Mistake('promise', `${rule}: ${comparison}.`, [highestPromise, cause]);
+  const rule = 'An acceptor must refuse every id below one that it has promised or accepted.';
+  const why = `${problem}.\n${rule}`;
+  return new Mistake('promise', why, [highestPromise, cause]);
 }
 
 /** Checks that a promise reports the server's latest vote, and no vote that it cannot have cast. */
@@ -124,9 +132,11 @@ function checkLastAccepted(transcript: Transcript, promise: Promised): Mistake |
   const vote = withHighestId(
     sentByServer(instanceMessages, 'accepted').filter(hasIdBelow(proposalId)),
   );
-  const rule = 'A promise reports the last proposal that was accepted in its instance';
+  const rule = 'A promise must report the last proposal that its sender accepted in that instance.';
   if (vote !== undefined && isBelow(lastAcceptedId, vote.message.proposalId)) {
-    const why = `${rule}:\nhere that is ${formatId(vote.message.proposalId)}.`;
+    const why =
+      `${TESTED_UID} had accepted proposal ${formatId(vote.message.proposalId)}, but its promise ` +
+      `for ${formatId(proposalId)} does not report that.\n${rule}`;
     const wasKilled = wasKilledAfter(transcript, vote);
     return new Mistake(wasKilled ? 'save' : 'highest-id', why, [vote, request]);
   }
@@ -139,7 +149,9 @@ function checkLastAccepted(transcript: Transcript, promise: Promised): Mistake |
   const isKnownId = lastAcceptedId === null || proposal !== undefined;
   const link = proposal?.message.proposalValue ?? null;
   if (isKnownId && isSameJson(lastAcceptedValue, link)) return null;
-  const why = `${rule}:\nno accept has carried this id with this link.`;
+  const why =
+    `The promise of ${TESTED_UID} for ${formatId(proposalId)} has a lastAcceptedId and a ` +
+    `lastAcceptedValue that no accept message has carried together.\n${rule}`;
   return new Mistake('highest-id', why, [vote, request]);
 }
 
@@ -156,7 +168,8 @@ function checkVote(transcript: Transcript, vote: Accepted): Mistake | null {
   ].find(hasId(proposalId));
   if (accept !== undefined && !isSameJson(accept.message.proposalValue, proposalValue)) {
     const why = describeDifference('proposalValue', accept.message.proposalValue, proposalValue);
-    return new Mistake('roles', `An acceptor passes the link on unchanged.\n${why}`, [accept]);
+    const problem = `${TESTED_UID} must repeat the link of the accept in its accepted message.`;
+    return new Mistake('roles', `${problem}\n${why}`, [accept]);
   }
   const laterPromise = findPromiseRulingOutVote(instanceMessages, proposalId);
   return laterPromise === undefined
@@ -171,7 +184,8 @@ function checkProposalId(transcript: Transcript, request: PrepareOrAccept): Mist
   const { proposalId } = request;
   const id = formatId(proposalId);
   if (proposalId.uid !== TESTED_UID) {
-    return new Mistake('unique-id', `A proposer puts its own name into its ids: ${id} lacks it.`);
+    const why = `${TESTED_UID} proposed with id ${id}, but must use its own name as the id's uid.`;
+    return new Mistake('unique-id', why);
   }
   const instanceMessages = inInstance(transcript, request.instanceNumber);
   const highest = withHighestId([
@@ -179,19 +193,26 @@ function checkProposalId(transcript: Transcript, request: PrepareOrAccept): Mist
     ...receivedByServer(instanceMessages, 'prepare'),
   ]);
   if (proposalId.number > (highest?.message.proposalId.number ?? 0) + MAX_NUMBER_LEAP) {
-    const why = `Servers ignore a number more than ${MAX_NUMBER_LEAP} above all earlier ones.`;
-    return new Mistake('datagrams', `${why} Count up from the highest that you have seen.`);
+    const why =
+      `${TESTED_UID} used proposal number ${proposalId.number}, but servers ignore a number more ` +
+      `than ${MAX_NUMBER_LEAP} above all earlier ones.\n` +
+      'Count up from the highest number that you have seen.';
+    return new Mistake('datagrams', why);
   }
   const earlier = sentByServer(instanceMessages, 'accept').find(hasId(proposalId));
   if (earlier === undefined) return null;
   if (request.type === 'prepare') {
     if (!wasKilledAfter(transcript, earlier)) return null;
-    const why = `An id serves one round: ${id} was used before the crash. Take a higher one.`;
+    const why =
+      `${TESTED_UID} reused proposal id ${id}, which it had used before it crashed.\n` +
+      'Each round needs a new, higher id.';
     return new Mistake('unique-id', why, [earlier]);
   }
   if (isSameJson(earlier.message.proposalValue, request.proposalValue)) return null;
   const promises = receivedByServer(instanceMessages, 'promise').filter(hasId(proposalId));
-  const why = `An id carries one link: ${id} was already used with a different link.`;
+  const why =
+    `${TESTED_UID} proposed two different links under proposal id ${id}.\n` +
+    'All accept messages with the same id must carry the same link.';
   return new Mistake('unique-id', why, [earlier, ...promises.slice(-MAX_EVIDENCE)]);
 }
 
@@ -205,8 +226,8 @@ function checkPromises(transcript: Transcript, accept: Accept, quorum: number): 
   const count = promises.length + 1; // the server's own promise counts too
   if (count < quorum) {
     const why =
-      `A proposer needs promises for this id from ${quorum} different servers:\n` +
-      `${formatId(proposalId)} has ${count}, including that of ${TESTED_UID}.`;
+      `${TESTED_UID} sent accept ${formatId(proposalId)} too early: it needs promises for that ` +
+      `id from ${quorum} different servers, but had ${count}, including its own.`;
     return new Mistake('quorum', why, receivedByServer(transcript, 'promise').slice(-MAX_EVIDENCE));
   }
   const ownVote = withHighestId(
@@ -223,7 +244,9 @@ function checkPromises(transcript: Transcript, accept: Accept, quorum: number): 
   });
   if (isAdopted) return null;
   const idToAdopt = formatId(minAdoptedId);
-  const why = `The highest accepted id wins: propose the link of ${idToAdopt}, unchanged.`;
+  const why =
+    `${TESTED_UID} proposed the wrong link in accept ${formatId(proposalId)}. It must adopt the ` +
+    `link of ${idToAdopt} unchanged,\nbecause that is the highest accepted id in its promises.`;
   return new Mistake('highest-id', why, [ownVote, ...promises]);
 }
 
@@ -238,19 +261,22 @@ function checkOrigin(transcript: Transcript, accept: Accept, quorum: number): Mi
 
   if (originServerOf(link) !== TESTED_UID || !isRequested(transcript, link)) {
     const why =
-      "A proposer proposes a link that was already accepted in this instance, or a client's " +
-      `value under a link id that begins with ${TESTED_UID}. Got ${formatJson(link)}.`;
+      `${TESTED_UID} proposed ${formatJson(link)}.\nExpected a link that was already accepted in ` +
+      `this instance, or a client's value under a link id that begins with ${TESTED_UID}.`;
     return new Mistake('queue', why, transcript.filter(isPropose).slice(-MAX_EVIDENCE));
   }
   const earlier = sentByServer(transcript, 'accept').findLast(({ message }) => {
     return message.proposalValue.id === link.id;
   });
   if (earlier !== undefined && !isSameJson(earlier.message.proposalValue, link)) {
-    return new Mistake('queue', `Each link needs its own id: ${link.id} has two.`, [earlier]);
+    const why = `${TESTED_UID} gave two different links the id ${link.id}: each needs its own id.`;
+    return new Mistake('queue', why, [earlier]);
   }
   const chain = knownChain(transcript, instanceNumber, quorum);
   if (chain?.latestUpdateIds[TESTED_UID] !== link.id) return null;
-  const why = `A value is chosen once: latestUpdateIds shows that ${link.id} is in the chain.`;
+  const why =
+    `${TESTED_UID} proposed link ${link.id} again, although it is already chosen.\n` +
+    "Do not propose a link whose id is in the chain's latestUpdateIds.";
   return new Mistake('queue', why, [earlier]);
 }
 
@@ -279,22 +305,25 @@ function checkChain(
   const votes = receivedByServer(transcript, 'accepted').slice(-MAX_EVIDENCE);
   if (chain === null) {
     const why =
-      `A link is chosen when ${quorum} different servers have accepted it under one id in one ` +
-      `instance:\n${TESTED_UID} cannot know that #${previous} is decided.`;
+      `${TESTED_UID} moved on to instance ${message.instanceNumber}, but cannot know that ` +
+      `instance ${previous} is decided.\nA link is chosen only when ${quorum} different servers ` +
+      'have accepted it under the same proposal id in the same instance.';
     const firstOfInstance = inInstance(transcript, message.instanceNumber).slice(0, 1);
     return new Mistake('quorum', why, [...votes, ...firstOfInstance]);
   }
   if (message.type === 'sync_request') {
     if (message.digest === digestOf(chain)) return null;
     const why = describeDifference('digest', digestOf(chain), message.digest);
-    return new Mistake('digest', `The digest must match the chain ${formatJson(chain)}.\n${why}`);
+    const problem = `${TESTED_UID} sent a wrong digest for the chain ${formatJson(chain)}.`;
+    return new Mistake('digest', `${problem}\n${why}`);
   }
   const reported = chainOf(message);
   const differences = (Object.keys(chain) as (keyof ChainState)[])
     .filter((field) => !isSameJson(chain[field], reported[field]))
     .map((field) => describeDifference(field, chain[field], reported[field]));
   if (differences.length === 0) return null;
-  const why = ['The same links must give the same chain.', ...differences].join('\n');
+  const problem = `The catchup message of ${TESTED_UID} does not match the links that were chosen.`;
+  const why = [problem, ...differences].join('\n');
   return new Mistake('chain', why, votes);
 }
 
@@ -327,7 +356,7 @@ function wasKilledAfter(transcript: Transcript, entry: TranscriptEntry): boolean
   return transcript.findLastIndex(({ kind }) => kind === 'kill') > transcript.indexOf(entry);
 }
 
-/** Describes a wrong field. If the field is a list, describes the first item that differs. */
+/** Describes a wrong field. If the field is a list, describes the first element that differs. */
 function describeDifference(field: string, expected: unknown, actual: unknown): string {
   if (Array.isArray(expected) && Array.isArray(actual)) {
     let index = 0;

@@ -27,6 +27,7 @@ export interface FaultEntry {
    * The server was killed, its disk was broken, or it was sent raw bytes that are no valid message.
    */
   readonly kind: 'kill' | 'disk' | 'bytes';
+  /** The description of the fault, as it is printed. */
   readonly text: string;
 }
 
@@ -71,8 +72,9 @@ export function inInstance(transcript: Transcript, instanceNumber: number): Tran
 }
 
 /**
- * Returns the entries of `evidence` in the order of the transcript. Adds the kills and catch-ups
- * between the first and the last of them, because those are often the cause.
+ * Returns the entries that show a server's mistake (`evidence`), in the order of the transcript.
+ * Adds the kills of the server and the `catchup` messages to it that lie between the first and the
+ * last of those entries, because they often cause the mistake.
  */
 export function excerptOf(transcript: Transcript, evidence: Transcript): Transcript {
   const first = transcript.findIndex((entry) => evidence.includes(entry));
@@ -86,17 +88,21 @@ export function excerptOf(transcript: Transcript, evidence: Transcript): Transcr
   });
 }
 
+/** The word that stands in place of the message type in the line of a fault. */
 const FAULT_VERBS = { kill: 'kill -9', disk: 'disk', bytes: 'bytes' } as const;
-/** The width of a short timestamp and the gap after it. A transcript has no times. */
+/** The width of a short timestamp and the gap after it. */
 const TIME_COLUMNS = 10;
 
 /** Formats an entry as a line of a server's terminal, without the time. */
 export function formatEntry(entry: TranscriptEntry, colours: ColourScheme = NO_COLOURS): string {
   const [line = ''] = formatLine(
+    // A transcript has no timestamp (`at`) and no number of the event handler's run (`turn`).
     { at: 0, server: TESTED_UID, turn: 0 },
     directionOf(entry),
-    { ...contentOf(entry), mood: 'plain' }, // no highlighting
+    // `mood` selects the highlighting of the line: none.
+    { ...contentOf(entry), mood: 'plain' },
     {
+      // The colours, without one for the server's name (`tag`).
       paint: { ...colours, tag: NO_COLOURS.tag },
       time: 'short',
       tagColumns: 3,

@@ -1,14 +1,19 @@
 /// <reference lib="dom" />
 /// <reference lib="dom.iterable" />
 /**
- * The browser script of a diagram page. The mouse or the keys j and k move a cursor, and a panel
- * shows every server's state at that row. All data is inserted as text, never as markup.
+ * The browser script of a page with a space-time diagram of a run. Time runs downwards in numbered
+ * rows, and each row belongs to one server. The mouse or the keys j and k move a cursor, and a
+ * panel shows every server's state at that row, in one box (*card*) per server. All data is
+ * inserted as text, never as markup.
  *
  * The class is embedded in the page as source text, by `toString`. So it may refer only to itself
  * and to browser globals.
  */
 
-/** The data that the page embeds as JSON for this script. */
+/**
+ * The data that the page embeds as JSON for this script. Some fields of these types keep their
+ * names of version 1.2, which programs rely on.
+ */
 export interface PageData {
   readonly rows: RowData[];
   /** Every change of a server's state, in row order. */
@@ -29,6 +34,7 @@ export interface RowData {
   readonly at: number;
   /** The UTC time of day; empty in a simulated run. */
   readonly clock: string;
+  /** The y coordinates of the row's edges in the picture. */
   readonly top: number;
   readonly bottom: number;
   /** The description of the row: its captions, joined. */
@@ -75,7 +81,10 @@ export class DiagramPage {
   #highlighted: readonly Element[] = [];
   /** Whether the cursor is pinned to its row, and so does not follow the mouse. */
   #isPinned = false;
-  /** A live page never pins the cursor. Only a live page has the link to the newest row. */
+  /**
+   * False for a *live* page, which follows a running cluster and never pins the cursor. Only a live
+   * page has the hyperlink to the newest row.
+   */
   readonly #isStatic = document.getElementById('newest') === null;
   #mouseY: number | null = null;
   /** The scroll containers of the picture's parts. They scroll horizontally together. */
@@ -250,6 +259,7 @@ export class DiagramPage {
     });
   }
 
+  /** Jumps to the next row with this tag, or for `instance` to the start of the next instance. */
   #jumpToMark(mark: string): void {
     const rows =
       mark === 'instance'
@@ -270,8 +280,8 @@ export class DiagramPage {
     const boxes = [...document.querySelectorAll<HTMLInputElement>('#filters input')];
     const hidden = new Set(boxes.filter((box) => !box.checked).map(({ value }) => value));
     for (const arrow of this.picture.querySelectorAll<SVGElement>('.arrow')) {
-      const { kind = '', between = '' } = arrow.dataset;
-      const isHidden = [kind, ...between.split(' ')].some((name) => hidden.has(name));
+      const { kind = '', between: serverNames = '' } = arrow.dataset;
+      const isHidden = [kind, ...serverNames.split(' ')].some((name) => hidden.has(name));
       arrow.style.display = isHidden ? 'none' : '';
     }
     for (const part of this.picture.querySelectorAll<SVGElement>('[data-uid], [data-lane]')) {
@@ -341,6 +351,7 @@ export class DiagramPage {
 
   #listenToPanel(): void {
     for (const button of document.querySelectorAll<HTMLElement>('[data-jump]')) {
+      // A button names a tag, or the direction of the next violation: 1 or -1.
       const to = button.dataset['jump'] ?? '';
       const isMark = to === 'chosen' || to === 'instance';
       const jump = () => (isMark ? this.#jumpToMark(to) : this.#jumpToViolation(Number(to)));

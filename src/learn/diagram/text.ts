@@ -2,7 +2,9 @@
  * Measures, wraps and escapes text without a browser. The widths are those of DejaVu Sans and
  * Verdana, the widest of the common fonts, so text that fits here also fits in other fonts.
  *
- * A *label* (`LineText`) is a quoted `value` with plain text `before` and `after` it.
+ * A *label* (`LineText`) is the text on an arrow or an event of a diagram. It has an optional
+ * `value`, such as a client's, which is shown in quotes, and plain text `before` and `after` that
+ * value.
  */
 
 import { formatValue, type LineText } from '../../trace/event-text.ts';
@@ -28,12 +30,14 @@ const BOLD_WIDTHS = (
   '74 86 78 73 69 82 78 111 78 73 73 46 37 46 84 50 50 68 72 60 72 68 44 72 ' +
   '72 35 35 67 35 105 72 69 72 72 50 60 48 72 66 93 65 66 59 72 37 72 84'
 ).split(' ');
+/** The character code of the space, the first entry of both tables. */
 const FIRST_CODE = 32;
 const ARROW_OR_ELLIPSIS_WIDTH = 100;
 /** The estimate for accented Latin, Greek and Cyrillic. Other scripts count as one em or wider. */
 const ACCENTED_WIDTH = 70;
 const LAST_ACCENTED = '\u052f';
 const ONE_EM_WIDTH = 100;
+/** The estimate for characters that take two columns in a terminal, such as Chinese ones. */
 const WIDE_WIDTH = 140;
 
 /** Whether the widths of all characters in the text are known, and not just estimated. */

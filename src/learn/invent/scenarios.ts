@@ -1,7 +1,7 @@
 /**
- * Model-checks a protocol that a user has written for `npm run invent`. Such a protocol is
- * arbitrary code: its acceptor may keep extra fields, and it may fail only with more servers or
- * with larger ids.
+ * Model-checks a consensus protocol that a user has written for `npm run invent`. Such a protocol
+ * is arbitrary code: its acceptor may keep extra fields, and it may fail only with more servers or
+ * with larger proposal ids.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import {
@@ -59,15 +59,20 @@ export const LARGER_SCENARIOS: readonly Scenario[] = [
  */
 class AnyOrderModel extends ClusterModel {
   override possibleSteps(state: State): Step[] {
+    // `memories` holds each acceptor's state. Its promise reports the proposal that it has
+    // accepted.
     const reportOf = (uid: Uid) => JSON.stringify(state.memories[uid]?.accepted);
     return super.possibleSteps(state).flatMap((step): Step[] => {
       if (!isPrepareStep(step)) return [step];
-      // `propose` sees only the promises that report a value, so only their order matters.
-      const silent = step.asked.filter((uid) => state.memories[uid]?.accepted === null);
-      const reporting = step.asked.filter((uid) => !silent.includes(uid));
-      const orders = distinctOrders(reporting, reportOf);
+      // `asked` lists the servers that promise, in the order in which their promises arrive. The
+      // user's function `propose` sees only the promises that report a value, so only their order
+      // matters.
+      const { asked: promisers } = step;
+      const withoutValue = promisers.filter((uid) => state.memories[uid]?.accepted === null);
+      const withValue = promisers.filter((uid) => !withoutValue.includes(uid));
+      const orders = distinctOrders(withValue, reportOf);
       if (orders.length === 1) return [step];
-      return orders.map((order) => ({ ...step, asked: [...order, ...silent] }));
+      return orders.map((order) => ({ ...step, asked: [...order, ...withoutValue] }));
     });
   }
 }
@@ -91,16 +96,21 @@ export function runScenario(protocol: Protocol, scenario: Scenario): ScenarioOut
   const isViolation = (state: State) =>
     hasTwoChosen(state) || (scenario.isOneDown && model.findBlockingCrash(state) !== null);
   const keyOf = createStateKey(model, isLargerCluster);
-  const { states, schedule } = search(model, isViolation, { keyOf, maxStates: MAX_STATES });
-  const isComplete = states < MAX_STATES;
-  if (schedule === null) return { stateCount: states, isComplete, counterexample: null };
+  // `schedule` is a shortest path of steps to a violation, or null.
+  const { states: stateCount, schedule } = search(model, isViolation, {
+    keyOf,
+    maxStates: MAX_STATES,
+  });
+  const isComplete = stateCount < MAX_STATES;
+  if (schedule === null) return { stateCount, isComplete, counterexample: null };
 
   const state = schedule.at(-1)?.state ?? model.initialState;
   const chosen = [...new Set(schedule.flatMap((entry) => model.chosenValues(entry.state)))];
   const crashedServer = hasTwoChosen(state) ? null : model.findBlockingCrash(state);
   return {
-    stateCount: states,
+    stateCount,
     isComplete,
+    // `world` is the model of the run, and `down` the server whose crash blocks all progress.
     counterexample: { world: model, schedule, chosen, down: crashedServer },
   };
 }

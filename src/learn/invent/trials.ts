@@ -1,5 +1,6 @@
 /**
- * Model-checks a protocol in five *trials*: small models that differ in their rounds and proposers.
+ * Model-checks a single-value consensus protocol, such as a user's attempt to invent Paxos, in five
+ * *trials*: small models that differ in their rounds and proposers.
  * The trials run from the smallest to the largest, until one fails. Passing them is not a proof: it
  * covers only the states that were explored.
  */
@@ -23,7 +24,10 @@ export const TRIALS: readonly Trial[] = [
   { name: 'four rounds', proposers: 'ABAB', isOneDown: true },
 ];
 
-/** A run in which two values are chosen (a safety failure), or none can be (a liveness failure). */
+/**
+ * A run in which two values are chosen (a safety failure), or none can be (a liveness failure).
+ * Some fields here and in `TrialOutcome` keep their names of version 1.2, which programs rely on.
+ */
 export interface Counterexample {
   /** The model in which the run takes place. */
   readonly world: ClusterModel;
@@ -47,6 +51,7 @@ export interface TrialOutcome {
 export function runTrial(protocol: Protocol, trial: Trial): TrialOutcome {
   const model = new ClusterModel(protocol, trial.proposers);
   const hasTwoChosen = (state: State) => model.chosenValues(state).length > 1;
+  // `findBlockingCrash` returns a server without which no value can be chosen, or null.
   const isViolation = (state: State) =>
     hasTwoChosen(state) || (trial.isOneDown && model.findBlockingCrash(state) !== null);
   const { states, schedule } = search(model, isViolation);

@@ -1,6 +1,6 @@
 /**
- * Formats the verdict on a user's protocol that has passed every check. The verdict claims only
- * what was checked.
+ * Formats the verdict of `npm run invent` on a consensus protocol that the user has written, once
+ * it has passed every check of the model checker. The verdict claims only what was checked.
  */
 import { quorumOf } from '../../composable-paxos.ts';
 import type { Protocol } from './checker.ts';
@@ -12,10 +12,12 @@ import {
 } from './compare-with-paxos.ts';
 import { CLUSTER_SIZES, type QuorumSizes, quorumSizes } from './quorums.ts';
 
+/** The range of the proposal ids on which the protocol is compared with Paxos. */
 const COMPARED_RANGE = `${COMPARED_IDS[0]} to ${COMPARED_IDS.at(-1)?.toLocaleString('en')}`;
 
 /** Returns the lines of the verdict. `comparison` is the result of `compareWithPaxos`. */
 export function formatVerdict(protocol: Protocol, comparison: Comparison): string[] {
+  // For each number of `servers`: the quorum sizes of phase 1 (`prepare`) and phase 2 (`accept`).
   const sizes = CLUSTER_SIZES.toSorted((a, b) => a - b).map((n) => quorumSizes(protocol, n));
   const areMajorities = sizes.every(({ servers, prepare, accept }) => {
     return prepare === quorumOf(servers) && accept === quorumOf(servers);

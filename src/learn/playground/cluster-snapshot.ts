@@ -1,6 +1,8 @@
 /**
  * A snapshot of the simulated cluster, as plain data: each server's state in memory and on disk,
  * and the messages in flight. It is built from the simulated world and the servers' trace events.
+ *
+ * Some fields of these types keep their names of version 1.2, which programs rely on.
  */
 
 import { Leaderless } from '../../beyond/leaderless/leaderless.ts';
@@ -17,6 +19,7 @@ export interface OnDisk {
   readonly instanceNumber: number;
   readonly promisedId: ProposalId | null;
   readonly acceptedId: ProposalId | null;
+  /** The accepted log entry. */
   readonly acceptedValue: Link | null;
 }
 
@@ -29,8 +32,8 @@ export interface ServerSnapshot {
    */
   readonly condition: 'absent' | 'down' | 'paused' | 'asleep' | 'running';
   /**
-   * The crash point at which the server will be killed when it next handles a message or timer, or
-   * null.
+   * The point at which a scheduled crash will kill the server, such as `half a broadcast`. Null if
+   * no crash is scheduled.
    */
   readonly dies: string | null;
   readonly instanceNumber: number;
@@ -62,12 +65,12 @@ export interface ServerSnapshot {
 
 /**
  * A server's role in the cluster, as far as the server itself knows. A `passive` server follows the
- * chain but has no vote, or none yet. An `unknown` server is not a founding member, and has not
- * learned that it was added.
+ * replicated log but has no vote, or none yet. An `unknown` server is not a founding member, and
+ * has not learned that it was added.
  */
 export type Membership = 'voting' | 'passive' | 'removed' | 'unknown';
 
-/** A message that is in flight or held back. */
+/** A message that is in flight, or that a story command holds back to deliver it later. */
 export interface InFlightMessage {
   /** Null if a client sent the message. */
   readonly from: Uid | null;
@@ -143,13 +146,13 @@ function snapshotServer(world: World, uid: Uid, view: ServerView): ServerSnapsho
   const machine = world.machine(uid);
   const { replica } = machine;
   // The traced lease holder is left out: `master` comes from the replica itself.
-  const { condition, holder: _leaseHolder, chain, ...traced } = view;
+  const { condition, holder: _leaseHolder, chain, ...fieldsFromTrace } = view;
   const acceptor = replica?.acceptorState ?? null;
   const synced = machine.disk.synced;
   const disk = synced === null ? null : pickDiskFields(synced);
   const isMaster = replica?.isMaster === true;
   return {
-    ...traced,
+    ...fieldsFromTrace,
     ...acceptor,
     uid,
     currentValue: chain.currentValue,
@@ -160,7 +163,7 @@ function snapshotServer(world: World, uid: Uid, view: ServerView): ServerSnapsho
     leaseLeft: Math.min(1, (replica?.leaseLeftMs ?? 0) / LEASE_WINDOW_MS),
     waiting: replica?.waitingCount ?? 0,
     disk,
-    isDurable: acceptor === null || isOnDisk(traced.instanceNumber, acceptor, disk),
+    isDurable: acceptor === null || isOnDisk(fieldsFromTrace.instanceNumber, acceptor, disk),
     membership: membershipOf(uid, replica?.chain ?? chain, machine.members),
     ...(replica instanceof Leaderless ? { unfinished: replica.uncommittedInstances } : {}),
   };

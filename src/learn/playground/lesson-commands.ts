@@ -1,10 +1,11 @@
 /**
- * Interprets story commands for the page: labels the button that runs them, and finds the message
- * that they deliver and the values that they submit.
+ * Interprets the commands of a story (a script for the simulated cluster) for the playground's
+ * page: labels the button that runs them, and finds the message that they deliver and the values
+ * that they submit.
  *
  * Commands look like `crash A`, `submit A apple`, `request A c1 apple` (from client c1), `deliver
- * A->B prepare`, `cut A|B`, and `mend AB->AB`, which reconnects A and B. In the patterns below,
- * `[A-Z]\d*` matches a server's name.
+ * A->B prepare`, `cut A|B`, which disconnects A and B, and `mend AB->AB`, which reconnects them. In
+ * the patterns below, `[A-Z]\d*` matches a server's name.
  */
 
 import type { Uid } from '../../composable-paxos.ts';
@@ -35,7 +36,8 @@ function formatWait(ms: number): string {
 
 /** Returns the label of the button that runs these commands. */
 export function formatStepLabel(commands: readonly string[]): string {
-  // Sync requests that are delivered after another command are background traffic.
+  // Ignore the delivery of a `sync_request` (a server's periodic check whether it is behind),
+  // unless it is the first command.
   const mainCommands = commands.filter(
     (command, index) => index === 0 || !/^deliver \S+ sync_request/.test(command),
   );

@@ -12,6 +12,10 @@ import type { InFlightMessage } from './cluster-snapshot.ts';
 import { formatShortValue, withCurlyQuotes } from './labels.ts';
 import type { SceneMessage } from './scene.ts';
 
+/**
+ * Converts a message for display. Some fields of `SceneMessage` keep their names of version 1.2:
+ * `says` is the text, `carries` the short payload, and `owner` the proposer.
+ */
 export function toSceneMessage({ message, name, from, to }: InFlightMessage): SceneMessage {
   const [text, payload] = describeMessage(message);
   const id = formatMessageId(message);
@@ -46,7 +50,8 @@ function describeMessage(message: Message): readonly [text: string, payload: str
       return describeValue('please accept', message.proposalValue);
     case 'accepted':
       return describeValue('I accepted', message.proposalValue);
-    // In the leaderless protocol (EPaxos), a pre-accept asks which commands must come before one.
+    // In the leaderless protocol (EPaxos), a pre-accept asks which commands must come before its
+    // own command, `link`.
     case 'pre_accept':
       return [`before ${formatShortValue(message.link)}?`, ''];
     case 'pre_accepted': {
@@ -72,8 +77,8 @@ function describeMessage(message: Message): readonly [text: string, payload: str
 }
 
 /**
- * Prefixes a value with `prefix`, unless it is a command with dependencies, whose text is too long
- * to leave room for a prefix.
+ * Describes a proposed value (a `Link` is a log entry). Leaves out `prefix` for an EPaxos command,
+ * because its list of dependencies needs the room.
  */
 function describeValue(prefix: string, value: Link): readonly [text: string, payload: string] {
   const short = formatShortValue(value);
@@ -96,7 +101,7 @@ export function proposerOf({
   to,
 }: Omit<InFlightMessage, 'seq' | 'name'>): Uid | null {
   if ('proposalId' in message) return message.proposalId.uid;
-  // In a leaderless cluster, the owner of an instance sends pre-accepts without a proposal id.
+  // In a leaderless cluster, the proposer sends pre-accepts without a proposal id.
   if (message.type === 'pre_accept') return from;
   return message.type === 'pre_accepted' ? to : null;
 }

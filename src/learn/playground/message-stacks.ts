@@ -1,9 +1,9 @@
 /**
- * Lays out the messages in flight on the stage (the picture of the cluster). The messages from one
+ * Lays out the messages in flight in the playground's picture of the cluster. The messages from one
  * server to another form a stack beside the connection, oldest first. The more messages there are,
  * the less detail each shows. Messages that do not fit are only counted, and listed in a menu. A
- * message never covers another message or a server's card, because the cards show the state that
- * the user needs to see.
+ * message never covers another message or a server's box (its *card*), because the cards show the
+ * state that the user needs to see.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { measureText } from '../diagram/text.ts';
@@ -17,8 +17,9 @@ const PADDING_PX = 28;
 /** The width of the counter of hidden messages. */
 const COUNTER_WIDTH_PX = 40;
 const MAX_WIDTH_PX = 230;
-/** A stack is at least this much narrower than the stage. */
-const STAGE_MARGINS_PX = 16;
+/** A stack is at least this much narrower than the picture. */
+const PICTURE_MARGINS_PX = 16;
+/** The size of the counter of the messages whose stacks do not fit. */
 const OVERFLOW_COUNTER_SIZE = { width: 104, height: 26 };
 const CUT_LABEL_SIZE = { width: 62, height: 18 };
 /** The label of a cut connection is omitted unless it fits this close to the midpoint. */
@@ -53,7 +54,9 @@ interface SizedStack extends Size {
 /** The messages in flight from one sender to one receiver, with their position. */
 export type MessageStack = SizedStack & Box;
 
+/** The result. Some fields keep their names of version 1.2, which programs rely on. */
 export interface StackLayout {
+  /** The stacks that fit into the picture. */
   readonly piles: readonly MessageStack[];
   /** Whether payloads are omitted. */
   readonly isBrief: boolean;
@@ -63,42 +66,46 @@ export interface StackLayout {
   readonly cuts: ReadonlyMap<string, Box>;
 }
 
-/** Lays out everything between the cards. `cards` has their centres, and `card` their size. */
+/**
+ * Lays out everything between the cards. `cuts` lists the cut connections, as pairs of sender and
+ * receiver. `cards` has the centre of each card.
+ */
 export function layOutMessageStacks(
   messages: readonly SceneMessage[],
   cuts: Scene['cuts'],
   cards: ReadonlyMap<Uid, Point>,
-  card: Size,
-  stage: Size,
+  cardSize: Size,
+  picture: Size,
 ): StackLayout {
-  const obstacles = [...cards.values()].map((at) => ({ ...at, ...card }));
-  const place: PlaceLabel = (label, occupied) => placeBeside(label, cards, occupied, stage);
+  const obstacles = [...cards.values()].map((at) => ({ ...at, ...cardSize }));
+  const place: PlaceLabel = (label, occupied) => placeBeside(label, cards, occupied, picture);
   const routes = groupByRoute(messages);
-  const freeArea = areaOf([stage]) - areaOf(obstacles);
+  const freeArea = areaOf([picture]) - areaOf(obstacles);
   for (const detail of DETAILS) {
-    const sized = routes.map((messages) => measureStack(messages, detail, stage));
+    const sized = routes.map((messages) => measureStack(messages, detail, picture));
     if (areaOf(sized) > freeArea) continue;
     const stacks = placeStacks(sized, obstacles, place);
     if (stacks.length < routes.length) continue;
     const cutLabels = placeCutLabels(cuts, cards, [...obstacles, ...stacks], place);
     return { piles: stacks, isBrief: detail.isBrief, others: null, cuts: cutLabels };
   }
-  return layOutCrowded(routes, stage, obstacles, place);
+  return layOutCrowded(routes, picture, obstacles, place);
 }
 
+/** Finds a free box beside a connection. Returns null if there is no room. */
 type PlaceLabel = (label: ConnectionLabel, occupied: readonly Box[]) => Box | null;
 
 /** The fallback if not all stacks fit: shows the oldest, and counts the rest near the centre. */
 function layOutCrowded(
   routes: readonly (readonly SceneMessage[])[],
-  stage: Size,
+  picture: Size,
   obstacles: readonly Box[],
   place: PlaceLabel,
 ): StackLayout {
   // A label without a sender and a receiver is placed near the centre.
   const at = place({ from: '', to: '', ...OVERFLOW_COUNTER_SIZE }, obstacles);
   const occupied = at === null ? obstacles : [...obstacles, at];
-  const sized = routes.map((messages) => measureStack(messages, MIN_DETAIL, stage));
+  const sized = routes.map((messages) => measureStack(messages, MIN_DETAIL, picture));
   const stacks = placeStacks(sized, occupied, place);
   const messages = routes.slice(stacks.length).flat();
   const overflow = at === null ? null : { messages, at };
@@ -118,7 +125,7 @@ function groupByRoute(messages: readonly SceneMessage[]): readonly (readonly Sce
 function measureStack(
   messages: readonly SceneMessage[],
   { maxMessages, isBrief }: Detail,
-  stage: Size,
+  picture: Size,
 ): SizedStack {
   const shown = messages.slice(0, maxMessages);
   const rest = messages.slice(maxMessages);
@@ -126,7 +133,7 @@ function measureStack(
   const widths = shown.map(
     (message) => measureText(formatSceneMessage(message, isBrief), MESSAGE_FONT) + PADDING_PX,
   );
-  const width = Math.min(stage.width - STAGE_MARGINS_PX, MAX_WIDTH_PX, Math.max(...widths));
+  const width = Math.min(picture.width - PICTURE_MARGINS_PX, MAX_WIDTH_PX, Math.max(...widths));
   const counterWidth = rest.length > 0 ? COUNTER_WIDTH_PX : 0;
   return {
     from,

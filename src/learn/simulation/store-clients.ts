@@ -2,10 +2,12 @@
  * The workload of simulated clients of the key-value store, and the reference model that checks
  * their answers.
  *
- * The values of a schedule become commands. Fire-and-forget values set keys. Clients that wait for
- * the answer also add, delete, and compare-and-swap. They acquire, renew and release locks, with
- * the current fencing token or a stale one. The resulting history must be linearizable. The answers
- * must also match those of a separate state machine, which applies each chosen command once.
+ * A simulation's *schedule* lists the values that clients write, as if to a single register. Here
+ * those values become store commands. A fire-and-forget value, which gets no answer, sets a key.
+ * Clients that wait for the answer also add, delete, and compare-and-swap. They acquire, renew and
+ * release locks, with the current fencing token or a stale one. The resulting history must be
+ * linearizable. The answers must also match those of a separate state machine, which applies each
+ * chosen command once.
  */
 
 import { ClientTable } from '../../beyond/store/client-table.ts';
@@ -29,9 +31,11 @@ import { SMALL_CLIENT_TABLE_SIZE } from './replicas.ts';
 /** A register operation from a schedule. For a store, it is translated to a command or query. */
 export type RegisterOperation = Extract<SessionRequest, { type: 'request' | 'read' }>;
 
-/** Keys that are only set and read, keys that hold texts, and keys that hold numbers. */
+/** Keys that are only set and read. */
 const REGISTER_KEYS = ['r0', 'r1', 'r2'] as const;
+/** Keys that hold texts, and are also swapped and deleted. */
 const TEXT_KEYS = ['s0', 's1'] as const;
+/** Keys that hold numbers, and are also incremented. */
 const NUMBER_KEYS = ['n0', 'n1'] as const;
 /** Locks, held so briefly that many expire during a run. Only their holders set `FENCED_KEY`. */
 const LOCK_NAMES = ['l0', 'l1'] as const;
@@ -74,8 +78,9 @@ export class StoreWorkload {
 
   /**
    * Translates a schedule's operation into a store command or query. `seed` picks the key and, if
-   * `hasQuorumReads`, whether a read is a quorum read. With an `owner` the operation may concern a
-   * lock; the caller must then also record the servers' lock expiry commands in the history.
+   * `hasQuorumReads`, whether a read is a quorum read. If `owner` names a lock owner, the result
+   * may be a lock operation; the caller must then also record the servers' lock expiry commands in
+   * the history.
    */
   toStoreRequest(
     operation: RegisterOperation,
@@ -86,15 +91,16 @@ export class StoreWorkload {
     this.#operationCount += 1;
     const hash = hashText(seed) >>> 0;
     if (operation.type === 'request') {
-      // One write in five concerns a lock. 7 and 8 are remainders for which `#command` has no case
-      // of its own.
+      // One write in five concerns a lock. The remainders 7 and 8 are taken from the `default` case
+      // of `#keyCommand`, so that each of its other commands stays as frequent.
       const isLockOperation = owner !== null && (hash % 10 === 7 || hash % 10 === 8);
       const { value } = operation;
       const command = isLockOperation
         ? this.#lockCommand(owner, value)
-        : this.#command(value, hash);
+        : this.#keyCommand(value, hash);
       return { type: 'request', value: command };
     }
+    // A local read is answered from one server's memory, and may be stale.
     const { isLocal } = operation;
     const isLockOperation = owner !== null && hash % 5 === 0;
     const query = isLockOperation
@@ -105,10 +111,10 @@ export class StoreWorkload {
   }
 
   /** Records the answer to an operation. */
-  recordAnswer({ line, answer }: StoreOperation): void {
-    const lockOperation = parseLockLine(line);
+  recordAnswer({ line: command, answer }: StoreOperation): void {
+    const lockOperation = parseLockLine(command);
     if (lockOperation !== null) return this.#recordToken(lockOperation.name, answer ?? '');
-    const [verb, key = '', ...values] = splitWords(line) ?? [];
+    const [verb, key = '', ...values] = splitWords(command) ?? [];
     if (verb === 'get' || verb === 'add') this.#lastSeenValues.set(key, answer ?? '');
     else if (answer?.startsWith('ok') === true) this.#lastSeenValues.set(key, values.at(-1) ?? '');
   }
@@ -141,7 +147,8 @@ export class StoreWorkload {
     }
   }
 
-  #command(value: string, hash: number): string {
+  /** Returns an `add`, `swap` (compare-and-swap), `delete` or `set` command, selected by `hash`. */
+  #keyCommand(value: string, hash: number): string {
     const textKey = this.#pickKey(TEXT_KEYS, hash);
     const numberKey = this.#pickKey(NUMBER_KEYS, hash);
     const lastSeen = (key: string) => quoteWord(this.#lastSeenValues.get(key) ?? value);
@@ -176,7 +183,7 @@ function pick(keys: readonly string[], hash: number): string {
   return keys[Math.floor(hash / 16) % keys.length] ?? '';
 }
 
-/** The reference model of a store, computed from the chosen links. */
+/** The reference model of a store, computed from the chosen log entries (*links*). */
 export class StoreModel {
   readonly #machine = new KeyValue();
   readonly #clientTable = new ClientTable(SMALL_CLIENT_TABLE_SIZE);

@@ -1,13 +1,15 @@
 /**
- * `Gossip`: a catch-up strategy that spreads the chain unasked. It replaces `CatchUp`.
+ * `Gossip`: a catch-up strategy in which servers send their chain (the state of the replicated log)
+ * without being asked. It replaces the default strategy, the mixin `CatchUp`.
  *
- * Twice a second, every server sends its chain to one random peer. A peer that is behind jumps to
+ * Twice a second, every server sends its chain to one random peer. A peer that is behind adopts
  * that chain, and a peer that is ahead replies with its own. This is push-pull gossip, also called
  * anti-entropy.
  *
  * A server catches up without ever noticing that it is behind. The price is traffic that never
- * stops, and a delay: a server that has missed a link cannot vote until gossip reaches it. Unlike
- * `CatchUp`, this mixin does not compare digests, so it does not detect that states have diverged.
+ * stops, and a delay: a server that has missed a log entry cannot vote until gossip reaches it.
+ * Unlike `CatchUp`, this mixin does not compare digests, so it does not detect that states have
+ * diverged.
  */
 import { chainOf } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
@@ -30,12 +32,12 @@ const GOSSIP_INTERVAL_MS = 500;
 export function Gossip<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class Gossip extends Base {
     #gossipTimer: Timer | null = null;
-    /** The latest prepare or accept for an instance that is not open here yet. */
+    /** The latest prepare or accept for an instance that this server has not reached yet. */
     #buffered: { readonly from: Uid; readonly request: PrepareOrAccept } | null = null;
 
     override start(): void {
       super.start();
-      this.#gossipLater();
+      this.#scheduleGossip();
     }
 
     override stop(): void {
@@ -61,8 +63,9 @@ export function Gossip<TBase extends Constructor<ReplicatedValue>>(Base: TBase) 
     }
 
     /**
-     * Runs whenever the server may have new work, such as after an instance has opened. Answers the
-     * buffered request once its instance is open, because a quorum may need our vote.
+     * Called when the server may have new work, such as after it has moved to another instance.
+     * Answers the buffered request once the server has reached its instance, because a quorum may
+     * need our vote.
      */
     protected override pursue(): void {
       super.pursue();
@@ -75,9 +78,9 @@ export function Gossip<TBase extends Constructor<ReplicatedValue>>(Base: TBase) 
       this.receive(from, request);
     }
 
-    #gossipLater(): void {
+    #scheduleGossip(): void {
       this.#gossipTimer = this.environment.clock.after(GOSSIP_INTERVAL_MS, () => {
-        this.#gossipLater();
+        this.#scheduleGossip();
         // An empty chain helps no peer. Sending it would also make peers record the id of our disk
         // before we have saved anything, so that a restart would look like a lost disk: see
         // `trouble/storage-ids.ts`.
@@ -98,6 +101,7 @@ export function Gossip<TBase extends Constructor<ReplicatedValue>>(Base: TBase) 
       const { instanceNumber } = message;
       if (instanceNumber === this.instanceNumber) return this.ignore('we are equally far');
       if (instanceNumber < this.instanceNumber) return this.#sendChain(from);
+      // Adopt the peer's chain, and continue in the peer's instance.
       this.jump(instanceNumber, chainOf(message));
     }
 

@@ -1,6 +1,10 @@
 /**
- * The site as it is served: each file is rendered on request from the project's current files, and
- * cached until one of them changes. Problems in a page are reported, and the page is served anyway.
+ * The documentation site as the development server serves it: each file is rendered on request from
+ * the project's current files, and cached until one of them changes. Problems in a page are
+ * reported, and the page is served anyway.
+ *
+ * A *site path* is the path of a file in the site's URLs. A *data script* is a script file that
+ * delivers data to a page: the search index, a source file, or the output of a story.
  */
 import { PLAYGROUND_PAGE, sitePathOf } from '../../learn/playground/site-paths.ts';
 import { buildSitePlayground, bundleScript, bundleStyleSheet } from './assets.ts';

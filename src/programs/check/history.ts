@@ -11,6 +11,10 @@ import type { Operation } from '../../learn/checker/register-history.ts';
 import { formatViolationHeadline } from '../../learn/checker/violation.ts';
 import { readHistory } from '../common/read-history.ts';
 
+/**
+ * A history and its verdict. `History` has the operations on a register in `operations`, and those
+ * on a store in `ofStore`. Some fields keep their names of version 1.2, which programs rely on.
+ */
 export interface CheckedHistory extends History {
   /** Whether the history is linearizable. */
   readonly isRight: boolean;
@@ -23,13 +27,13 @@ export interface CheckedHistory extends History {
  * input is invalid.
  */
 export function checkHistory(paths: readonly string[]): CheckedHistory {
-  const { operations, ofStore: storeOperations, remarks } = readHistory(paths);
+  const { operations, ofStore: storeOperations, remarks: skippedLineNotes } = readHistory(paths);
   const contradiction = findHistoryContradiction({ operations, ofStore: storeOperations });
   const isLinearizable = contradiction === null;
   const dataType = storeOperations.length > 0 ? 'store' : 'register';
   const verdict = `the ${dataType}'s history is ${isLinearizable ? '' : 'not '}linearizable`;
   const lines = [
-    ...remarks.map((remark) => `note: ${remark}`),
+    ...skippedLineNotes.map((note) => `note: ${note}`),
     `${summarizeHistory([...operations, ...storeOperations])}: ${verdict}`,
   ];
   if (!isLinearizable)

@@ -79,7 +79,7 @@ class ValuePrompt {
     }
     const problems = this.#failure === null ? [] : [this.#failure.message];
     if (this.#unsentCount > 0)
-      problems.push(`values that were typed but not sent: ${this.#unsentCount}`);
+      problems.push(`number of typed values that were not sent: ${this.#unsentCount}`);
     if (problems.length > 0) throw new Failure(problems.join('; '));
   }
 
@@ -100,7 +100,7 @@ class ValuePrompt {
 
   async #setUnlessInterrupted(value: string): Promise<string> {
     const outcome = await Promise.race([this.#setValue(value), this.#interruption]);
-    if (outcome === null) throw new Failure(`given up: ${formatUnknownOutcome(value)}`);
+    if (outcome === null) throw new Failure(`stopped by Ctrl-C, so ${formatUnknownOutcome(value)}`);
     return outcome;
   }
 

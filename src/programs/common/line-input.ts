@@ -22,8 +22,8 @@ const LINE_END = /([\r\n])/;
 const LINE_END_OR_KEY = /([\r\n\x03\x04\x08\x15\x17\x1a\x7f])/;
 
 /**
- * Creates a `readline` interface that cuts each line at `maxBytes` and discards the rest of it. A
- * caller that acts on lines must first call `checkLineLength`.
+ * Creates a `readline` interface that truncates each line at `maxBytes`. Call `checkLineLength` on
+ * each line before you act on it, to reject the truncated ones.
  */
 export function createLineReader(options: ReadLineOptions, maxBytes: number): Interface {
   const source = options.input;

@@ -7,7 +7,9 @@ const MARGIN_MS = 2_000;
 
 /**
  * Returns the events between two times, in milliseconds since the start of the run. Earlier events
- * update the servers' states and are checked against the invariants, but are not kept.
+ * update the servers' states and are checked against the invariants, but are not kept. The result,
+ * a `RunWindow`, buffers consecutive events of a run, and tracks the state before the first of
+ * them.
  */
 export function extractTimeRange(stream: TraceStream, fromMs: number, toMs: number): RunWindow {
   const range = new RunWindow(stream.uids, stream.tracedUids, stream.resumedStates);
@@ -15,7 +17,8 @@ export function extractTimeRange(stream: TraceStream, fromMs: number, toMs: numb
   for (const event of stream.events()) {
     startMs ??= event.at;
     if (event.at > startMs + toMs + MARGIN_MS) break;
-    // This message's send is missing from a truncated trace, so later checks would be unreliable.
+    // An *orphan event* receives a message whose send is missing from a truncated trace. Invariant
+    // checks after it would be unreliable.
     if (event === stream.firstOrphanEvent) range.checksInvariants = false;
     range.observe(event);
     // Before the range: drop the buffered events, and keep only the state that they led to.

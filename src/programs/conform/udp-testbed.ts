@@ -1,6 +1,7 @@
 /**
  * The environment for one test case of the conformance test: loopback sockets, a temporary
- * directory and the server's process.
+ * directory and the process of the server under test. The test plays that server's peers and its
+ * client, each from its own socket.
  */
 import type { Socket } from 'node:dgram';
 import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -15,21 +16,25 @@ import { freePort, LOOPBACK } from '../common/free-port.ts';
 import { type ServerCommand, ServerUnderTest } from './server-under-test.ts';
 
 /**
- * The timeout is multiplied by this for a server's first datagram: it may have to compile first.
+ * The timeout is multiplied by this for a server's first datagram, because the server may have to
+ * compile its code first.
  */
 export const START_TIMEOUT_FACTOR = 4;
 /** How long to wait before concluding that the server sends no reply, where silence is correct. */
 const OPTIONAL_WAIT_MS = 1_000;
-/** The first intervals between attempts, before and after the server's first datagram. */
+/**
+ * The initial interval between resends of a request, before and after the server's first datagram.
+ */
 const STARTING_RETRY_MS = 30;
 const RUNNING_RETRY_MS = 400;
+/** `onSlowWait` is called after a wait has lasted this long. */
 const SLOW_WAIT_MS = 5_000;
 
 export interface TestbedOptions {
   readonly command: ServerCommand;
   /** How long the server may take for each expected message. */
   readonly timeoutMs: number;
-  /** Called once for each wait that takes long. */
+  /** Called once for each wait that exceeds `SLOW_WAIT_MS`. */
   readonly onSlowWait: (description: string, limitMs: number) => void;
 }
 
@@ -46,7 +51,7 @@ export class UdpTestbed implements Testbed {
   #server: ServerUnderTest | null = null;
   #isDiskBroken = false;
   /** The number of datagrams that have arrived since the server was last started. */
-  #arrivals = 0;
+  #datagramCount = 0;
   /** Ends the current pause of `wait`. */
   #wake = () => {};
 
@@ -55,7 +60,7 @@ export class UdpTestbed implements Testbed {
     process.on('exit', this.#cleanUp);
   }
 
-  /** The end of what the latest process has written to stderr. */
+  /** The tail of the stderr output of the server's latest process. */
   get stderr(): string {
     return this.#server?.stderr ?? '';
   }
@@ -69,7 +74,7 @@ export class UdpTestbed implements Testbed {
       socket.on('error', () => {}); // some systems report a datagram to a closed port here
       if (uid === CLIENT) continue;
       socket.on('message', (datagram, { port }) => {
-        this.#arrivals += 1;
+        this.#datagramCount += 1;
         this.onDatagram(uid, datagram, port === this.#serverPort);
         this.#wake();
       });
@@ -85,13 +90,14 @@ export class UdpTestbed implements Testbed {
     this.#sockets.get(from)?.send(datagram, this.#serverPort, LOOPBACK, () => {});
   }
 
+  /** Starts the server, after restoring its state directory if `breakDisk` has replaced it. */
   async start(): Promise<void> {
     if (this.#isDiskBroken) {
       rmSync(this.#stateDirectory, { recursive: true, force: true });
       renameSync(this.#movedStateDirectory, this.#stateDirectory);
       this.#isDiskBroken = false;
     }
-    this.#arrivals = 0;
+    this.#datagramCount = 0;
     const args = [TESTED_UID, '--cluster', this.#clusterFile, '--state-dir', this.#stateDirectory];
     this.#server = new ServerUnderTest(this.#options.command, args, () => this.#wake());
     await this.#server.spawned();
@@ -118,6 +124,10 @@ export class UdpTestbed implements Testbed {
     writeFileSync(this.#stateDirectory, '');
   }
 
+  /**
+   * Sends a request repeatedly until `isSatisfied` holds, and then returns null. If the server
+   * exits or the time runs out first, returns the reason and whether the server is still running.
+   */
   async wait({
     description,
     isSatisfied,
@@ -125,7 +135,7 @@ export class UdpTestbed implements Testbed {
     isOptional,
   }: Wait): ReturnType<Testbed['wait']> {
     let startMs = performance.now();
-    let isStarting = this.#arrivals === 0;
+    let isStarting = this.#datagramCount === 0;
     let nextResendAtMs = 0;
     let hasNotified = false;
     while (!isSatisfied()) {
@@ -136,7 +146,7 @@ export class UdpTestbed implements Testbed {
           ? null
           : { why: `${TESTED_UID} ${exitDescription}.`, isRunning: false };
       }
-      if (isStarting && this.#arrivals > 0) {
+      if (isStarting && this.#datagramCount > 0) {
         isStarting = false;
         startMs = performance.now();
       }
@@ -195,11 +205,11 @@ export class UdpTestbed implements Testbed {
   async #readPendingDatagrams(): Promise<void> {
     let before: number;
     do {
-      before = this.#arrivals;
+      before = this.#datagramCount;
       // The event loop polls the sockets at least once between two immediates.
       await nextImmediate();
       await nextImmediate();
-    } while (this.#arrivals > before && this.#arrivals <= MAX_DATAGRAMS);
+    } while (this.#datagramCount > before && this.#datagramCount <= MAX_DATAGRAMS);
   }
 }
 

@@ -62,7 +62,7 @@ export class LeaderlessDemo {
   }
 }
 
-/** Whether a server has executed a command with this answer. */
+/** Whether a server's trace shows that it executed a command whose result was `answer`. */
 function hasExecuted(events: readonly TraceEvent[], answer: string): boolean {
   // A server traces a `done` event when it has executed a command.
   return events.some((event) => event.event === 'done' && event.answers.includes(answer));
@@ -91,6 +91,7 @@ async function writeThroughEach(
   uids: readonly Uid[],
   commandFor: (uid: Uid) => string,
 ): Promise<RoundTrips> {
+  // Only the events that are traced from now on belong to these writes.
   const eventCounts = new Map(cluster.uids.map((uid) => [uid, cluster.eventsOf(uid).length]));
   await Promise.all(uids.map((uid) => cluster.runClient(uid, commandFor(uid), '--wait')));
   const events = cluster.uids.map((uid) => cluster.eventsOf(uid).slice(eventCounts.get(uid)));

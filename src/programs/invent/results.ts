@@ -1,11 +1,12 @@
 /**
- * The messages and shared memory through which the worker thread that checks a user's protocol
- * reports to the main thread.
+ * `npm run invent` model-checks a consensus protocol that the user has written, in a worker thread.
+ * This file defines how the worker reports to the main thread: by messages with results, and by
+ * shared memory, in which a watchdog sees whether the user's code hangs.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import type { ProtocolFunctionName } from '../../learn/invent/own-protocol.ts';
 
-/** The result of one check. */
+/** The result of one check. Some fields keep their names of version 1.2, which programs rely on. */
 export interface CheckResult {
   readonly name: string;
   /** The number of states that were searched; 0 for a check that needs no search. */

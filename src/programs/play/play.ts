@@ -1,4 +1,7 @@
-/** `npm run play`: serves the playground, or writes it to a file. */
+/**
+ * `npm run play`: serves the playground (a web page that simulates a Paxos cluster), or writes it
+ * to a file.
+ */
 import { createServer } from 'node:http';
 import { Command } from 'commander';
 import { parseArguments, runProgram } from '../../shell/program.ts';
@@ -44,20 +47,25 @@ await runProgram(async (args) => {
     .option('--book <URL>', 'the base URL of the repository, for links to the documentation')
     .addHelpText('after', HELP);
   parseArguments(command, args);
-  const { output, picture, book } = command.opts<Partial<Record<string, string>>>();
-  for (const [flag, url] of Object.entries({ picture, book })) {
+  const {
+    output,
+    picture: previewImageUrl,
+    book: repositoryUrl,
+  } = command.opts<Partial<Record<string, string>>>();
+  for (const [flag, url] of Object.entries({ picture: previewImageUrl, book: repositoryUrl })) {
     if (url === undefined || /^https?:\/\/\S+$/.test(url)) continue;
     throw new UsageError(`--${flag} must be a URL like https://…, not "${url}"`);
   }
   const listenOptions = parseListenOptions(command);
   if (output !== undefined) checkOutput(PLAYGROUND, output);
-  const page = await buildPlayground(picture, book);
+  const page = await buildPlayground(previewImageUrl, repositoryUrl);
   if (output !== undefined) return writePage(output, page);
   const url = await serveUntilInterrupted(page, listenOptions);
   openBrowser(url, command);
 });
 
 function writePage(output: string, page: string): void {
+  // A remark to append if an earlier file was overwritten.
   const replacedNote = writeOutput(PLAYGROUND, output, page);
   const size = `${Math.round(page.length / 1_000)} kB`;
   console.log(printable(`the playground is in ${output}: ${size}${replacedNote}`));
@@ -75,7 +83,8 @@ async function serveUntilInterrupted(page: string, listenOptions: ListenOptions)
     const isPage = PAGE_PATH.test(url);
     const isRead = request.method === 'GET' || request.method === 'HEAD';
     const headers = { 'content-type': 'text/html; charset=utf-8', 'cache-control': 'no-store' };
-    if (!isPage) return response.writeHead(404, headers).end('there is nothing here');
+    if (!isPage)
+      return response.writeHead(404, headers).end('not found: the playground is at the path /');
     if (isRead) return response.writeHead(200, headers).end(page);
     return response
       .writeHead(405, { ...headers, allow: 'GET, HEAD' })

@@ -37,6 +37,7 @@ export async function runQuiz(
   // The feedback on an answer is held back until the commands that show the outcome have run.
   let pendingFeedback: string | null = null;
   for (const item of script) {
+    // Advance the simulation by this paragraph or command, and collect what the servers print.
     const { lines: printed } = session.next();
     if (item.kind === 'command') {
       print(item.text, '----', ...printed.map(({ text }) => text));

@@ -1,5 +1,6 @@
 /**
- * Counts how often each value was requested at a server, chosen, and reported as chosen.
+ * Counts how often each value was requested at a server, chosen, and reported as chosen. The
+ * invariant checker compares these counts.
  *
  * A *link* is an entry of the replicated log: a client's value, a lease, or a membership change.
  */
@@ -11,10 +12,14 @@ import { RecentMap } from '../../../trace/recent.ts';
 /** The maximum number of values to remember per server. */
 const MAX_REMEMBERED = 20_000;
 
-/** How often one value was requested, chosen, and reported to a client as chosen. */
+/**
+ * How often one value was requested, chosen, and reported to a client as chosen. Some fields keep
+ * their names of version 1.2, which programs rely on.
+ */
 export interface ValueCounts {
   /** The number of requests. */
   asked: number;
+  /** The number of times that the value was chosen. */
   chosen: number;
   /** The number of times that the server reported the value as chosen. */
   answered: number;
@@ -27,7 +32,9 @@ export class RequestCounter {
   readonly leases = zeroCounts();
   readonly #countsByValue = new RecentMap<string, ValueCounts>(MAX_REMEMBERED);
 
-  /** Whether any entry was evicted. If so, an unknown value may have been requested. */
+  /**
+   * Whether the counts of any value were evicted. If so, an unknown value may have been requested.
+   */
   get hasEvicted(): boolean {
     return this.#countsByValue.hasEvicted;
   }
@@ -78,7 +85,7 @@ export class RequestCounter {
   countReply(value: string): void {
     const counts = this.#countsFor(value);
     counts.answered += 1;
-    // Every request is chosen and answered, so the entry can be dropped.
+    // Every request is chosen and answered, so the counts can be dropped.
     const isDone = counts.asked === counts.chosen && counts.chosen === counts.answered;
     if (isDone) this.#countsByValue.delete(value);
   }
@@ -93,6 +100,7 @@ export class RequestCounter {
   }
 }
 
+/** Returns the key under which a link is counted: its value, or the id of its change request. */
 function linkKey(link: Link): string {
   if (isMembersLink(link)) {
     const { by: requestId } = link;

@@ -1,7 +1,8 @@
 /// <reference lib="dom" />
 /**
- * Renders a server's card, which is its box in the picture of the cluster: its status, its view of
- * the chain, and the votes it has collected. `h` creates an HTML element.
+ * Renders a server's card, which is its box in the picture of the cluster: its status, the latest
+ * Paxos instances of its chain (the replicated log), and the votes it has collected. `h` creates an
+ * HTML element.
  */
 import type { Instance, Scene, SceneServer, Votes } from '../scene.ts';
 import type { SceneLayout } from '../scene-layout.ts';
@@ -10,41 +11,44 @@ import { buttonOrDiv, h, type Props, svgElement } from './dom.ts';
 import { hueVariables } from './hues.ts';
 import { positionStyle } from './lengths.ts';
 
+/** The size of the cards in a layout, from `wide` to `narrow`. */
+type SizeClass = SceneLayout['form'];
+
 /** The number of instances that fit on a card of each size class. */
 const MAX_INSTANCES_BY_SIZE = { wide: 2, large: 2, medium: 2, small: 2, narrow: 1 };
 /** A shorter card would show only the upper half of its notes. */
 const MIN_HEIGHT_FOR_NOTES_PX = 64;
 
 /**
- * Renders a card. `isInBothQuorums` highlights a server in the intersection of the two sets of
- * voters that the scene outlines. With `handlers`, the card is a button.
+ * Renders a card. `isInBothQuorums` highlights a server in the intersection of the two groups of
+ * voters that the picture (`scene`) outlines. With `handlers`, the card is a button.
  */
 export function cardView(
   scene: Scene,
   server: SceneServer,
-  { cards, form: sizeClass }: SceneLayout,
+  { cards: cardBoxes, form: sizeClass }: SceneLayout,
   isInBothQuorums: boolean,
   handlers: Props | undefined,
 ): HTMLElement | null {
   const {
     uid,
-    condition,
+    condition: processState,
     role,
     membership,
-    headline,
+    headline: statusText,
     chain,
     votes,
     notes,
     leaseLeft: leaseFractionLeft,
   } = server;
-  const box = cards.get(uid);
+  const box = cardBoxes.get(uid);
   if (box === undefined) return null;
   const groupProps: Props =
     handlers === undefined ? { role: 'group', 'aria-label': `server ${uid}` } : {};
   return buttonOrDiv(
     handlers,
     {
-      class: `server ${condition} ${role} ${membership}${isInBothQuorums ? ' shared' : ''}`,
+      class: `server ${processState} ${role} ${membership}${isInBothQuorums ? ' shared' : ''}`,
       'data-server': uid,
       ...groupProps,
       style: `${positionStyle(box)};${hueVariables(scene.servers, uid)}`,
@@ -52,7 +56,7 @@ export function cardView(
     h(
       'span.headline',
       h('span.tag', uid),
-      h('b', headline),
+      h('b', statusText),
       leaseFractionLeft > 0 ? leaseRing(leaseFractionLeft) : null,
     ),
     chain.length === 0
@@ -69,17 +73,17 @@ export function cardView(
 }
 
 /** Returns the latest instances that fit on a card of this size class. */
-function visibleInstances(
-  chain: readonly Instance[],
-  sizeClass: SceneLayout['form'],
-): readonly Instance[] {
+function visibleInstances(chain: readonly Instance[], sizeClass: SizeClass): readonly Instance[] {
   const latest = chain.slice(-MAX_INSTANCES_BY_SIZE[sizeClass]);
   // A small card would have to truncate two instances, so omit an instance that has no value.
   const withValue = latest.filter(({ value }) => value !== '');
   return sizeClass === 'small' && withValue.length > 0 ? withValue : latest;
 }
 
-/** Renders an instance, such as `#1 ★ pear` (chosen) or `#2 plum 2.A` (accepted). */
+/**
+ * Renders an instance, such as `#1 ★ pear` (the value pear is chosen) or `#2 plum 2.A` (plum is
+ * accepted under proposal id 2.A).
+ */
 function instanceView(scene: Scene, { number, isChosen, value, id }: Instance): HTMLElement {
   const state = isChosen ? 'chosen' : 'open';
   const placeholder = isChosen ? '' : 'nothing';
@@ -120,6 +124,7 @@ function votesView(
   return h('span.votes', h('small', label), h('span.slots', { title }, ...slots));
 }
 
+/** Renders a ring that shows how much of the master's lease is left. */
 function leaseRing(remainingFraction: number): SVGElement {
   const circumference = 2 * Math.PI * 7;
   const circle = { cx: 9, cy: 9, r: 7 };

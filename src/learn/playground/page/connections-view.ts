@@ -1,8 +1,9 @@
 /// <reference lib="dom" />
 /**
- * Renders the SVG layer behind the servers' cards: the shapes around the servers that promised or
- * accepted one proposal, the network connections, and the messages on them. The next message to
- * arrive gets an arrow, and each other message a small triangle (a marker).
+ * Renders the SVG layer of the playground's picture of the cluster (the `Scene`). It lies behind
+ * the servers' boxes (*cards*), and holds the shapes around the servers that promised or accepted
+ * one proposal, the network connections, and the messages on them. The next message to arrive gets
+ * an arrow, and each other message a small triangle (a marker).
  */
 import type { Uid } from '../../../composable-paxos.ts';
 import type { Box, Point, Size } from '../geometry.ts';
@@ -17,25 +18,28 @@ export type ConnectionState = 'cut' | 'half' | 'whole';
 /** Returns the attributes and listeners that make a connection interactive. */
 export type ConnectionHandlers = (a: Uid, b: Uid, state: ConnectionState) => Props;
 
-/**
- * How far a group's shape extends around its cards. `GROUP_BRIDGE_PX` is its width between them.
- */
+/** How far the shape around a group of voters extends beyond their cards. */
 const GROUP_PADDING_PX = 13;
+/** The width of the band that joins the cards of a group. */
 const GROUP_BRIDGE_PX = 84;
 /** The distance from the middle of a label's text down to its baseline. */
 const BASELINE_OFFSET_PX = 4;
 
+/** Renders the layer. With `handlers`, each connection is a button. */
 export function connectionsView(
   scene: Scene,
   layout: SceneLayout,
   { width, height }: Size,
   handlers: ConnectionHandlers | undefined,
 ) {
-  const { servers, cuts } = scene;
+  // Each cut direction of a connection is a pair of sender and receiver.
+  const { servers, cuts: cutDirections } = scene;
+  // Some fields of the layout keep their names of version 1.2, which programs rely on.
   const { cuts: cutLabelPositions, marks: markers, letter: nextMessageBox } = layout;
   const uids = servers.map(({ uid }) => uid);
   const pairs = uids.flatMap((a, index) => uids.slice(index + 1).map((b) => [a, b] as const));
-  const isCut = (a: string, b: string) => cuts.some(([from, to]) => from === a && to === b);
+  const isCut = (a: string, b: string) =>
+    cutDirections.some(([from, to]) => from === a && to === b);
   const connections = pairs.map(([a, b]) => {
     const from = layout.cards.get(a);
     const to = layout.cards.get(b);

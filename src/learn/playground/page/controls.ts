@@ -1,5 +1,8 @@
 /// <reference lib="dom" />
-/** Form controls, and the keyboard navigation of pages that have one main button. */
+/**
+ * The playground's form controls, and the keys that step through a lesson. `h(tag, attributes,
+ * ...children)` creates an HTML element.
+ */
 import { h, type Props } from './dom.ts';
 
 /** Creates a button. `key` becomes its `data-key`, which keeps the focus across renders. */
@@ -51,8 +54,8 @@ export function stepsView(current: number, last: number): HTMLElement {
 const CONTROLS = 'a, button, select, input, [role=button]';
 
 /**
- * Returns whether a key means to go `on` to the next step, or `back`. Returns null for other keys,
- * and for Enter or Space on a control.
+ * Returns `'on'` for a key that goes to the next step, and `'back'` for one that goes to the
+ * previous step. Returns null for other keys, and for Enter or Space on a control.
  */
 export function navigationDirection({ key, target }: KeyboardEvent): 'on' | 'back' | null {
   if (key === 'ArrowRight' || key === 'PageDown') return 'on';

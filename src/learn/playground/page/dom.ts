@@ -19,7 +19,10 @@ export function elementById(id: string): HTMLElement {
 /** An element's children, optionally preceded by its attributes. */
 type Content = readonly [Props, ...Child[]] | readonly Child[];
 
-/** Creates an HTML element. `tag` may include classes, as in `p.quiet`. */
+/**
+ * Creates an HTML element, like `h` in hyperscript or Preact. `tag` may include CSS classes, as in
+ * `p.quiet`.
+ */
 export function h(tag: string, ...content: Content): HTMLElement {
   return buildElement((name) => document.createElement(name), tag, content);
 }
@@ -85,7 +88,10 @@ export function svgFromMarkup(id: string, width: number, height: number, svg: st
   return element;
 }
 
-/** Replaces an element's children, preserving the focus and the scroll position. */
+/**
+ * Replaces an element's children, preserving the scroll position. The focus moves to the new
+ * element that has the same `data-key` attribute as the focused one.
+ */
 export function replaceContent(parent: Element, ...children: readonly Child[]): void {
   const focusedKey = document.activeElement?.getAttribute('data-key') ?? null;
   const hasFocus = parent.contains(document.activeElement);
@@ -98,6 +104,7 @@ export function replaceContent(parent: Element, ...children: readonly Child[]): 
   replacement?.focus({ preventScroll: true });
 }
 
+/** The `values` of the last call of `replaceContentIfChanged` for each element. */
 const renderedValues = new WeakMap<Element, readonly unknown[]>();
 
 /**

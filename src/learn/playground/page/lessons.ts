@@ -1,7 +1,9 @@
 /// <reference lib="dom" />
 /**
  * The state of the lessons, and all actions that the user can take in them. A lesson is a story
- * that advances by one step with each press of the main button.
+ * (a scripted run of a simulated cluster) that advances by one step with each press of the page's
+ * main button. A step may deliver several messages, which are animated one after another: a
+ * *series*.
  */
 
 import type { InFlightMessage } from '../cluster-snapshot.ts';
@@ -32,14 +34,16 @@ export class LessonsState {
   index = 0;
   /** Whether the servers' terminal lines are shown. */
   areLinesShown = false;
+  /** A message for the user, such as that a lesson was not found. Empty if there is none. */
   notice = '';
   readonly #onChange: () => void;
   readonly #animator: MessageAnimator;
   readonly #completed: Set<string>;
-  /** A token for the press that is being animated, or null. */
+  /** Identifies the step that is being animated, so that a cancelled one stops. Null if none is. */
   #animationToken: symbol | null = null;
   /** The number of presses that arrived during the animation. */
   #queuedPresses = 0;
+  /** Whether a lesson was opened since the page was loaded. */
   #hasBegun = false;
   /** The message that is being animated, or null. */
   #animatedMessage: InFlightMessage | null = null;
@@ -71,7 +75,8 @@ export class LessonsState {
   /** The data for the picture of the cluster, or null if there is no cluster yet. */
   get scene(): Scene | null {
     const scene = buildScene(this.lesson.session, this.nextMessage);
-    // Hide the label for enough votes ("a quorum") until the first lesson has introduced the word.
+    // The scene's field `enough` holds the label "a quorum". Hide that label until the first lesson
+    // has introduced the word.
     const hidesQuorum = this.index === 0 && !this.lesson.hasMentioned('quorum');
     return hidesQuorum && scene !== null ? { ...scene, enough: '' } : scene;
   }
@@ -91,7 +96,10 @@ export class LessonsState {
     this.goTo(stepIndex);
   }
 
-  /** Makes a lesson the current one, at its end, without rendering. Does nothing if it is open. */
+  /**
+   * Makes a lesson the current one, at its end, without rendering. Does nothing if that lesson is
+   * already open.
+   */
   selectAtEnd(index: number): void {
     const story = this.stories[index];
     if (story === undefined || index === this.index) return;
@@ -113,7 +121,7 @@ export class LessonsState {
     const index = this.stories.findIndex((story) => lessonSlug(story.name) === name);
     if (index >= 0) return this.open(index, stepIndex);
     this.open(0);
-    this.notice = `There is no lesson "${name}": this is the first one.`;
+    this.notice = `There is no lesson "${name}", so the first lesson is shown instead.`;
     this.#onChange();
   }
 
@@ -124,7 +132,7 @@ export class LessonsState {
       return this.#animator.finishAnimation();
     }
     if (this.lesson.isOver) return this.open(this.index + 1);
-    const token = Symbol('moving');
+    const token = Symbol('animation');
     this.#animationToken = token;
     const deliveries = this.lesson.nextDeliveries;
     const durationMs = Math.max(

@@ -4,6 +4,9 @@
  *
  * A *link* is an entry of the chain (the replicated log). The *reserved number* is proposal number
  * 1, with which the master skips phase 1.
+ *
+ * Most bugs override one hook of the correct replica. The names of the hooks, the bugs and some
+ * fields are those of version 1.2, which programs rely on.
  */
 
 import type { Kind } from '../../../beyond/kinds.ts';
@@ -48,23 +51,31 @@ import { BROKEN_RULES, type Rules } from './roles.ts';
 /** The simulator detects each bug in fewer seeds than this. */
 export const MAX_SEEDS_PER_BUG = 3_000;
 
-/** A deliberate bug, the configuration that exposes it, and the violations to expect. */
+/**
+ * A deliberate bug, the configuration that exposes it, and the violations to expect. `Variant` adds
+ * the features of the cluster, such as `leases`.
+ */
 export interface Bug extends Variant {
   readonly name: string;
   /** The description of the bug, in one sentence. */
   readonly breaks: string;
   /** The bug must cause a violation of one of these invariants. */
   readonly invariants: readonly number[];
+  /** The number of servers to simulate. */
   readonly servers: number;
   /** The faults that expose it; null if any mix does. */
   readonly faults: readonly Fault[] | null;
   /** The seed to start from, if the earlier ones do not expose the bug. The default is 1. */
   readonly firstSeed?: number;
   readonly replicaClass: ReplicaClass;
+  /** The steps that the server leaves out when it saves or loads its state, such as an fsync. */
   readonly skippedSaveSteps: readonly SkippableStep[];
 }
 
-/** Returns a subclass of the correct replica that uses the roles and environment of `rules`. */
+/**
+ * Returns a subclass of the correct replica that takes its proposer, acceptor, learner and
+ * environment from `rules`.
+ */
 export function withRules(Base: ReplicaClass, rules: Rules): ReplicaClass {
   return class BrokenRules extends Base {
     constructor(uid: Uid, uids: readonly Uid[], environment: Environment) {
@@ -80,7 +91,7 @@ export function withRules(Base: ReplicaClass, rules: Rules): ReplicaClass {
 /** A mixin with which every server uses proposal number 1, even if it does not hold the lease. */
 export function NumberOneForAll<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class NumberOneForAll extends Base {
-    /** Starts a round. `assumeLeadership` skips phase 1. */
+    /** Called when a round is to start. `assumeLeadership` starts it without phase 1. */
     protected override drive(): void {
       if (this.acceptorState.promisedId === null) return this.assumeLeadership();
       super.drive();
@@ -172,19 +183,28 @@ function votesTooSoon(instancesEarly: number) {
  */
 type BugDefinition = Pick<Bug, 'invariants'> & Partial<Bug> & { readonly description?: string };
 
-/** The kind of cluster that replicates a single value and has no optional features. */
+/** The optional features (keys of `Kind`) of the cluster that replicates a single value: none. */
 export const BASIC_CLUSTER: readonly (keyof Kind)[] = [];
 
-/** Builds the bugs for one kind of cluster. The defaults are three servers and any faults. */
+/**
+ * Builds the bugs for a cluster with these features. The defaults are three servers and any faults.
+ */
 export function defineBugs(
-  kind: readonly (keyof Kind)[],
+  features: readonly (keyof Kind)[],
   definitions: Readonly<Record<string, BugDefinition>>,
 ): Bug[] {
   const defaults = { leases: false, servers: 3, faults: null, skippedSaveSteps: [] };
-  const traits = Object.fromEntries(kind.map((trait) => [trait, true]));
+  const featureFlags = Object.fromEntries(features.map((feature) => [feature, true]));
   return Object.entries(definitions).map(([name, definition]) => {
     const { description = '', replicaClass = PlainReplica, ...settings } = definition;
-    const bug = { ...defaults, ...traits, name, breaks: description, ...settings, replicaClass };
+    const bug = {
+      ...defaults,
+      ...featureFlags,
+      name,
+      breaks: description,
+      ...settings,
+      replicaClass,
+    };
     // `broken` supplies the class that a simulation runs in place of the correct one.
     return { ...bug, broken: () => replicaClass };
   });
@@ -214,7 +234,7 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
       FAULT.partitions,
     ],
     replicaClass: class NumberOneAgain extends MasterReplica {
-      /** Starts a round, and skips phase 1 even after a promise. */
+      /** Called when a round is to start. Skips phase 1 even after a promise. */
       protected override drive(): void {
         if (this.isMaster) return this.assumeLeadership();
         super.drive();
@@ -229,11 +249,12 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
       #lastAttemptMs = Number.NEGATIVE_INFINITY;
 
       override get isMaster(): boolean {
+        // `HOLDER_WINDOW_MS` is how long a lease lasts for its holder.
         const isOurs = this.chain.lease?.holder === this.uid;
         return isOurs && this.environment.clock.now() < this.#lastAttemptMs + HOLDER_WINDOW_MS;
       }
 
-      /** Sends a prepare or an accept to all acceptors, and notes an attempt to get a lease. */
+      /** Called when a prepare or an accept is to be sent. Notes an attempt to get a lease. */
       protected override ask(message: PrepareOrAccept): void {
         const link = message.type === 'accept' ? message.proposalValue : this.nextLink();
         if (link !== null && 'lease' in link) this.#lastAttemptMs = this.environment.clock.now();
@@ -263,6 +284,7 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
         super.advanced(link);
         if (link === null || !isLease(link)) return;
         this.#timer?.cancel();
+        // `link.lease` names the server that gets the lease.
         this.#holdsLease = link.lease === this.uid;
         this.#timer = this.environment.clock.after(HOLDER_WINDOW_MS, () => {
           this.#holdsLease = false;
@@ -278,6 +300,7 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
       /** A lease's age is known only while the server applies the link that grants it. */
       #isApplyingLink = false;
 
+      /** Called when the next instance opens. `link` is null after a catch-up. */
       protected override advanced(link: Link | null): void {
         this.#isApplyingLink = link !== null;
         super.advanced(link);
@@ -361,6 +384,7 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
         super.stop();
       }
 
+      /** Called when a prepare or an accept is to be sent to all acceptors. */
       protected override ask(message: PrepareOrAccept): void {
         if (message.type === 'accept') this.#repeat(message, this.#retransmitTimers.length);
         super.ask(message);
@@ -436,6 +460,7 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
         return this.#next ?? super.nextLink();
       }
 
+      /** Called when the next instance opens. Drops the value, whether it was chosen or not. */
       protected override advanced(link: Link | null): void {
         super.advanced(link);
         if (this.#next !== null && 'update' in this.#next) {
@@ -478,6 +503,7 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     description: 'a read is answered from memory without a lease',
     invariants: [INVARIANT.correctReplies],
     replicaClass: class StaleReads extends PlainReplica {
+      /** Whether this server may answer a read without a round of Paxos. */
       protected override get mayReadMemory(): boolean {
         return true;
       }
@@ -489,6 +515,7 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     replicaClass: class ProposesOnce extends PlainReplica {
       #proposed: LinkId | null = null;
 
+      /** Called when a prepare or an accept is to be sent to all acceptors. */
       protected override ask(message: PrepareOrAccept): void {
         if (message.type === 'accept') this.#proposed = message.proposalValue.id;
         super.ask(message);
@@ -601,6 +628,7 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     invariants: [INVARIANT.liveness],
     faults: [FAULT.forgedMessages],
     replicaClass: class BelievesEveryNumber extends PlainReplica {
+      /** Whether to drop a message because no server can have reached its numbers yet. */
       protected override isImplausible(message: PeerMessage): boolean {
         return message.type === 'catchup' && super.isImplausible(message);
       }
@@ -624,6 +652,7 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
         return false;
       }
 
+      /** Called when the next instance opens. */
       protected override advanced(link: Link | null): void {
         this.#highestTrusted = RESERVED_NUMBER;
         super.advanced(link);

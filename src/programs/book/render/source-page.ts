@@ -1,4 +1,7 @@
-/** Renders the list of source files, by folder, each with the first sentence of its header. */
+/**
+ * Renders the page of the documentation site that lists the source files by folder, each with the
+ * first sentence of its header comment.
+ */
 import { posix } from 'node:path';
 import type { ProjectFiles } from '../project-files.ts';
 import { SOURCE_PAGE } from '../site-data.ts';

@@ -2,14 +2,19 @@
  * For an event that a story (a scripted simulation) prints, finds the source line that caused it,
  * usually an `if`, so that the documentation site can show that line.
  *
- * The innermost frame of an event's stack only *reports* a decision. The decision itself is found
- * in one of three places, in this order:
+ * Each event comes with the call stack at which it was traced, and with the `return` statements
+ * that ran before it in the same *turn*: the server's handling of one message or timer.
+ *
+ * The innermost frame of that stack only *reports* a decision, by tracing the event. The decision
+ * itself is found in one of three places, in this order:
  *
  *   1. In a role (proposer, acceptor or learner) that has already returned.
- *   2. In the method that returned the event's reason, such as `MasterLeases.reasonToRefuse`.
- *   3. On the stack, in the first method that is not a reporting helper.
+ *   2. In the method that returned the event's reason (its `why` text), such as
+ *      `MasterLeases.reasonToRefuse`.
+ *   3. On the stack, in the first method that is more than a helper for such reports.
  *
- * Within that method, the cause is the `if` around the statement, or else the guard above it.
+ * Within that method, the cause is the `if` around the statement, or else the guard clause (an
+ * `if` with an early exit) above it.
  *
  * The code under inspection is a bundle that records its returns: `bundle.ts` has rewritten each
  * `return x` as `return storyProbe.result = x`.
@@ -72,8 +77,8 @@ export class CauseFinder {
    * traced no event.
    */
   findHandlerWithoutEvents(arrival: TraceEvent): CodeLocation[] {
-    // A turn is one run of a server's event handler.
     const returns = originOf(arrival)?.returnsOfTurn ?? [];
+    // A `void` return is one without a value.
     const stacks = returns
       .filter(({ kind }) => kind === 'void')
       .map(({ stack }) => this.#handlerStack(stack()));
@@ -92,6 +97,7 @@ export class CauseFinder {
     return isDispatched && isCoreFile(outline.fileAt(handler)) ? stack.slice(index) : [];
   }
 
+  /** Returns the causing line and its callers, from the three places in the file header. */
   #causeStack(event: TraceEvent): Stack {
     const outline = this.#outline;
     const origin = originOf(event);
@@ -159,6 +165,7 @@ export class CauseFinder {
     return returnLine === undefined ? null : [this.#causeOf(returnLine, NO_REASON), ...callers];
   }
 
+  /** Returns the line above `line` that matches the pattern, or else the cause of `line`. */
   #matchingLineOrCause(linePattern: RegExp | undefined, line: BundleLine): BundleLine {
     const found = linePattern === undefined ? null : this.#outline.findAbove(line, linePattern);
     return found ?? this.#causeOf(line);
