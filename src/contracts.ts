@@ -51,7 +51,7 @@ export interface Refusal {
 /**
  * A replica that queues clients' *links* (entries for the chain, the replicated log), and offers
  * them in order through `nextLink`. Each link leaves the queue once, with a call to either
- * `onChosen` or `dropped`.
+ * `onQueuedLinkChosen` or `dropped`.
  */
 export declare class Queue extends ReplicatedValue {
   /** Returns why the queue refuses new links at the moment, or null if it accepts them. */
@@ -63,11 +63,11 @@ export declare class Queue extends ReplicatedValue {
   /** Returns why a link should be dropped instead of proposed, or null. */
   protected reasonToDrop(link: ClientLink): string | null;
   /** Called when a link is in the chain. */
-  protected onChosen(link: ClientLink): void;
+  protected onQueuedLinkChosen(link: ClientLink): void;
   /** Called when a link has left the queue without being in the chain. */
   protected dropped(link: ClientLink, why: string, isFinal?: boolean): void;
   /** Drops all waiting links. */
-  protected dropAll(why: string): void;
+  protected dropQueuedLinks(why: string): void;
   /** Calls `callback` when the queue is empty, perhaps at once. */
   protected whenEmpty(callback: () => void): void;
 }
@@ -101,9 +101,9 @@ export declare abstract class AbstractQueue extends Queue {
   protected abstract override turnAway(value: string, why: string): void;
   protected abstract override enqueue(link: ClientLink): void;
   protected abstract override reasonToDrop(link: ClientLink): string | null;
-  protected abstract override onChosen(link: ClientLink): void;
+  protected abstract override onQueuedLinkChosen(link: ClientLink): void;
   protected abstract override dropped(link: ClientLink, why: string, isFinal?: boolean): void;
-  protected abstract override dropAll(why: string): void;
+  protected abstract override dropQueuedLinks(why: string): void;
   protected abstract override whenEmpty(callback: () => void): void;
 }
 

@@ -6,7 +6,7 @@
 
 /**
  * Adds an alias to `prototype` for each entry of `renamed`, which maps old names to current ones.
- * A subclass may override a method or getter under either name.
+ * A subclass may override a method or getter under either name. For static members, pass the class.
  */
 export function aliasMembers(prototype: object, renamed: Readonly<Record<string, string>>): void {
   for (const [oldName, name] of Object.entries(renamed)) {
@@ -15,8 +15,7 @@ export function aliasMembers(prototype: object, renamed: Readonly<Record<string,
       // A field, which belongs to each instance and not to the prototype.
       defineForwardingProperty(prototype, oldName, name);
     } else {
-      defineOverridable(prototype, member, name, oldName);
-      defineOverridable(prototype, member, oldName, name);
+      defineUnderBothNames(prototype, member, name, oldName);
     }
   }
 }
@@ -37,33 +36,38 @@ export function defineForwardingProperty(prototype: object, oldName: string, nam
   Object.defineProperty(prototype, oldName, { get, set, configurable: true });
 }
 
-/**
- * Defines the method or getter `member` under `name`. If a subclass overrides only `otherName`, a
- * call of `name` runs that override instead.
- */
-function defineOverridable(
+/** Defines `member` under two names, such that an override of one is also reached by the other. */
+function defineUnderBothNames(
   prototype: object,
   member: PropertyDescriptor,
-  name: string,
-  otherName: string,
+  ...names: readonly [string, string]
 ): void {
-  // If `name` itself is overridden, the call came through `super`. Forwarding it would loop.
-  const shouldForward = (object: object) =>
-    findOwner(object, name) === prototype && findOwner(object, otherName) !== prototype;
+  const installed = new Map<string, unknown>();
+  const isOverridden = (object: object, name: string) =>
+    findImplementation(object, name) !== installed.get(name);
 
-  function get(this: object): unknown {
-    return shouldForward(this) ? Reflect.get(this, otherName) : member.get?.call(this);
+  for (const [name, otherName] of [names, [names[1], names[0]] as const]) {
+    // If `name` itself is overridden, the call came through `super`. Forwarding it would loop.
+    const shouldForward = (object: object) =>
+      !isOverridden(object, name) && isOverridden(object, otherName);
+
+    function get(this: object): unknown {
+      return shouldForward(this) ? Reflect.get(this, otherName) : member.get?.call(this);
+    }
+    function value(this: object, ...args: unknown[]): unknown {
+      const method = shouldForward(this) ? Reflect.get(this, otherName) : member.value;
+      return method.apply(this, args);
+    }
+    const isMethod = 'value' in member;
+    installed.set(name, isMethod ? value : get);
+    Object.defineProperty(prototype, name, { ...member, ...(isMethod ? { value } : { get }) });
   }
-  function value(this: object, ...args: unknown[]): unknown {
-    const method = shouldForward(this) ? Reflect.get(this, otherName) : member.value;
-    return method.apply(this, args);
-  }
-  const replacement = 'value' in member ? { value } : { get };
-  Object.defineProperty(prototype, name, { ...member, ...replacement });
 }
 
-/** Returns the first object in the prototype chain that has `name` as its own property. */
-function findOwner(object: object | null, name: string): object | null {
-  if (object === null || Object.hasOwn(object, name)) return object;
-  return findOwner(Object.getPrototypeOf(object), name);
+/** Returns the getter or the value that `name` has in an object or its prototype chain. */
+function findImplementation(object: object | null, name: string): unknown {
+  if (object === null) return undefined;
+  const member = Object.getOwnPropertyDescriptor(object, name);
+  if (member === undefined) return findImplementation(Object.getPrototypeOf(object), name);
+  return member.get ?? member.value;
 }

@@ -1,7 +1,7 @@
 /**
  * Makes renamed *hooks* (methods and getters that subclasses override) available under their old
  * names, for *layers* (mixin classes of the server) that were written for earlier releases.
- * Importing this file is enough: `server.ts` and the simulator's programs do.
+ * Importing this file is enough: every server and the simulator's programs do.
  *
  * Forwarding calls is not enough, because each layer may override a hook and then call `super`. So
  * every class that has a hook under one name also gets it under the other, and `super` reaches the
@@ -97,10 +97,30 @@ function addAlias(prototype: object, oldName: string, name: string): void {
 function addMemberAlias(prototype: object, oldName: string, name: string): void {
   const oldMember = Object.getOwnPropertyDescriptor(prototype, oldName);
   const member = Object.getOwnPropertyDescriptor(prototype, name);
-  if (oldMember === undefined && member !== undefined) {
-    Object.defineProperty(prototype, oldName, member);
-  } else if (oldMember !== undefined && member === undefined) {
-    Object.defineProperty(prototype, name, oldMember);
+  if (member === undefined) {
+    if (oldMember !== undefined) Object.defineProperty(prototype, name, oldMember);
+    return;
+  }
+  const isMethod = 'value' in member;
+  if (isMethod) checkHidesNoGetter(prototype, name);
+  if (oldMember !== undefined) return;
+  // A method that is assigned to the old name must replace the current one.
+  function set(this: object, value: unknown): void {
+    Reflect.set(this, name, value);
+  }
+  const alias = isMethod ? { get: () => member.value, set, configurable: true } : member;
+  Object.defineProperty(prototype, oldName, alias);
+}
+
+/**
+ * Throws if an old layer has a method whose name has since been given to a getter. The server would
+ * read the function as the getter's value, and could then vote although it has lost its state.
+ */
+function checkHidesNoGetter(prototype: object, name: string): void {
+  for (let parent = prototype; parent !== null; parent = Object.getPrototypeOf(parent)) {
+    if (Object.getOwnPropertyDescriptor(parent, name)?.get === undefined) continue;
+    const layer = prototype.constructor.name;
+    throw new Error(`the method ${name} of layer ${layer} hides a getter of that name: rename it`);
   }
 }
 

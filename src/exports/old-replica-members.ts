@@ -8,6 +8,7 @@
 export const RENAMED_REPLICA_MEMBERS: Record<string, Record<string, string>> = {
   'beyond/leaderless/commands.ts': {
     applied: 'traceApplied',
+    beginMoment: 'proposeBarrier',
     line: 'queuedLinks',
     whyNot: 'reasonToRefuse',
   },
@@ -50,10 +51,10 @@ export const RENAMED_REPLICA_MEMBERS: Record<string, Record<string, string>> = {
     askedForForgotten: 'onCompactedInstanceRequested',
     before: 'computeDependencies',
     begin: 'proposeCommand',
-    carryOut: 'executeCommand',
+    carryOut: 'executeCommitted',
     carryOutAgain: 'resumeExecution',
     circleIsDone: 'onComponentExecuted',
-    closed: 'onCommitted',
+    closed: 'onInstanceCommitted',
     forget: 'discardExecutedInstances',
     gatherBefore: 'onTooManyDependencies',
     heardIn: 'onInstanceActivity',
@@ -103,7 +104,7 @@ export const RENAMED_REPLICA_MEMBERS: Record<string, Record<string, string>> = {
   },
   'beyond/store/members.ts': {
     awaitQuorum: 'pollUntilChangeIsDurable',
-    counts: 'isVoter',
+    counts: 'isVotingMember',
     membersChanged: 'onMembersChanged',
     membersNow: 'votersAndNonVoters',
     quorumIsPast: 'onChangeDurable',
@@ -127,7 +128,7 @@ export const RENAMED_REPLICA_MEMBERS: Record<string, Record<string, string>> = {
   'beyond/store/store.ts': {
     changed: 'onCommandApplied',
     forgetClients: 'evictClients',
-    mostClients: 'maxClients',
+    mostClients: 'maxRememberedClients',
     refusesQuery: 'refuseIfInvalidQuery',
     tellNewest: 'answerFromMemory',
   },
@@ -156,14 +157,14 @@ export const RENAMED_REPLICA_MEMBERS: Record<string, Record<string, string>> = {
   'replicated-value.ts': {
     close: 'applyChosenLinks',
     voteFrom: 'setVotesFrom',
-    votes: 'canVote',
+    votes: 'isAllowedToVote',
   },
   'sync-strategy.ts': {
     tell: 'sendCatchUp',
   },
   'update-queue.ts': {
-    done: 'onChosen',
-    giveUp: 'dropAll',
+    done: 'onQueuedLinkChosen',
+    giveUp: 'dropQueuedLinks',
     line: 'queuedLinks',
     whyNot: 'reasonToRefuse',
   },

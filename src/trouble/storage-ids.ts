@@ -99,7 +99,7 @@ export interface Voter {
   readonly uids: readonly Uid[];
   readonly quorum: number;
   /** Whether the server may vote now. */
-  readonly canVote: boolean;
+  readonly isAllowedToVote: boolean;
   /** The first instance in which it may vote: 1 unless it has rejoined, and null while unknown. */
   readonly votesFrom: number | null;
 }
@@ -202,7 +202,7 @@ export class StorageIdCheck {
     }
     this.#save();
     // A server that may not vote yet skips rule 2, so it must check this claim again later.
-    if (shouldRecordId && this.#voter.canVote) this.#verifiedClaims.set(from, claim);
+    if (shouldRecordId && this.#voter.isAllowedToVote) this.#verifiedClaims.set(from, claim);
     return null;
   }
 
@@ -253,8 +253,8 @@ export class StorageIdCheck {
   }
 
   get #ownId(): StorageId | null {
-    const { canVote, votesFrom } = this.#voter;
-    if (!canVote || votesFrom === null) return null;
+    const { isAllowedToVote, votesFrom } = this.#voter;
+    if (!isAllowedToVote || votesFrom === null) return null;
     return votesFrom === 1 ? this.#record.id : `r${votesFrom}`;
   }
 

@@ -31,8 +31,8 @@ export const EXPECTED_DECISIONS: Readonly<Record<string, RegExp>> = {
   'ReplicatedValue.receivePromise: if (proposer.receivePromise(': /^← promise$/,
   'ReplicatedValue.receiveFromOtherInstance: this.ignore(isOld ?':
     /late: this instance is closed|I am behind/,
-  'ReplicatedValue.prepare: if (!this.canVote)': /not now: I have no vote here/,
-  'ReplicatedValue.#shouldIgnore: if (!isForVoters || this.canVote)':
+  'ReplicatedValue.prepare: if (!this.isAllowedToVote)': /not now: I have no vote here/,
+  'ReplicatedValue.#shouldIgnore: if (!isForVoters || this.isAllowedToVote)':
     /no answer: I have no vote here/,
 
   // Resolution.
@@ -53,7 +53,7 @@ export const EXPECTED_DECISIONS: Readonly<Record<string, RegExp>> = {
   'UpdateQueue.submit: this.enqueue(': /^←cl propose ".*"(?: waits, number \d+ in line)?$/,
   'UpdateQueue.reasonToRefuse: if (this.#isStopping)': /this server is stopping|^←cl read$/,
   'UpdateQueue.advanced: for (const head of': /^· update done/,
-  'UpdateQueue.stop: this.dropAll(': /^· update .* is lost: the server stops/,
+  'UpdateQueue.stop: this.dropQueuedLinks(': /^· update .* is lost: the server stops/,
 
   // Master leases.
   'MasterLeases.start: if (this.chain.lease !== null)': /^· lease (?:I was master|. may hold)/,
@@ -66,7 +66,7 @@ export const EXPECTED_DECISIONS: Readonly<Record<string, RegExp>> = {
   'MasterLeases.receivePrepare: if (!this.#mayPropose(from))': /no answer: . holds the lease/,
   'MasterLeases.#handBack: if (this.leaseLeftMs === 0': /^· lease hand my lease back/,
   'MasterLeases.#learnLease: this.#ownLease =': /^· lease I am MASTER/,
-  'MasterLeases.#learnLease: this.dropAll(': /^· update .* is lost: . is master now/,
+  'MasterLeases.#learnLease: this.dropQueuedLinks(': /^· update .* is lost: . is master now/,
   'MasterLeases.#learnLease: if (lease === null)': /^· lease nobody holds/,
   'MasterLeases.#learnLease: else this.#trace(isStartKnown ?':
     /^· lease (?:I was master|. may hold)/,
@@ -84,14 +84,14 @@ export const EXPECTED_DECISIONS: Readonly<Record<string, RegExp>> = {
   'ClientAnswers.#receiveRead: if (existingLinkId !== null) return': /^←cl read$/,
   'ClientAnswers.#receiveRead: this.enqueue(': /^←cl read$/,
   'ClientAnswers.#answerIfSettled: if (this.mayAnswer)': /your value was chosen|no: the master is/,
-  'ClientAnswers.onChosen: this.#replyValue(': /^→cl answer the value is/,
+  'ClientAnswers.onQueuedLinkChosen: this.#replyValue(': /^→cl answer the value is/,
   'ClientAnswers.dropped: this.refuseClient(': /^→cl answer no: (?:the server stops|. is master)/,
   "ClientAnswers.reasonToDrop: if (typeof status === 'number')": /it was chosen in instance/,
   'ClientAnswers.reasonToDrop: return this.#isWanted(link) ?': /nobody has asked for it/,
   'ClientAnswers.receiveForward: if (isDuplicate)': /this request waits already/,
   'ClientAnswers.#transfer: if (this.isMaster && to === this.uid)': /^←cl transfer|I am the master/,
   'ClientAnswers.#transfer: return this.resign(': /^←cl transfer/,
-  'ClientAnswers.#transfer: if (to === this.uid && this.canVote)': /^←cl transfer/,
+  'ClientAnswers.#transfer: if (to === this.uid && this.isAllowedToVote)': /^←cl transfer/,
   "ClientAnswers.#transfer: redirect('the lease is handed back'": /no: the lease is handed back/,
   'ClientAnswers.#transfer: redirect(master === to ?': /no: it stands for master/,
   'Forwarder.add: if (this.waitingCount === 1 && ': /^←cl propose .* waits: no master yet/,
@@ -100,13 +100,13 @@ export const EXPECTED_DECISIONS: Readonly<Record<string, RegExp>> = {
   // Lost disks, damaged states and foreign messages.
   'Rejoin.start: if (this.votesFrom !== null)': /^[·→] rejoin I (?:have lost|shall vote)/,
   'Rejoin.#sendRequest: this.#retryTimer =': /^→ rejoin/,
-  'Rejoin.reasonToRefuse: if (this.canVote)': /this server has no vote yet/,
+  'Rejoin.reasonToRefuse: if (this.isAllowedToVote)': /this server has no vote yet/,
   'Rejoin.receiveRejoinRequest: this.environment.messenger.send(': /^← rejoin$/,
-  'Rejoin.receiveRejoinRequest: if (!this.canVote)': /^→ open/,
+  'Rejoin.receiveRejoinRequest: if (!this.isAllowedToVote)': /^→ open/,
   'Rejoin.receiveRejoinAnswer: if (message.question !==': /this run has not asked that/,
   'Rejoin.receiveRejoinAnswer: if (votesFrom === null)': /others that I need/,
   'Rejoin.receiveRejoinAnswer: const votesFrom =': /^← open I shall vote/,
-  'Rejoin.#finishIfVoting: if (!this.#isRejoining || !this.canVote)': /I have a VOTE again/,
+  'Rejoin.#finishIfVoting: if (!this.#isRejoining || !this.isAllowedToVote)': /I have a VOTE again/,
   'PlausibilityCheck.whyImplausible: if (message.instanceNumber >': /too far an instance/,
   'PlausibilityCheck.whyImplausible: if (highestNumberIn(message) <= limit)': /too high a number/,
   'DivergenceCheck.throwIfOutvoted: if (agreeing.length < quorum)': /FAIL its state differs/,

@@ -69,6 +69,14 @@ suite('aliasMembers', () => {
     assert.equal(new Old()['report'](), 'old child of parent! 11');
   });
 
+  test('lets a program replace a method on the prototype under its old name', (t) => {
+    const original = Reflect.get(Parent.prototype, 'say');
+    t.mock.method(untyped(Parent).prototype, 'say', function (this: Parent, suffix: string) {
+      return `wrapped ${original.call(this, suffix)}`;
+    });
+    assert.equal(new Parent().report(), 'wrapped parent! 1');
+  });
+
   test('lets a call by the old name reach an override of the current name', () => {
     class Current extends Parent {
       override describe(suffix: string) {
@@ -101,9 +109,9 @@ suite('A mixin layer that uses the member names of version 1.2', () => {
       }
     }
     class Current extends untyped(Old) {
-      executeCommand(...args: unknown[]) {
+      executeCommitted(...args: unknown[]) {
         calls.push('current');
-        super.executeCommand(...args);
+        super.executeCommitted(...args);
       }
     }
     const { replica, decisions } = new ReplicaHarness(untyped(Current), ['A']);
@@ -111,6 +119,24 @@ suite('A mixin layer that uses the member names of version 1.2', () => {
     replica.submit('set color red');
     assert.deepEqual(calls, ['current', 'old']);
     assert.match(JSON.stringify(decisions), /"answers":\["ok"\]/);
+  });
+
+  test('replaces a method of one replica by assigning to its old name', () => {
+    const { replica, decisions } = new ReplicaHarness(PlainReplica, ['A', 'B']);
+    Object.assign(replica, { whyNot: () => ({ why: 'closed today', master: null }) });
+    replica.start();
+    replica.submit('hello');
+    assert.match(JSON.stringify(decisions.at(-1)), /closed today/);
+  });
+
+  test('is refused if one of its methods has the current name of a getter', () => {
+    class Voters extends untyped(PlainReplica) {
+      isAllowedToVote(uid: string) {
+        return uid === 'A';
+      }
+    }
+    const create = () => new ReplicaHarness(untyped(Voters), ['A']);
+    assert.throws(create, /the method isAllowedToVote of layer Voters hides a getter/);
   });
 
   test('keeps a field of its own whose name only another kind of replica had', () => {

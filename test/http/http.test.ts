@@ -828,7 +828,7 @@ suite('openapi.json', () => {
 
 /** Remembers the requests of only two clients. */
 class TwoClientStore extends WatchedStore {
-  protected override get maxClients(): number {
+  protected override get maxRememberedClients(): number {
     return 2;
   }
 }

@@ -17,7 +17,7 @@ import { parseScript } from '../../src/learn/playground/script.ts';
 function startExercise(name: string): Exercise {
   const goal = GOALS.find((candidate) => candidate.name === name);
   assert.ok(goal !== undefined, name);
-  return Exercise.of(goal);
+  return Exercise.fromGoal(goal);
 }
 
 /**
@@ -174,7 +174,7 @@ suite('The main button of an exercise', () => {
 
   test('has a working solution for every goal that offers one', () => {
     for (const goal of GOALS.filter(({ solution }) => solution !== undefined)) {
-      const exercise = Exercise.of(goal);
+      const exercise = Exercise.fromGoal(goal);
       for (const command of goal.solution ?? []) exercise.session.execute(command);
       assert.equal(exercise.progress, 'reached', goal.name);
     }

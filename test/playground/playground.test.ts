@@ -61,7 +61,7 @@ suite('Playground autoplay', () => {
     assert.deepEqual(first.script, repeated.script);
     assert.notDeepEqual(first.script, other.script);
     assert.ok(first.events.some(({ event }) => event === 'chosen'));
-    assert.deepEqual(playAll(StorySession.ofStory(first.toStory())).events, first.events);
+    assert.deepEqual(playAll(StorySession.fromStory(first.toStory())).events, first.events);
   });
 
   test('delivers every message within the maximum delay', () => {
@@ -313,7 +313,7 @@ suite('Playground goals', () => {
   const startGoal = (name: string) => {
     const goal = GOALS.find((candidate) => candidate.name === name);
     assert.ok(goal !== undefined, name);
-    return { goal, session: playAll(StorySession.ofStory(goal.story)) };
+    return { goal, session: playAll(StorySession.fromStory(goal.story)) };
   };
 
   test('are sorted by difficulty, and have unique names, hints and solutions', () => {

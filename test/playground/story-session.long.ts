@@ -7,7 +7,9 @@ import { assertReplayed, END, playAll, STORIES } from '../support/replayed-story
 
 suite('A long session', () => {
   test('of 500 commands seeks and branches without a slow replay', () => {
-    const session = playAll(StorySession.ofStory('cluster A B C\n\nstart A B C\n\ndeliver all\n'));
+    const session = playAll(
+      StorySession.fromStory('cluster A B C\n\nstart A B C\n\ndeliver all\n'),
+    );
     const random = new Random('long');
     while (session.script.length < 500) {
       const { flights = [] } = session.stage ?? {};

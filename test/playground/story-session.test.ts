@@ -66,7 +66,7 @@ suite('A value in a story', () => {
       assert.equal(printable(replay.text.replaceAll('\n', '')), replay.text.replaceAll('\n', ''));
       assert.deepEqual(parseScript(replay.text), parseScript(story));
       assert.equal(executeStory(replay.text).text, replay.text);
-      assert.equal(playAll(StorySession.ofStory(story)).toStory(), replay.text);
+      assert.equal(playAll(StorySession.fromStory(story)).toStory(), replay.text);
     }
   });
 
@@ -154,7 +154,7 @@ suite('StorySession', () => {
   });
 
   test('keeps the old script as a branch if a command is given in the middle', () => {
-    const session = playAll(StorySession.ofStory(readStoryFile('02-duel.txt')));
+    const session = playAll(StorySession.fromStory(readStoryFile('02-duel.txt')));
     const { script } = session;
     const end = visibleSessionState(session);
     session.goTo({ item: 8, moment: END });
@@ -313,7 +313,7 @@ suite('StorySession', () => {
   });
 
   test('has no story before the first command', () => {
-    const session = StorySession.ofStory('# Words.\n\ncluster A\n');
+    const session = StorySession.fromStory('# Words.\n\ncluster A\n');
     session.next();
     assert.throws(() => session.toStory(), { message: 'no command has been executed yet' });
   });
@@ -346,7 +346,7 @@ suite('StorySession', () => {
     const step = session.waitForTimer();
     assert.match(step?.item.text ?? '', /^wait [0-9]+$/);
     assert.ok(session.moment.events > events);
-    const copy = playAll(StorySession.ofStory(session.toStory()));
+    const copy = playAll(StorySession.fromStory(session.toStory()));
     assert.deepEqual(copy.events, session.events);
     assert.equal(quietCluster('A', '').waitForTimer(), null);
   });
@@ -375,7 +375,7 @@ suite('StorySession', () => {
   });
 
   test('can replay up to the current position incrementally before a new command', () => {
-    const session = playAll(StorySession.ofStory(readStoryFile('02-duel.txt')));
+    const session = playAll(StorySession.fromStory(readStoryFile('02-duel.txt')));
     assert.deepEqual([...session.replayInAdvance()], []);
     session.goTo({ item: 8, moment: END });
     assert.deepEqual([...session.replayInAdvance()], [1, 2, 3, 4, 5, 6, 7, 8]);
@@ -384,12 +384,12 @@ suite('StorySession', () => {
     const branch = session.undoTarget;
     assert.equal(branch?.place.item, 8);
     assert.deepEqual([...session.replayInAdvance(branch)], []); // that branch needs no replay
-    const copy = playAll(StorySession.ofStory(session.toStory()));
+    const copy = playAll(StorySession.fromStory(session.toStory()));
     assert.deepEqual(copy.events, session.events);
   });
 
   test('jumps to the next chosen value or instance, wrapping around at the end', () => {
-    const session = playAll(StorySession.ofStory(readStoryFile('14-retransmission.txt')));
+    const session = playAll(StorySession.fromStory(readStoryFile('14-retransmission.txt')));
     session.goTo({ item: 0, moment: 0 });
     const visited = ['chosen', 'chosen', 'chosen', 'instance', 'instance'] as const;
     const chosenCounts = visited.map((landmark) => {
@@ -425,7 +425,7 @@ suite('StorySession', () => {
     doAll(session, 'submit A x', 'submit B y', 'deliver all');
     assert.ok(session.violations.some(({ invariant }) => invariant === 1));
     assert.match(session.toStory(), /^✗ violates 1\. Agreement: .+$/m);
-    assert.equal(playAll(StorySession.ofStory(session.toStory())).toStory(), session.toStory());
+    assert.equal(playAll(StorySession.fromStory(session.toStory())).toStory(), session.toStory());
   });
 
   test('shows when the state of a server is not yet durable', () => {

@@ -137,11 +137,20 @@ test('portable code imports no package, Node module or folder that does I/O', ()
   }
 });
 
+/**
+ * Returns a file's imports, apart from one exception to the tiers: every server loads the old names
+ * of hooks, because a reader's copy of an earlier `server.ts` does not import them itself.
+ */
+function tieredImportsOf(path: string): readonly string[] {
+  const isServer = path === 'src/shell/plain-server.ts';
+  return importsOf(path).filter((name) => !(isServer && name === 'src/exports/hook-aliases.ts'));
+}
+
 test('no file imports from a higher tier of the source tree', () => {
   const tierOf = (path: string) => TIERS.findIndex((folders) => folders.includes(folderOf(path)));
   for (const path of SOURCE_TREE) {
     assert.ok(tierOf(path) >= 0, `${path} is in no tier`);
-    const above = importsOf(path).filter((name) => tierOf(name) > tierOf(path));
+    const above = tieredImportsOf(path).filter((name) => tierOf(name) > tierOf(path));
     assert.deepEqual(above, [], path);
   }
 });
@@ -153,7 +162,7 @@ const PART_ONE = SOURCE_TREE.filter((path) => {
 test('the basic server imports no optional feature, not even as a type or dynamically', () => {
   assert.ok(PART_ONE.includes('src/shell/plain-server.ts'));
   for (const path of PART_ONE) {
-    const sources = importsOf(path).filter((name) => name.startsWith('src/'));
+    const sources = tieredImportsOf(path).filter((name) => name.startsWith('src/'));
     assert.deepEqual(
       sources.filter((name) => !PART_ONE.includes(name)),
       [],

@@ -38,7 +38,7 @@ test('a server without layers reports no lease, no master and no waiting values'
     leaseLeftMs,
     isMaster,
     waitingCount: waiting,
-    canVote: votes,
+    isAllowedToVote: votes,
   } = replica;
   assert.deepEqual(
     { hasLeases, master, leaseLeftMs, isMaster, waiting, votes },

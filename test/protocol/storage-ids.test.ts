@@ -27,7 +27,7 @@ class Server {
   readonly uid: Uid;
   readonly uids: readonly Uid[];
   readonly quorum: number;
-  canVote = true;
+  isAllowedToVote = true;
   votesFrom: number | null = 1;
   hasState: boolean;
   record: IdRecord | null = null;
@@ -155,7 +155,7 @@ suite('StorageIdCheck', () => {
   test('lets each rejoin replace the id, and refuses the earlier states', () => {
     const [a, original] = [new Server('A'), new Server('B')];
     a.receive(original);
-    const waiting = Object.assign(new Server('B'), { canVote: false, votesFrom: null });
+    const waiting = Object.assign(new Server('B'), { isAllowedToVote: false, votesFrom: null });
     assert.deepEqual([a.receive(waiting), waiting.receive(a)], ['counts', 'counts']);
     assert.equal(rejoined('B', 9).receive(a), 'counts');
     assert.equal(a.receive(rejoined('B', 9)), 'counts');
@@ -179,10 +179,10 @@ suite('StorageIdCheck', () => {
   test('checks the id of a server as soon as that server has a vote', () => {
     const a = new Server('A');
     a.receive(new Server('B'));
-    const b = Object.assign(new Server('B'), { canVote: false });
+    const b = Object.assign(new Server('B'), { isAllowedToVote: false });
     const claim = a.check.claim();
     for (const _ of [1, 2]) assert.equal(b.receive(a, 'promise', claim), 'counts');
-    b.canVote = true;
+    b.isAllowedToVote = true;
     assert.equal(b.receive(a, 'promise', claim), 'stops');
   });
 

@@ -9,7 +9,7 @@ import { ReplicaHarness } from '../support/replica-harness.ts';
 /** Gives the tests access to what only layers may call. */
 class TestReplica extends PlainReplica {
   giveUpAll(): void {
-    this.dropAll('for a test');
+    this.dropQueuedLinks('for a test');
   }
 }
 

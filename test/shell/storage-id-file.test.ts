@@ -41,7 +41,7 @@ suite('StorageIdFile', () => {
 
 test('StorageIdExchange stops an empty server if a late reply shows it had a state', async (t) => {
   const storage = new StorageIdFile(temporaryDirectory(t), 'B');
-  const voter = { uid: 'B', uids: ['A', 'B'], quorum: 2, canVote: true, votesFrom: 1 };
+  const voter = { uid: 'B', uids: ['A', 'B'], quorum: 2, isAllowedToVote: true, votesFrom: 1 };
   const check = new StorageIdCheck(voter, storage, Math.random);
   const send = t.mock.fn();
   const exchange = new StorageIdExchange({ check, storage, send, onDisagreement: () => {} });

@@ -39,11 +39,11 @@ function SingleLinkQueue<TBase extends Constructor<ReplicatedValue>>(Base: TBase
       return null;
     }
 
-    protected onChosen(_link: ClientLink): void {}
+    protected onQueuedLinkChosen(_link: ClientLink): void {}
 
     protected dropped(_link: ClientLink, _why: string): void {}
 
-    protected dropAll(why: string): void {
+    protected dropQueuedLinks(why: string): void {
       this.#remove((link) => this.dropped(link, why));
     }
 
@@ -59,7 +59,7 @@ function SingleLinkQueue<TBase extends Constructor<ReplicatedValue>>(Base: TBase
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       const isChosen = this.chain.latestUpdateIds[this.uid] === this.#link?.id;
-      if (isChosen) this.#remove((chosen) => this.onChosen(chosen));
+      if (isChosen) this.#remove((chosen) => this.onQueuedLinkChosen(chosen));
     }
 
     #remove(notify: (link: ClientLink) => void): void {

@@ -42,7 +42,7 @@ export function visibleSessionState({
 /** Asserts that a story is written back unchanged, and ends the same after seeking around. */
 export function assertReplayed(name: string): void {
   const story = readStoryFile(name);
-  const session = playAll(StorySession.ofStory(story));
+  const session = playAll(StorySession.fromStory(story));
   // Its comments may be wrapped differently.
   const words = (text: string) => text.split(/[\s#]+/);
   assert.deepEqual(words(session.toStory()), words(story));

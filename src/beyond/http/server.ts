@@ -444,7 +444,7 @@ export class HttpServer {
     const route = findRoute(method, target);
     metricLabels.route = route.path;
     checkRequest(request, target, route);
-    return route.handler(this.#createContext(request, target, body));
+    return route.answer(this.#createContext(request, target, body));
   }
 
   #createContext(

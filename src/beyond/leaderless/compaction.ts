@@ -233,7 +233,8 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
       // An EPaxos server never uses the Multi-Paxos log, so a state with one was saved without
       // `--leaderless`.
       const hasMultiPaxosLog = this.instanceNumber > 1 || this.acceptorState.promisedId !== null;
-      if (hasMultiPaxosLog || !this.canVote) throw new FatalStateError(NOT_LEADERLESS_MESSAGE);
+      if (hasMultiPaxosLog || !this.isAllowedToVote)
+        throw new FatalStateError(NOT_LEADERLESS_MESSAGE);
     }
 
     override stop(): void {
@@ -244,8 +245,8 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
     // Barriers and snapshots.
 
     /** Executes a command, and counts it towards the next barrier. */
-    protected override executeCommand(number: number, command: Command, version: number): void {
-      super.executeCommand(number, command, version);
+    protected override executeCommitted(number: number, command: Command, version: number): void {
+      super.executeCommitted(number, command, version);
       const bytes = COPIES_PER_COMMAND * linkBytes(command);
       this.#instancesSinceBarrier += 1;
       this.#bytesSinceBarrier += bytes;

@@ -320,13 +320,13 @@ export class Leaderless extends Instances {
   protected onTooManyDependencies(): void {}
 
   /** Called when this server learns that an instance is committed. */
-  protected onCommitted(_instanceNumber: number, _link: EpaxosLink): void {}
+  protected onInstanceCommitted(_instanceNumber: number, _link: EpaxosLink): void {}
 
   /**
    * Executes a command. Called in execution order, once all its dependencies are committed. The
    * version is the same at every server, and above those of all earlier interfering commands.
    */
-  protected executeCommand(_instanceNumber: number, _command: Command, _version: number): void {}
+  protected executeCommitted(_instanceNumber: number, _command: Command, _version: number): void {}
 
   /** Called after each strongly connected component has been executed. */
   protected onComponentExecuted(): void {}
@@ -388,7 +388,7 @@ export class Leaderless extends Instances {
     this.environment.trace(commitEvent);
     const command = commandOf(link);
     if (command !== null) this.conflictIndex.addUnexecuted(number, command);
-    this.onCommitted(number, link);
+    this.onInstanceCommitted(number, link);
     this.#executeWhenReady(number, link);
   }
 
@@ -436,7 +436,7 @@ export class Leaderless extends Instances {
     this.#removeFromUnexecuted(number);
     if (command === null) return; // a no-op
     const version = this.conflictIndex.recordExecution(number, command);
-    this.executeCommand(number, command, version);
+    this.executeCommitted(number, command, version);
   }
 
   #isScheduled(number: number): boolean {

@@ -114,8 +114,8 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     /** Cancels the timeouts of an instance that has been committed. */
-    protected override onCommitted(instanceNumber: number, link: EpaxosLink): void {
-      super.onCommitted(instanceNumber, link);
+    protected override onInstanceCommitted(instanceNumber: number, link: EpaxosLink): void {
+      super.onInstanceCommitted(instanceNumber, link);
       this.#stopTracking(instanceNumber);
     }
 

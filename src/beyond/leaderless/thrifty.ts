@@ -102,8 +102,8 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
     }
 
     /** Discards the request of an instance that has been committed. */
-    protected override onCommitted(instanceNumber: number, link: EpaxosLink): void {
-      super.onCommitted(instanceNumber, link);
+    protected override onInstanceCommitted(instanceNumber: number, link: EpaxosLink): void {
+      super.onInstanceCommitted(instanceNumber, link);
       this.#sentRequests.delete(instanceNumber);
     }
 

@@ -92,7 +92,9 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
 
     /** Creates the initial fields of a read, with a new id and only this server's own report. */
     get #newRead(): Pick<QuorumRead, 'pollId' | 'voters' | 'reports'> {
-      const reports = new Map(this.canVote ? [[this.uid, this.firstUnacceptedInstance]] : []);
+      const reports = new Map(
+        this.isAllowedToVote ? [[this.uid, this.firstUnacceptedInstance]] : [],
+      );
       return { pollId: this.newLinkId(), voters: this.uids, reports };
     }
 
@@ -121,7 +123,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
     }
 
     protected receiveQuorumReadPoll(from: Uid, { question: pollId }: QuorumReadPoll): void {
-      if (!this.canVote) return this.ignore('I have no vote here');
+      if (!this.isAllowedToVote) return this.ignore('I have no vote here');
       const { firstUnacceptedInstance: instanceNumber } = this;
       this.environment.messenger.send([from], { type: 'extent', instanceNumber, question: pollId });
     }

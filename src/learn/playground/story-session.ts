@@ -152,7 +152,7 @@ export class StorySession {
   }
 
   /** Creates a session from a story's text. Throws an `Error` for the user if it is invalid. */
-  static ofStory(story: string): StorySession {
+  static fromStory(story: string): StorySession {
     return new StorySession(parseScript(story));
   }
 

@@ -53,7 +53,7 @@ export class ClusterCommandRunner {
   }
 
   /** Creates a runner, with its own client socket to the servers. Call `close` when done. */
-  static async join(
+  static async connect(
     cluster: LocalCluster,
     writeLine: (line: string) => void,
   ): Promise<ClusterCommandRunner> {

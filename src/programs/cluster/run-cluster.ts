@@ -108,7 +108,7 @@ async function runCluster(
       writeLine(printable(`the live diagram has stopped updating: ${describeError(error)}`));
     });
     // The runner connects as a client, and executes the typed commands until the user quits.
-    const runner = await ClusterCommandRunner.join(cluster, writeLine);
+    const runner = await ClusterCommandRunner.connect(cluster, writeLine);
     await prompt.run((line) => runner.executeLine(line, shutdown), shutdown.signal);
     runner.close();
     diagram.close();

@@ -46,7 +46,7 @@ export class DemoCluster {
   }
 
   /** Sets up a new cluster: allocates its ports and directory, but starts no server. */
-  static async set(uids: readonly Uid[]): Promise<DemoCluster> {
+  static async create(uids: readonly Uid[]): Promise<DemoCluster> {
     const ports = await freePorts(uids.length);
     const directory = mkdtempSync(join(tmpdir(), 'paxos-demo-'));
     const addresses = uids.map((uid, index) => [uid, `${LOOPBACK}:${ports[index]}`]);

@@ -73,7 +73,7 @@ type RoundTrips = ReadonlyMap<Uid, number>;
 
 async function measureWithMaster(uids: readonly Uid[]): Promise<RoundTrips> {
   // Set up a second cluster, with its own ports and directory.
-  const cluster = await DemoCluster.set(uids);
+  const cluster = await DemoCluster.create(uids);
   try {
     await Promise.all(uids.map((uid) => cluster.start(uid, ...MASTER_FLAGS)));
     await cluster.waitFor('a master', () => {

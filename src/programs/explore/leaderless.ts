@@ -27,7 +27,7 @@ export interface LeaderlessOptions {
 const SUPPORTED_FLAGS = ['leaderless', 'crashes', 'break'];
 
 /** The deliberate bugs that the explorer can find. It cannot find those that only harm liveness. */
-export const LEADERLESS_BREAKS = LEADERLESS_BUG_MIXINS.filter(({ invariants }) =>
+export const EXPLORABLE_LEADERLESS_BUGS = LEADERLESS_BUG_MIXINS.filter(({ invariants }) =>
   invariants.some((invariant) => invariant !== INVARIANT.liveness),
 );
 
@@ -42,7 +42,7 @@ export function parseLeaderlessOptions(command: Command): LeaderlessOptions {
     );
   }
   const { crashes, break: name } = command.opts();
-  const bug = name === undefined ? null : findByName('--break', name, LEADERLESS_BREAKS);
+  const bug = name === undefined ? null : findByName('--break', name, EXPLORABLE_LEADERLESS_BUGS);
   return { crashes: parseWholeNumber('--crashes', crashes, 0, 1), rule: bug };
 }
 

@@ -14,7 +14,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix, sep } from 'node:path';
 import { PROJECT } from '../../support/project.ts';
-import { aliasCalls, readRenamedMembers } from './member-aliases.ts';
+import { aliasCalls, classNameOf, readRenamedMembers } from './member-aliases.ts';
 
 const SOURCES = join(PROJECT, 'src');
 
@@ -64,9 +64,10 @@ export function writeForwarders(): void {
   }
   for (const [file, classes] of renamedMembers) {
     const path = membersPath(file);
+    const classNames = [...new Set(Object.keys(classes).map(classNameOf))];
     writeIfChanged(path, [
       `import { aliasMembers } from '${specifier(path, 'src/exports/alias-members.ts')}';`,
-      `import { ${Object.keys(classes).join(', ')} } from '${specifier(path, `src/${file}`)}';`,
+      `import { ${classNames.join(', ')} } from '${specifier(path, `src/${file}`)}';`,
       ...aliasCalls(classes),
     ]);
   }

@@ -9,6 +9,7 @@ import { PROJECT } from '../../support/project.ts';
 
 /** Current member names by their old names. */
 type Renames = Readonly<Record<string, string>>;
+/** The key is a class name, or `typeof NAME` for the static members of that class. */
 type RenamesByClass = Readonly<Record<string, Renames>>;
 
 /** Matches a whole class, unless it is empty. Captures its indentation and its name. */
@@ -22,9 +23,15 @@ export function readRenamedMembers(): ReadonlyMap<string, RenamesByClass> {
 
 /** Returns one call of `aliasMembers` for each class. */
 export function aliasCalls(classes: RenamesByClass): string[] {
-  return Object.entries(classes).map(([name, renames]) => {
-    return `aliasMembers(${name}.prototype, ${JSON.stringify(renames)});`;
+  return Object.entries(classes).map(([key, renames]) => {
+    const owner = key === classNameOf(key) ? `${key}.prototype` : classNameOf(key);
+    return `aliasMembers(${owner}, ${JSON.stringify(renames)});`;
   });
+}
+
+/** Returns the name of the class that a key of `old-members.json` refers to. */
+export function classNameOf(key: string): string {
+  return key.replace(/^typeof /, '');
 }
 
 /** Returns the JavaScript to append to the compiled `file`, which may be none. */
@@ -42,7 +49,10 @@ export function compiledAliases(file: string): string {
 export function withOldMemberTypes(file: string, source: string): string {
   const classes = readRenamedMembers().get(file);
   return source.replace(CLASS, (classText: string, indent: string, className: string) => {
-    const renames = classes?.[className] ?? RENAMED_REPLICA_MEMBERS[file] ?? {};
+    const renames = {
+      ...(classes?.[className] ?? RENAMED_REPLICA_MEMBERS[file]),
+      ...classes?.[`typeof ${className}`],
+    };
     const copies = Object.entries(renames).flatMap(([oldName, name]) => {
       return findMembers(classText, `${indent}  `, name).map(([modifiers, rest]) => {
         return `/** @deprecated Use \`${name}\`. */\n${modifiers}${oldName}${rest}\n`;
@@ -54,7 +64,7 @@ export function withOldMemberTypes(file: string, source: string): string {
 
 /** Returns the text before and after `name` in each declaration of that member. */
 function findMembers(classText: string, indent: string, name: string): [string, string][] {
-  const modifiers = '(?:(?:protected|abstract|override|readonly|async|get|set|\\*) ?)*';
+  const modifiers = '(?:(?:protected|static|abstract|override|readonly|async|get|set|\\*) ?)*';
   // The formatter ends a member with the first `;` or `}` in a line of the member's indentation.
   const rest = `(?:[^\\n]*[;}]$|.*?^${indent}(?:\\S[^\\n]*)?[;}]$)`;
   const member = new RegExp(`^${indent}(${modifiers})${name}\\b(${rest})`, 'gms');

@@ -61,7 +61,7 @@ export class ExercisePage {
     if (goal === undefined) throw new Error(`there is no exercise named "${name}": check the URL`);
     // Select the exercise's lesson, so that "Next lesson" continues from there.
     this.lessons.selectAtEnd(lessonIndexForGoal(goal.name));
-    this.#show(Exercise.of(goal));
+    this.#show(Exercise.fromGoal(goal));
   }
 
   /** Starts free play at the end of `script`. */

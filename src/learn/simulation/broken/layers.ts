@@ -557,7 +557,7 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     invariants: [INVARIANT.promisesOnlyGrow],
     faults: [FAULT.lostDisks],
     replicaClass: class Amnesia extends PlainReplica {
-      override get canVote(): boolean {
+      override get isAllowedToVote(): boolean {
         return true;
       }
     },

@@ -47,7 +47,7 @@ export const MEMBERSHIP_BUGS = defineBugs(['members'], {
     description: 'non-voting members vote, and their votes are counted',
     invariants: [INVARIANT.promisesOnlyGrow],
     replicaClass: class EverybodyVotes extends MembersReplica {
-      protected override isVoter(): boolean {
+      protected override isVotingMember(): boolean {
         return true;
       }
     },

@@ -90,14 +90,14 @@ export class ExploredReplica extends Leaderless {
     return ExploredInstance;
   }
 
-  protected override onCommitted(
+  protected override onInstanceCommitted(
     instanceNumber: number,
     { placed: command, after: dependencies }: EpaxosLink,
   ): void {
     this.facts.push(`#${instanceNumber} chosen ${JSON.stringify([command, dependencies])}`);
   }
 
-  protected override executeCommand(instanceNumber: number, _: Command, version: number): void {
+  protected override executeCommitted(instanceNumber: number, _: Command, version: number): void {
     this.facts.push(`#${instanceNumber} version ${version}`);
   }
 

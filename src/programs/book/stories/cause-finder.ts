@@ -42,7 +42,7 @@ const NO_REASON = /return storyProbe\.result = (?:null;|super\.)/;
 /** Captures the name of a variable that is returned. */
 const RETURNED_VARIABLE = /return storyProbe\.\w+ = (\w+);$/;
 const LOCAL_FUNCTION = /^\s*const \w+ = .*=>/;
-const REFUSING_CALL = /\bthis\.(?:ignore|dropAll|refuseClient)\(/;
+const REFUSING_CALL = /\bthis\.(?:ignore|dropAll|dropQueuedLinks|refuseClient)\(/;
 
 /**
  * Each public method returns the causing line and then its callers, or an empty list if the cause

@@ -17,7 +17,7 @@ const REPORTING_HELPERS: ReadonlySet<string> = new Set(
     toClients: ['reply', 'refuseClient', '#replyValue', '#answerRequest'],
     rounds: ['prepare', 'lead', 'assumeLeadership'],
     chain: ['enter', '#apply', 'applyChosenLinks', 'jump'],
-    queue: ['enqueue', 'dropAll'],
+    queue: ['enqueue', 'dropQueuedLinks', 'dropAll'],
     forwarding: ['#forwarder', '#sendRequest', '#removeHead'],
     leases: ['#requestLease', '#becomeMaster'],
   }).flat(),
