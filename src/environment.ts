@@ -1,11 +1,11 @@
 /**
- * Everything that a replica needs from outside: clocks, random numbers, messages, a disk. It
+ * Everything that a replica needs from outside: clocks, random numbers, messages, a disk. A replica
  * touches nothing else. `shell/` implements these with the real ones, `learn/simulation/` with
  * virtual ones, and a replica cannot tell the difference.
  *
  * One datagram, one timer or one call from outside is one *turn*, which ends before the next one
- * starts. An exception that leaves a turn stops the server, so nothing that depends on a failed
- * save is ever sent.
+ * starts. An exception that escapes from a turn stops the server, so nothing that depends on a
+ * failed save is ever sent.
  */
 import type { Link } from './chain.ts';
 import type { Uid } from './composable-paxos.ts';
@@ -60,7 +60,7 @@ export interface Environment {
   random(): number;
   readonly messenger: Messenger;
   readonly storage: Storage;
-  /** Where the servers are: the `host:port` address of each one in the cluster file. */
+  /** The `host:port` address of each server, from the cluster file. */
   readonly places?: Readonly<Record<Uid, string>>;
   /** The memory available for data, in bytes. If it is left out, there is no limit. */
   readonly memoryBytes?: number;

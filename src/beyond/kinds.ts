@@ -17,7 +17,7 @@ interface Trait {
   readonly help?: string;
   /** The phrase that follows `servers` or `stores` in `describeKind`. */
   readonly phrase?: string;
-  /** The replica's mixin layer that the trait requires. Missing if every replica supports it. */
+  /** The name of the replica mixin that the trait needs. Missing if every replica supports it. */
   readonly layer?: string;
   /** Another trait that this one requires. */
   readonly needs?: string;
@@ -27,6 +27,7 @@ interface Trait {
 
 /** The table of traits. */
 const TRAIT_ROWS = [
+  // The servers elect a master by leases. Despite its name, `isMaster` is set on all of them.
   { name: 'leases', flag: 'master', option: 'isMaster', phrase: 'with leases' },
   {
     name: 'store',

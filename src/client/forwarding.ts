@@ -2,8 +2,8 @@
  * `Forwarder`: forwards fire-and-forget values from a non-master server to the master.
  *
  * A client that waits for an answer is redirected to the master. A fire-and-forget client does not
- * wait for a reply, so the server becomes the master's client in its place. The server gives the
- * value a request id, and repeats the request until it sees that id in its own chain (the
+ * wait for a reply, so the server sends the value to the master on the client's behalf. The server
+ * gives the value a request id, and repeats the request until it sees that id in its own chain (the
  * replicated log). The chain remembers requests, so the value is chosen at most once, even if
  * datagrams are duplicated or delayed, the master restarts, or another server becomes master.
  *
@@ -22,8 +22,8 @@ import type { ReplicaEvents } from '../wire/replica-events.ts';
 export const FORWARD_RETRY_MS = 2_000;
 /**
  * Maximum number of attempts with the same master, or while there is no master. Together they take
- * longer than two leases, which is enough to replace a dead master. The limit keeps a very old
- * value from overwriting newer values.
+ * longer than two of the master's lease periods, which is enough to replace a dead master. The
+ * limit keeps a very old value from overwriting newer values.
  */
 export const MAX_FORWARD_ATTEMPTS = 15;
 
@@ -115,8 +115,10 @@ export class Forwarder {
   onChainAdvanced(): void {
     const sent = this.#inFlight;
     const status = sent === null ? 'new' : this.#server.requestStatus(sent.request);
+    // The status is a number, the instance, if the request was chosen.
     if (typeof status === 'number') this.#removeHead('chosen', 'it is in the chain');
-    else if (status !== 'new') this.#removeHead('abandoned', 'the chain has forgotten its request');
+    else if (status !== 'new')
+      this.#removeHead('abandoned', 'its request is too old to tell whether it was chosen');
     if (this.waitingCount === 0) return;
     const master = this.#server.master();
     // Send from a timer: this server may be the master, and is still applying a chosen value.
@@ -172,7 +174,10 @@ export class Forwarder {
     const previous = this.#inFlight;
     const attempts = previous?.master === master ? previous.attempts + 1 : 1;
     if (attempts > MAX_FORWARD_ATTEMPTS) {
-      return this.dropAll(`${master} may be overloaded, or an older release: ask ${master}`);
+      return this.dropAll(
+        `master ${master} has not confirmed it in ${MAX_FORWARD_ATTEMPTS} attempts; ` +
+          `${master} may be overloaded or too old for forwarding, so send values to it directly`,
+      );
     }
     const request = previous?.request ?? this.#newRequestId();
     this.#inFlight = { request, master, attempts, isQueuedHere };

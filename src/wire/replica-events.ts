@@ -8,6 +8,8 @@
  * An event describes what has changed, not the whole state. It contains the state of the *chain*
  * (the replicated log, whose entries are *links*) only if a reader could not compute it. Otherwise
  * it contains a digest, so that a reader can compare its result.
+ *
+ * The names of events and fields are part of the trace format, and cannot change.
  */
 import type { ChainState, Link } from '../chain.ts';
 import type { AcceptorState, Uid } from '../composable-paxos.ts';
@@ -50,7 +52,7 @@ export const isUids: Shape<readonly Uid[]> = (value, uids): value is readonly Ui
   isUidList(value, uids) && value.length > 0;
 
 const isChain: Shape<ChainState> = (value, uids): value is ChainState => {
-  // Read on each call: other files add fields.
+  // Read the schema on each call, because other modules add fields to it when they load.
   const { instanceNumber: _, ...fields } = CHAIN_SCHEMA;
   return isRecord(value) && validateFields(value, fields, uids) === null;
 };
@@ -63,6 +65,7 @@ const isPrepareOrAccept: Shape<PrepareOrAccept> = (value, uids): value is Prepar
   return validateFields(fields, PEER_SCHEMAS[type], uids) === null;
 };
 
+// What an error message says was expected when each validator fails.
 withExpectedText('a string', isText);
 withExpectedText('a number of milliseconds', isMs);
 withExpectedText('a positive integer', isPositive);
@@ -75,7 +78,10 @@ const instanceFields = { instanceNumber: isLargePositiveInteger };
 const proposalFields = { ...instanceFields, proposalId: isLargeProposalId };
 /** `count` of the `servers` voters have answered. */
 const countFields = { ...proposalFields, count: isCount, servers: isPositive };
-/** The fields of a start event: the cluster, the mixins (outermost first) and the stored state. */
+/**
+ * The fields of a start event: the cluster's servers, the names of the replica's mixins (`layers`,
+ * outermost first) and the stored state.
+ */
 export const START_FIELDS = { uids: isUids, layers: isListOf<string>(isText), state: isState };
 /** The contents of an acceptor's disk. */
 export const ACCEPTOR_FIELDS = {
@@ -85,7 +91,7 @@ export const ACCEPTOR_FIELDS = {
 } satisfies { [Name in keyof AcceptorState<Link>]: Shape<AcceptorState<Link>[Name]> };
 
 export const REPLICA_EVENTS = {
-  /** The server has started. */
+  /** The server has started. `restored` is true if it found a saved state. */
   start: { ...START_FIELDS, restored: isBoolean },
   /** The server has shut down cleanly. */
   stop: {},
@@ -103,11 +109,11 @@ export const REPLICA_EVENTS = {
     /** The value that the promises bind the proposer to; null if it may propose any value. */
     bound: orNull(isLink),
   },
-  /** The proposer rests: no promise names an accepted value, and it has no value of its own. */
+  /** The proposer ends its round after phase 1: neither it nor any promise has a value. */
   rest: proposalFields,
   /** A quorum has accepted the value. */
   chosen: { ...countFields, value: isLink },
-  /** Another server is in the same instance with another state: one of the two is wrong. */
+  /** The server `from` is in the same instance but has a different state, so one is wrong. */
   differs: { ...instanceFields, from: isUid },
   /**
    * The server has moved to the next instance by applying `link`, or to a later one by copying a
@@ -120,12 +126,13 @@ export const REPLICA_EVENTS = {
   backoff: { ...instanceFields, delayMs: isMs },
   /** A message changed nothing. */
   ignore: { ...instanceFields, why: isText },
-  /** The server takes a prepare or accept (`question`) out of its buffer: it had come too early. */
+  /** The server handles a buffered prepare or accept (`question`), which had come too early. */
   recall: { from: isUid, question: isPrepareOrAccept },
   /** A timer ran out. */
   timer: { ...instanceFields, why: isText },
   /**
    * What has happened to a client's value. `id` is the id of its link; null if it was refused.
+   * `waiting` is the number of values in the server's queue.
    * - `chosen`: the value is in the chain.
    * - `dropped`: the value will not be proposed, for example because it is a duplicate.
    * - `lost`: the server has stopped, is no longer master, or is no longer a member.
@@ -138,7 +145,8 @@ export const REPLICA_EVENTS = {
     why: isText,
   },
   /**
-   * What has happened to a fire-and-forget value at a server that is not master.
+   * What has happened to a value that a non-master forwards to the master, for a client that does
+   * not wait for a reply.
    * - `held`: the value waits to be sent.
    * - `sent`: the value was sent to the master `to`. In all other cases `to` is null.
    * - `refused`: the master has refused the value.

@@ -163,13 +163,13 @@ suite('Checking accepted and chosen values:', () => {
     () => runWithXChosen().crash('C').start('C', [], { instanceNumber: 5 }),
   );
 
-  testViolation(3, 'choosing a value that was refused', /nobody asked for "x"/, () => {
+  testViolation(3, 'choosing a value that was refused', /"x".* was chosen, but no client/, () => {
     const message = { type: 'propose', value: 'x' } as const;
     const run = started().record('A', { event: 'receive', from: null, seq: 0, message });
     run.recordUpdate('A', 'refused', X, 0).accept('A', id(2, 'A'), X);
     return run.vote('B', id(2, 'A'), X);
   });
-  testViolation(3, 'a lease that no server requested', /nobody asked for lease/, () =>
+  testViolation(3, 'a lease that no server requested', /lease.* was chosen, but no client/, () =>
     started(LEASE_LAYERS).accept('A', id(2, 'A'), lease('A')).vote('B', id(2, 'A'), lease('A')),
   );
 
@@ -200,16 +200,16 @@ suite('Checking promises and saves:', () => {
   testViolation(5, 'a promise forgotten in a crash', /promised nothing.*3\.B/, () =>
     promised().crash('A').start('A', [], { promisedId: null }),
   );
-  testViolation(5, 'an accepted value forgotten in a crash', /accepted nothing.*3\.B/, () => {
+  testViolation(5, 'an accepted value forgotten in a crash', /from 3\.B to nothing/, () => {
     const run = started().request('B', Y).accept('A', id(3, 'B'), Y).crash('A');
     return run.start('A', [], { acceptedId: null, acceptedValue: null });
   });
-  testViolation(5, 'an accepted id above the promise', /accepted 3\.B, but promised 2\.A/, () =>
+  testViolation(5, 'an accepted id above the promise', /3\.B.* promised id 2\.A/, () =>
     started()
       .promise('A', id(2, 'A'))
       .save('A', { acceptedId: id(3, 'B'), acceptedValue: Y }),
   );
-  testViolation(5, 'a promise below an earlier one', /promised 3\.B before/, () => {
+  testViolation(5, 'a promise below an earlier one', /the higher id 3\.B/, () => {
     const promise = { to: 'C', instanceNumber: 1, proposalId: id(2, 'C') };
     return promised().record('A', { event: 'promise', ...promise });
   });
@@ -660,7 +660,7 @@ suite('Checking batches:', () => {
   testNoViolation('a batch of requested commands may be chosen and answered', () =>
     chosen().recordUpdate('A', 'chosen', X, -1).recordUpdate('A', 'chosen', Z, -1),
   );
-  testViolation(3, 'a command that no client asked for', /nobody asked for "z"/, () =>
+  testViolation(3, 'a command that no client asked for', /"z".* was chosen, but no client/, () =>
     accepted(started().request('A', X), batchLink),
   );
 

@@ -161,7 +161,7 @@ const SCENARIOS: Readonly<Record<string, readonly HttpExchange[]>> = {
     ['OPTIONS /locks/a', '204 GET, HEAD, POST, DELETE, OPTIONS'],
     ['OPTIONS /watch', '204 GET, HEAD, OPTIONS'],
     ['OPTIONS *', '204 GET, HEAD, PUT, POST, DELETE, OPTIONS'],
-    ['PUT /watch', /^405 GET, HEAD, OPTIONS .*"this path allows GET, HEAD, OPTIONS"/],
+    ['PUT /watch', /^405 GET, HEAD, OPTIONS .*"this path allows GET, HEAD, OPTIONS, not PUT"/],
   ],
   'a retry gets the same response, and reusing its Request-Id otherwise gets 409': [
     ['PUT /kv/a 1', REQUEST_ID, /^201 "1"/],
@@ -200,9 +200,9 @@ const INVALID_REQUESTS: readonly HttpExchange[] = [
   ['GET /kv/\u00e9', '400 the request is not valid HTTP'],
   ['GET /kv/a?local&local', '400 duplicate parameter "local"'],
   ['GET /kv/a?local=no', '400 the query parameter "local" must be true or false'],
-  ['GET /kv/a?x=1', '400 this path takes local, not "x"'],
-  ['PUT /kv/a?local x', '400 this path takes lock, token, not "local"'],
-  ['GET /status?x', '400 this path takes no parameters, not "x"'],
+  ['GET /kv/a?x=1', '400 unknown query parameter "x": this path takes only local'],
+  ['PUT /kv/a?local x', '400 unknown query parameter "local": this path takes only lock, token'],
+  ['GET /status?x', '400 unknown query parameter "x": this path takes none'],
   ['GET /kv?limit=0', '400 limit must be a whole number from 1 to 1000'],
   ['GET /kv?limit=1001', 400],
   ['GET /kv?limit=1e2', 400],
@@ -219,9 +219,21 @@ const INVALID_REQUESTS: readonly HttpExchange[] = [
   ['GET /kv/a', { 'if-none-match': 'x' }, /^400 .*If-None-Match must be \* or quoted ETags/],
   ['DELETE /kv/a', { 'if-none-match': '*' }, /^400 .*If-None-Match: \* is not allowed on DELETE/],
   ['PUT /kv/a x', { 'request-id': 'x' }, /^400 .*Request-Id must be like .*16 hexadecimal/],
-  ['GET /kv/a x', { 'content-length': '1' }, '400 GET takes no body here'],
-  ['GET /kv/a x', { 'transfer-encoding': 'chunked' }, '400 GET takes no body here'],
-  ['DELETE /kv/a x', { 'content-length': '1' }, '400 DELETE takes no body here'],
+  [
+    'GET /kv/a x',
+    { 'content-length': '1' },
+    '400 GET takes no body on this path: send the request without one',
+  ],
+  [
+    'GET /kv/a x',
+    { 'transfer-encoding': 'chunked' },
+    '400 GET takes no body on this path: send the request without one',
+  ],
+  [
+    'DELETE /kv/a x',
+    { 'content-length': '1' },
+    '400 DELETE takes no body on this path: send the request without one',
+  ],
   ['PATCH /kv/a x', /^501 .*unsupported method PATCH/],
   ['PROPFIND /kv', 501],
   [`PUT /kv/a ${'x'.repeat(32_769)}`, '413 the request body must be at most 32768 bytes'],
@@ -685,7 +697,7 @@ suite('HTTP access control', () => {
       await server.assertExchanges([
         'GET /health',
         { host },
-        /^421 .*must be localhost or a loopback address"/,
+        /^421 .*must be localhost or a loopback address: /,
       ]);
     }
     const proxied = 'GET http://a.example/health HTTP/1.1\r\nhost: localhost\r\n\r\n';
@@ -701,7 +713,9 @@ suite('HTTP access control', () => {
       [acquireLock('page'), { 'sec-fetch-site': 'cross-site' }, /^403 {"title":"Forbidden"/],
       ['GET /watch', { origin: 'null' }, 403],
     );
-    const reason = 'HTTP: without a token, cross-site requests are not allowed';
+    const reason =
+      'HTTP: this server has no token, so it refuses cross-site requests: ' +
+      'start it with --http-allow-origin or --http-token-file';
     assert.deepEqual(server.rejects, Array(6).fill(reason));
     await server.assertExchanges(
       ['GET /locks/job', 404],

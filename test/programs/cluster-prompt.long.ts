@@ -106,7 +106,7 @@ suite('npm run cluster', { concurrency: true }, () => {
     assert.equal(larger.code, 2);
     assert.match(
       larger.stderr,
-      /cluster of A B C: choose another directory, or use --servers 3\n$/,
+      /cluster of the servers A B C, not [A-Z ]+: choose another directory, or use --servers 3\n$/,
     );
     assert.ok(readdirSync(directory).includes('A.ndjson'));
   });

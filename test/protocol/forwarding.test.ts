@@ -133,7 +133,7 @@ test('a server stops forwarding to a master that ignores `forward`, and reports 
   assert.equal(forwards().length, MAX_FORWARD_ATTEMPTS);
   const [, first, second] = outcomes();
   assert.deepEqual([first?.what, second?.what], ['abandoned', 'lost']);
-  assert.match(first?.why ?? '', new RegExp(`older release: ask ${master.uid}$`));
+  assert.match(first?.why ?? '', new RegExp(`^master ${master.uid} has not confirmed it`));
 });
 
 test('without a master, a server holds a limited number of values until it stops', () => {

@@ -83,7 +83,7 @@ test('server and client reject invalid membership options with exit code 2', asy
     assert.match(exit.stderr, expected);
   }
   const clientCases: readonly (readonly [string[], RegExp])[] = [
-    [['A', '--members', '--add', 'D'], /--members cannot be combined with a change/],
+    [['A', '--members', '--add', 'D'], /--members only lists the members/],
     [['A', '--replace', 'B'], /must be like B=D/],
     [['A', '--add', 'D=10.0.0.4:1234=5'], /the address of D must be like/],
     [['A', '--add', 'dd'], /a server name must be like D or D2/],

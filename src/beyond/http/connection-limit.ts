@@ -1,6 +1,7 @@
 /**
  * Limits the connections of an HTTP server, so that clients cannot use up the file descriptors of
- * the process. A server that cannot open its journal has to stop.
+ * the process. Without a free descriptor the server could not open its journal (write-ahead log),
+ * and would have to stop.
  *
  * Node's own `maxConnections` closes an excess connection without an answer. This class sends 503.
  */
@@ -64,7 +65,7 @@ export class ConnectionLimit {
   #refuse(socket: Socket): void {
     const isLowered = this.max < this.#options.maxConnections;
     const cause = isLowered ? " by the server's limit of open files (ulimit -n)" : '';
-    const advice = 'close idle ones, or retry';
+    const advice = 'close idle connections, or retry';
     const reason = `too many connections: ${this.max} are allowed${cause}; ${advice}`;
     this.#options.onRefused?.(socket, reason);
 
@@ -74,6 +75,7 @@ export class ConnectionLimit {
       clearTimeout(timeout);
       this.#lingering.delete(socket);
     });
+    // `outcome` tells the client that its request was not executed, so a retry is safe.
     const errorOptions = { headers: { 'retry-after': '1' }, extraFields: { outcome: 'no effect' } };
     socket.end(new HttpError(503, reason, errorOptions).rawResponse);
     socket.resume(); // discards the request

@@ -1,4 +1,9 @@
-/** The request context and the response type of HTTP routes. */
+/**
+ * The request context and the response type of HTTP routes. A *link* is an entry of the replicated
+ * log, chosen in one numbered Paxos *instance*.
+ *
+ * Some fields keep their names of version 1.2, which programs rely on.
+ */
 import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
 import type { RequestId } from '../../chain.ts';
 import type { Watch as WatchableReplica } from '../store/watch.ts';
@@ -19,9 +24,9 @@ export interface HttpCounters {
 export type ServedReplica = Pick<
   WatchableReplica,
   | 'uid'
-  | 'uids'
-  | 'cluster'
-  | 'hasLeases'
+  | 'uids' // the names of all servers
+  | 'cluster' // the name of the cluster
+  | 'hasLeases' // whether the cluster elects a master
   | 'master'
   | 'instanceNumber'
   | 'firstKept' // the oldest instance that is kept in the log
@@ -54,6 +59,7 @@ export interface RequestEffect {
 /** The request context: one HTTP request, and everything that a route needs to answer it. */
 export interface RequestContext {
   readonly replica: ServedReplica;
+  /** The pool of internal clients through which routes send requests to the cluster. */
   readonly clients: ClientPool;
   /** The counters for `/metrics`. */
   readonly counts: HttpCounters;

@@ -19,7 +19,7 @@ const MIN_WINDOW = 2;
 const MAX_WINDOW = 1_000;
 const MAX_BACKOFF_FACTOR = 8;
 
-/** The recoveries of one server. It only keeps count: `Recovery` has the timers. */
+/** The recoveries of one server. This class only counts them: `Recovery` has the timers. */
 export class RecoveryWindow {
   #windowSize = MIN_WINDOW;
   /** For each instance with a round in flight: whether that round has halved the window. */

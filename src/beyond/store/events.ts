@@ -1,6 +1,7 @@
 /**
  * The schemas of the trace events of the key-value store and of reconfiguration. Each schema maps
- * the fields of an event to their validators: see `../../wire/replica-events.ts`.
+ * the fields of an event to their validators: see `../../wire/replica-events.ts`. The names of
+ * events, fields and tags are part of the trace format, and cannot change.
  */
 
 import { isLargePositiveInteger, isRequestId } from '../../wire/fields.ts';
@@ -13,8 +14,9 @@ const isDigest = isStringMatching(/^[0-9a-f]+$/);
 
 export const STORE_EVENT_SCHEMAS = {
   /**
-   * Commands were applied in this instance, in this order: a single command, or a batch. `requests`
-   * has the request id of each, or null if its client does not wait for an answer.
+   * The server has applied the command, or batch of commands, chosen in this Paxos instance. For
+   * each command in order, `answers` has its result, and `requests` has its request id, or null if
+   * its client does not wait for the result. `digest` is that of the resulting state.
    */
   apply: {
     ...inInstance,
@@ -40,7 +42,7 @@ export const STORE_EVENT_SCHEMAS = {
    * A step of a reconfiguration.
    *
    * - `changed`: these are the members from this instance on.
-   * - `overtaken`: another change was chosen before the one that a client requested here.
+   * - `overtaken`: a client requested a change at this server, but another was chosen first.
    * - `past`: a quorum of the new members has saved the change.
    * - `removed`: this server is no longer a member.
    * - `left`: this server was removed, and may now shut down.

@@ -1,16 +1,17 @@
 /**
- * `Log`: the replicated log, with snapshots and log compaction.
+ * `Log`: the replicated log, with snapshots and log compaction. Each Paxos instance chooses one log
+ * entry, called a *link*.
  *
  * Without a state machine only the latest value matters, so a lagging server may skip to the
  * current instance. A state machine needs every link. So each server keeps the latest links:
  * `log-sender.ts` sends them to a lagging server, and `log-receiver.ts` applies them there.
  *
  * Without compaction the log would grow forever, while the state that the links produce does not
- * grow with their number. A *snapshot* is that state at some instance, together with the chain's
- * own state there: the lease, and which requests have taken effect. A snapshot replaces all links
- * before it. So a server periodically takes one and drops its oldest links. The trigger is a number
- * of links or of bytes, whichever is reached first, because a few large values use as much memory
- * as many small ones.
+ * grow with their number. A *snapshot* is that state at some instance, together with the
+ * protocol's own state there (`chain`): the master's lease, and which requests have taken effect. A
+ * snapshot replaces all links before it. So a server periodically takes one and drops its oldest
+ * links. The trigger is a number of links or of bytes, whichever is reached first, because a few
+ * large values use as much memory as many small ones.
  *
  * Taking a snapshot is instant: the state's data is immutable, so a reference is enough.
  * Serializing it takes time, so the server writes a few lines per turn of the event loop and does
@@ -55,8 +56,8 @@ import {
 export const KEEP_LINKS = 10_000;
 
 /**
- * The number of blocks that `KEEP_LINKS` links are divided into: see `link-list.ts`. The journal
- * writes a block again when it becomes full, so blocks should be short.
+ * The links are stored in blocks (see `link-list.ts`), and `KEEP_LINKS` links make this many. The
+ * journal (write-ahead log) writes a block again when it becomes full, so blocks should be short.
  */
 const BLOCK_COUNT = 400;
 
@@ -74,7 +75,10 @@ const CHARACTERS_PER_STEP = 64_000;
 /** The pause between two steps of writing a snapshot, in which the server handles messages. */
 const STEP_PAUSE_MS = 1;
 
-/** The saved log: a snapshot, and all links from it (or from earlier) to the latest chosen one. */
+/**
+ * The saved log: a snapshot, and all links from it (or from earlier) to the latest chosen one. The
+ * field names are part of the format on disk, and cannot change.
+ */
 export interface LogOnDisk extends LinkBlocks {
   readonly snapshot: Snapshot;
   /** The beginning of a snapshot that this server is still writing. See rule 2. */
@@ -156,8 +160,8 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     protected apply(_link: Link, _instanceNumber: number): void {}
 
     /**
-     * Traces the answers of an instance. An entry of `requests` is null if no client expects that
-     * answer.
+     * Traces the results (`answers`) of the commands applied in an instance. `requests` has the
+     * request id of each command, or null if no client waits for its result.
      */
     protected traceApplied(
       instanceNumber: number,
@@ -204,7 +208,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       super.stop();
     }
 
-    /** The data of this mixin that is saved with the server's state. */
+    /** Called when the server saves its state: returns the data that this mixin adds to it. */
     protected override get kept(): LogOnDisk {
       const snapshot = this.#snapshot;
       const partialSnapshot = this.#partialSnapshot;
@@ -215,8 +219,8 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     }
 
     /**
-     * Loads the snapshot and replays the links after it. Does not call `super`, which would reject
-     * a log.
+     * Loads the snapshot and replays the links after it. Does not call `super`, because the base
+     * class refuses a saved state that contains a log.
      */
     protected override restore(saved: unknown): void {
       if (saved === undefined) {
@@ -372,12 +376,13 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
 export type Log = InstanceType<ReturnType<typeof Log<Constructor<ReplicatedValue>>>>;
 
 // The caller puts the name of the state file before these two messages.
-const INVALID_LOG_MESSAGE = 'its log is malformed or inconsistent with its open instance';
+const INVALID_LOG_MESSAGE =
+  'the log in it is malformed, or does not end right before the saved instance number';
 const NOT_A_STORE_MESSAGE =
-  'it was written without --store, so its values are not commands: omit that flag';
+  'it was written without --store, so it has no key-value store: omit that flag';
 
 export const WRONG_INSTANCE_MESSAGE =
-  'the snapshot header has a different instance number than expected';
+  'the snapshot is corrupt: its header names another instance than it was saved or sent under';
 
 /** The empty state, used when no other mixin builds a state from the log. */
 const NO_STATE: StateBuilder = {

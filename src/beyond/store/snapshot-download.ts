@@ -11,7 +11,10 @@ import { IncomingSnapshot } from './incoming-snapshot.ts';
 import type { SnapshotChunk } from './messages.ts';
 import type { Snapshot, SnapshotHeader, StateBuilder } from './snapshot.ts';
 
-/** The outcome of adding a chunk. Neither field is set if more chunks are needed. */
+/**
+ * The outcome of adding a chunk. Neither field is set if more chunks are needed. The fields keep
+ * their names of version 1.2, which programs rely on.
+ */
 interface ChunkOutcome {
   /** The snapshot's header, once the download is complete. */
   readonly head?: SnapshotHeader;
@@ -34,7 +37,8 @@ export class SnapshotDownload<State extends StateBuilder = StateBuilder> {
   }
 
   /**
-   * Starts a new download, discarding any other. The caller must still pass `first` to `addChunk`.
+   * Starts a new download, discarding any other. `state` is the empty state that the snapshot
+   * will fill. The caller must still pass the chunk `first` to `addChunk`.
    */
   begin(
     from: Uid,

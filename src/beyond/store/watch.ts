@@ -2,12 +2,12 @@
  * `Watch`: a change feed, through which clients learn of every change in order.
  *
  * Polling a key is expensive, and misses short-lived values. Instead, a watcher names the last
- * instance that it has seen, and any server can send it every later change. So a watcher that loses
- * its server can resume at another one.
+ * Paxos instance (log position) that it has seen, and any server can send it every later change. So
+ * a watcher that loses its server can resume at another one.
  *
- * A link does not show what it changed, because a command like `swap` may fail. That is known only
- * when the command is applied. So each server buffers the latest changes themselves, starting from
- * its snapshot. A watcher that needs older changes must read the keys again.
+ * A *link* (log entry) does not show what it changed, because a command like `swap` may fail. That
+ * is known only when the command is applied. So each server buffers the latest changes themselves,
+ * starting from its snapshot. A watcher that needs older changes must read the keys again.
  *
  * Watchers are only notified, and *pull* the changes at their own pace, so a slow watcher uses no
  * extra memory here.
@@ -28,6 +28,7 @@ const CHANGE_BYTES = 400;
 
 /** The acquisition or release of a lock. */
 export interface LockChange extends Pick<Lock, 'owner' | 'token'> {
+  /** The name of the lock. */
   readonly lock: string;
   readonly isHeld: boolean;
 }
@@ -47,7 +48,7 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
     #buffer: (InstanceChanges | null)[] = [];
     /** The index of the oldest entry that has not been evicted. */
     #oldestIndex = 0;
-    #count = 0;
+    #changeCount = 0;
     #bytes = 0;
     /** All changes since this instance are kept. */
     #firstInstance = 0;
@@ -106,6 +107,7 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
       this.#currentChanges.push(...changes);
     }
 
+    /** Applies a chosen link, buffers the changes that it made, and notifies the watchers. */
     protected override apply(link: Link, instanceNumber: number): void {
       if (instanceNumber !== this.#nextInstance) this.#resetAt(instanceNumber);
       this.#currentChanges = [];
@@ -121,8 +123,9 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
     }
 
     /**
-     * Clears the buffer after a snapshot was installed (`link` is null), because the changes in the
-     * skipped instances are unknown.
+     * Called when the server has moved to a later instance. If it did so by installing a snapshot
+     * (`link` is null), clears the buffer, because the changes in the skipped instances are
+     * unknown.
      */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
@@ -136,7 +139,7 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
       this.#nextInstance = instanceNumber;
       this.#buffer = [];
       this.#oldestIndex = 0;
-      this.#count = 0;
+      this.#changeCount = 0;
       this.#bytes = 0;
     }
 
@@ -144,7 +147,7 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
       this.#buffer.push(entry);
       this.#updateTotals(entry, 1);
       const maxBytes = budgetBytes(MEMORY_BUDGETS.changes, this.environment);
-      while (this.#count > this.maxBufferedChanges || this.#bytes > maxBytes) {
+      while (this.#changeCount > this.maxBufferedChanges || this.#bytes > maxBytes) {
         const oldest = this.#buffer[this.#oldestIndex];
         if (!oldest) break;
         this.#buffer[this.#oldestIndex] = null; // frees its values now
@@ -160,7 +163,7 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
 
     #updateTotals({ changes, locks }: InstanceChanges, sign: 1 | -1): void {
       const count = changes.length + locks.length;
-      this.#count += sign * count;
+      this.#changeCount += sign * count;
       this.#bytes += sign * count * CHANGE_BYTES;
       for (const { key, value } of changes) {
         this.#bytes += sign * (heapBytes(key) + heapBytes(value ?? ''));

@@ -4,19 +4,25 @@
  *
  * Servers, not clients, propose the expiry of a lock, so they take part in the history: each
  * proposed expiry is an operation with an unknown outcome. A history is valid only if every lock is
- * released by such an expiry or by `unlock`, and fencing tokens never decrease.
+ * released by such an expiry or by `unlock`, and fencing tokens never decrease. A lock's fencing
+ * token is the number of the Paxos instance in which the lock was granted.
  */
 
 import { parseLockHolder, parseLockToken } from '../../beyond/store/locks.ts';
 import { parseSafeInteger, splitWords } from '../../beyond/store/state-machine.ts';
 import type { Model, TimedOperation } from './linearizability.ts';
 
-/** An operation on one lock: a command, a query, an expiry, or a write fenced by its token. */
+/**
+ * An operation on one lock: a command, a query, an expiry, or a write fenced by its token.
+ *
+ * Some fields keep their names of version 1.2, which programs rely on.
+ */
 export interface LockOperation extends TimedOperation {
   /** The text of the command or query, such as `unlock job 17`. */
   readonly line: string;
+  /** The server's answer; null if the client got none. */
   readonly answer: string | null;
-  /** The instance in which it took effect, if the reply named one. */
+  /** The Paxos instance (log position) in which it took effect, if the reply named one. */
   readonly instanceNumber?: number;
   /** `find` is the query `lock NAME`. `fenced` is a `set` with an `if-token` condition. */
   readonly verb: 'lock' | 'renew' | 'unlock' | 'expire' | 'find' | 'fenced';
@@ -66,12 +72,13 @@ export const LOCK_MODEL: Model<LockOperation> = {
   after(stateJson, operation) {
     const state = JSON.parse(stateJson ?? '') as LockState;
     const nextState =
-      operation.outcome === 'ok'
+      operation.outcome === 'ok' // the client got an answer
         ? applyAnswered(state, operation)
         : applyUnanswered(state, operation);
     return nextState === null ? undefined : JSON.stringify(nextState);
   },
 
+  // Whether the operation may have changed the state.
   mayChange({ verb, answer, outcome }) {
     if (verb === 'find' || verb === 'fenced') return false;
     return outcome !== 'ok' || answer === 'ok' || parseLockToken(answer ?? '') !== null;
@@ -80,6 +87,7 @@ export const LOCK_MODEL: Model<LockOperation> = {
   // No lock operation is a blind write: every result depends on the previous state.
   overwrites: () => false,
 
+  // Describes an operation for a report.
   nameOf({ line, answer, outcome }) {
     const isAnswered = outcome === 'ok';
     return isAnswered ? `the answer ${JSON.stringify(answer)} to ${JSON.stringify(line)}` : line;
@@ -98,6 +106,7 @@ function applyAnswered(state: LockState, operation: LockOperation): LockState | 
   const answer = operation.answer ?? '';
   const instance = operation.instanceNumber ?? null;
   const holder = parseLockHolder(answer);
+  // An answer that names a holder must name the current one, who cannot be the caller.
   if (holder !== null)
     return isHeldBy(state, holder) && !isFromHolder(state, operation) ? state : null;
   // The answer names no holder, so the lock must be free. A `lock` command would have taken it.
@@ -144,7 +153,10 @@ function release(state: LockState, token: number): LockState {
   return { ...FREE, maxEarlierToken: Math.max(state.maxEarlierToken, token) };
 }
 
-/** Returns whether the lock may be held with this token. An unknown token matches any new one. */
+/**
+ * Returns whether the lock may be held with the token `candidate`. If the holder's token is
+ * unknown, it may be any token above those of all earlier holders.
+ */
 function isHeldWith({ owner, token, maxEarlierToken }: LockState, candidate: number): boolean {
   return owner !== null && (token === null ? candidate > maxEarlierToken : token === candidate);
 }

@@ -44,6 +44,7 @@ class Source {
     return this.#buffer[this.#consumed];
   }
 
+  /** The number of buffered events that are not consumed yet. */
   get readAhead(): number {
     return this.#buffer.length - this.#consumed;
   }
@@ -109,9 +110,10 @@ export class Merge {
     const source = ready ?? this.#earliest(() => true);
     const event = source?.next;
     if (source === null || event === undefined) return undefined;
+    // If a trace has no more events yet, or a send is missing, an earlier event may still appear.
     const mayWait = isAnyExhausted || ready === null;
     if (mayWait && this.#isSafeToEmit?.(event) === false) return undefined;
-    // The sender's trace was cut off before it sent this datagram.
+    // Note the first datagram whose sender's trace ends before the send.
     if (this.#findTruncatedSender(event) !== null) this.firstReceiveWithoutSend ??= event;
     source.take();
     if (event.event === 'send') this.#markSent(datagramKey(event.server, event.seq, event.message));

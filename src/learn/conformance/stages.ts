@@ -2,6 +2,8 @@
  * The *stages* of the conformance test: its test cases, in the order in which one writes a Paxos
  * server. Each stage gets a new server process with an empty state directory. A stage only sends
  * messages and waits for replies. `safety-checks.ts` decides whether a reply is unsafe.
+ *
+ * The *chain* is the replicated log, and a *link* is one of its entries. An id is a proposal id.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Peers } from './peers.ts';
@@ -18,7 +20,7 @@ export interface Stage {
   readonly title: string;
   /** The servers of the cluster, including the one under test. */
   readonly uids: readonly Uid[];
-  /** Runs the stage. Rejects with a `Mistake` if the server fails it. */
+  /** Runs the stage. `peers` plays the other servers. Rejects if the server under test fails. */
   readonly run: (peers: Peers) => Promise<void>;
 }
 
@@ -63,7 +65,7 @@ export const STAGES: readonly Stage[] = TABLE.map(
   },
 );
 
-/** The stages that run by default. A server that trusts its clients is still a correct one. */
+/** The stages that run by default. Validating clients' values is not needed for correctness. */
 export const REQUIRED_STAGES = STAGES.filter(({ topic }) => topic !== 'optional');
 
 /** What a server can get wrong and still pass every stage. */

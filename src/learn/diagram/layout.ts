@@ -6,6 +6,9 @@
  * With two or three servers, the first lane is *mirrored*: its labels are on the left, so the
  * second lane can be close to it. With more servers, all labels are on the right. The more lanes
  * there are, the narrower they get, and long labels are wrapped.
+ *
+ * Some fields keep their names of version 1.2, which programs rely on. In them, *words* means
+ * labels.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Caption, CaptionEmphasis, Icon } from './captions.ts';
@@ -25,6 +28,7 @@ export interface Lane {
   readonly wordsTo: number;
 }
 
+/** One line of text of a label, with its position. */
 export interface PlacedLine {
   readonly text: string;
   /** The full label if it had to be truncated, otherwise null. */
@@ -39,12 +43,13 @@ export interface PlacedLine {
   readonly y: number;
 }
 
+/** A row, which shows what one server did at one time, with its position. */
 export interface PlacedRow {
   readonly row: Row;
   readonly lane: Lane;
   readonly top: number;
   readonly bottom: number;
-  /** The height at which arrows leave and arrive. */
+  /** The y at which arrows leave and arrive. */
   readonly y: number;
   readonly lines: readonly PlacedLine[];
   /** The y of the zigzag line above the row, which marks a pause or omitted rows; null if none. */
@@ -88,7 +93,7 @@ export interface Layout {
   readonly arrows: readonly PlacedArrow[];
   /** The height of the rows, without the legend, overview and lane headings. */
   readonly height: number;
-  /** Returns the y of a row. A row outside the window maps to the top or bottom edge. */
+  /** Returns the y of a row. A row outside the drawn range maps to the top or bottom edge. */
   yOf(row: number): number;
 }
 
@@ -127,7 +132,7 @@ const ZIGZAG_ROW_PX = 26;
 
 /** Distances from a lane: to the tip of an arrow, and to the cross that marks a lost message. */
 const TIP_PX = 8;
-const LOST_PX = 24;
+const LOST_CROSS_PX = 24;
 /** The width of a stub: an arrow of which only the start or only the end is drawn. */
 const STUB_PX = 46;
 /** The distance from an arrow's last bend to its tip. */
@@ -145,10 +150,12 @@ const ICON_GAP_PX = 4;
 /** A tooltip truncates a value after this many columns. */
 const TOOLTIP_VALUE_COLUMNS = 1_000;
 
-/** Lays out the rows in `window`. Labels are wrapped to fit the width `availablePx` if possible. */
+/**
+ * Lays out the rows in `rowRange`. Labels are wrapped to fit the width `availablePx` if possible.
+ */
 export function layOut(
   diagram: Diagram,
-  window: RowRange,
+  rowRange: RowRange,
   availablePx: number | null = null,
 ): Layout {
   const { uids, hasClients } = diagram;
@@ -159,16 +166,16 @@ export function layOut(
   const clientLabelRightPx = (lanes[0]?.x ?? timeColumnRightPx + CLIENT_AREA_PX) - LABEL_GAP_PX;
   const sizePx = uids.length > 5 ? 11 : 12;
   const right = Math.max(...lanes.map((lane) => Math.max(lane.x, labelRightOf(lane))), 0);
-  const rows = placeRows(diagram, window, lanes, sizePx);
+  const rows = placeRows(diagram, rowRange, lanes, sizePx);
   const last = rows.at(-1);
   const height = (last?.bottom ?? TOP_PX) + BOTTOM_PX;
   const byNumber = new Map(rows.map((placed) => [placed.row.number, placed]));
   const yOf = (row: number) => {
-    if (row < window.from) return 0;
+    if (row < rowRange.from) return 0;
     return byNumber.get(row)?.y ?? height;
   };
   const arrows = diagram.arrows.flatMap((arrow) =>
-    placeArrow(arrow, lanes, clientX ?? 0, byNumber, window, sizePx),
+    placeArrow(arrow, lanes, clientX ?? 0, byNumber, rowRange, sizePx),
   );
   return {
     diagram,
@@ -307,18 +314,19 @@ function placeLanesWithGaps(
 
 function placeRows(
   diagram: Diagram,
-  window: RowRange,
+  rowRange: RowRange,
   lanes: readonly Lane[],
   sizePx: number,
 ): PlacedRow[] {
   const placed: PlacedRow[] = [];
   let top = TOP_PX;
   let previousTime = '';
-  for (const row of diagram.rows.slice(window.from - 1, window.to)) {
+  for (const row of diagram.rows.slice(rowRange.from - 1, rowRange.to)) {
     const lane = lanes.find(({ uid }) => uid === row.uid);
     if (lane === undefined) continue;
     let foldY: number | null = null;
-    if ((row.silenceMs > 0 || row.repeats > 0) && placed.length > 0) {
+    const followsPauseOrOmittedRows = row.silenceMs > 0 || row.repeats > 0;
+    if (followsPauseOrOmittedRows && placed.length > 0) {
       foldY = top + ZIGZAG_ROW_PX / 2;
       top += ZIGZAG_ROW_PX;
     }
@@ -388,6 +396,7 @@ export function isBold(emphasis: CaptionEmphasis): boolean {
 
 const INSTANCE_ICON_STYLE: TextStyle = { sizePx: 10, isBold: true };
 
+/** Returns the width of an icon: a star, a tick, or a square with an instance number. */
 export function iconWidth(icon: Icon): number {
   if (icon === 'star') return 14;
   if (icon === 'tick') return 11;
@@ -422,7 +431,7 @@ function placeArrow(
   lanes: readonly Lane[],
   clientX: number,
   rows: ReadonlyMap<number, PlacedRow>,
-  window: RowRange,
+  rowRange: RowRange,
   sizePx: number,
 ): PlacedArrow[] {
   const to = lanes.find(({ uid }) => uid === arrow.to);
@@ -451,23 +460,24 @@ function placeArrow(
   const x1 = from.x + direction * (TIP_PX - 1);
   const startY = start === undefined ? 0 : arrowStartY(start, direction);
   const { end: outcome } = arrow;
+  // The outcome `cut` means that the send is missing from the traces.
   const isSendTraced = outcome !== 'cut';
-  // If the arrival is unknown or below the window, draw only a stub at the sender.
-  if (outcome === 'unknown' || (isSendTraced && arrow.toRow > window.to)) {
+  // If the arrival is unknown or below the drawn range, draw only a stub at the sender.
+  if (outcome === 'unknown' || (isSendTraced && arrow.toRow > rowRange.to)) {
     if (start === undefined) return [];
     const endpoints = { x1, y1: startY, x2: x1 + direction * STUB_PX, y2: startY + EMPTY_ROW_PX };
     return [{ arrow, ...endpoints, bends: [], isStub: true, arrives: false }];
   }
   if (end === undefined) return [];
   const isLost = outcome === 'lost';
-  const x2 = to.x - direction * (isLost ? LOST_PX : TIP_PX);
+  const x2 = to.x - direction * (isLost ? LOST_CROSS_PX : TIP_PX);
   const y2 = isLost ? end.bottom : end.y;
   if (isSendTraced && start !== undefined) {
     const bends = isLost ? [] : bendsAroundLabel(end, direction, sizePx);
     const endpoints = { x1, y1: Math.min(startY, bends[0]?.y ?? y2), x2, y2 };
     return [{ arrow, ...endpoints, bends, isStub: false, arrives: !isLost }];
   }
-  // The send is not traced or is above the window, so draw only a stub at the receiver.
+  // The send is not traced or is above the drawn range, so draw only a stub at the receiver.
   if (isLost) return [];
   const [, bend] = bendsAroundLabel(end, direction, sizePx);
   const endpoints = { x1: x2 - direction * STUB_PX, y1: bend?.y ?? y2 - EMPTY_ROW_PX, x2, y2 };

@@ -24,10 +24,11 @@ import {
 import { measureText } from './text.ts';
 
 const FONT_SIZE_PX = 10.5;
+/** The length of a sample line in the legend. */
 const SAMPLE_PX = 34;
 const ITEM_GAP_PX = 20;
-const LINE_PX = 21;
-const LEFT_PX = 20;
+const LINE_HEIGHT_PX = 21;
+const MARGIN_PX = 20;
 
 /** A legend entry: a sample, vertically centred on `y`, and its caption. */
 interface LegendItem {
@@ -40,14 +41,14 @@ interface LegendItem {
 export function drawLegend(layout: Layout, palette: Palette): SvgPart {
   const { ink: textColour, quiet: mutedColour } = palette;
   const parts: string[] = [];
-  let x = LEFT_PX;
+  let x = MARGIN_PX;
   let y = 14;
   for (const { caption, draw, width } of legendItems(layout, palette)) {
     const captionOffsetPx = width > 0 ? width + 7 : 0;
     const itemPx = captionOffsetPx + measureText(caption, { sizePx: FONT_SIZE_PX, isBold: false });
-    if (x + itemPx > layout.width - LEFT_PX && x > LEFT_PX) {
-      x = LEFT_PX;
-      y += LINE_PX;
+    if (x + itemPx > layout.width - MARGIN_PX && x > MARGIN_PX) {
+      x = MARGIN_PX;
+      y += LINE_HEIGHT_PX;
     }
     const fill = width > 0 ? textColour : mutedColour;
     parts.push(
@@ -77,6 +78,7 @@ function legendItems(layout: Layout, palette: Palette): LegendItem[] {
   if ([...types].some((type) => arrowKindOf(type) === 'catch-up')) line('catchup', 'catch-up');
   if (types.has('propose') || types.has('request')) line('propose', "a client's value");
   if (types.has('read') || types.has('query')) line('read', "a client's read");
+  // The types of the replies to clients.
   const replyTypes = ['chosen', 'value', 'answered', 'found', 'refused', 'transferred'] as const;
   const replyType = replyTypes.find((type) => types.has(type));
   if (replyType !== undefined) line(replyType, "the server's reply");
@@ -117,16 +119,17 @@ function sampleLine(
   { diagram }: Layout,
   palette: Palette,
 ): string {
-  const { width, dash, head } = lineStyleOf(type);
+  const { width, dash, head: arrowhead } = lineStyleOf(type);
   const { hued: colouredUids } = diagram;
   const { quiet: mutedColour } = palette;
   const hasProposerHue = PROPOSAL_MESSAGE_TYPES.includes(type) && colouredUids.length > 0;
   const hue = hasProposerHue ? palette.hue(0) : mutedColour;
   const ends = { x1: x, y1: y, x2: x + SAMPLE_PX, y2: y };
-  const line = drawLine(x, y, ends.x2 - (head === 'open' ? 0 : 4), y, hue, width, dash);
-  return line + drawArrowhead(head, ends, hue, palette);
+  const line = drawLine(x, y, ends.x2 - (arrowhead === 'open' ? 0 : 4), y, hue, width, dash);
+  return line + drawArrowhead(arrowhead, ends, hue, palette);
 }
 
+/** Each role that has a stripe, and its caption. A server `follows` another server's lease. */
 const ROLE_CAPTIONS = [
   ['master', 'master'],
   ['candidate', 'candidate'],
@@ -140,6 +143,7 @@ function stripeItems({ diagram }: Layout, palette: Palette): LegendItem[] {
   const [uid = ''] = colouredUids;
   return ROLE_CAPTIONS.flatMap(([role, caption]) => {
     if (!usedRoles.has(role)) return [];
+    // A made-up span, only to look up the fill. Its `condition` is the role.
     const sample: RoleSpan = { uid, owner: uid, condition: role, fromRow: 0, toRow: 1 };
     const fill = stripeFill(sample, diagram, palette);
     const draw = (x: number, y: number) =>
@@ -151,6 +155,7 @@ function stripeItems({ diagram }: Layout, palette: Palette): LegendItem[] {
 function iconItems({ rows, diagram }: Layout, palette: Palette): LegendItem[] {
   const icons = rows.flatMap(({ lines }) => lines.flatMap(({ icon }) => icon ?? []));
   const items: LegendItem[] = [];
+  // An object icon is a square with the number of the instance in which a value was accepted.
   const square = icons.find((icon) => typeof icon === 'object');
   if (square !== undefined) {
     const draw = (x: number, y: number) => drawIcon(square, x + 8, y, diagram, palette);
@@ -182,13 +187,13 @@ export function drawOverview(layout: Layout, palette: Palette): SvgPart {
   if (durationMs < 1 || rows.length === 0) return { svg: '', height: 0 };
 
   const { ink: textColour, guide: gridColour } = palette;
-  const pitch = uids.length > 5 ? 12 : 19;
+  const laneSpacingPx = uids.length > 5 ? 12 : 19;
   const right = width - 24;
   const timeToX = (ms: number) =>
     AXIS_LEFT_PX + ((ms - startMs) / durationMs) * (right - AXIS_LEFT_PX);
-  const bottom = 6 + uids.length * pitch;
+  const bottom = 6 + uids.length * laneSpacingPx;
   const parts = uids.map((uid, index) => {
-    const y = 6 + (index + 0.5) * pitch;
+    const y = 6 + (index + 0.5) * laneSpacingPx;
     const options = { sizePx: uids.length > 5 ? 9.5 : 11, fill: textColour, isBold: true };
     return (
       drawText(uid.slice(0, 2), SERVER_LABEL_X_PX, y, options) +
@@ -199,7 +204,7 @@ export function drawOverview(layout: Layout, palette: Palette): SvgPart {
   return {
     svg: [
       ...parts,
-      ...drawWindow(layout, bottom, palette, timeToX),
+      ...drawVisibleRange(layout, bottom, palette, timeToX),
       drawTicks(bottom, diagram, palette, timeToX),
     ].join('\n'),
     height: bottom + 26,
@@ -238,8 +243,8 @@ function drawServerTimeline(
   return [...bars, ...stars].join('');
 }
 
-/** Frames the part of the overview that the rows show, unless they show all of it. */
-function drawWindow(
+/** Frames the time range that the diagram's rows cover, unless that is the whole run. */
+function drawVisibleRange(
   { rows, diagram }: Layout,
   bottom: number,
   { ink: textColour }: Palette,

@@ -8,13 +8,15 @@
  *   grey and the red are closer to some hues, and are distinguished by shape and text.
  * - Each has a contrast of at least 3:1 against the background.
  *
- * A search found at most six such hues, some of them glaring or nearly black. With a blue and an
- * orange that read well on white, it found no more than four. So in a larger cluster the four
- * busiest proposers get a hue, and the others are grey. Colour is never the only cue: a proposal id
- * names its server, and every server's time line is headed by its name.
+ * A search of the colour space found at most six such hues, some of them glaring or nearly black.
+ * Sets that include a blue and an orange that read well on white had no more than four. So in a
+ * larger cluster the four busiest proposers get a hue, and the others are grey. Colour is never the
+ * only cue: a proposal id names its server, and every server's time line is headed by its name.
  */
 
-/** All colours as `#rrggbb`. */
+/**
+ * All colours as `#rrggbb`. Some fields keep their names of version 1.2, which programs rely on.
+ */
 export interface Theme {
   readonly background: string;
   /** The colour of text. */

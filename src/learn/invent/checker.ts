@@ -32,7 +32,7 @@ export interface AcceptorMemory {
   readonly accepted: Accepted | null;
 }
 
-/** The name of `AcceptorMemory` in a user's protocol file. */
+/** A short name for `AcceptorMemory`, for readers who write their own `Protocol` in a file. */
 export type Memory = AcceptorMemory;
 
 export const PREPARE_PHASE = 1;
@@ -87,7 +87,7 @@ export const SERVERS: readonly Uid[] = ['A', 'B', 'C'];
 /** The value that each server wants to get chosen. */
 export const VALUE_BY_PROPOSER: Readonly<Record<Uid, string>> = { A: 'plum', B: 'pear', C: 'fig' };
 export const INITIAL_MEMORY: AcceptorMemory = { promised: 0, accepted: null };
-/** Real servers reserve the proposal number 1 for a master, so their first round has number 2. */
+/** The real servers of this project reserve proposal number 1 for a master, and start at 2. */
 const DEFAULT_FIRST_ID = 2;
 
 export interface ModelOptions {

@@ -1,7 +1,7 @@
 /**
  * The geometry of the stage (the picture of the cluster), in pixels. Each server is drawn as a
- * card, and the cards lie on an ellipse. Each label goes beside the connection between two servers,
- * where it covers nothing else.
+ * card, and the cards lie on an ellipse. The label of a message goes beside the line that
+ * connects its sender and its receiver, where it covers nothing else.
  */
 import type { Uid } from '../../composable-paxos.ts';
 
@@ -78,6 +78,7 @@ export function cardSize(
 
 /** Returns the centre of each card: the first at the top, the others clockwise. */
 export function placeCards(uids: readonly Uid[], stage: Size, card: Size): ReadonlyMap<Uid, Point> {
+  // The radii of the ellipse.
   const rx = (stage.width - card.width) / 2;
   const ry = (stage.height - card.height) / 2;
   const centres = uids.map((uid, index) => {
@@ -184,7 +185,7 @@ interface Connection {
   readonly anchor: Point;
 }
 
-/** Returns the line that a label belongs to. A client has no card, so it starts at the centre. */
+/** Returns the line that a label belongs to. A client has no card: its end is the centre. */
 function connectionFor(
   { from, to }: ConnectionLabel,
   cards: ReadonlyMap<Uid, Point>,
@@ -203,7 +204,7 @@ function connectionFor(
   return { from: a, to: b, anchor: { x: x + LABEL_OFFSET_PX * nx, y: y + LABEL_OFFSET_PX * ny } };
 }
 
-/** Avoids `Math.hypot`, which is much slower: one layout computes thousands of distances. */
+/** Returns the distance without the much slower `Math.hypot`: a layout needs thousands. */
 function distance(a: Point, b: Point): number {
   return Math.sqrt((a.x - b.x) ** 2 + (a.y - b.y) ** 2);
 }

@@ -1,12 +1,20 @@
 /**
- * The CSS of the picture of the cluster, shared by lessons, exercises and free play. `--hue` is a
- * server's colour. Lengths written as `PX` are not converted to `rem`.
+ * The CSS of the picture of the cluster, shared by lessons, exercises and free play. The picture
+ * (the *stage*) shows the chosen values, a card for each server, and the messages in flight.
+ *
+ * The colours are CSS variables:
+ *
+ * - `--hue` is a server's colour, `--pale` a pale form of it, and `--onHue` the text on it.
+ * - `--ink` is for text, `--label` and `--quiet` for secondary text, and `--guide` for borders.
+ * - `--good` marks chosen values, and `--trouble` faults and violations.
+ *
+ * `pxToRem` converts all lengths to `rem`, except those written as `PX`, which are inside an SVG.
  */
 import { pxToRem } from './px-to-rem.ts';
 
 export const STAGE_STYLE = pxToRem(`
 .scene { position: absolute; left: 0; right: 0; }
-/* The row of chosen values. Two values in one instance are a collision. */
+/* The row of chosen values. A collision is two values chosen in one instance: a violation. */
 .chosen-strip { position: absolute; inset: 0 0 auto; display: flex; gap: 0.6em; align-items: center;
   justify-content: center; padding: 0 8px; line-height: 1.2; white-space: nowrap;
   border-bottom: 1px solid var(--guide); background: var(--background); }
@@ -130,7 +138,7 @@ button:is(.server, .chip, .next-message, .more) { min-height: 0; }
 :is(.small, .narrow) .instance:only-child { display: flex; gap: 4px; }
 :is(.small, .narrow) .instance:only-child i { flex: none; }
 :is(.small, .narrow) .headline { gap: 4px; }
-/* Messages: the next one is large, the others are chips, and "more" counts the hidden ones. */
+/* Messages: the next one is large, the others are small "chips", and "more" counts the rest. */
 .next-message { position: absolute; display: grid; align-content: center; text-align: center;
   padding: 2px 6px; border: 2px solid var(--hue); border-radius: 12px; line-height: 1.35;
   font-size: 14px; background: var(--background); white-space: nowrap; overflow: hidden;

@@ -1,12 +1,13 @@
 /**
- * Single-stepping through a story session.
+ * Single-stepping through a story, a scripted run of a simulated cluster.
  *
- * The session executes a script of paragraphs and commands, and takes one or more snapshots, called
- * moments, during each of them. A step shows the next moment if there is one. Otherwise it delivers
- * the oldest message in flight, or else waits for a timer.
+ * A script is a list of *items*: paragraphs of text, and commands. While a session executes an
+ * item, it takes one or more snapshots of the cluster, called *moments*. One step of the user shows
+ * the next moment if there is one. Otherwise the step delivers the oldest message in flight, or
+ * else waits for a timer.
  */
 
-import type { InFlightMessage } from './cluster-snapshot.ts';
+import type { ClusterSnapshot, InFlightMessage } from './cluster-snapshot.ts';
 import { isIdle, isIdleSyncRequest, oldestRelevantMessage } from './idle-traffic.ts';
 import { firstDeliveredMessage } from './lesson-commands.ts';
 import { toSceneMessage } from './message-labels.ts';
@@ -16,19 +17,33 @@ import { momentsOf, type Position, type StorySession } from './story-session.ts'
 /** The notice for a step that has nothing to do. */
 const IDLE_NOTICE = 'no message is in flight: give a value to a server, or crash one';
 
-/** Returns a short description of the next step, and the message that it delivers, if any. */
-export function describeNextStep(session: StorySession): {
+/** What the next step does. The fields keep their names of version 1.2, which programs rely on. */
+interface NextStep {
+  /** A short description for the user. */
   readonly words: string;
+  /** The message that the step delivers, or null. */
   readonly flight: InFlightMessage | null;
-} {
+}
+
+/** Returns the cluster's state at the current position, or null if there is no cluster yet. */
+function clusterOf({ stage: cluster }: StorySession): ClusterSnapshot | null {
+  return cluster;
+}
+
+/** Returns how many items have been executed, and which moment of the last one is shown. */
+function positionOf({ place: position }: StorySession) {
+  return { executedCount: position.item, momentIndex: position.moment };
+}
+
+/** Describes the next step without taking it. */
+export function describeNextStep(session: StorySession): NextStep {
   const result = (description: string, message: InFlightMessage | null = null) => ({
     words: description,
     flight: message,
   });
   if (hasLaterMomentInItem(session)) return result('the next moment');
-  const { stage: cluster, script } = session;
-  const { item: executedCount } = session.place;
-  const next = script[executedCount];
+  const cluster = clusterOf(session);
+  const next = session.script[positionOf(session).executedCount];
   if (next?.kind === 'paragraph') return result('the next paragraph');
   if (next !== undefined) return result(next.text, firstDeliveredMessage([next.text], cluster));
   if (cluster !== null && isIdle(cluster)) return result(IDLE_NOTICE);
@@ -39,15 +54,16 @@ export function describeNextStep(session: StorySession): {
 }
 
 /** Returns true if the session shows the middle of a command, and not its end. */
-function hasLaterMomentInItem({ known: allSteps, place: position }: StorySession): boolean {
-  const { item: executedCount, moment: momentIndex } = position;
-  const currentStep = allSteps[executedCount - 1];
-  return momentIndex < (currentStep?.moments.length ?? 1) - 1;
+function hasLaterMomentInItem(session: StorySession): boolean {
+  const { known: itemResults } = session;
+  const { executedCount, momentIndex } = positionOf(session);
+  const currentResult = itemResults[executedCount - 1];
+  return momentIndex < (currentResult?.moments.length ?? 1) - 1;
 }
 
 /** Advances to the next moment of the script. Returns false at the end of the script. */
 export function showNextMoment(session: StorySession): boolean {
-  const { item: executedCount, moment: momentIndex } = session.place;
+  const { executedCount, momentIndex } = positionOf(session);
   if (hasLaterMomentInItem(session)) session.goTo({ item: executedCount, moment: momentIndex + 1 });
   else if (session.hasNext) {
     session.next();
@@ -57,40 +73,41 @@ export function showNextMoment(session: StorySession): boolean {
 }
 
 /**
- * Delivers messages, oldest first, up to and including the first that is not an idle sync request.
- * If there is no such message, waits for a timer. Throws an `Error` for the user if the cluster is
- * idle.
+ * Delivers the oldest message that matters, and any *idle sync requests* before it: the periodic
+ * polls of servers that have nothing to catch up on. If no other message is in flight, waits for a
+ * timer. Throws an `Error` for the user if the cluster is idle.
  */
 export function deliverOldest(session: StorySession): void {
   for (;;) {
-    const { stage: cluster } = session;
+    const cluster = clusterOf(session);
     const { flights: inFlight = [] } = cluster ?? {};
     const [message] = inFlight;
     if (cluster === null || message === undefined) break;
     session.execute(`deliver ${message.name}`);
     if (!isIdleSyncRequest(message, cluster)) return;
   }
-  const { stage: cluster } = session;
+  const cluster = clusterOf(session);
   if (cluster !== null && isIdle(cluster)) throw new Error(IDLE_NOTICE);
   waitForTimer(session);
 }
 
 /** Advances time to the next timer. Throws an `Error` for the user if no timer is pending. */
 export function waitForTimer(session: StorySession): void {
-  const { stage: cluster } = session;
-  const step = cluster === null ? null : session.waitForTimer();
-  if (step === null) throw new Error('nothing is in flight, and no timer is running');
+  const cluster = clusterOf(session);
+  const result = cluster === null ? null : session.waitForTimer();
+  if (result !== null) return;
+  throw new Error('there is nothing to wait for, because no server has a timer running');
 }
 
 /**
  * Returns the position of the first new violation after the first `eventsBefore` events, or null.
  */
 export function firstViolation(
-  { steps, violations }: StorySession,
+  { steps: itemResults, violations }: StorySession,
   eventsBefore: number,
 ): Position | null {
   if (violations.length === 0) return null;
-  const counts = momentsOf(steps).map(({ moment, position }) => ({
+  const counts = momentsOf(itemResults).map(({ moment, position }) => ({
     eventCount: moment.events,
     violationCount: moment.violations,
     position,

@@ -1,6 +1,6 @@
 /**
  * The kinds of fault that the simulator can inject. Each value is the name by which the flag
- * `--faults` selects the fault. `schedule.ts` generates them.
+ * `--faults` selects the fault. `schedule.ts` generates the faults.
  */
 export const FAULT = {
   messageLoss: 'loss',

@@ -1,7 +1,7 @@
 /**
  * Checks that forwarding never duplicates a fire-and-forget value. A client sends such a value
- * (`propose`) without waiting for a reply, and a server forwards it to the master. It is chosen at
- * most once for each client datagram that delivered it, however often servers forward it.
+ * (`propose`) without waiting for a reply, and a server forwards it to the master. The value must
+ * not be chosen more often than it arrived from a client, however often servers forward it.
  */
 import { unbatchLink } from '../../beyond/store/links.ts';
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
@@ -34,6 +34,7 @@ export class ForwardingCheck {
   #onChosen({ instanceNumber, value: link }: EventOf<'chosen'>): string | null {
     if (this.#chosenInstances.has(instanceNumber)) return null;
     this.#chosenInstances.add(instanceNumber);
+    // A link (log entry) may be a batch of commands. An update has its value in `update`.
     for (const command of unbatchLink(link).filter(isUpdate)) {
       const count = this.#counts.get(command.update);
       if (count === undefined || ('request' in command && this.#requests.has(command.request))) {
@@ -42,7 +43,8 @@ export class ForwardingCheck {
       count.chosen += 1;
       if (count.chosen > count.sent && this.#forwardedValues.has(command.update)) {
         const value = JSON.stringify(command.update);
-        return `the forwarded value ${value} is chosen more often than sent`;
+        const counts = `sent by clients: ${count.sent}, chosen: ${count.chosen}`;
+        return `the forwarded value ${value} was chosen more often than it was sent (${counts})`;
       }
     }
     return null;

@@ -1,11 +1,13 @@
 /**
  * Measures failover time: how long a cluster has no master after it loses one.
  *
- * The other servers wait until the lease that they know of expires. Failover takes longer if only
- * some of them have accepted a renewal when the master is lost. The first candidate must complete
- * that renewal, and then all servers wait for the renewed lease to expire, too. (They cannot start
- * the lease timer when they first see the renewal, because most servers of a quorum see the renewal
- * only when the candidate completes it.)
+ * A master holds a lease, which it renews by getting a new lease chosen through Paxos. After the
+ * loss, the other servers wait until the lease that they know of expires.
+ *
+ * Failover takes longer if the master is lost when only some servers have accepted a renewal. Paxos
+ * then forces the first candidate for master to get that renewal chosen, and all servers must wait
+ * for the renewed lease to expire, too. Starting the lease timer when a server first sees the
+ * renewal would not help: most servers of a quorum first see it when the candidate proposes it.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -15,6 +17,7 @@ import { Random } from './random.ts';
 import { MasterReplica } from './replicas.ts';
 import { World } from './world.ts';
 
+/** The ways to lose a master. In each text, "it" is the master. */
 const LOSS = {
   gracefulShutdown: 'it is stopped in good order',
   kill: 'it is killed',
@@ -46,17 +49,17 @@ export function measureFailoverMs(loss: MasterLoss, servers: number, seed: numbe
   const uids = [...'ABCDEFGHI'].slice(0, servers);
   const random = new Random(seed, 'loss');
   let master: Uid = '';
-  let lostMs = Number.POSITIVE_INFINITY;
+  let lostAtMs = Number.POSITIVE_INFINITY;
   let hasNewMaster = false;
   const trace = (event: TraceEvent) => {
-    if (event.event === 'crash') lostMs = event.at;
+    if (event.event === 'crash') lostAtMs = event.at;
     const hasAcquiredLease = event.event === 'lease' && event.what === 'ours';
     if (!hasAcquiredLease) return;
-    hasNewMaster = event.at > lostMs && event.server !== master;
-    if (lostMs === Number.POSITIVE_INFINITY) master = event.server;
+    hasNewMaster = event.at > lostAtMs && event.server !== master;
+    if (lostAtMs === Number.POSITIVE_INFINITY) master = event.server;
   };
   const throwViolation = (invariant: number, why: string) => {
-    throw new Error(`invariant ${invariant} does not hold: ${why}`);
+    throw new Error(`the failover run with seed ${seed} violates invariant ${invariant}: ${why}`);
   };
   const world: World = new World({
     uids,
@@ -73,7 +76,7 @@ export function measureFailoverMs(loss: MasterLoss, servers: number, seed: numbe
   const others = uids.filter((uid) => uid !== master);
   const connectedPeer = random.pick(others);
   const otherPeers = others.filter((uid) => uid !== connectedPeer);
-  lostMs = world.nowMs;
+  lostAtMs = world.nowMs;
   switch (loss) {
     case LOSS.gracefulShutdown:
       // The master releases its lease before it stops.
@@ -99,11 +102,12 @@ export function measureFailoverMs(loss: MasterLoss, servers: number, seed: numbe
       ]);
       break;
   }
-  const untilMs = lostMs + MAX_FAILOVER_MS;
+  const untilMs = lostAtMs + MAX_FAILOVER_MS;
   while (!hasNewMaster && world.step(untilMs));
-  return hasNewMaster ? world.nowMs - lostMs : Number.POSITIVE_INFINITY;
+  return hasNewMaster ? world.nowMs - lostAtMs : Number.POSITIVE_INFINITY;
 }
 
+/** Returns all pairs of a sender in `from` and a receiver in `to`. */
 function connections(from: readonly Uid[], to: readonly Uid[]): [Uid, Uid][] {
   return from.flatMap((a) => to.map((b): [Uid, Uid] => [a, b]));
 }

@@ -1,6 +1,6 @@
 /**
  * Simulated clients that request membership changes (reconfiguration). Each requests one change
- * that is valid when it is sent, but may no longer be when it arrives.
+ * that suits the members at the time of sending. They may have changed when the request arrives.
  *
  * A member is a *voter*, a *joining* server that is catching up, or a follower that never votes. A
  * change lists the servers to `remove`, to promote to voters (`vote`), to add as joining servers
@@ -22,8 +22,8 @@ const CHANGE_KINDS = ['add', 'add', 'promote', 'remove', 'replace one', 'replace
 const NO_CHANGE: MembersChange = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
 
 /**
- * Returns the current members, according to the running server that is furthest ahead. `used` lists
- * all names that were ever members.
+ * Returns the current members, according to the running server that is furthest ahead. `others`
+ * are the members without a vote, and `used` lists the names of all past and present members.
  */
 export function currentMembers({
   machines,
@@ -62,9 +62,12 @@ export class MembersClients {
 }
 
 /**
- * Tests whether the fault model allows this server to lose its disk: it is a voter, no server has a
- * lost disk, and both this server and a quorum of the other voters have saved the change that made
- * them voters. Losing a disk before that change is acknowledged could lose a chosen value.
+ * Tests whether the fault model allows this server to lose its disk. All of these must hold:
+ *
+ * - The server is a voter.
+ * - No other disk is lost at present.
+ * - The server and a quorum of the other voters have saved the latest membership change. Losing a
+ *   disk any earlier could lose a chosen value.
  */
 function mayLoseDisk(world: World, uid: Uid): boolean {
   const { voters, membership } = currentMembers(world);
@@ -72,16 +75,14 @@ function mayLoseDisk(world: World, uid: Uid): boolean {
   if (!voters.includes(uid) || machines.some(({ disk }) => disk.isLost)) return false;
   const instanceOfLastChange = membership?.since ?? 0;
   const upToDate = voters.filter((voter) => {
-    const { synced } = world.machine(voter).disk;
-    return synced !== null && synced.instanceNumber > instanceOfLastChange;
+    const { synced: durableState } = world.machine(voter).disk;
+    return durableState !== null && durableState.instanceNumber > instanceOfLastChange;
   });
   const upToDateOthers = upToDate.filter((voter) => voter !== uid);
   return upToDate.includes(uid) && upToDateOthers.length >= quorumOf(voters.length);
 }
 
-/**
- * Destroys the disk of `preferredUid` if that is allowed, or else of any server for which it is.
- */
+/** Destroys one disk that `mayLoseDisk` allows, if any. Tries `preferredUid` first. */
 export function loseDiskIfAllowed(world: World, preferredUid: Uid): void {
   const uid = [preferredUid, ...world.uids].find((candidate) => mayLoseDisk(world, candidate));
   if (uid !== undefined) world.machine(uid).loseDisk('now');

@@ -1,6 +1,6 @@
 /**
  * Quiescence: once faults and clients stop, a cluster must stop all *work*, which here means Paxos
- * rounds and disk writes. Those that keep a master's lease alive do not count as work.
+ * rounds and disk writes. Rounds and writes that keep a master's lease alive do not count as work.
  *
  * A run checks this before it submits the final values that test liveness. Choosing those values
  * would also end any useless rounds in the undecided instance, and so hide them.
@@ -24,11 +24,11 @@ export class Quiescence {
   readonly #leaseProposers = new Set<Uid>();
   readonly #lastSaves = new Map<Uid, EventOf<'save'>>();
   /** The instance of each server's latest snapshot. */
-  readonly #snapshots = new Map<Uid, number>();
+  readonly #snapshotInstances = new Map<Uid, number>();
   /** Each server's latest save that counts as work. */
-  readonly #writes = new Map<Uid, TraceEvent>();
+  readonly #lastWorkSaves = new Map<Uid, TraceEvent>();
   /** Each server's latest step in a round that counts as work. */
-  readonly #rounds = new Map<Uid, TraceEvent>();
+  readonly #lastRoundEvents = new Map<Uid, TraceEvent>();
 
   /**
    * Returns the latest event of these servers that counts as work, or null if there was none. Leave
@@ -36,8 +36,8 @@ export class Quiescence {
    */
   lastWorkOf(uids: readonly Uid[]): TraceEvent | null {
     const events = uids.flatMap((uid) => [
-      this.#rounds.get(uid) ?? [],
-      this.#writes.get(uid) ?? [],
+      this.#lastRoundEvents.get(uid) ?? [],
+      this.#lastWorkSaves.get(uid) ?? [],
     ]);
     return events.flat().sort((a, b) => b.at - a.at)[0] ?? null;
   }
@@ -46,13 +46,14 @@ export class Quiescence {
   observe(event: TraceEvent): void {
     switch (event.event) {
       case 'send':
-        if (this.#isRound(event)) this.#rounds.set(event.server, event);
+        if (this.#isRound(event)) this.#lastRoundEvents.set(event.server, event);
         break;
-      case 'advance':
-        if (event.link !== null && !isLease(event.link)) this.#rounds.set(event.server, event);
+      case 'advance': // the server has applied a chosen link (log entry)
+        if (event.link !== null && !isLease(event.link))
+          this.#lastRoundEvents.set(event.server, event);
         break;
       case 'save':
-        if (!this.#isSaveForLease(event)) this.#writes.set(event.server, event);
+        if (!this.#isSaveForLease(event)) this.#lastWorkSaves.set(event.server, event);
         this.#lastSaves.set(event.server, event);
         break;
       case 'snapshot':
@@ -66,12 +67,13 @@ export class Quiescence {
 
   /**
    * Lease renewals make a key-value store's log grow and trigger snapshots, so the saves of a
-   * snapshot do not count as work. Those of a second snapshot in the same instance do.
+   * snapshot do not count as work. A second snapshot in the same instance is useless, so its
+   * saves do count.
    */
   #noteSnapshot({ server, what, instanceNumber }: EventOf<'snapshot'>): void {
-    if (what !== 'taken' || instanceNumber === this.#snapshots.get(server)) return;
-    this.#snapshots.set(server, instanceNumber);
-    this.#writes.delete(server);
+    if (what !== 'taken' || instanceNumber === this.#snapshotInstances.get(server)) return;
+    this.#snapshotInstances.set(server, instanceNumber);
+    this.#lastWorkSaves.delete(server);
   }
 
   #noteLease({ server, what, holder }: EventOf<'lease'>): void {
@@ -85,7 +87,7 @@ export class Quiescence {
   #isRound({ server, message }: EventOf<'send'>): boolean {
     if (message.type === 'prepare') return !this.#leaseProposers.has(server);
     if (message.type === 'accept') return !isLease(message.proposalValue);
-    return message.type === 'pre_accept';
+    return message.type === 'pre_accept'; // the first message of an EPaxos round
   }
 
   /** Tests whether the save records a vote for a lease, or a new log entry that may be a lease. */

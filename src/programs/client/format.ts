@@ -34,6 +34,7 @@ export type ServerStatus = readonly [Uid, StatusReply | null];
 
 /** Formats the reply to a write, read, query, master transfer or membership change. */
 export function formatClientReply(server: Uid, reply: Reply): string {
+  // `chosen` and `value` are about the single value; `answered` and `found` are about the store.
   if (reply.type === 'chosen') return formatChosen(server, reply);
   if (reply.type === 'value') return formatValueReply(server, reply);
   if (reply.type === 'answered') return formatCommandResult(server, reply);
@@ -44,7 +45,10 @@ export function formatClientReply(server: Uid, reply: Reply): string {
   if (reply.type === 'changed') {
     return `done in instance ${reply.instanceNumber}, and a quorum of the members has it on disk`;
   }
-  throw new Error(`unexpected reply type: ${reply.type}`);
+  throw new Error(
+    `cannot format the "${reply.type}" reply of server ${server}: ` +
+      'expected the result of a write, read, query, master transfer or membership change',
+  );
 }
 
 /**
@@ -129,7 +133,9 @@ function isLeaderless(log: LogReport | null): boolean {
   return log?.hasOneOrder === false;
 }
 
-/** Formats a server's status on several lines. */
+/**
+ * Formats a server's status on several lines. An instance is *open* until a value is chosen in it.
+ */
 export function formatStatusReport(server: Uid, report: StatusReply): string {
   const { instanceNumber, value, waiting: queueLength, uptimeMs } = report;
   const valueText = value === null ? 'none yet' : quote(value);
@@ -244,6 +250,7 @@ function formatIdOr(id: StatusReply['promisedId'], otherwise: string): string {
   return id === null ? otherwise : formatId(id);
 }
 
+/** Describes the master, and its *term*: the time for which it has been master. */
 function formatMaster(
   server: Uid,
   { hasLeases, master, leaseLeftMs, reign: term }: StatusReply,

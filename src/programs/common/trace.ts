@@ -1,6 +1,6 @@
 /**
  * Reads one file written by `--trace FILE`: one event per line, possibly with torn (partly written)
- * lines.
+ * lines. At its size limit a trace is *rotated*: `FILE` becomes `FILE.1`, and a new `FILE` begins.
  */
 import { existsSync, type Stats, statSync } from 'node:fs';
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -17,6 +17,7 @@ export const EVENTS_BEFORE_START = ['start', 'resume', 'fail', 'lost', 'reject',
 const TRACE_FORMAT: JsonLinesFormat = {
   name: 'the trace',
   writer: 'server',
+  // Recognises the first line after a restart.
   begins: mayFollowTornLine,
 };
 
@@ -131,6 +132,7 @@ export class TraceIterator implements Iterator<TraceEvent> {
   #bufferEvent(line: JsonLine): void {
     const location = `${this.#file?.path}:${line.number}`;
     const event = this.#reader.read(line.value);
+    // For an invalid line, the reader returns an error message in place of the event.
     if (typeof event === 'string') throw new TraceError(this.path, `${location} ${event}`);
     this.hasReadEvent = true;
     this.#origins.set(event, { line: location, atMs: this.#now?.() ?? 0 });

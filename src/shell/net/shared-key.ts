@@ -59,7 +59,7 @@ function readKey(source: string, read: () => Uint8Array): KeyObject {
   try {
     const bytes = read();
     const invisible = describeInvisibleCharacters(bytes);
-    const why = 'which is part of the key: servers whose key lacks it will reject these datagrams';
+    const why = 'which is part of the key: all servers and clients must have it too';
     if (invisible !== null) console.error(`warning: ${source} has ${invisible}, ${why}`);
     return createSharedKey(bytes);
   } catch (error) {
@@ -84,7 +84,10 @@ export function readSecretText(file: string): string {
   return readText(file).trim();
 }
 
-/** Throws an `Error` unless this is a small regular file that is private to its owner. */
+/**
+ * Throws an `Error` unless this is a small regular file that is private to its owner. The caller
+ * puts the file's name before the message.
+ */
 function checkFile(file: string): void {
   const stats = statSync(file);
   if (!stats.isFile()) throw new Error('it is not a regular file');
@@ -95,6 +98,8 @@ function checkFile(file: string): void {
   const isPrivate =
     (stats.mode & GROUP_AND_OTHER_BITS) === 0 || (stats.mode & 0o777) === MOUNTED_SECRET_MODE;
   if (process.platform !== 'win32' && !isPrivate) {
-    throw new Error(`other users have access to it: chmod 600 ${shellQuote(file)}`);
+    throw new Error(
+      `other users have access to it; make it private with: chmod 600 ${shellQuote(file)}`,
+    );
   }
 }

@@ -43,6 +43,9 @@ export interface TransportListener {
   failed(why: string): void;
 }
 
+/**
+ * The transport's settings. Some fields keep their names of version 1.2, which programs rely on.
+ */
 export interface TransportOptions extends Omit<AddressBookOptions, 'now'>, TransportListener {
   readonly envelope: Envelope;
   /** A server's own listen addresses, at most one per IP family. Clients use an ephemeral port. */
@@ -52,7 +55,10 @@ export interface TransportOptions extends Omit<AddressBookOptions, 'now'>, Trans
    * then fragmented only if the operating system refuses to send it whole.
    */
   readonly isLoopbackOnly?: boolean;
-  /** Called when a server sends a fragment or probe datagram, which release 1.0 never does. */
+  /**
+   * Called when a peer sends a fragment, or a *probe* that tests whether long datagrams arrive.
+   * Either shows that the peer is newer than release 1.0.
+   */
   readonly heardParts?: (peer: Uid) => void;
 }
 
@@ -80,7 +86,7 @@ export class UdpTransport {
     this.#onFragmentOrProbe = options.heardParts;
     const now = () => performance.now();
     const onLookupResult = (report: LookupReport) => {
-      options.tell(report);
+      options.tell(report); // reports a changed address or a failed DNS lookup to the user
       void this.openSockets(); // the new address may be of another IP family
     };
     this.addressBook = new AddressBook(servers, { ...options, now, tell: onLookupResult });
@@ -109,7 +115,9 @@ export class UdpTransport {
 
   /** Returns why there is no socket for this address's IP family, or null if there is one. */
   whyUnreachable({ host }: Address): string | null {
-    const socket = this.#sockets.get(familyOf(host)) ?? `there is no socket to reach ${host} from`;
+    const socket =
+      this.#sockets.get(familyOf(host)) ??
+      `no IPv${familyOf(host)} socket is open to reach ${host}`;
     return typeof socket === 'string' ? socket : null;
   }
 
@@ -134,8 +142,9 @@ export class UdpTransport {
   }
 
   /**
-   * Seals and sends one datagram. Sealing happens at the last moment, because replay protection
-   * accepts each counter only once, and only while it is recent.
+   * Seals one datagram (adds a counter and an authentication code), and sends it. Sealing happens
+   * right before sending, because replay protection accepts each counter only once, and only while
+   * it is recent.
    */
   #sealAndSend(to: Uid, body: Uint8Array, onError: OnSendError = () => {}): void {
     const address = this.addressOf(to);
@@ -172,11 +181,11 @@ export class UdpTransport {
   open(bytes: Uint8Array, from: Address): Arrival | { source: string; rejected: string } | null {
     const { addressBook: book } = this;
     const address = formatAddress(from);
-    const owner = book.ownerOf(address);
-    const source = owner ?? address;
-    const opened = this.#options.envelope.open(bytes, (name) => {
-      return book.has(name) || (owner === null && isClientName(name));
-    });
+    const serverAtAddress = book.ownerOf(address);
+    const source = serverAtAddress ?? address;
+    const isAllowedSender = (name: string) =>
+      book.has(name) || (serverAtAddress === null && isClientName(name));
+    const opened = this.#options.envelope.open(bytes, isAllowedSender);
     if ('rejected' in opened) return { source, ...opened };
     if ('answers' in opened) {
       // This is a handshake. Send errors are ignored: the next datagram triggers the handshake
@@ -186,7 +195,8 @@ export class UdpTransport {
     }
     const { from: name, body } = opened;
     const client = name === null ? address : `${address}/${name}`;
-    return this.#reassemble({ body, peer: book.has(name ?? '') ? name : owner, client, source });
+    const peer = book.has(name ?? '') ? name : serverAtAddress;
+    return this.#reassemble({ body, peer, client, source });
   }
 
   /** Reassembles fragments. Returns the complete message, or null if there is none yet. */
@@ -226,7 +236,7 @@ export class UdpTransport {
   #attachListeners(socket: Socket): Socket | string {
     if (this.#isClosed) {
       socket.close();
-      return 'it is closed';
+      return 'the transport was closed while the socket was being opened';
     }
     const { receive, failed: onError } = this.#options;
     this.maxDatagramBytes = Math.min(this.maxDatagramBytes, socket.getSendBufferSize());

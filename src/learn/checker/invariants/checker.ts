@@ -49,6 +49,10 @@ const CAUSES_FIRST: readonly number[] = [
 
 interface Check {
   readonly invariant: Invariant;
+  /**
+   * Describes the violation, or returns null. `subject` is an event or a chosen log entry. Its type
+   * is `never` so that checks for different kinds of event fit into one map.
+   */
   readonly check: (subject: never, server: Server) => string | null;
 }
 
@@ -71,7 +75,8 @@ export class Invariants {
    * value, that a client requested it, and that a reply agrees with the log.
    *
    * `resumed` holds the initial states of traces that begin in the middle of a run. What happened
-   * before these states is not checked.
+   * before these states is not checked. `clocks` describes the servers' clock drift, which is known
+   * only in a simulation.
    */
   constructor(
     uids: readonly Uid[],
@@ -83,6 +88,7 @@ export class Invariants {
     this.#run = new ObservedRun(uids, traced, resumed, clocks);
     const checks = new Map<string, Check[]>();
     for (const invariant of INVARIANTS.toSorted((a, b) => priorityOf(a) - priorityOf(b))) {
+      // `watch` creates the invariant's checks, keyed by the name of the event that triggers each.
       for (const [name, check] of Object.entries(invariant.watch(this.#run))) {
         checks.set(name, [...(checks.get(name) ?? []), { invariant, check }]);
       }
@@ -98,6 +104,7 @@ export class Invariants {
   /** Reads the next event. Returns the violation, or null. */
   observe(event: TraceEvent): Violation | null {
     const isStart = event.event === 'start' || event.event === 'resume';
+    // `layers` names the server's mixins. The mixin `Leaderless` implements EPaxos.
     if (isStart && event.layers.includes('Leaderless')) {
       const { areAllServersTraced, hasTraceGap } = this.#run;
       this.#leaderless ??= new LeaderlessInvariants(
@@ -112,12 +119,12 @@ export class Invariants {
     let failure = this.#runChecks(event.event, event, server);
     // If the event completed a quorum, check each link (log entry) that is now chosen.
     for (const chosenLink of this.#run.newlyChosen) {
-      const other = this.#runChecks('choose', chosenLink, server);
+      const linkFailure = this.#runChecks('choose', chosenLink, server);
       if (
         failure === null ||
-        (other !== null && priorityOf(other.invariant) < priorityOf(failure.invariant))
+        (linkFailure !== null && priorityOf(linkFailure.invariant) < priorityOf(failure.invariant))
       ) {
-        failure = other;
+        failure = linkFailure;
       }
     }
     if (failure === null) return null;

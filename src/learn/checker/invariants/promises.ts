@@ -20,7 +20,6 @@ export const PROMISES_ONLY_GROW: Invariant = {
     'even across crashes, and accepted ≤ promised on disk',
   paper: '"Paxos Made Simple", §2.2: P1a',
   // Creates one check per kind of event. A check returns a description of the violation, or null.
-  // In a description, "it" is the server at which the event happened.
   // `run` holds the facts that the checker has derived from the traces so far.
   watch(run) {
     /** The last instance in which each server promised or accepted, across restarts. */
@@ -34,8 +33,10 @@ export const PROMISES_ONLY_GROW: Invariant = {
         lastVote.instanceNumber = Math.max(lastVote.instanceNumber, instanceNumber);
       if (votesFrom === null || votesFrom > lastVote.instanceNumber) return null;
       if (votesFrom === server.previousDisk.votesFrom) return null;
-      const earlierVote = `has already voted in instance ${lastVote.instanceNumber}`;
-      return `it will vote from ${votesFrom} on, but ${earlierVote}`;
+      return (
+        `server ${server.uid} rejoins and will vote from instance ${votesFrom} on, ` +
+        `but it had already voted in instance ${lastVote.instanceNumber} before it lost its state`
+      );
     };
 
     return {
@@ -48,21 +49,24 @@ export const PROMISES_ONLY_GROW: Invariant = {
           instanceNumber === disk.instanceNumber &&
           compareProposalIds(proposalId, disk.promisedId) < 0;
         const problem = isBelow
-          ? `it has promised ${formatOptionalId(disk.promisedId)} before`
+          ? `server ${server.uid} promises ${formatOptionalId(proposalId)}, ` +
+            `although it has already promised the higher id ${formatOptionalId(disk.promisedId)}`
           : null;
         return checkMayVote(run, server, instanceNumber) ?? problem;
       },
+      // Called when a quorum has accepted a link (log entry).
       choose: (chosenLink) => checkNameReuse(run, chosenLink),
     };
   },
 };
 
 /** Checks that the stored ids never decrease, and that accepted is at most promised. */
-function checkDisk({ previousDisk, disk }: Server): string | null {
+function checkDisk({ uid, previousDisk, disk }: Server): string | null {
   const { acceptedId, promisedId } = disk;
   if (compareProposalIds(acceptedId, promisedId) > 0) {
     const accepted = formatOptionalId(acceptedId);
-    return `the disk says accepted ${accepted}, but promised ${formatOptionalId(promisedId)}`;
+    const promised = formatOptionalId(promisedId);
+    return `the accepted id ${accepted} on the disk of ${uid} is above its promised id ${promised}`;
   }
   if (disk.instanceNumber !== previousDisk.instanceNumber) return null;
   if (compareProposalIds(promisedId, previousDisk.promisedId) < 0) {
@@ -71,20 +75,24 @@ function checkDisk({ previousDisk, disk }: Server): string | null {
   }
   if (compareProposalIds(acceptedId, previousDisk.acceptedId) < 0) {
     const previous = formatOptionalId(previousDisk.acceptedId);
-    return `the disk says accepted ${formatOptionalId(acceptedId)}, and it said ${previous} before`;
+    const current = formatOptionalId(acceptedId);
+    return `the accepted id on the disk of ${uid} has decreased from ${previous} to ${current}`;
   }
   return null;
 }
 
 /** Checks that a server promises or accepts only in instances in which it has a vote. */
-function checkMayVote(run: ObservedRun, { serverBit, disk }: Server, instanceNumber: number) {
+function checkMayVote(run: ObservedRun, { uid, serverBit, disk }: Server, instanceNumber: number) {
   // The mask has one bit for each server that may vote.
   const { bits: voterMask } = run.votersIn(instanceNumber);
   if ((voterMask & serverBit) === 0) {
-    return `it votes in instance ${instanceNumber}, where it is not a member`;
+    return `server ${uid} votes in instance ${instanceNumber}, where it is not a voting member`;
   }
   if (disk.votesFrom !== null && disk.votesFrom <= instanceNumber) return null;
-  return `it has lost its state, and votes in instance ${instanceNumber} before regaining its vote`;
+  return (
+    `server ${uid} has lost its state, ` +
+    `and votes in instance ${instanceNumber} before regaining its vote`
+  );
 }
 
 /** Checks that no server name is reused: the new server would lack the old one's promises. */
@@ -92,7 +100,7 @@ function checkNameReuse(
   { initialMembers }: ObservedRun,
   { link, before: chainBefore, isAgain: isDuplicate }: ChosenLink,
 ): string | null {
-  // Only a link (log entry) that changes the membership can introduce a name.
+  // Only a link that changes the membership can introduce a name.
   if (isDuplicate || !isMembersLink(link) || chainBefore === null) return null;
   // `usedNames` are all names that were ever members. Before the first change, they are the initial
   // members.
@@ -107,5 +115,6 @@ function checkNameReuse(
   const isMember = (uid: string) =>
     members === undefined ? usedNames.includes(uid) : uid in members;
   const reused = Object.keys(link.members).find((uid) => usedNames.includes(uid) && !isMember(uid));
-  return reused === undefined ? null : `the name ${reused} is reused for a new server`;
+  if (reused === undefined) return null;
+  return `a membership change adds ${reused}, the name of a removed server: expected a new name`;
 }

@@ -1,7 +1,10 @@
 /// <reference lib="dom" />
 /**
- * The state of the page of the tutorial "Invent it". The reader is either in the guided *tour*, or
- * in the *panel*, where any answers to the four design questions can be combined into a protocol.
+ * The page state of the tutorial "Invent it", in which the reader designs a consensus protocol by
+ * answering four design questions, and a model checker searches for a schedule that breaks it.
+ *
+ * The reader is either in the guided *tour*, or in the *panel*, where any answers can be combined.
+ * Both are a `Walkthrough`: a sequence of screens with a current position.
  */
 import { readStorage, writeStorage } from '../../playground/page/storage.ts';
 import { type DesignDecision, formatDesign, NAIVE_DESIGN } from '../designs.ts';
@@ -17,6 +20,7 @@ const TOUR_STORAGE_KEY = 'paxos-invent-tour';
 export class InventState {
   readonly tour = new Tour();
   readonly panel: Panel;
+  /** A message that is shown until the next action; empty if there is none. */
   notice = '';
   #walkthrough: Walkthrough = this.tour;
   /**
@@ -29,6 +33,7 @@ export class InventState {
   /** Calls `onChange` after each action, and `onProgress` when the model checker advances. */
   constructor(onChange: () => void, onProgress: () => void) {
     this.#onChange = onChange;
+    // `startTrials` runs the model checker.
     this.panel = new Panel(startTrials, onProgress);
   }
 
@@ -99,7 +104,7 @@ export class InventState {
     });
   }
 
-  /** Takes an answer to the question on the current screen. */
+  /** Answers the question on the current screen. `key` identifies the selected option. */
   answer(key: string): void {
     this.#update(() => this.#walkthrough.answer(key));
   }

@@ -11,7 +11,7 @@ import { firstViolation } from '../steps.ts';
 import type { StorySession } from '../story-session.ts';
 import { MINIMISING, type SearchProgress, startViolationSearch } from './search-worker.ts';
 
-/** What the search needs from the page. */
+/** What the search needs from the page. The members keep their names of version 1.2. */
 interface Page {
   /** The settings of the current cluster, including its broken rule. */
   readonly choice: ClusterSettings;
@@ -63,11 +63,16 @@ export class ViolationSearch {
     this.#app.say(messageOrError);
   }
 
+  #playStory(story: string): Promise<boolean> {
+    return this.#app.paste(story);
+  }
+
   #requestRender(): void {
     this.#app.changed();
   }
 
   #onProgress(progress: SearchProgress): void {
+    // Only a search that is still running reports its current seed.
     if ('seed' in progress) {
       const isMinimising = progress.kind === MINIMISING;
       this.progress = { seed: progress.seed, hasFallen: isMinimising };
@@ -89,8 +94,8 @@ export class ViolationSearch {
     const { seed, invariant, why, story } = violation;
     const headline = `seed ${seed} violates invariant ${invariant}`;
     if (story === null)
-      return this.#showNotice(`${headline}: ${why}; no story can reproduce this run`);
-    const hasPlayed = await app.paste(story);
+      return this.#showNotice(`${headline}: ${why}; this run cannot be replayed as a story`);
+    const hasPlayed = await this.#playStory(story);
     if (!hasPlayed) return;
     const violationPosition = firstViolation(app.session, 0);
     if (violationPosition !== null) app.session.goTo(violationPosition);

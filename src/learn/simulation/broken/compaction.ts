@@ -1,9 +1,10 @@
 /**
  * Broken on purpose: leaderless (EPaxos) servers with bugs in compaction, which replaces executed
- * instances by a snapshot. The *owner* of an instance is the server that proposed its command. In
- * the names of bugs, to *forget* is to compact, and to *hurry* is to take the slow path.
+ * instances by a snapshot. The *owner* of an instance is the server that proposed its command. The
+ * names of the bugs are command-line arguments and cannot change, so each has a `description`.
  *
  * Each bug extends `SmallLeaderlessReplica`, the correct replica with small limits for simulation.
+ * The `Thrifty` mixin (`--thrifty`) sends a message to only as many servers as a quorum needs.
  */
 
 import type { ExecutedSet } from '../../../beyond/leaderless/order.ts';
@@ -13,7 +14,7 @@ import { SmallLeaderlessReplica } from '../replicas.ts';
 import { defineBugs } from './layers.ts';
 
 /** An owner that recreates a compacted instance when it falls back to the slow path. */
-class HurriesAnywhere extends SmallLeaderlessReplica {
+class RecreatesOnSlowPath extends SmallLeaderlessReplica {
   #isEnteringSlowPath = false;
 
   protected override isCompacted(instanceNumber: number): boolean {
@@ -48,7 +49,11 @@ export const COMPACTION_BUGS = defineBugs(['leaderless'], {
       INVARIANT.sameExecutionOrder,
     ],
     replicaClass: class ForgetsWhatOthersLack extends SmallLeaderlessReplica {
-      /** The instances that a snapshot replaces. Here: all that this server alone has executed. */
+      /**
+       * The instances that a snapshot replaces. A correct server stops at a *barrier*, a command
+       * that is ordered against all others. The broken server includes everything that it has
+       * executed.
+       */
       protected override get executedUpToBarrier(): ExecutedSet['serialized'] {
         return this.executedInstances.serialized;
       }
@@ -66,6 +71,7 @@ export const COMPACTION_BUGS = defineBugs(['leaderless'], {
       INVARIANT.sameExecutionOrder,
     ],
     replicaClass: class VotesWhereItForgot extends SmallLeaderlessReplica {
+      /** Denies that any instance was compacted, so the server may vote in it a second time. */
       protected override isCompacted(): boolean {
         return false;
       }
@@ -90,7 +96,7 @@ export const COMPACTION_BUGS = defineBugs(['leaderless'], {
       INVARIANT.correctReplies,
       INVARIANT.sameExecutionOrder,
     ],
-    replicaClass: class HurriesWhereItForgot extends Thrifty(HurriesAnywhere) {
+    replicaClass: class HurriesWhereItForgot extends Thrifty(RecreatesOnSlowPath) {
       /** Bypasses `Thrifty`, which therefore keeps waiting for replies in this instance. */
       protected override discardInstance(instanceNumber: number): void {
         this.discardBypassingThrifty(instanceNumber);

@@ -1,9 +1,11 @@
 /**
- * The per-server transitions for the model checker in `leaderless.ts`.
+ * The per-server transitions for the EPaxos (leaderless) model checker in `leaderless.ts`.
  *
- * A *turn*, the handling of one input by one server, depends only on its state and that input, so
- * it is computed once and cached. To compute it, a new replica replays the shortest known path to
- * that state and then gets the input.
+ * A *turn*, the handling of one input by one server, depends only on the server's state and that
+ * input. So each turn is computed once and cached: a new replica replays the shortest known path to
+ * that state, and then gets the input.
+ *
+ * States and messages are *interned*: each distinct one gets a number, which stands for it.
  */
 
 import { type InstancePages, LeaderlessInstance } from '../../../beyond/leaderless/instance.ts';
@@ -22,6 +24,7 @@ export type Input =
   | { readonly do: 'receive'; readonly from: Uid; readonly message: PeerMessage }
   /** A timeout: the server falls back to the slow path (`hurry`), or recovers the instance. */
   | { readonly do: 'hurry' | 'recover'; readonly instanceNumber: number }
+  /** The server crashes, and restarts from its disk. */
   | { readonly do: 'crash' };
 
 /**
@@ -39,8 +42,9 @@ export interface Effect {
   readonly state: number;
   /** The interned numbers of the messages sent. */
   readonly sent: readonly number[];
+  /** How often the server saved its state. */
   readonly saves: number;
-  /** One line for each instance that was chosen or executed in this turn. */
+  /** The instances chosen or executed in this turn, as `#1 chosen …` or `#1 version 2`. */
   readonly facts: readonly string[];
 }
 
@@ -58,17 +62,17 @@ class ExploredInstance extends LeaderlessInstance {
       .sort();
     const { proposalId, highestNumber, proposedValue, highestAcceptedValue } = proposer.state;
     const isPreparing = proposalId !== null && proposedValue === null;
-    const round = isPreparing
+    const roundProgress = isPreparing
       ? [sortedEntries(preAcceptRecordsByPromiser), highestAcceptedValue]
       : proposedValue;
     const preAcceptReplies = this.hasPromised ? null : sortedEntries(reportedDependencies);
-    return [state, proposalId, highestNumber, round, accepted, preAcceptReplies];
+    return [state, proposalId, highestNumber, roundProgress, accepted, preAcceptReplies];
   }
 }
 
 /** A replica without timers. The model checker itself triggers what would follow a timeout. */
 export class ExploredReplica extends Leaderless {
-  /** One line for each instance that this replica has seen chosen, or has executed. */
+  /** The instances that this replica has seen chosen or has executed, as in `Effect.facts`. */
   readonly facts: string[] = [];
 
   /** Returns a command id, `UID-RUN-NUMBER`. A constant will do: each server proposes only once. */
@@ -76,13 +80,12 @@ export class ExploredReplica extends Leaderless {
     return `${this.uid}-00000000-1`;
   }
 
-  /** The state that is saved to disk. */
+  /** Called when the replica saves: returns its instances, in groups called *pages*. */
   protected override get kept(): unknown {
     return { instances: this.instancePages };
   }
 
   protected override restore(stored: unknown): void {
-    // The instances are saved in groups, called pages.
     if (isRecord(stored)) this.restoreInstancePages(stored['instances'] as InstancePages);
   }
 
@@ -225,6 +228,7 @@ export class LeaderlessServers {
   effectOf(state: number, input: Input, crashBeforeSave = Number.POSITIVE_INFINITY): Effect {
     const effects = this.#effects.get(input) ?? new Map<number, Effect>();
     this.#effects.set(input, effects);
+    // Pack the state and the crash point into one number.
     const key = state * MAX_SAVES + Math.min(crashBeforeSave, MAX_SAVES - 1);
     const effect = effects.get(key) ?? this.#compute(state, { input, crashBeforeSave });
     effects.set(key, effect);
@@ -257,13 +261,14 @@ export class LeaderlessServers {
       } catch (error) {
         if (!(error instanceof InjectedCrashError)) throw error;
       }
+      // The server has crashed: restart it from its disk, and carry over what it has reported.
       crashBeforeSave = Number.POSITIVE_INFINITY;
       const { facts } = replica;
       replica = this.#startReplica(uid, storage, send, save);
       replica.facts.unshift(...facts);
     }
-    const after = this.#internState(replica, storage.disk, [...turns, turn]);
-    return { state: after, sent, saves, facts: [...new Set(replica.facts)] };
+    const nextState = this.#internState(replica, storage.disk, [...turns, turn]);
+    return { state: nextState, sent, saves, facts: [...new Set(replica.facts)] };
   }
 
   #internMessages(from: Uid, to: readonly Uid[], message: PeerMessage): number[] {
@@ -284,6 +289,7 @@ export class LeaderlessServers {
    */
   #internState(replica: ExploredReplica, disk: ServerState | null, turns: readonly Turn[]): number {
     const { uid, executedInstanceCount: executedCount } = replica;
+    // `kept` is the part of the disk that holds the instances.
     const stored = this.#crashableUids.includes(uid) ? JSON.stringify(disk?.kept) : '';
     const key = `${uid} ${replica.canonicalState} ${stored}`;
     return this.#states.numberOf(key, () => ({ uid, turns, executedCount }));
@@ -316,8 +322,8 @@ export class LeaderlessServers {
 
 /**
  * Tests whether a message can contribute to a violation. Commits, nacks, and `accepted` messages to
- * servers other than the proposer cannot. They only make the receiver stop answering, and message
- * loss already covers that.
+ * servers other than the proposer cannot. Such messages only make the receiver stop answering, and
+ * message loss already covers that.
  */
 function mayCauseViolation(message: PeerMessage, to: Uid): boolean {
   if (message.type === 'accepted') return message.proposalId.uid === to;

@@ -42,7 +42,11 @@ export interface StoryStepResult {
   readonly violations: readonly Violation[];
 }
 
-/** The result of running a story. */
+/**
+ * The result of running a story.
+ *
+ * Some fields keep their names of version 1.2, which programs rely on.
+ */
 export interface StoryResult {
   /** The story with the output of this run in place of the recorded output. */
   readonly text: string;
@@ -52,8 +56,8 @@ export interface StoryResult {
   /** The trace events of all servers. */
   readonly events: readonly TraceEvent[];
   /**
-   * For the last event that each datagram or timer caused: whether the server then considered
-   * itself master.
+   * Whether a server considered itself master after it handled a datagram or timer. The key is
+   * the last trace event of that handler.
    */
   readonly beliefs: ReadonlyMap<TraceEvent, boolean>;
 }
@@ -131,10 +135,12 @@ export class StoryInterpreter extends StoryActions {
   }
 
   #dispatch(command: string): readonly Line[] {
-    for (const { pattern, act } of GRAMMAR) {
+    for (const { pattern, act: runCommand } of GRAMMAR) {
       const match = pattern.exec(command);
       if (match === null) continue;
-      return this.captureOutput(() => act(this, match[1] ?? '', match[2] ?? '', match[3] ?? ''));
+      return this.captureOutput(() =>
+        runCommand(this, match[1] ?? '', match[2] ?? '', match[3] ?? ''),
+      );
     }
     throw new Error(`"${command}" is not a story command${capitalisationHint(command)}`);
   }

@@ -7,7 +7,7 @@ const TITLE_SCORE = 20;
 const PHRASE_SCORE = 10;
 /** Further occurrences of a word do not raise an entry's rank, so long sections do not win. */
 const MAX_COUNTED_MATCHES = 8;
-/** The book's own explanation ranks above a file header that matches equally well. */
+/** A documentation page ranks above a source file's header comment that matches equally well. */
 const SOURCE_WEIGHT = 0.4;
 
 export interface SearchResult {

@@ -1,7 +1,7 @@
 /**
  * The rules with which `cause-finder.ts` maps a trace event to the source line that caused it,
  * which the documentation site highlights. An event is caused either by a *role* (`Proposer`,
- * `Acceptor` or `Learner`), or by one of the mixin layers of the server around the roles.
+ * `Acceptor` or `Learner`), or by a *layer*: one of the mixins that make up the rest of the server.
  *
  * Methods are recognised by their names, and lines by a part of their code, never by position, so
  * the rules survive edits. After a renaming, `test/book/decisions.long.ts` shows which rule needs
@@ -9,7 +9,11 @@
  */
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
 
-/** The names of the server's methods that are skipped on a call stack, grouped by topic. */
+/**
+ * The names of the server's methods that decide nothing: they only trace, send or execute what
+ * their caller has decided. The search for a cause skips them on the call stack, and goes on to the
+ * caller. They are grouped by topic, and only their spelling matters here.
+ */
 const REPORTING_HELPERS: ReadonlySet<string> = new Set(
   Object.values({
     tracing: ['ignore', '#trace', '#traceTimer', 'turnAway'],
@@ -56,7 +60,7 @@ const ROLE_OF_EVENT: Readonly<Record<string, RoleRule>> = {
   refuse: { methods: [PREPARE, ACCEPT] }, // a nack is sent
   refused: { methods: ['Proposer.receiveNack'] }, // a nack is received
   count: { methods: [PROMISE, ACCEPTED] }, // a promise or a vote is counted
-  lead: { methods: [PROMISE] }, // a quorum has promised
+  lead: { methods: [PROMISE] }, // a quorum has promised, so phase 2 starts
   chosen: { methods: [ACCEPTED] },
   rest: { methods: ['Proposer.accept'] }, // there is nothing to propose
 };
@@ -73,14 +77,15 @@ export const ROLE_OF_MESSAGE: Readonly<Record<string, RoleRule>> = {
 /** Returns which role decides an event that `method` reports; undefined if a layer decides it. */
 export function roleRuleFor(event: TraceEvent, method: string): RoleRule | undefined {
   if (event.event === 'send') return ROLE_OF_MESSAGE[event.message.type];
-  // A master skips phase 1, so it leads without having counted any promises.
+  // A master skips phase 1, so it starts phase 2 (`lead`) without counting any promises.
   if (event.event === 'lead' && event.count === 0) return undefined;
   const isIgnoredByProposer = event.event === 'ignore' && /^receive(?:Promise|Nack)$/.test(method);
   return isIgnoredByProposer ? { methods: [`Proposer.${method}`] } : ROLE_OF_EVENT[event.event];
 }
 
 /**
- * Patterns for the events of layers whose cause is not the nearest `if`. The keys are event names.
+ * By default, the cause of a layer's event is the nearest `if`. These patterns match the causing
+ * line of the exceptions. A key is the event's name, followed by its `what` field if it has one.
  */
 const LINE_PATTERNS: Readonly<Record<string, RegExp>> = {
   start: /storage\.load\(/,
