@@ -67,6 +67,6 @@ for (const [title, changes, ...expected] of CASES) {
   test(`npm run invent ${title}`, async (t) => {
     const output = await checkText(t, paxosWith(changes));
     for (const pattern of expected) assert.match(output, pattern);
-    assert.equal(output.includes('This is Paxos'), title.startsWith('calls it Paxos'));
+    assert.equal(output.includes('This is Paxos'), title.startsWith('recognises Paxos '));
   });
 }
