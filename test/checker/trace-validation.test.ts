@@ -115,7 +115,7 @@ suite('Trace event validation', () => {
     );
     assert.match(
       validateTraceEvent({ ...advance, link: null, chain: null }) ?? '',
-      /link and chain/,
+      /"link" and "chain"/,
     );
   });
 });

@@ -220,7 +220,7 @@ suite('AddressBook', () => {
     assert.deepEqual([addresses('B'), addresses('C')], [['10.0.0.2:1'], []]);
     assert.match(
       reports.at(-1) ?? '',
-      /server C cannot be resolved: .*10\.0\.0\.2:1, another server's/,
+      /server C cannot be resolved: .*\(10\.0\.0\.2:1\) belong to other/,
     );
     hosts['b.example'] = ['10.0.0.7'];
     await advance(2 * MAX_LOOKUP_BACKOFF_MS);

@@ -265,7 +265,7 @@ suite('A shared key', () => {
 
   test('must not consist of white space only', (t) => {
     const blank = ' \t\n\u00a0'.repeat(16);
-    assert.throws(() => loadSharedKey(keyFile(t, blank), {}), /cannot be used: .* white space$/);
+    assert.throws(() => loadSharedKey(keyFile(t, blank), {}), /cannot be used: .* white space: /);
     assert.throws(() => loadSharedKey(undefined, { PAXOS_KEY: blank }), /nothing but white space/);
   });
 

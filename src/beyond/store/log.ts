@@ -377,7 +377,7 @@ export type Log = InstanceType<ReturnType<typeof Log<Constructor<ReplicatedValue
 
 // The caller puts the name of the state file before these two messages.
 const INVALID_LOG_MESSAGE =
-  'the log in it is malformed, or does not end right before the saved instance number';
+  'its log is malformed, or does not end right before the saved instance number';
 const NOT_A_STORE_MESSAGE =
   'it was written without --store, so it has no key-value store: omit that flag';
 
