@@ -208,7 +208,7 @@ suite('The linearizability checker for registers', () => {
     [1_500, 15],
     [1_500, 1_500],
   ] as const) {
-    test(`is fast with ${written} values written twice without a reply, ${readers} read`, () => {
+    test(`is fast with ${written} pairs of unanswered equal writes and ${readers} reads`, () => {
       const writes = times(written, (n) => `w 0..? write v${n}; w 0..? write v${n}`);
       const sequential = times(readers, (n) => `r ${10 + n}..${10.5 + n} read v${n}`);
       const concurrent = times(readers, (n) => `r 10..${10 + n} read v${n}`);

@@ -43,7 +43,7 @@ suite('The bootstrap check (Witness)', () => {
     return { directory, witnesses, ask, mark };
   }
 
-  test('tells a server that it once had a state, even after a peer restarts', async (t) => {
+  test('detects that a server lost its state, even after the witness restarts', async (t) => {
     const { directory, witnesses, ask, mark } = await createCluster(t, ['A', 'B', 'C']);
     assert.equal(witnesses.get('A')?.hasState, false);
     assert.equal(await ask('B'), null);
@@ -68,7 +68,7 @@ suite('The bootstrap check (Witness)', () => {
     assert.ok(performance.now() - startMs < 5_000, 'a closed port must end the wait early');
   });
 
-  test('asks the peers as soon as their host names resolve', async (t) => {
+  test('still detects a lost state if the host names of the peers resolve slowly', async (t) => {
     const { witnesses, ask } = await createCluster(t, ['A', 'B', 'C'], { lookupMs: 700 });
     witnesses.get('A')?.see('B');
     assert.equal(await ask('B'), 'A');

@@ -51,7 +51,7 @@ test('server.ts runs layers with old hook names, and leaves their own members al
   assert.doesNotMatch(server.stdout, /taken for a hook/);
 });
 
-test('the programs that run the simulator load the old hook names too', () => {
+test('simulate.ts and story.ts import the aliases for old hook names', () => {
   for (const program of ['src/programs/simulate.ts', 'src/programs/story/story.ts']) {
     assert.ok(listStaticImports(program).includes('src/exports/hook-aliases.ts'), program);
   }

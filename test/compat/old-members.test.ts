@@ -139,7 +139,7 @@ suite('A mixin layer that uses the member names of version 1.2', () => {
     assert.throws(create, /the method isAllowedToVote of layer Voters hides a getter/);
   });
 
-  test('keeps a field of its own whose name only another kind of replica had', () => {
+  test('can have a field whose name is an alias only in another replica class', () => {
     const { replica } = new ReplicaHarness(PlainReplica, ['A']);
     Object.assign(replica, { finished: true });
     assert.equal(Reflect.get(replica, 'finished'), true);
@@ -147,7 +147,7 @@ suite('A mixin layer that uses the member names of version 1.2', () => {
   });
 });
 
-test('a source path of the package adds the aliases of every class that it loads', async (t) => {
+test('importing a source file by its old path also installs the old member names', async (t) => {
   t.after(register());
   writeForwarders();
   const path = createRequire(import.meta.url).resolve(
@@ -159,7 +159,7 @@ test('a source path of the package adds the aliases of every class that it loads
   assert.equal(story.at('A').condition, 'running');
 });
 
-test('every entry of the two tables names a member, whose old name gets a type', () => {
+test('every renamed member has a deprecated type declaration under its old name', () => {
   const oldNamesByFile = [
     ...Object.entries(RENAMED_REPLICA_MEMBERS),
     ...[...readRenamedMembers()].flatMap(([file, classes]) => {

@@ -108,7 +108,7 @@ test('the example layer History keeps the links that a server has seen', () => {
   assert.deepEqual([null, 'three'], historyOf('C').slice(-2));
 });
 
-test('the example layer Silent is safe if the silent server still answers itself', async (t) => {
+test('the example layer Silent is safe only if a server answers its own messages', async (t) => {
   const violationWith = (layer: Layer, seed: number) => {
     // The silent server already uses up the one failure that three servers tolerate.
     const { faults } = generateSchedule(seed, 3, 30, null);
@@ -224,7 +224,7 @@ test('a message that arrives twice is answered twice, and counts once', () => {
   for (const uid of world.uids) assert.equal(count('chosen', uid), 1);
 });
 
-test('a server whose messages are all lost still learns, and its client is answered', () => {
+test('a server that can receive but not send to its peers still learns chosen values', () => {
   const { world, valueAt } = runningWorld(PlainReplica);
   world.runUntil(500);
   world.network.setCuts([

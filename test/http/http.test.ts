@@ -324,7 +324,7 @@ suite('keys over HTTP', () => {
     await server.assertExchanges(['PUT /kv/empty ', 201], ['GET /kv/empty', /^200 "\d+"$/]);
   });
 
-  test('can be set in the character set that the client names', async (t) => {
+  test('accept a value in the charset that Content-Type declares', async (t) => {
     const server = await startHttpFixture(t);
     const latin = Buffer.from('caf\u00e9', 'latin1');
     const greek = Buffer.from([0xe1, 0xe2]);
@@ -394,7 +394,7 @@ suite('keys over HTTP', () => {
   });
 });
 
-test('of two concurrent requests for a new lock with one owner, one succeeds', async (t) => {
+test('only one of two concurrent requests to create a lock for one owner succeeds', async (t) => {
   const server = await startHttpFixture(t, { replicaClass: RacingStore });
   const ask = () =>
     server.request('POST', '/locks/job?owner=alice&ms=30000', { 'if-none-match': '*' });
@@ -453,14 +453,14 @@ suite('when the HTTP server cannot complete a request,', () => {
     await server.assertExchanges(['GET /kv/a?local', 404], ['GET /status', /"waiting":[1-9]/]);
   });
 
-  test('a change that cannot be submitted reports the outcome "no effect"', async (t) => {
+  test('a write that times out before it is submitted reports "no effect"', async (t) => {
     const server = await startHttpFixture(t, { ...NO_QUORUM, limits: { patienceMs: 200 } });
     const changes = Array.from({ length: 60 }, () => server.request('PUT', '/kv/a', {}, 'x'));
     const outcomes = (await Promise.all(changes)).map(({ json }) => json.outcome);
     assert.ok(outcomes.includes('no effect'));
   });
 
-  test('a request that may come from an evicted client is not applied', async (t) => {
+  test('a request is not applied if the client table may have evicted its client', async (t) => {
     const server = await startHttpFixture(t, {
       replicaClass: TwoClientStore,
       limits: { patienceMs: 500 },
@@ -639,7 +639,7 @@ suite('the HTTP server', () => {
     await server.assertExchanges(['GET /health', /^503 .*"0 of 1 servers answer/]);
   });
 
-  test('traces requests over HTTP like those of clients', async (t) => {
+  test('records its requests and replies in the trace, as for a UDP client', async (t) => {
     const server = await startHttpFixture(t);
     await server.set(['a', '1']);
     const traced = server.events.flatMap((event) => {
@@ -821,7 +821,7 @@ suite('openapi.json', () => {
     for (const $ref of references) assert.ok(resolveRef({ $ref }), $ref);
   });
 
-  test('names exactly the statuses that the tests have seen', async (t) => {
+  test('lists every HTTP status that the tests received, and no unused one', async (t) => {
     const server = await startHttpFixture(t, { replicaClass: keeping(1) });
     await server.set(['a', '1'], ['a', '2']);
     await server.assertExchanges(['GET /watch?from=0', 410]);

@@ -226,7 +226,7 @@ suite('a watcher', () => {
     );
   });
 
-  test('with a prefix gets 410 if another cluster used the same event ids', async (t) => {
+  test('of a key prefix gets 410 if it resumes with an event id of another cluster', async (t) => {
     const oldCluster = await startHttpFixture(t, { replicaClass: BatchingStore });
     oldCluster.turns.run(() => oldCluster.replica.submit('set n 1;set m 1'));
     const watcher = await watch(oldCluster, '/watch?from=0&prefix=n');
@@ -323,7 +323,7 @@ suite('a watcher', () => {
     await server.assertExchanges(['GET /watch', { 'last-event-id': '98' }, 410]);
   });
 
-  test('that falls too far behind is disconnected, with no event skipped before', async (t) => {
+  test('that falls too far behind is disconnected rather than skipping events', async (t) => {
     const server = await startHttpFixture(t, {
       replicaClass: keeping(3),
       limits: { idleMs: 1_000 },

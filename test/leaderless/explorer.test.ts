@@ -9,7 +9,7 @@ import { run } from '../support/processes.ts';
 const KEYS = ['a', 'a', null];
 const RECOVERED = { by: ['C'], instances: [1] };
 
-test('two conflicting commands are ordered in every message delivery order', () => {
+test('EPaxos orders two conflicting commands consistently under every delivery order', () => {
   const { states, isComplete, violation, carriedOut } = exploreLeaderless({ keys: KEYS });
   assert.deepEqual([states, isComplete, violation], [947, true, null]);
   assert.ok(carriedOut > 0);

@@ -44,7 +44,7 @@ test('EPaxos recovers ten thousand open instances while it answers clients', () 
   assert.deepEqual(cluster.answers, ['ok', 'ok', '2']);
 });
 
-test('three of five EPaxos servers finish a command with too many merged dependencies', () => {
+test('three of five EPaxos servers commit a command that exceeds the dependency limit', () => {
   const cluster = new Cluster(LeaderlessReplica, ['A', 'B', 'C', 'D', 'E']);
   const keys = Array.from(
     { length: Math.ceil((MAX_DEPENDENCIES + 1) / 3) },

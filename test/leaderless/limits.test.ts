@@ -7,7 +7,7 @@ import { MAX_LOCKS } from '../../src/beyond/store/locks.ts';
 import { Cluster } from '../support/leaderless-cluster.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
-test('two EPaxos servers cannot both grant the last lock below the limit', () => {
+test('with room for one more lock, EPaxos grants only one of two concurrent requests', () => {
   const cluster = new Cluster();
   for (let lock = 1; lock < MAX_LOCKS; lock += 1) {
     cluster.ask('A', 'request', `lock l${lock} me 86000000`);
@@ -39,7 +39,7 @@ test('an EPaxos command with too many dependencies is retried after a barrier', 
   assert.deepEqual([...cluster.chosen].sort(), [1, 4, 7]);
 });
 
-test('an EPaxos server reports its first instance while it retains 200,000', () => {
+test('an EPaxos server finds its oldest instance among 200,000 retained ones', () => {
   class Retaining extends Instances {
     retain(count: number) {
       for (let number = 5; number < 5 + count; number += 1) this.getOrCreateInstance(number);

@@ -24,7 +24,7 @@ for (const [description, injectFault] of [
   ['has died', ({ world }: Cluster) => world.machine('B').crash('now', false)],
   ['has become slow', ({ world }: Cluster) => world.network.slowUids.add('B')],
 ] as const) {
-  test(`thrifty EPaxos waits once for a peer that ${description}, then asks another`, () => {
+  test(`thrifty EPaxos times out only once on a peer that ${description}, then avoids it`, () => {
     const cluster = new Cluster(ThriftyReplica);
     const answersWithin = (ms: number) => {
       cluster.answers.length = 0;

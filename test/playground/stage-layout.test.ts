@@ -150,7 +150,7 @@ suite('The layout of the cluster view in the playground', () => {
     assert.ok(piles.piles.every(({ rest }) => rest.length === 0));
   });
 
-  test('shows the oldest message of every connection with three servers', () => {
+  test('shows the oldest message between each pair of servers in a cluster of three', () => {
     for (const stage of STAGES.slice(0, 3)) {
       const { piles, flights } = layOutRandomStage(stage, 3, 60, 2);
       assert.equal(piles.others, null);
@@ -161,7 +161,7 @@ suite('The layout of the cluster view in the playground', () => {
     }
   });
 
-  test('puts a message near its connection if nothing is in the way', () => {
+  test('draws a message midway between its sender and receiver if there is room', () => {
     const { cards, piles } = layOutRandomStage(STAGES[1] as Size, 3, 1, 3);
     const [pile] = piles.piles;
     const from = cards.find(({ name }) => name === pile?.from);
@@ -282,7 +282,7 @@ suite('Membership in the cluster view of the playground', () => {
     assert.match(exampleMembershipChange(session.stage), new RegExp(`^change ${master} c4 `));
   });
 
-  test('the suggested multi-server change fits the servers of the cluster', () => {
+  test('the example membership change names only servers of the current cluster', () => {
     const runExampleChange = (cluster: string) => {
       const uids = cluster.split(' with')[0] ?? '';
       const session = sessionAfterCommands(`cluster ${cluster}`, `start ${uids}`);

@@ -90,7 +90,7 @@ function captureStderr(t: TestContext): string[] {
 
 const sh = (script: string) => ['sh', '-c', script];
 
-test('--hold passes the fencing token, renews, and returns the exit code', NEEDS_SH, async (t) => {
+test('--hold passes on the token and the exit code, and renews the lock', NEEDS_SH, async (t) => {
   const stderrLines = captureStderr(t);
   const directory = mkdtempSync(join(tmpdir(), 'hold-'));
   t.after(() => rmSync(directory, { recursive: true }));
@@ -150,7 +150,7 @@ test('--hold acquires its lock although the first reply is lost', NEEDS_SH, asyn
   assert.equal(store.machine.query('lock job'), null);
 });
 
-test('--hold requests the lock again if the reply comes too late', NEEDS_SH, async (t) => {
+test('--hold requests the lock again if the grant arrives too late', NEEDS_SH, async (t) => {
   captureStderr(t);
   const store = new FakeStore();
   store.shouldTimeOut = (line) => {
@@ -201,7 +201,7 @@ test('--hold releases its lock if the command cannot be started', NEEDS_SH, asyn
   assert.equal(store.machine.query('lock job'), null);
 });
 
-test('a command does not outlive a client that is killed', NEEDS_SH, async (t) => {
+test('the command run by --hold ends when the client is killed', NEEDS_SH, async (t) => {
   const cluster = await startCluster(t, { uids: ['A'], flags: ['--store'] });
   const flags = ['A', '--hold', 'job', '--cluster', cluster.clusterFile];
   const script = 'trap "" TERM HUP; echo began; sleep 30; echo went on';

@@ -127,7 +127,7 @@ suite('A client of fake servers', () => {
     assert.deepEqual([...new Set(requests)], ['Aone', 'Bone', 'Btwo', 'Bthree']);
   });
 
-  test('ignores answers that do not come from a server', async (t) => {
+  test('ignores replies from an address that is not in the cluster file', async (t) => {
     const { client } = await fakeServers(t, answers);
     const { code, stdout, stderr } = await client(['B', 'hello', '--wait', '-v'], '');
     assert.deepEqual([code, stdout], [0, chosenLine]);

@@ -206,7 +206,7 @@ test('no file imports itself, directly or indirectly', () => {
   assert.equal(done.size, ALL.length);
 });
 
-test('the core imports nothing, and the protocol only itself, trouble/, wire/ and time/', () => {
+test('the core has no imports, and the protocol depends only on trouble/, wire/ and time/', () => {
   assert.deepEqual(importsOf('src/composable-paxos.ts'), []);
   for (const path of PROTOCOL) {
     for (const name of importsOf(path)) {
@@ -216,7 +216,7 @@ test('the core imports nothing, and the protocol only itself, trouble/, wire/ an
   }
 });
 
-test('a layer imports the base and the layers below it, and nothing else imports a layer', () => {
+test('layers import ReplicatedValue and lower layers; other protocol files import no layer', () => {
   const layers = PROTOCOL.filter((path) =>
     readSourceFile(path).includes('<TBase extends Constructor<'),
   );

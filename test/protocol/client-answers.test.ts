@@ -163,7 +163,7 @@ suite('A read', () => {
     assert.equal(server.read('1').waiting, 1, 'a copy that comes after the answer waits again');
   });
 
-  test('that is retried after its link was proposed gets no new reads batched with it', () => {
+  test('is not batched with an earlier read that is already proposed, even on a retry', () => {
     const server = new Harness().read('1').promise().read('1').read('2');
     assert.equal(server.waiting, 2);
     server.accept();
@@ -180,7 +180,7 @@ suite('A read', () => {
     assert.deepEqual(server.repliesByClient.slice(2), [valueReplyTo('4', 4, 'fired')]);
   });
 
-  test('stays queued only while the client of some read batched with it keeps retrying', () => {
+  test('stays queued only while at least one client in its batch keeps retrying', () => {
     const server = new Harness()
       .read('1')
       .read('2')
@@ -266,7 +266,7 @@ suite('A master', () => {
     assert.ok(retrying.replica.isMaster);
   });
 
-  test('confirms no request after its own lease has expired', () => {
+  test('refuses a pending request instead of confirming it once its lease has expired', () => {
     const server = startAsMaster().ask('c1', newRequest).advance(9_500);
     assert.equal(server.replica.isMaster, false);
     const proposalValue = { update: 'x', id: 'A-00000000-1', request: newRequest.requestId };

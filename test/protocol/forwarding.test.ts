@@ -85,7 +85,7 @@ test('a value that is forwarded to a dead master is chosen under the next master
   assert.deepEqual(chosen(), ['x']);
 });
 
-test('a server that missed that its forwarded value was chosen catches up when it retries', () => {
+test('a follower that missed the decision on its forwarded value catches up on retry', () => {
   const { world, fire: submitAtFollower, wait, chosen, follower } = startCluster();
   world.network.setCuts(UIDS.map((uid) => [uid, follower.uid]));
   submitAtFollower('x');
@@ -136,7 +136,7 @@ test('a server stops forwarding to a master that ignores `forward`, and reports 
   assert.match(first?.why ?? '', new RegExp(`^master ${master.uid} has not confirmed it`));
 });
 
-test('without a master, a server holds a limited number of values until it stops', () => {
+test('without a master, a server queues values up to a limit, and drops them on shutdown', () => {
   const { replica, decisions, timers } = new ReplicaHarness(MasterReplica, UIDS);
   replica.start();
   for (let n = 0; n <= MAX_WAITING; n += 1) replica.submit('x');
@@ -157,7 +157,7 @@ function withEnvironment(Base: ReplicaClass, change: (original: Environment) => 
   };
 }
 
-test('a server that has had no master for 30 seconds drops its values, and says so', () => {
+test('a follower drops its queued values after 30 seconds without a master, and logs it', () => {
   const { world, fire: submitAtFollower, wait, chosen, outcomes, follower } = startCluster();
   world.network.setCuts(
     UIDS.flatMap(
@@ -219,7 +219,7 @@ test('a value that is too long for the master is refused, and does not delay the
   assert.deepEqual(chosen(), ['short']);
 });
 
-test('a nearly full store takes values held during a failover, until it is full', () => {
+test('a nearly full store accepts values queued during a failover, until it is full', () => {
   const small = withEnvironment(MasterStoreReplica, (original) => ({
     ...original,
     memoryBytes: 800_000,
@@ -255,7 +255,7 @@ test('the forwarding queue is limited in bytes, and has room again once values l
   );
 });
 
-test('a duplicate of a refusal does not drop the next value', () => {
+test('a duplicated refusal from the master does not drop the next forwarded value', () => {
   const { world, fire: submitAtFollower, wait, chosen } = startCluster(NoShouting(MasterReplica));
   world.network.conditions = { ...world.network.conditions, duplicate: 1 };
   for (const value of ['HELLO', 'x', 'y']) submitAtFollower(value);
@@ -263,7 +263,7 @@ test('a duplicate of a refusal does not drop the next value', () => {
   assert.deepEqual(chosen(), ['x', 'y']);
 });
 
-test('a stopping server that wins the lease while it forwards hands the lease back', () => {
+test('a cluster regains a master if a forwarding follower and the master stop together', () => {
   for (let seed = 1; seed <= 8; seed += 1) {
     const {
       world,
@@ -283,7 +283,7 @@ test('a stopping server that wins the lease while it forwards hands the lease ba
   }
 });
 
-test('values waiting to be forwarded expire without a master, even if the first is chosen', () => {
+test('without a master, a queued value expires even if the one before it was chosen', () => {
   const outcomes: string[] = [];
   const harness = new ReplicaHarness(MasterReplica, UIDS);
   let master: Uid | null = 'B';

@@ -172,7 +172,7 @@ test('a server does not take over an instance again after its phase 1 found no v
 });
 
 for (const when of ['during', 'after']) {
-  test(`a server retries a stalled instance if it accepts a value ${when} an empty phase 1`, () => {
+  test(`a server retries if it accepts a value ${when} a phase 1 that found no value`, () => {
     // Two acceptances are no quorum.
     const server = new ReplicaHarness(PlainReplica, [...UIDS, 'D']);
     server.replica.start();

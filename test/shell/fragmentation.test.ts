@@ -38,7 +38,7 @@ class Pair {
   }
 }
 
-test('Fragmenter fragments long messages from the second one on if the MTU is small', () => {
+test('with a small MTU, Fragmenter loses the first long message and fragments the rest', () => {
   const pair = new Pair();
   pair.mtuBytes = 1_232;
   assert.equal(pair.send(message(40_000)), null);

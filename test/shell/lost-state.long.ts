@@ -48,7 +48,7 @@ function startEmpty(t: TestContext, cluster: Cluster, uid: Uid, ...flags: readon
 for (const [index, flags] of KINDS.entries()) {
   const hasKey = index % 2 === 1;
   const name = [...flags, ...(hasKey ? ['--key-file'] : [])].join(' ') || 'no flags';
-  test(`a server without its state stops, whether it starts first or last: ${name}`, async (t) => {
+  test(`a server that lost its state exits, in either start order: ${name}`, async (t) => {
     const cluster = await prepareCluster(t, { flags });
     const keyFile = join(cluster.directory, 'key');
     writeFileSync(keyFile, 'a key of more than 16 bytes', { mode: 0o600 });
@@ -90,7 +90,7 @@ for (const { what: description, before, peer } of MIXED) {
   });
 }
 
-test('after a server has rejoined, its earlier state is refused', async (t) => {
+test('a server that rejoined after losing its disk cannot start from the old disk', async (t) => {
   const cluster = await prepareCluster(t);
   await useOnce(cluster);
   const earlier = join(cluster.directory, 'earlier');

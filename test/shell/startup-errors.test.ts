@@ -154,7 +154,7 @@ suite('A server that cannot start from its state', () => {
     );
   }
 
-  test('is told to rename the file of another server, if that server has no state', (t) => {
+  test('advises renaming a state file that belongs to a server with no file of its own', (t) => {
     const directory = temporaryDirectory(t);
     save(directory, { uid: 'B' });
     assert.match(
@@ -165,7 +165,7 @@ suite('A server that cannot start from its state', () => {
     assert.match(start(directory, []), /"B": start that server, or choose another --state-dir$/);
   });
 
-  test('is told why if neither the cluster file nor its state has its address', () => {
+  test('explains why its address is in neither the cluster file nor its saved state', () => {
     const options = readServerOptions(['A', '--members', '--state-dir', 'there']);
     const why = (savedState: Parameters<typeof explainMissingAddress>[0], uid = 'D') =>
       explainMissingAddress(savedState, { ...options, uid }).message;
@@ -235,7 +235,7 @@ suite('A server that cannot start from its state', () => {
     assert.match(commands.join(), /^ {4}rm [^-].*A\.mark\S* .*B\.json\S*$/);
   });
 
-  test('gets no advice to remove a state of a newer version', (t) => {
+  test('does not advise deleting a state file that a newer version wrote', (t) => {
     for (const saved of [
       { ...state, version: 9 },
       { ...state, aNewField: 1 },

@@ -96,7 +96,7 @@ suite('Closing the terminal', { skip }, () => {
     assert.equal(server.events.at(-1)?.event, 'stop');
   });
 
-  test('shuts down cleanly even if SIGHUP arrives twice', async (t) => {
+  test('shuts its server down cleanly even if SIGHUP arrives twice', async (t) => {
     const { cluster, server, program, pid } = await startOn(t, 'terminal', ['A', 'B', 'C']);
     await cluster.propose('A', 'waits for a quorum that is not there');
     await server.waitForEvent('the value to be queued', ({ event }) => event === 'update');

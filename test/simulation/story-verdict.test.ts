@@ -10,13 +10,13 @@ import { run, temporaryDirectory } from '../support/processes.ts';
 const HEALTHY = 'cluster A B C\nstart A B C\nsubmit A x\ndeliver all\nshow';
 const BROKEN = 'cluster A B C\nbreak quorum-of-one\nstart A B C\n\nsubmit A x\nshow';
 
-test('the verdict on a story is empty for a correct run, with or without recorded output', () => {
+test('formatVerdict reports nothing for a correct story, with or without recorded output', () => {
   const result = executeStory(HEALTHY);
   assert.deepEqual(formatVerdict(result), []);
   assert.deepEqual(formatVerdict(executeStory(result.text.replaceAll('\n', ' \r\n'))), []);
 });
 
-test('the verdict on a story shows output that differs from the recorded one', () => {
+test('formatVerdict shows a diff if the output of a story differs from the recording', () => {
   const edited = executeStory(HEALTHY).text.replace('B #2 "x"', 'B #2 "y"');
   const line = edited.split('\n').indexOf('show') + 1;
   assert.deepEqual(formatVerdict(executeStory(edited)), [
@@ -27,7 +27,7 @@ test('the verdict on a story shows output that differs from the recorded one', (
   ]);
 });
 
-test('the verdict on a story accepts the layer names that version 1.2 recorded', () => {
+test('formatVerdict accepts the old layer names in a story recorded by version 1.2', () => {
   const start = [
     'start A',
     '----',
@@ -52,7 +52,7 @@ test('the verdict on a story accepts the layer names that version 1.2 recorded',
   assert.notDeepEqual(formatVerdict(executeStory(members.replace('Levels', 'Pursuit'))), []);
 });
 
-test('the verdict on a story does not rename layers inside a value', () => {
+test('formatVerdict does not treat old and new layer names as equal inside a value', () => {
   const { text } = executeStory(HEALTHY.replace(' x', ' Recovery(x)'));
   const edited = text.replace('B #2 "Recovery(x)"', 'B #2 "Pursuit(x)"');
   assert.notDeepEqual(formatVerdict(executeStory(edited)), []);

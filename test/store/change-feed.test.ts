@@ -16,14 +16,14 @@ function startStore(uids: readonly string[], previous: ReplicaHarness | null = n
   return { server, store: server.replica as ShortHistoryStore };
 }
 
-test('a store can be watched only from after the last change that it has discarded', () => {
+test('the change feed of a store starts at the oldest change that is still retained', () => {
   const { server, store } = startStore(['A']);
   for (let n = 1; n <= 5; n += 1) server.replica.submit(`set key ${n}`);
   assert.equal(store.watchableFrom, 3);
   assert.equal(store.changesFrom(1)?.instanceNumber, 3);
 });
 
-test('after a restart, a store cannot be watched from before its snapshot', () => {
+test('after a restart, the change feed of a store starts no earlier than its snapshot', () => {
   const { server, store } = startStore(['A']);
   for (let n = 1; n <= 50; n += 1) {
     server.replica.submit(`set key ${n}`);

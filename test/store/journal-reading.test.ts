@@ -71,7 +71,7 @@ suite('A journal that is read in chunks', () => {
 });
 
 suite('A journal copy that was made while the server appended', () => {
-  test('with a zero-filled gap is read up to it by readUpToGap, and refused by a server', () => {
+  test('is read up to a zero-filled gap by readUpToGap, but refused by a server', () => {
     for (const from of [endOfLine(2), endOfLine(2) + 20]) {
       for (let to = from + 2; to < endOfLine(4) - 1; to += 1) {
         const { state, gap } = readUpToGap(zeroed(from, to));
@@ -81,7 +81,7 @@ suite('A journal copy that was made while the server appended', () => {
     }
   });
 
-  test('is refused by readUpToGap if it is corrupt, or its first state has a hole', () => {
+  test('is refused by readUpToGap if a byte is corrupt, or the gap is in its first line', () => {
     const changed = (byte: number) =>
       Buffer.from(INTACT).fill(byte, endOfLine(2) + 30, endOfLine(2) + 31);
     assert.throws(() => readUpToGap(changed(0x78)), /line 3 is corrupt/);

@@ -77,7 +77,7 @@ suite('Locks in KeyValue', () => {
     ]);
   });
 
-  test('reject a token that is used in the instance that issued it', () => {
+  test('reject a fencing token in the same Paxos instance that issued it', () => {
     const machine = new KeyValue();
     assertAnswers(machine, [
       [7, 'lock job alice 5000', 'token 7'],

@@ -82,7 +82,7 @@ suite('A lagging store server', () => {
     assert.equal(server.wait(5_000).length, 0);
   });
 
-  test('saves after every eighth datagram of links, and shortly after the last', () => {
+  test('saves its state after every eighth datagram of links, and soon after the last', () => {
     const server = startC();
     const savedAt: number[] = [];
     server.onSave = ({ instanceNumber }) => savedAt.push(instanceNumber);
@@ -108,7 +108,7 @@ suite('A lagging store server', () => {
     assert.equal(server.lastSent('prepare').instanceNumber, 1);
   });
 
-  test('stops waiting for a bogus high instance once another peer sends links', () => {
+  test('proposes again once a second peer does not confirm a bogus high instance number', () => {
     const server = startC();
     server.replica.receive('B', links(1, 1, 2 ** 30));
     server.replica.submit('set color blue');
@@ -146,7 +146,7 @@ suite('A lagging store server', () => {
     assert.deepEqual(server.wait(300).filter(({ type }) => type === 'sync_request').length, 1);
   });
 
-  test('asks no other server during a transfer of links, and asks again at its end', () => {
+  test('sends no new sync_request until the current transfer of links ends or stalls', () => {
     const server = startC();
     server.replica.receive('A', { ...links(1, 2, 5), until: 5 } as PeerMessage);
     const later = { type: 'accepted', instanceNumber: 6, proposalId: { number: 1, uid: 'B' } };
@@ -257,7 +257,7 @@ class LowMemoryStore extends StoreReplica {
   }
 }
 
-test('a log of a few large links is compacted, unless --keep-links asks for them', () => {
+test('a log of a few large links is compacted, unless --keep-links retains them', () => {
   const [compacted, uncompacted] = [LowMemoryStore, keeping(LowMemoryStore, 700)].map(
     (replicaClass) => {
       const server = startC(replicaClass as unknown as ReplicaClass);
@@ -498,7 +498,7 @@ suite('Writing a snapshot', () => {
     assert.ok(Math.max(...readerLines) < 4_000, `${Math.max(...readerLines)}`);
   });
 
-  test('throws on a full disk, as does installing one, and a restart loses nothing', () => {
+  test('or installing one throws if the disk is full, and a restart loses nothing', () => {
     const longLink = (number: number) => link(number, `set k${number} "${'x'.repeat(150)}"`);
     const allLinks = Array.from({ length: 8 }, (_, index) => longLink(index + 1));
     const eight: PeerMessage = { type: 'links', instanceNumber: 9, first: 1, links: allLinks };

@@ -95,7 +95,7 @@ test('a repeated join request succeeds and keeps the same role', () => {
   assert.deepEqual(change({ follow: { E: 'e:1' } }), BEFORE);
 });
 
-test('an applied membership change is recognized as in effect, even after later ones', () => {
+test('isChangeInEffect is true only if the membership already reflects the change', () => {
   const emptyChange = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
   const requestId = '0123456789abcdef-1-1';
   const cases: readonly (readonly [Partial<ChangeMessage>, boolean])[] = [
@@ -227,7 +227,7 @@ suite('A requested membership change', () => {
     assert.equal(hasProposed(server), true);
   });
 
-  test('of addresses needs a quorum that is reachable at the new addresses', () => {
+  test('that changes addresses is proposed only if a quorum is reachable afterwards', () => {
     const server = startWithRequest({ vote: { B: 'b:2' } });
     answerPoll(server, 'B');
     assert.equal(hasProposed(server), false, 'B answers at its old address, not at its new one');
@@ -262,7 +262,7 @@ suite('A requested membership change', () => {
   });
 });
 
-test('a removed server polls voters before leaving, unless a later instance was chosen', () => {
+test('a removed server leaves at once only if an instance after its removal was chosen', () => {
   const since = 5;
   const member = (port: number) => ({ address: `127.0.0.1:${port}`, role: 'voting' }) as const;
   const membership = {
@@ -290,7 +290,7 @@ test('a removed server polls voters before leaving, unless a later instance was 
   }
 });
 
-test('a server that caught up past a requested membership change gives no final refusal', () => {
+test('a server that skips the instance of a membership change lets the client retry', () => {
   const member = (port: number) => ({ address: `127.0.0.1:${port}`, role: 'voting' }) as const;
   const server = new ReplicaHarness(MembersReplica, ['A', 'B', 'C', 'D']);
   server.replica.start();

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { assertPrints, client, startCluster } from '../support/processes.ts';
 
-test('a store answers commands and queries, and explains invalid ones', async (t) => {
+test('a server with --store answers commands and queries, and explains invalid ones', async (t) => {
   const cluster = await startCluster(t, { master: true, flags: ['--store'] });
   const blue = await client(cluster, 'A', 'set color "dark blue"', '--wait');
   assertPrints(blue, /^"ok", chosen in instance [0-9]+, answered by [ABC]\n$/);

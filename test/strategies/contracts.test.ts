@@ -130,7 +130,7 @@ test('a layer above the queue can override the hooks of BackoffResolution and Ta
   }
 });
 
-test('the example layers of an earlier release work above TakingTurns and Gossip', () => {
+test('the example layers Tally and NoShouting work above TakingTurns and Gossip', () => {
   const Queued = UpdateQueue(TakingTurns(Gossip(ReplicatedValue)));
   const server = startAlone(Tally(ClientAnswers(Rejoin(NoShouting(Queued)))));
   request(server, 'APPLE');

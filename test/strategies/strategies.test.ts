@@ -84,7 +84,7 @@ test('Gossip replies with its chain only to a peer that is behind', () => {
   assert.deepEqual([server.sent, server.sentTo], [[chainAt(5)], ['C']]);
 });
 
-test('Gossip answers an early prepare when its instance opens', () => {
+test('Gossip defers a prepare for a future instance, and answers it after catching up', () => {
   const server = startServer(GossipReplica);
   const proposalId = { number: 2, uid: 'B' };
   server.replica.receive('B', { type: 'prepare', instanceNumber: 5, proposalId });
