@@ -6,8 +6,9 @@
  * Every server therefore records when the current master's *term* began: the Paxos instance, which
  * is the same on all servers, and the local monotonic time at which the server learned of the term.
  * A timely lease renewal continues the term. A new holder, or a gap between two leases, starts a
- * new one. If a server finds the same holder after a pause or a catch-up, it cannot tell whether
- * there was a gap, so it reports the instance as unknown. The protocol does not use any of this.
+ * new one. After a pause or a catch-up, a server may find a new lease with the same holder. It
+ * cannot tell whether there was a gap, so it reports the term's first instance as unknown. The
+ * protocol does not use any of this.
  */
 
 import { isLease, type Link, type LinkId } from '../chain.ts';

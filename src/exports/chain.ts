@@ -29,9 +29,9 @@ export * from '../chain.ts';
 export { digestOf } from '../wire/digest.ts';
 
 /**
- * Any link (log entry). Older programs rule out every kind that they know, and then read
- * `link.update`. This type keeps such code compiling now that leaderless (EPaxos) links exist too.
- * A Multi-Paxos replica never sees those.
+ * Any link (log entry). Code written for earlier releases narrows a link by excluding the other
+ * kinds, and then reads `link.update`. Such code does not exclude leaderless (EPaxos) links, which
+ * were added later and never reach a Multi-Paxos replica. This type keeps it compiling.
  */
 export type Link = ReadableAsUpdate<AnyLink>;
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 /**
- * The executable that the package installs. `multi-paxos server A` is
- * `node --import tsx server.ts A` in a checkout, and `multi-paxos demo` is `npm run demo`. Programs
- * store their files in the current directory.
+ * The executable that the package installs. `multi-paxos server A` does what
+ * `node --import tsx server.ts A` does in a checkout. Likewise, `multi-paxos demo` corresponds to
+ * `npm run demo`. Programs store their files in the current directory.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -95,7 +95,10 @@ export function explainUnusableStorageIds(error: unknown, path: string, options:
   ]);
 }
 
-/** Returns the advice for a server that stops while it runs; none if its state is not the cause. */
+/**
+ * Returns the advice after an error has stopped a running server. The list is empty if the error is
+ * unrelated to the saved state.
+ */
 export function adviceAfterStop(error: unknown, options: Options): string[] {
   if (error instanceof WrongStorageError) return adviceForWrongStorage(error.peer, options);
   if (error instanceof FatalStateError) {
@@ -128,7 +131,10 @@ export function adviceWhileRejoining({ uid, isMaster: usesLeases }: Options): st
   return [`${uid} votes again ${when}. Keep the other servers running until then.`];
 }
 
-/** Returns the advice for servers that wait to rejoin, when too few others can still vote. */
+/**
+ * Returns the advice for a server that has lost its state and cannot regain its vote, because too
+ * few other servers can still vote.
+ */
 export function adviceForStuckRejoin(options: Options): string[] {
   return [...adviceForLostQuorum(), ...adviceToStartOver(options)];
 }
@@ -142,7 +148,10 @@ export function adviceForDisagreement(peer: Uid, uid: Uid, options: Options): st
   ];
 }
 
-/** Returns the path of the state file that exists. A journal may not have replaced it yet. */
+/**
+ * Returns the path to name in an error. That is the JSON state file if the server is meant to use a
+ * journal, but has not created it yet.
+ */
 function existingPath({ path }: StateFile, { stateDirectory, uid }: Options): string {
   const jsonPath = join(stateDirectory, `${uid}.json`);
   return !fs.existsSync(path) && hasJsonState(jsonPath) ? jsonPath : path;
@@ -234,7 +243,7 @@ export function explainMissingAddress(state: StateWithNames | null, options: Opt
     const advice = 'if it is a new member, start it with --join and --listen';
     return new Failure(`${why}, and ${describeMissingState(options)}; ${advice}`);
   }
-  const { membership, members = [uid] } = state; // an old state does not name its cluster
+  const { membership, members = [uid] } = state; // early releases saved no member list
   if (membership === undefined) {
     return new Failure(`${why}: start it with the cluster file that lists ${members.join(' ')}`);
   }

@@ -2,7 +2,10 @@ import type { Clock } from '../environment.ts';
 
 /** The wall clock ticks in whole milliseconds. */
 const TICK_MS = 1;
-/** After the wall clock is set back, this clock is slowed by this factor until the two agree. */
+/**
+ * After the wall clock is set back, `SteadyWallClock` runs this many times slower until the wall
+ * clock has caught up.
+ */
 const SLOWDOWN_FACTOR = 2;
 
 /**

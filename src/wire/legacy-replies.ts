@@ -1,16 +1,16 @@
 /**
- * Legacy reply formats, for compatibility with early releases. Their clients reject replies with
- * unknown fields, and their servers omit the fields that were added later.
+ * Legacy reply formats, for compatibility with early releases. Clients of those releases reject
+ * replies with unknown fields. Servers of those releases omit the fields that were added later.
  */
 import { isRecord } from './shapes.ts';
 
 /** The fields that were added to replies later. Their names are part of the wire format. */
 type LaterField =
   | 'isFinal' // in a refusal: a retry is useless
-  | 'isFull' // in a refusal: the store is full
-  | 'isVersion' // in an answer: `instanceNumber` holds the version of a key instead
-  | 'freeFrom' // in a list of members: the first number that no server name has used
-  | 'reign' // in a status report: the master's term of office
+  | 'isFull' // in a refusal: the key-value store is full
+  | 'isVersion' // in an answer: `instanceNumber` holds a key's version, not an instance
+  | 'freeFrom' // in a list of members: an unused suffix for a server name, like the 4 in D4
+  | 'reign' // in a status report: since when the current master has been master
   | 'rejoin' // in a status report: how far a server that has lost its disk has recovered
   | 'log'; // in a status report: the size and range of the stored log
 /** Any reply. The type `Reply` would not do: it is `never` until another module extends it. */
@@ -43,10 +43,10 @@ export function toLegacyReply(reply: AnyReply): object | null {
   }
   if (reply.type !== 'status_report') return null;
   const { rejoin: _, ...report } = reply;
-  // Early clients know `reign` and `log` only from servers that store a log.
+  // Early clients accept the fields `reign` and `log` only if the server stores a log.
   if (isRecord(report.log)) {
-    // They expect only the oldest entry's instance, the snapshot's instance, the digest and the
-    // size.
+    // In `log`, they expect only the oldest entry's instance, the snapshot's instance, the digest
+    // and the size.
     const { firstKept, snapshotAt, digest, size } = report.log;
     return { ...report, log: { firstKept, snapshotAt, digest, size } };
   }

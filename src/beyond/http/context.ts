@@ -1,8 +1,6 @@
 /**
  * The request context and the response type of HTTP routes. A *link* is an entry of the replicated
  * log, chosen in one numbered Paxos *instance*.
- *
- * Some fields keep their names of version 1.2, which programs rely on.
  */
 import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
 import type { RequestId } from '../../chain.ts';
@@ -30,19 +28,19 @@ export type ServedReplica = Pick<
   | 'master'
   | 'instanceNumber'
   | 'firstKept' // the oldest instance that is kept in the log
-  | 'linksFrom'
+  | 'linksFrom' // reads log entries
   | 'watchableFrom' // the oldest instance whose changes can be watched
-  | 'changesFrom'
+  | 'changesFrom' // returns the first changes in or after an instance
   | 'linkIdAt'
-  | 'watch'
+  | 'watch' // subscribes to new changes
   | 'receiveFromClient'
 > & {
   /** Whether all commands have one total order. False in leaderless mode (EPaxos). */
   readonly hasOneOrder?: boolean;
-  /** Only in leaderless mode, which has no log: returns what a request did, if still known. */
+  /** Only in leaderless mode, which has no log: returns a request's effect, if remembered. */
   effectOf?(requestId: RequestId): RequestEffect | undefined;
   /**
-   * Only in leaderless mode: the version that the store has reached. A version is a counter that
+   * Only in leaderless mode: the version that this server has reached. A version is a counter that
    * all servers agree on, and takes the place of a log position.
    */
   readonly reached?: number;

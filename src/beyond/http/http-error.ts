@@ -4,9 +4,9 @@ import { printable as escapeControlCharacters } from '../../trace/printable.ts';
 
 export interface HttpErrorOptions {
   readonly headers?: Readonly<Record<string, string>>;
-  /** Extra fields of the JSON body, for programs. */
+  /** Extra machine-readable fields of the JSON body. */
   readonly extraFields?: Readonly<Record<string, unknown>>;
-  /** Whether to close the connection, because the data that follows is unwanted or unreliable. */
+  /** Whether to close the connection, because further input on it is unwanted or unreliable. */
   readonly closesConnection?: boolean;
   /** @deprecated Use `extraFields`. */
   readonly more?: Readonly<Record<string, unknown>>;
@@ -22,7 +22,8 @@ export function requestIdHeader({
 }
 
 /**
- * An error that is thrown to produce an HTTP error response. `detail` becomes its `detail` field.
+ * An error that is thrown to produce an HTTP error response. The constructor's argument `detail` is
+ * the message, which appears in the JSON body.
  */
 export class HttpError extends Error {
   readonly status: number;

@@ -44,7 +44,8 @@ const EVENT_SCHEMAS: { readonly [Name in TraceEvent['event']]: Fields } = {
  */
 export function validateTraceEvent(line: unknown): string | null {
   if (!isRecord(line)) return `expected a JSON object, got ${excerpt(line)}`;
-  // Every event has a time, a server, and a turn: the number of the handler run that emitted it.
+  // Every event has a time, a server, and a `turn`. A turn is the handling of one datagram or
+  // timer, and each server numbers its turns.
   const { at, server, turn, event, ...fields } = line;
   if (!isMs(at)) return describeInvalidField('at', 'a time in milliseconds', at);
   if (!isUid(server, ANY_UID)) return describeInvalidField('server', 'a server name', server);

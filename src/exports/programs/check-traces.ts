@@ -1,6 +1,6 @@
 /**
- * Compatibility entry point: `node/check-traces.ts`, whose `checkTraces` returned only the
- * violation.
+ * Compatibility entry point for `node/check-traces.ts` of earlier releases. Its `checkTraces`
+ * returned only the violation.
  */
 import type { Violation } from '../../learn/checker/invariants/checker.ts';
 import {

@@ -1,6 +1,6 @@
 /**
- * The error with which the conformance test reports that the server under test has broken a rule of
- * the protocol, and where each rule is documented. A *transcript* is the log of one test case.
+ * The conformance test throws a `Mistake` when the server under test breaks a rule of the protocol.
+ * This file also lists where each rule is documented. A *transcript* is the log of one test case.
  */
 import type { Transcript, TranscriptEntry } from './transcript.ts';
 
@@ -30,7 +30,7 @@ export class Mistake extends Error {
   /** The few entries of the transcript that show the mistake. */
   readonly evidence: Transcript;
 
-  /** `explanation` may have several lines. Missing entries of `evidence` are left out. */
+  /** `explanation` may have several lines. Undefined entries of `evidence` are dropped. */
   constructor(
     rule: Rule,
     explanation: string,

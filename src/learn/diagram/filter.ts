@@ -42,11 +42,11 @@ const KINDS: Readonly<Record<PeerMessage['type'], ArrowKind>> = {
   rejoin_request: 'catch-up',
   rejoin_answer: 'catch-up',
   progress: 'catch-up',
-  // A poll for the first undecided instance (the *level*) of each peer, and its reply.
+  // A server asks each peer for its *level*: the peer's first undecided instance.
   level_request: 'reads',
   level: 'reads',
-  // A quorum read's poll for the first instance in which each peer has accepted nothing (the
-  // *extent* of its log), and its reply.
+  // A quorum read asks each peer for the *extent* of its log: the first instance in which the peer
+  // has accepted nothing.
   extent_request: 'reads',
   extent: 'reads',
   // A server that forwards a value acts as a client of the master.

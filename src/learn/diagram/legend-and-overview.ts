@@ -129,7 +129,10 @@ function sampleLine(
   return line + drawArrowhead(arrowhead, ends, hue, palette);
 }
 
-/** Each role that has a stripe, and its caption. A server `follows` another server's lease. */
+/**
+ * Each role that has a stripe, and its caption. The role `follows` means that another server holds
+ * the lease.
+ */
 const ROLE_CAPTIONS = [
   ['master', 'master'],
   ['candidate', 'candidate'],
@@ -155,7 +158,8 @@ function stripeItems({ diagram }: Layout, palette: Palette): LegendItem[] {
 function iconItems({ rows, diagram }: Layout, palette: Palette): LegendItem[] {
   const icons = rows.flatMap(({ lines }) => lines.flatMap(({ icon }) => icon ?? []));
   const items: LegendItem[] = [];
-  // An object icon is a square with the number of the instance in which a value was accepted.
+  // Most icons are strings. An icon that is an object is drawn as a square, with the number of the
+  // instance in which a value was accepted.
   const square = icons.find((icon) => typeof icon === 'object');
   if (square !== undefined) {
     const draw = (x: number, y: number) => drawIcon(square, x + 8, y, diagram, palette);
@@ -213,7 +217,10 @@ export function drawOverview(layout: Layout, palette: Palette): SvgPart {
 
 type TimeToX = (ms: number) => number;
 
-/** Draws one server's line of the overview: its roles over time, and its chosen values. */
+/**
+ * Draws one server's line of the overview: its roles over time, and a star for each value that it
+ * was the first to learn.
+ */
 function drawServerTimeline(
   uid: Uid,
   y: number,
@@ -237,7 +244,7 @@ function drawServerTimeline(
   const bars = roleSpans.filter((span) => span.uid === uid).map(bar);
   const stars = rows
     .filter((row) => row.uid === uid)
-    // A caption with a star marks a row in which a value is chosen.
+    // A star marks the row in which a chosen value is first learned.
     .filter(({ phrases: captions }) => captions.some(({ icon }) => icon === 'star'))
     .map(({ atMs }) => drawIcon('star', timeToX(atMs), y, diagram, palette));
   return [...bars, ...stars].join('');
@@ -258,7 +265,10 @@ function drawVisibleRange(
   return [`<rect ${position} fill="none" stroke="${textColour}" stroke-width="1.5" rx="3"/>`];
 }
 
-/** Draws axis ticks at round times. Of ticks in milliseconds, only the first shows its unit. */
+/**
+ * Draws axis ticks at round times. If the labels are in milliseconds, only the first label shows
+ * the unit.
+ */
 function drawTicks(
   y: number,
   { durationMs, endMs }: Diagram,

@@ -34,8 +34,9 @@ export function findChosenSlots(
 
 /**
  * Maps instance numbers to their chosen links. A link is chosen as soon as a quorum has accepted it
- * under one proposal id, even if no server knows that yet. If the membership can change, so can
- * the quorum: then a link is shown once a server has learned that it is chosen.
+ * under one proposal id, even if no server knows that yet. If the membership can change, the quorum
+ * size can change too. In such a cluster, a link counts as chosen only once a server has learned
+ * that it is chosen.
  */
 function findChosenLinks(
   events: readonly TraceEvent[],

@@ -8,7 +8,8 @@
  * - `--ink` is for text, `--label` and `--quiet` for secondary text, and `--guide` for borders.
  * - `--good` marks chosen values, and `--trouble` faults and violations.
  *
- * `pxToRem` converts all lengths to `rem`, except those written as `PX`, which are inside an SVG.
+ * `pxToRem` converts `px` lengths to `rem`. Lengths inside an SVG are written as uppercase `PX`,
+ * which it does not convert.
  */
 import { pxToRem } from './px-to-rem.ts';
 

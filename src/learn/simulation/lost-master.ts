@@ -6,8 +6,9 @@
  *
  * Failover takes longer if the master is lost when only some servers have accepted a renewal. Paxos
  * then forces the first candidate for master to get that renewal chosen, and all servers must wait
- * for the renewed lease to expire, too. Starting the lease timer when a server first sees the
- * renewal would not help: most servers of a quorum first see it when the candidate proposes it.
+ * for the renewed lease to expire, too. It would not help to start the lease timer as soon as a
+ * server sees the renewal. Most servers of a quorum do not see the renewal until the candidate
+ * proposes it.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -43,7 +44,8 @@ const MAX_FAILOVER_MS = 10 * LEASE_WINDOW_MS;
 
 /**
  * Returns the milliseconds from the loss until another server is master. Returns infinity if none
- * takes over, as when the master and the one server it is connected to form a quorum.
+ * takes over. That happens, for example, if the master still forms a quorum with its one connected
+ * peer.
  */
 export function measureFailoverMs(loss: MasterLoss, servers: number, seed: number): number {
   const uids = [...'ABCDEFGHI'].slice(0, servers);

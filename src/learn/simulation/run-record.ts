@@ -1,5 +1,5 @@
 /**
- * Tracks the state of a simulation run that is needed to detect coverage points.
+ * Records the facts about a simulation run that are needed to detect coverage points.
  *
  * A *coverage point* is a named case that the simulation should reach: see `situations.ts`. A
  * *turn* is the handling of one datagram or timer by one server; each server numbers its turns. A
@@ -12,10 +12,7 @@ import { type ProposalId, quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Reply } from '../../messages.ts';
 import { chainAfter, effectsOf } from '../../trace/fold.ts';
 
-/**
- * The initial record of a server. Some fields keep their names of version 1.2, which programs rely
- * on.
- */
+/** The initial record of a server. */
 const NEW_SERVER = {
   isRunning: false,
   hasRun: false,
@@ -37,7 +34,7 @@ const NEW_SERVER = {
   askedIn: -1,
   /** The last turn in which it answered a read that went through the chain. */
   answeredReadIn: -1,
-  // Only for stores:
+  // Only for servers that run the key-value store:
   /** The length of its queue of values to propose. */
   waiting: 0,
   /** Whether it is receiving a snapshot. */
@@ -46,7 +43,7 @@ const NEW_SERVER = {
   hasJumped: false,
   /** Whether it has taken a snapshot. */
   hasTaken: false,
-  /** Whether it has received links to catch up. */
+  /** Whether a peer has sent it the links that it had missed. */
   hasReadLinks: false,
 };
 export type ServerRecord = typeof NEW_SERVER;
@@ -129,7 +126,10 @@ export class RunRecord {
       .length;
   }
 
-  /** Tests whether a sent prepare raises its instance's competing proposers to `proposerCount`. */
+  /**
+   * Tests whether the event sends a prepare from a new proposer in its instance, and thereby brings
+   * the number of proposers there to `proposerCount`.
+   */
   isDuel({ message, server }: EventOf<'send'>, proposerCount: number): boolean {
     if (message.type !== 'prepare') return false;
     const { preparers } = this.instance(message.instanceNumber);
@@ -147,8 +147,9 @@ export class RunRecord {
   }
 
   /**
-   * Handles the first event of a master that was silent when its lease expired. Returns true if the
-   * silence was long enough to show that the master was suspended.
+   * Tests whether the event shows that a master was suspended: it is the master's first event since
+   * its lease expired, and follows a long silence. If that first event comes after the grace
+   * period, this method also records that the server is no longer master.
    */
   detectSuspendedMaster({ at, server }: TraceEvent): boolean {
     const record = this.server(server);

@@ -1,6 +1,6 @@
 /**
- * `npm run book`: serves the documentation (the *book*) as a site with the source beside it, or
- * writes it as files.
+ * `npm run book`: serves the documentation (the *book*) as a website that shows the source code
+ * beside the text. With `--output`, it writes the site to a directory instead.
  */
 import { createRequire } from 'node:module';
 import { join, sep } from 'node:path';

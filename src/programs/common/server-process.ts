@@ -8,10 +8,7 @@ import { nodeArguments } from './node-arguments.ts';
 const PROJECT_ROOT = join(import.meta.dirname, '..', '..', '..');
 const EXIT_WITH_PARENT_MODULE = 'src/programs/common/exit-with-parent.ts';
 
-/**
- * The listener for a server process's output and exit. Its methods keep their names of version 1.2,
- * which programs rely on.
- */
+/** The listener for a server process's output and exit. */
 export interface ServerProcessListener {
   /** Called for each line that the server prints, on stdout or stderr. */
   said(line: string, isStderr: boolean): void;

@@ -1,5 +1,6 @@
 /**
- * A Paxos server of your own. The arguments and the socket are done: start with `receive`.
+ * A Paxos server of your own. Argument parsing and the socket are provided. Start by filling in
+ * `receive`.
  *
  * Arguments: NAME --cluster FILE --state-dir DIR
  * The test cases (stages) that it must pass are in src/learn/conformance/README.adoc.
@@ -13,9 +14,7 @@ import { parseArgs } from 'node:util';
 // biome-ignore lint/suspicious/noExplicitAny: replace this with precise types as your server grows
 type Message = { type: string; [field: string]: any };
 
-/**
- * With this single byte, a server with an empty disk asks whether we know it from an earlier run.
- */
+/** A server with an empty disk sends this byte to ask whether we know it from an earlier run. */
 const STORAGE_QUERY = 4;
 /** The reply "no". Without a reply, that server waits half a second before it starts. */
 const STORAGE_REPLY_NO = Uint8Array.of(5, 0);

@@ -4,18 +4,19 @@
  *
  * IP fragments a datagram that exceeds the MTU (usually 1,500 bytes), and many firewalls, VPNs and
  * container networks drop IP fragments. A server would then retransmit a long value forever. So
- * this class splits a long message into *fragments* that fit any network, until the peer has
- * acknowledged a *probe*: a datagram as long as the message. Probes are repeated periodically.
+ * this class splits a long message into *fragments* that fit any network. It also sends a *probe*:
+ * a datagram as long as the message. Once the peer acknowledges the probe, messages up to that
+ * length are sent whole. Probes are repeated periodically.
  *
- * Release 1.0 does not support fragments. It does not acknowledge probes, so it gets whole
- * datagrams.
+ * Release 1.0 supports neither fragments nor probes. A peer that never acknowledges a probe
+ * therefore gets whole messages.
  *
  * Clients that wait for replies use the same protocol. A server sends fragments to a client only if
  * that client has sent it a fragment or a probe.
  */
 import type { OnSendError } from './udp-socket.ts';
 
-/** IPv6 guarantees an MTU of 1,280 bytes. The IP, UDP and authentication headers need the rest. */
+/** The 1,280-byte MTU that IPv6 guarantees, minus room for IP, UDP and authentication headers. */
 export const SAFE_DATAGRAM_BYTES = 1_100;
 /** The first byte gives the kind of datagram. A JSON message never begins with these bytes. */
 const FRAGMENT = 1;
@@ -38,7 +39,7 @@ const LEGACY_PROBE_INTERVAL_MS = 10_000;
 const PROBE_RESULT_TTL_MS = 60_000;
 /** After this much silence a peer may have restarted, possibly with another version. */
 const SILENCE_MS = 1_000;
-/** More than the longest valid message needs. */
+/** The maximum number of fragments per message. The longest valid message needs fewer. */
 const MAX_FRAGMENTS = 64;
 /** The maximum number of incomplete messages kept for each sender. */
 const MAX_INCOMPLETE = 8;
@@ -69,10 +70,7 @@ export interface OutgoingDatagrams {
   readonly probe: Uint8Array | null;
 }
 
-/**
- * The result of handling a received datagram. The fields keep their names of version 1.2, which
- * programs rely on.
- */
+/** The result of handling a received datagram. */
 export interface ReassemblyResult {
   /** The complete message; null if fragments are missing, or for a probe or its acknowledgement. */
   readonly whole: Uint8Array | null;

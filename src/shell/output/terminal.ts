@@ -99,9 +99,9 @@ export function makeNonBlocking(...streams: readonly NodeJS.WriteStream[]): void
 }
 
 /**
- * Exits the process. `terminals` are the file descriptors that were terminals at startup. If one
- * has been closed, Node would abort while restoring its settings, so the process ends by SIGHUP
- * instead.
+ * Exits the process. `terminals` are the file descriptors that were terminals at startup. On a
+ * normal exit, Node restores their settings, and aborts if one of them has been closed. In that
+ * case, the process ends by SIGHUP instead.
  */
 export function exitCleanly(terminals: readonly number[]): void {
   if (terminals.every(isatty)) process.exit(0);

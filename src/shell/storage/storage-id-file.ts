@@ -1,7 +1,7 @@
 /**
  * The file `<uid>.ids`, in which a server keeps its storage id and those of its peers
- * (`trouble/storage-ids.ts`). They are not in the state file, because earlier releases refuse a
- * state with unknown fields, and a server must be able to be downgraded to such a release.
+ * (`trouble/storage-ids.ts`). The ids are not in the state file, because that would prevent a
+ * downgrade: earlier releases refuse a state file with unknown fields.
  *
  * A *storage id* is a random id of a saved state, by which peers notice a lost disk. The *marker*
  * is the file `<uid>.mark`, which records that this server has saved a state here before.
@@ -27,7 +27,7 @@ const isIdRecord = isObjectOf({
   id: isStringMatching(new RegExp(`^${STORAGE_ID}$`)),
   /** Whether a state has been saved under this id. */
   hasState: isBoolean,
-  /** Whether peers may know this server without its id, because it voted before it had one. */
+  /** Whether this server voted before it had an id. If so, peers may have no id for it. */
   predatesId: isBoolean,
   /** The peers that ran an earlier release, and so sent this server messages without an id. */
   olderPeers: isListOf(isUid),
@@ -36,8 +36,8 @@ const isIdRecord = isObjectOf({
 });
 
 /**
- * Releases 1.1 and 1.2 append a line like `B has voted` to the marker for each peer that has a
- * state.
+ * Releases 1.1 and 1.2 append a line like `B has voted` to the marker for each peer that is known
+ * to have saved a state.
  */
 const MARKER_NOTE = /^([A-Z][0-9]*) has voted$/gm;
 
@@ -82,7 +82,7 @@ export class StorageIdFile implements IdStorage {
     );
   }
 
-  /** Removes the file. A server that rejoins after losing its disk learns its peers' ids again. */
+  /** Removes the file. A server that has lost its disk learns its peers' ids again later. */
   remove(): void {
     withFileErrors(this.path, 'removed', () => fs.rmSync(this.path, { force: true }));
   }

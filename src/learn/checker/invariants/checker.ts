@@ -23,7 +23,7 @@ export interface Violation {
   readonly sentence: string;
   /** The violating event; null if an end-of-run check failed. */
   readonly event: TraceEvent | null;
-  /** The Paxos instance that the event belongs to, or else the one that its server was in. */
+  /** The Paxos instance that the event belongs to, or else its server's current instance. */
   readonly instanceNumber?: number;
   /** How the invariant was violated, in one sentence. */
   readonly why: string;
@@ -71,8 +71,8 @@ export class Invariants {
 
   /**
    * `uids` are all servers of the cluster, and `traced` those whose events will be observed. If a
-   * server is not traced, the checks that need its events are skipped: that a quorum accepted a
-   * value, that a client requested it, and that a reply agrees with the log.
+   * server is not traced, the checks that need its events are skipped. They check that a quorum
+   * accepted a value, that a client requested the value, and that a reply agrees with the log.
    *
    * `resumed` holds the initial states of traces that begin in the middle of a run. What happened
    * before these states is not checked. `clocks` describes the servers' clock drift, which is known
@@ -133,8 +133,9 @@ export class Invariants {
   }
 
   /**
-   * Runs the end-of-run checks on the running servers, or on those among `uids`. Checks nothing
-   * unless the last fault is so long ago that all running servers must have caught up.
+   * Runs the end-of-run checks on the running servers, or on those among `uids`. Checks nothing if
+   * `isLongAfterFaults` is false. Pass true once the servers have had enough time since the last
+   * fault to catch up.
    */
   checkAtEnd(isLongAfterFaults: boolean, uids?: readonly Uid[]): Violation | null {
     if (!isLongAfterFaults || this.#leaderless !== null) return null;
@@ -149,7 +150,9 @@ export class Invariants {
     return null;
   }
 
-  /** Runs all checks for an event, since each keeps state. Returns the first violation. */
+  /**
+   * Returns the first violation in an event. The later checks run too, because each keeps state.
+   */
   #runChecks(name: string, subject: TraceEvent | ChosenLink, server: Server): Failure | null {
     let failure: Failure | null = null;
     for (const { invariant, check } of this.#checks.get(name) ?? []) {

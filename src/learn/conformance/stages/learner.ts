@@ -1,6 +1,6 @@
 /**
  * The conformance tests for the learner and the chain (the replicated log, whose entries are
- * *links*). `peers` simulates the servers A and B around the server under test. `PLUM_LINK`,
+ * *links*). `peers` simulates A and B, the two peers of the server under test. `PLUM_LINK`,
  * `PEAR_LINK` and `FIG_LINK` are sample links that set the value to "plum", "pear" and "fig".
  *
  * A server shows what it has learned only in a `catchup` message, so these tests keep asking for

@@ -2,8 +2,8 @@
 /**
  * Renders the text and the buttons of an exercise.
  *
- * An exercise has a goal, which the page checks. Without a goal, it is free play. `h` creates an
- * HTML element.
+ * An exercise usually has a goal, which the page checks. One without a goal is called *free play*.
+ * `h` creates an HTML element.
  */
 
 import type { Exercise } from '../exercise.ts';
@@ -17,7 +17,7 @@ import { h } from './dom.ts';
 /** The state and the actions that these views need from the page. */
 interface ExercisePageApi {
   readonly exercise: Exercise;
-  /** What follows once the exercise is solved. */
+  /** The page that follows once the exercise is solved. */
   readonly nextPage: { readonly label: string };
   /** Applies an action to the exercise, and renders the result. */
   readonly act: (action: (exercise: Exercise) => void) => void;

@@ -13,7 +13,7 @@ export const STORAGE_ID_BUGS = defineBugs(BASIC_CLUSTER, {
     description: 'the votes of a server that has started with an empty disk are counted',
     invariants: [INVARIANT.stability, INVARIANT.validity],
     faults: [FAULT.temporarilyEmptyDisks],
-    // Despite its name, this list also holds skipped checks: here, that of the peers' storage ids.
+    // Despite its name, this list can also disable a check. Here it disables the storage id check.
     skippedSaveSteps: ['storage ids'],
   },
 });

@@ -28,8 +28,8 @@ export type Input =
   | { readonly do: 'crash' };
 
 /**
- * An input, with a crash right before save number `crashBeforeSave` (from 0); infinity means no
- * crash.
+ * An input, and an optional crash while the server handles it. `crashBeforeSave` is the number of
+ * saves that succeed before the crash. Infinity means no crash.
  */
 interface Turn {
   readonly input: Input;
@@ -70,12 +70,12 @@ class ExploredInstance extends LeaderlessInstance {
   }
 }
 
-/** A replica without timers. The model checker itself triggers what would follow a timeout. */
+/** A replica without timers. The model checker supplies timeouts as inputs instead. */
 export class ExploredReplica extends Leaderless {
   /** The instances that this replica has seen chosen or has executed, as in `Effect.facts`. */
   readonly facts: string[] = [];
 
-  /** Returns a command id, `UID-RUN-NUMBER`. A constant will do: each server proposes only once. */
+  /** Returns the id for a new command. A constant will do: each server proposes only once. */
   protected override newLinkId(): string {
     return `${this.uid}-00000000-1`;
   }

@@ -50,7 +50,7 @@ export function centreDiagrams(): void {
   }
 }
 
-/** Makes each line of code wrap below its own indentation. */
+/** Indents the continuation of each wrapped line of code to match the start of that line. */
 export function indentWrappedLines(lines: readonly HTMLElement[]): void {
   for (const line of lines) {
     const indentation = (line.textContent ?? '').search(/\S/);

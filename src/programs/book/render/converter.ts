@@ -64,7 +64,10 @@ export class SiteConverter extends Html5Converter {
     return super.convert_inline_image(image);
   }
 
-  /** Marks the name of a source file. The page's script links it, unless it is inside a link. */
+  /**
+   * Marks the name of a source file. The page's script turns the name into a hyperlink, unless it
+   * is already inside one.
+   */
   override async convert_inline_quoted(quoted: Inline): Promise<string> {
     const code = quoted.type === 'monospaced' ? (quoted.text ?? '') : '';
     // A line must not break after the dashes of a flag.
