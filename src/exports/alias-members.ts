@@ -1,7 +1,8 @@
 /**
  * Backward compatibility: makes the renamed members of a class available under their old names.
- * `old-members.json` lists them, and the package's generated files call `aliasMembers`. The members
- * of replicas are handled by `hook-aliases.ts`, because their classes are composed at run time.
+ * `old-members.json` lists the names, and the package's generated files call `aliasMembers`.
+ * Replica classes are composed from mixins at run time, so `hook-aliases.ts` handles them
+ * separately.
  */
 
 /**
@@ -36,7 +37,7 @@ export function defineForwardingProperty(prototype: object, oldName: string, nam
   Object.defineProperty(prototype, oldName, { get, set, configurable: true });
 }
 
-/** Defines `member` under two names, such that an override of one is also reached by the other. */
+/** Defines `member` under two names. If a subclass overrides one, both names use the override. */
 function defineUnderBothNames(
   prototype: object,
   member: PropertyDescriptor,

@@ -4,8 +4,8 @@ import type { TraceEvent } from '../wire/events.ts';
 export const TRACE_VERSION = 3;
 
 /**
- * Encodes an event as one line of JSON. The first event of a server's run (`start`), or of a file
- * in which its trace continues (`resume`), also gets the format version.
+ * Encodes an event as one line of JSON. Adds the format version to the events that can begin a
+ * trace: `start` (the server has started) and `resume` (its trace continues in a new file).
  */
 export function encodeTraceEvent(event: TraceEvent): string {
   const beginsRun = event.event === 'start' || event.event === 'resume';

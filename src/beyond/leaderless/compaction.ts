@@ -7,9 +7,9 @@
  * known so far. All servers execute exactly the same commands before a barrier, so they have the
  * same state there. A snapshot of this state replaces all earlier instances, at any server.
  *
- * A server that lacks these instances fetches the snapshot from a peer: see `catch-up.ts`. It loses
- * nothing: it has not executed the barrier yet, so everything that it did execute comes before the
- * barrier, and is in the snapshot.
+ * A server that lacks these instances fetches the snapshot from a peer: see `catch-up.ts`.
+ * Installing the snapshot loses nothing. That server has not executed the barrier yet, so every
+ * command that it has executed comes before the barrier, and is in the snapshot.
  *
  * A snapshot is written incrementally, in the format of `store/snapshot.ts`: a sequence of JSON
  * values (*pieces*), one per line. The instances between the last two snapshots are kept for
@@ -47,7 +47,10 @@ const INSTANCES_PER_BARRIER = 2_000;
 const MIN_STEP_CHARACTERS = 64_000;
 /** The pause between two such steps. */
 const STEP_PAUSE_MS = 1;
-/** Compaction stops waiting for a lagging server at this many instances: it may never catch up. */
+/**
+ * Compaction waits while a lagging server needs old instances. That server may never catch up, so
+ * the wait ends when this many instances are in memory.
+ */
 const MAX_RETAINED_INSTANCES = 100_000;
 /**
  * Compaction also stops waiting once the commands since the last snapshot take this many times the
@@ -58,9 +61,9 @@ const MAX_BYTES_FACTOR = 4;
 const COPIES_PER_COMMAND = 3;
 
 /**
- * *Progress* runs from 0, just after a barrier, to 1, when the next one is due. A barrier at less
- * than this progress starts no snapshot. Such an early barrier comes from a query that scans all
- * keys.
+ * *Progress* runs from 0, just after a barrier, to 1, when the next one is due. A query that scans
+ * all keys also causes a barrier, which may come early. If the progress is still below this value,
+ * a barrier starts no snapshot.
  */
 const MIN_PROGRESS_FOR_SNAPSHOT = 1 / 2;
 /**
@@ -72,10 +75,7 @@ const PROGRESS_PER_RANK = 1 / 2;
 const EXECUTED_TAG = 'done';
 const BARRIER_TAG = 'floor';
 
-/**
- * The state that an EPaxos server saves to disk. Some fields and tags in this file keep their names
- * of version 1.2, which programs and saved states rely on.
- */
+/** The state that an EPaxos server saves. The field names are part of the format on disk. */
 export interface SavedInstances {
   readonly snapshot: Snapshot | null;
   /** The incomplete snapshot that is being written or received. */
@@ -101,12 +101,12 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
     /** The incomplete snapshot that is being written. */
     #partialSnapshot: Snapshot | null = null;
     /**
-     * The instances that every server has executed once it has passed this server's last barrier.
-     * This can be fewer than `executedInstances`: a no-op is not ordered, so peers may not know of
-     * it unless the barrier depends on it.
+     * The instances that any server must have executed by the time it executes our latest barrier.
+     * `executedInstances` may also contain other no-ops. A no-op is not ordered, so peers may not
+     * know of it unless the barrier depends on it.
      */
     readonly #executedUpToBarrier = new ExecutedSet(this.uids.length);
-    /** The value that `#executedUpToBarrier` had when the current snapshot was taken. */
+    /** The contents of `#executedUpToBarrier` when the current snapshot was taken. */
     readonly #instancesInSnapshot = new ExecutedSet(this.uids.length);
     #instancesSinceBarrier = 0;
     #bytesSinceBarrier = 0;
@@ -181,7 +181,7 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
       return [];
     }
 
-    /** Returns an empty builder, which a snapshot's pieces are added to. `Store` overrides it. */
+    /** Returns an empty builder for a snapshot's pieces. The key-value store overrides this. */
     protected createStateBuilder(): StateBuilder {
       return { digest: this.stateDigest, add: () => {}, use: () => {} };
     }
@@ -289,7 +289,7 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
         this.#bytesSinceBarrier = 0;
       }
       this.#hasProposedBarrier = false;
-      // Only one snapshot is written or received at a time. A later barrier will take the next.
+      // If another snapshot is being written or received, wait for a later barrier.
       if (isEarly || this.#partialSnapshot !== null || this.isReceivingSnapshot) return;
       const { digest } = this;
       const header = {
@@ -426,7 +426,7 @@ function isSavedInstances(saved: unknown): saved is SavedInstances {
   return (snapshot === null || isSnapshot(snapshot)) && isRecord(instances);
 }
 
-/** An `ExecutedSet` holds a negative number or 0 for a server with no executed instance. */
+/** Allows 0 and negative numbers, which `ExecutedSet` uses for a server with nothing executed. */
 const isNumberList = isListOf(isIntegerBetween(-MAX_VOTERS, MAX_NUMBER));
 
 function isSerializedExecutedSet(value: unknown): value is SerializedExecutedSet {

@@ -8,7 +8,7 @@ import { type Flag, MASTER_FLAG } from '../../shell/plain-options.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
 import { findTraitConflict, type Kind, TRAITS } from '../kinds.ts';
 
-/** One flag per trait. Only `--master` has no help text here: `plain-options.ts` defines it. */
+/** One flag per trait. The help text comes from the trait, except that of `--master`. */
 export const KIND_FLAGS: readonly Flag[] = TRAITS.map(({ flag, help = '' }) => {
   return flag === 'master' ? MASTER_FLAG : [`--${flag}`, help];
 });

@@ -10,8 +10,9 @@
  * arrive. It retransmits unanswered requests. After a few attempts it starts over with another
  * peer, because the first may have crashed, taken a newer snapshot, or sent an invalid part.
  *
- * The basic server catches up by copying a peer's latest value and skipping the links in between. A
- * key-value store must apply every link, so it ignores such `catchup` messages.
+ * A server without a state machine catches up with a `catchup` message: it copies a peer's latest
+ * value and skips the links in between. A key-value store must apply every link, so it ignores that
+ * message.
  *
  * `ignore(reason)` traces why a message had no effect. The server prints the reason in its
  * terminal, in the first person.
@@ -33,7 +34,7 @@ import { SnapshotDownload } from './snapshot-download.ts';
 const MESSAGES_PER_SAVE = 8;
 /**
  * The limit on buffered out-of-order messages, as a multiple of `maxDatagramsInFlight`. Two peers
- * may send at once, and each may need twice as many datagrams if these are only half full.
+ * may send at once, and half-full datagrams double the number that each peer sends.
  */
 const MAX_BUFFERED_WINDOWS = 4;
 /** The retransmission timeout, and the number of attempts before the next peer is tried. */
@@ -197,7 +198,8 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     }
 
     /**
-     * Starts a download, unless this snapshot, or one from another peer, is already downloading.
+     * Starts a download, unless this snapshot is already being downloaded, or a download from
+     * another peer is in progress.
      */
     #startDownload(from: Uid, chunk: SnapshotChunk): void {
       const { instanceNumber, total: snapshotLength, text } = chunk;
@@ -239,7 +241,8 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       // If the beginning of the snapshot is on disk, save the rest too, however short it is.
       const minCharacters = 0;
       if (incoming.isPartlySaved && this.#download.markForSaveIfDue(minCharacters)) this.save();
-      // Reuse the saved object: the journal diffs by identity, so it will not write the text again.
+      // Reuse the object that was saved. The journal (write-ahead log) detects changes by object
+      // identity, so it will not write the text again.
       const snapshot = this.#download.prefixToSave ?? incoming.parsedPrefix;
       this.#download.discard();
       this.install(snapshot, state, chain);
@@ -263,7 +266,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
 
     // Asking for more.
 
-    /** Decides what follows received data: finish, ask the same peer for more, or keep waiting. */
+    /** Takes the next step after data has arrived: finishes, asks for more, or keeps waiting. */
     #continueCatchUp(from: Uid): void {
       if (this.#download.incoming !== null) return; // a snapshot download has its own retry timer
       this.#retryTimer?.cancel();
@@ -280,13 +283,16 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       return isRecent && this.isLaterInstance(senderInstance);
     }
 
-    /** Suppresses the request while a transfer is in progress, to avoid fetching links twice. */
+    /**
+     * Asks a peer for missed links. During a transfer, suppresses that request, to avoid fetching
+     * links twice.
+     */
     protected override requestFrom(peer: Uid): void {
       if (!this.isCatchingUp) return super.requestFrom(peer);
       this.#progress = { ...this.#progress, hasSuppressedRequest: true };
     }
 
-    /** Makes up for suppressed requests after a transfer, by asking its sender for newer links. */
+    /** Asks `peer` for newer links if any request was suppressed during the finished transfer. */
     #sendSuppressedRequest(peer: Uid): void {
       if (this.#progress.hasSuppressedRequest) this.requestFrom(peer);
       this.#progress = { ...this.#progress, hasSuppressedRequest: false };

@@ -6,12 +6,12 @@
  * current instance. A state machine needs every link. So each server keeps the latest links:
  * `log-sender.ts` sends them to a lagging server, and `log-receiver.ts` applies them there.
  *
- * Without compaction the log would grow forever, while the state that the links produce does not
- * grow with their number. A *snapshot* is that state at some instance, together with the
- * protocol's own state there (`chain`): the master's lease, and which requests have taken effect. A
- * snapshot replaces all links before it. So a server periodically takes one and drops its oldest
- * links. The trigger is a number of links or of bytes, whichever is reached first, because a few
- * large values use as much memory as many small ones.
+ * Without compaction the log would grow forever, even if the state machine stays small. A
+ * *snapshot* holds the state machine's state at some instance. It also holds the protocol's own
+ * state (`chain`): the master's lease, and which requests have taken effect. A snapshot replaces
+ * all links before it. So a server periodically takes one and drops its oldest links. The trigger
+ * is a number of links or of bytes, whichever is reached first, because a few large values use as
+ * much memory as many small ones.
  *
  * Taking a snapshot is instant: the state's data is immutable, so a reference is enough.
  * Serializing it takes time, so the server writes a few lines per turn of the event loop and does
@@ -56,8 +56,8 @@ import {
 export const KEEP_LINKS = 10_000;
 
 /**
- * The links are stored in blocks (see `link-list.ts`), and `KEEP_LINKS` links make this many. The
- * journal (write-ahead log) writes a block again when it becomes full, so blocks should be short.
+ * The number of blocks into which `KEEP_LINKS` links are divided (see `link-list.ts`). Blocks
+ * should be short: when one becomes full, the journal (write-ahead log) writes all its links again.
  */
 const BLOCK_COUNT = 400;
 
@@ -65,9 +65,12 @@ const BLOCK_COUNT = 400;
 const COMPACTION_FACTOR = 2;
 /** Replaces `COMPACTION_FACTOR` while a peer downloads the snapshot, so that it can finish. */
 const COMPACTION_FACTOR_DURING_DOWNLOAD = 4;
-/** From this multiple of its target size on, the log is growing faster than it is compacted. */
+/** At this multiple of its target size, the log is *overloaded*: compaction is not keeping up. */
 const OVERLOAD_FACTOR = 3;
-/** Under such overload, a step writes this many snapshot characters per byte of new links. */
+/**
+ * While the log is overloaded, each byte of new links makes the server write this many characters
+ * of the snapshot.
+ */
 const CHARACTERS_PER_NEW_BYTE = 2;
 
 /** How many characters of a snapshot are written in one turn: about a millisecond's work. */
@@ -76,8 +79,8 @@ const CHARACTERS_PER_STEP = 64_000;
 const STEP_PAUSE_MS = 1;
 
 /**
- * The saved log: a snapshot, and all links from it (or from earlier) to the latest chosen one. The
- * field names are part of the format on disk, and cannot change.
+ * The saved log: a snapshot, all links chosen after it, and possibly some before it. The field
+ * names are part of the format on disk, and cannot change.
  */
 export interface LogOnDisk extends LinkBlocks {
   readonly snapshot: Snapshot;
@@ -126,9 +129,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return this.instanceNumber - this.#links.length;
     }
 
-    /**
-     * Returns up to `maxCount` links from this instance on; null if the first was compacted away.
-     */
+    /** Returns up to `maxCount` links from `instanceNumber` on; null if that link was dropped. */
     linksFrom(instanceNumber: number, maxCount: number): readonly Link[] | null {
       const start = instanceNumber - this.firstKept;
       return start < 0 ? null : this.#links.slice(start, maxCount);
@@ -250,7 +251,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       }
     }
 
-    /** Called after `link` was chosen. It is null after a catch-up that skipped instances. */
+    /** Called after `link` was chosen. `link` is null after a catch-up that skipped instances. */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       if (link === null) return;
@@ -310,7 +311,8 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     #scheduleWriteStep(writer: SnapshotWriter, digest: string): void {
       const bytesBefore = this.#links.bytes;
       this.#writeTimer = this.environment.clock.after(STEP_PAUSE_MS, () => {
-        // Large links may arrive faster than normal steps write, and would exhaust the memory.
+        // Write more under overload. Otherwise large links could outpace the writer and exhaust the
+        // memory.
         const newBytes = this.#isOverloaded ? this.#links.bytes - bytesBefore : 0;
         const snapshot = writer.write(
           Math.max(this.charactersPerStep, CHARACTERS_PER_NEW_BYTE * newBytes),
@@ -329,7 +331,8 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     }
 
     /**
-     * Switches to the new snapshot and drops old links, but none after the snapshot. See rule 2.
+     * Switches to the new snapshot and drops old links. Keeps every link that the snapshot does not
+     * cover. See rule 2.
      */
     #compact(snapshot: Snapshot): void {
       this.#snapshot = snapshot;

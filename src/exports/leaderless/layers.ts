@@ -3,7 +3,7 @@
  * current mixins, and keeps its old name and behaviour:
  *
  * - `Forgetting` is compaction, together with catch-up for lagging servers.
- * - `Reads` is quorum reads. Those programs apply it before `Commands`.
+ * - `Reads` is quorum reads. Older programs apply this mixin before `Commands`.
  * - `Commands` is a complete key-value store.
  */
 
@@ -41,7 +41,7 @@ export function Commands<TBase extends Constructor<Forgetting & Recovery>>(Base:
   const WithReads = CurrentReads(
     WithStore as unknown as Constructor<Store & CommandQueue & Recovery>,
   );
-  // `CallbackReads` must wrap `CurrentReads`, which would otherwise consume its replies.
-  // `StoreSize` adds the getter `size`.
+  // `CallbackReads` must be the outer mixin. Otherwise `CurrentReads` would consume the replies
+  // that `CallbackReads` waits for. `StoreSize` adds the getter `size`.
   return StoreSize(CallbackReads(Status(WithReads)));
 }

@@ -1,6 +1,6 @@
 /**
  * Keeps the import path `node/client-options.ts` working for programs written for earlier versions.
- * There, `readClientOptions` took a boolean that says whether stdin is a terminal.
+ * In those versions, `readClientOptions` took a boolean that says whether stdin is a terminal.
  */
 import {
   type ClientOptions,

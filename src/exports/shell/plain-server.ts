@@ -1,6 +1,6 @@
 /**
- * Compatibility entry point: `PlainServer`, the basic server without optional features, with the
- * exports and method names that it had in version 1.2.
+ * Compatibility entry point: provides `PlainServer` with its exports and method names from version
+ * 1.2. `PlainServer` is the Multi-Paxos server without optional features.
  */
 import type { PlainOptions } from '../../shell/plain-options.ts';
 import { PlainServer as CurrentPlainServer } from '../../shell/plain-server.ts';

@@ -3,7 +3,8 @@
  * the conformance test. A session records every datagram, checks each message of the server against
  * the rules of Paxos, and lets the stage wait for progress.
  */
-// These two imports register the client and rejoin messages with the decoder.
+// These two imports register more message types with the decoder: those of clients, and those of a
+// server that has lost its disk.
 import '../../client/messages.ts';
 import '../../trouble/rejoin-strategy.ts';
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
@@ -29,13 +30,13 @@ import {
 /** A stage needs a few hundred datagrams at most. A server that sends more is in a loop. */
 export const MAX_DATAGRAMS = 3_000;
 /**
- * The values of the first byte that mark a datagram as not being JSON. With a storage query, a
- * server with an empty disk asks whether a peer knows it from an earlier run.
+ * The first bytes of binary (non-JSON) datagrams. A server that starts with an empty disk sends a
+ * *storage query*, which asks a peer: "do you know me from an earlier run?"
  */
 export const CONTROL_BYTES = { min: 1, storageQuery: 4, storageReply: 5, max: 6 } as const;
 /** The second byte of a storage reply that means "no, I do not know you". */
 const STORAGE_REPLY_NO = 0;
-/** The most transcript entries that are shown with a timeout, and with a flood of datagrams. */
+/** The maximum number of transcript entries in the report of a timeout, and of a flood. */
 const MAX_EVIDENCE = 6;
 const MAX_FLOOD_EVIDENCE = 3;
 /** A timeout also shows this many entries from before the wait began. */
@@ -147,7 +148,8 @@ export class Session {
 
     const decoded = decodeDatagram(datagram, this.uids, clusterName(this.uids, HAS_LEASES));
     if ('rejected' in decoded) {
-      // The hint is meant for operators, and would mislead a learner who has left out `cluster`.
+      // Remove the hint to upgrade. It is meant for operators, and would mislead a learner whose
+      // message only lacks the field `cluster`.
       return this.#reject(datagram, decoded.rejected.replace(`; ${UPGRADE_HINT}`, ''));
     }
     const { message } = decoded;
@@ -161,7 +163,10 @@ export class Session {
     else this.fail(new Mistake(mistake.rule, mistake.message, [...mistake.evidence, entry]));
   }
 
-  /** Waits until the expectation is met. Throws a `Mistake` if it is not or a rule is broken. */
+  /**
+   * Waits until the expectation is met. Throws a `Mistake` if the wait fails, or if the server
+   * breaks a rule.
+   */
   async expect<Result>(expectation: Expectation<Result>): Promise<Result> {
     const start = this.#transcript.length;
     const { result, failure } = await this.#wait(expectation, { isOptional: false });
@@ -174,12 +179,13 @@ export class Session {
       : withoutRepeats(this.#transcript).slice(-MAX_EVIDENCE);
     const hasSentMessage = this.#transcript.some(({ kind }) => kind === 'sent');
     const why = `${failure?.why}\nExpected: ${expectation.description}.`;
-    // A server that has exited or never sent anything needs the section on how to run a server.
+    // If the server has exited or never sent anything, show the documentation on how to run a
+    // server (the rule `program`).
     const rule = failure?.isRunning && hasSentMessage ? expectation.rule : 'program';
     throw new Mistake(rule, why, evidence);
   }
 
-  /** Waits briefly for the server to meet the expectation. It may also stay silent, or exit. */
+  /** Waits briefly for the expectation. It is no mistake if the server stays silent or exits. */
   async waitBriefly(expectation: Expectation<unknown>): Promise<void> {
     await this.#wait(expectation, { isOptional: true });
   }

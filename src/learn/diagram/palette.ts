@@ -5,18 +5,16 @@
  *
  * - Any two are at least 40 apart in CIELAB (ΔE*ab of 1976), in normal vision and in the three
  *   kinds of dichromacy as simulated by Machado, Oliveira and Fernandes (2009, severity 1). The
- *   grey and the red are closer to some hues, and are distinguished by shape and text.
+ *   fixed grey and red are exempt: shape and text set them apart.
  * - Each has a contrast of at least 3:1 against the background.
  *
  * A search of the colour space found at most six such hues, some of them glaring or nearly black.
- * Sets that include a blue and an orange that read well on white had no more than four. So in a
- * larger cluster the four busiest proposers get a hue, and the others are grey. Colour is never the
- * only cue: a proposal id names its server, and every server's time line is headed by its name.
+ * With a blue and an orange that are easy to read on white, it found only four. So in a larger
+ * cluster the four busiest proposers get a hue, and the others are grey. Colour is never the only
+ * cue: a proposal id names its server, and every server's time line is headed by its name.
  */
 
-/**
- * All colours as `#rrggbb`. Some fields keep their names of version 1.2, which programs rely on.
- */
+/** The colours of one theme, each as `#rrggbb`. */
 export interface Theme {
   readonly background: string;
   /** The colour of text. */
@@ -33,7 +31,7 @@ export interface Theme {
   readonly paleDown: string;
   /** The proposers' hues, indexed by a server's position among the servers that have a hue. */
   readonly hues: readonly string[];
-  /** How much of a hue its pale form contains: 0 is the background, and 1 is the full hue. */
+  /** The strength of the pale form of a hue: 0 is the background, and 1 is the full hue. */
   readonly paleness: number;
 }
 

@@ -2,9 +2,8 @@
  * Measures, wraps and escapes text without a browser. The widths are those of DejaVu Sans and
  * Verdana, the widest of the common fonts, so text that fits here also fits in other fonts.
  *
- * A *label* (`LineText`) is the text on an arrow or an event of a diagram. It has an optional
- * `value`, such as a client's, which is shown in quotes, and plain text `before` and `after` that
- * value.
+ * A *label* (`LineText`) is the text on an arrow or an event of a diagram. It has three optional
+ * parts: the plain text `before`, a `value` that is shown in quotes, and the plain text `after`.
  */
 
 import { formatValue, type LineText } from '../../trace/event-text.ts';
@@ -97,7 +96,7 @@ function splitWord(word: string, maxPx: number, style: TextStyle): string[] {
 /** The lengths to which a value is truncated, tried in order until the label fits. */
 const VALUE_COLUMNS = [32, 20, 12, 8] as const;
 const MIN_VALUE_COLUMNS = 8;
-/** A label takes more lines than this only if truncating its value is not enough. */
+/** A label's value is truncated to fit this many lines. If that fails, the label may take more. */
 const PREFERRED_MAX_LINES = 2;
 const MAX_LINES = 4;
 

@@ -46,7 +46,9 @@ export const TWO_DIGIT_IDS: Scenario = {
   firstId: 9,
 };
 
-/** The scenarios that are needed only for rules that differ from Paxos. */
+/**
+ * Scenarios with larger ids or more servers. Only a protocol that differs from Paxos needs them.
+ */
 export const LARGER_SCENARIOS: readonly Scenario[] = [
   { name: 'ids 99 to 101', proposers: 'ABA', isOneDown: true, firstId: 99 },
   { name: 'four servers', proposers: 'ABC', isOneDown: false, servers: serverNames(4) },
@@ -54,13 +56,13 @@ export const LARGER_SCENARIOS: readonly Scenario[] = [
 ];
 
 /**
- * A model in which the promises of a quorum arrive in every order. A search that ignores the names
- * of the servers needs this, because `ClusterModel` delivers promises in the order of those names.
+ * A model in which the promises of a quorum arrive in every order. `ClusterModel` delivers them
+ * only in the order of the servers' names. That is not enough for a search that treats the servers
+ * as interchangeable (see `createStateKey`).
  */
 class AnyOrderModel extends ClusterModel {
   override possibleSteps(state: State): Step[] {
-    // `memories` holds each acceptor's state. Its promise reports the proposal that it has
-    // accepted.
+    // `memories` holds each acceptor's state. A promise reports the acceptor's `accepted` field.
     const reportOf = (uid: Uid) => JSON.stringify(state.memories[uid]?.accepted);
     return super.possibleSteps(state).flatMap((step): Step[] => {
       if (!isPrepareStep(step)) return [step];
@@ -135,7 +137,10 @@ function createStateKey(model: ClusterModel, usesSymmetry: boolean): (state: Sta
 
 const memoryKeys = new WeakMap<AcceptorMemory, string>();
 
-/** Serialises an acceptor's state with all its fields. It must not be mutated afterwards. */
+/**
+ * Serialises an acceptor's state with all its fields. The result is cached, so do not mutate
+ * `memory` afterwards.
+ */
 export function memoryKey(memory: AcceptorMemory): string {
   let key = memoryKeys.get(memory);
   if (key === undefined) {

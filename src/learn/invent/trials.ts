@@ -24,10 +24,7 @@ export const TRIALS: readonly Trial[] = [
   { name: 'four rounds', proposers: 'ABAB', isOneDown: true },
 ];
 
-/**
- * A run in which two values are chosen (a safety failure), or none can be (a liveness failure).
- * Some fields here and in `TrialOutcome` keep their names of version 1.2, which programs rely on.
- */
+/** A run in which two values are chosen (a safety failure), or none can be (a liveness failure). */
 export interface Counterexample {
   /** The model in which the run takes place. */
   readonly world: ClusterModel;

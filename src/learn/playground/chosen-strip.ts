@@ -15,9 +15,9 @@ export function isCollision({ values }: ChosenSlot): boolean {
 }
 
 /**
- * Returns the slots that fit into `widthEm`, in order, and at least one. The first collision is
- * always among them. Next come the latest chosen values and, if room is left, the empty slot of
- * the undecided instance.
+ * Returns the slots that fit into `widthEm`, in order, and at least one. The first slot with
+ * conflicting values has the highest priority. Next come the latest chosen values and, if room is
+ * left, the empty slot of the undecided instance.
  */
 export function fitSlots(slots: readonly ChosenSlot[], widthEm: number): readonly ChosenSlot[] {
   const collision = slots.find(isCollision);

@@ -6,9 +6,7 @@ import { findBug } from '../simulation/broken/all.ts';
 import type { Bug } from '../simulation/broken/layers.ts';
 import type { ScriptItem } from './script.ts';
 
-/**
- * A cluster's configuration. Some fields keep their names of version 1.2, which programs rely on.
- */
+/** A cluster's configuration. */
 export interface ClusterSettings {
   /** The number of servers. */
   readonly servers: number;

@@ -5,10 +5,10 @@
  * command per delivery.
  *
  * The story uses the same seed, so the same timers fire at the same times. Faults that no story
- * command can express are removed from the schedule first. Others can be expressed only roughly: a
- * story can name a crash point, for example, but not how often the server passes it before it
- * crashes. So the story may end differently from the simulation. In that case the result has a seed
- * but no story.
+ * command can express are removed from the schedule first. Others can be expressed only roughly:
+ * for example, a story can make a server crash at a given point in its code, but only the next time
+ * that the server gets there. So the story may end differently from the simulation. In that case
+ * the result has a seed but no story.
  */
 
 import type { MembersChange } from '../../beyond/store/messages.ts';
@@ -45,9 +45,9 @@ export interface FoundViolation {
 }
 
 /**
- * Runs one seed on servers that have `bug`. Returns null if none of the invariants that the bug can
- * break is violated. Calls `onViolation` as soon as a violation is found, before the schedule is
- * minimised, which may take longer than the whole search so far.
+ * Runs one seed on servers that have `bug`. Returns null if the run violates none of
+ * `bug.invariants`. Calls `onViolation` as soon as a violation is found, because the next step,
+ * minimising the schedule, may take a long time.
  */
 export function trySeed(bug: Bug, seed: number, onViolation = () => {}): FoundViolation | null {
   const { servers, faults, invariants } = bug;
@@ -58,7 +58,7 @@ export function trySeed(bug: Bug, seed: number, onViolation = () => {}): FoundVi
   };
   const schedule = withoutPermanentFaults(fullSchedule);
   const reproducibleViolation = findViolation(schedule);
-  // The violation may depend on exactly those faults that a story cannot express.
+  // The violation may occur only with the removed faults, so try the full schedule too.
   const hasRemovedFaults = schedule.actions.length < fullSchedule.actions.length;
   const violation =
     reproducibleViolation ?? (hasRemovedFaults ? findViolation(fullSchedule) : null);
@@ -114,7 +114,7 @@ interface Datagram {
   readonly type: string;
 }
 
-/** Delays a bit flip until just after the crash that the same action causes. */
+/** The action `flip bit` first crashes the server. This delay puts the flip after that crash. */
 const BIT_FLIP_DELAY_MS = 0.001;
 
 type Crash = EventOf<'crash'>;
@@ -227,8 +227,9 @@ class StoryWriter {
   }
 
   /**
-   * Starts a server with or without leases, as it started in the run. If that differs from the rest
-   * of the cluster, `switch to` selects the other kind of server for this start only.
+   * Writes the command that starts a server: `rejoin` if it has lost its disk, or else `start`. If
+   * the server's use of leases differs from the cluster's, `switch to` changes that setting before
+   * the start, and restores it afterwards.
    */
   #start({ server, layers: mixinNames }: EventOf<'start'>): void {
     const hasLeases = mixinNames.includes('MasterLeases');

@@ -2,22 +2,20 @@
  * A session plays a story (a scripted simulation) forwards and backwards, with undo, redo and
  * branches.
  *
- * A story's script is a list of items: paragraphs and commands. Everything that happens is a
- * command, so a run is fully defined by its script. While a command executes, the session takes a
+ * A story's script is a list of items: paragraphs of text, and commands. Everything that happens is
+ * a command, so a run is fully defined by its script. While a command executes, the session takes a
  * snapshot (a `Moment`) each time a server has handled a message or timer. So `deliver all` is one
  * command with many moments. A `Step` is the result of one item, and a `Run` is one execution of a
  * script.
  *
- * Going back only shows an earlier moment. A new command from there first replays the commands
- * before it. The abandoned run becomes a branch, to which the user can return.
+ * Going back only shows an earlier moment. If the user enters a command there, the session first
+ * replays the script up to that moment. The abandoned run becomes a branch, to which the user can
+ * return.
  *
  * Acting in the middle of a command splits it: the part already shown becomes separate commands,
- * such as single deliveries or a shorter `wait`. Some commands (`resume`) cannot be split, because
- * no command does half of their work. The session then moves to a later moment at which the user
- * can act.
- *
- * Some members keep their names of version 1.2, which programs rely on: `place` is a `Position`,
- * `stage` is the state of the cluster, and `known` lists all steps executed so far.
+ * such as single deliveries or a shorter `wait`. Some commands, such as `resume`, cannot be split,
+ * because there are no smaller commands for their parts. The session then moves to a later moment
+ * at which the user can act.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -58,14 +56,14 @@ export interface Moment {
 }
 
 /**
- * A run that the user left for another one. It stores its whole script, because the current script
- * may later diverge within the prefix that the two once shared.
+ * A run that the user left for another one. It stores its whole script, because the part that it
+ * shares with the current script may change later.
  */
 export interface Branch {
   readonly script: readonly ScriptItem[];
   /**
-   * The position to go to when switching to this branch. For an abandoned run, the furthest
-   * reached.
+   * The position to go to when switching to this branch. For an abandoned run, this is the furthest
+   * position that the run reached.
    */
   readonly place: Position;
 }
@@ -144,7 +142,7 @@ export class StorySession {
 
   /**
    * Creates a session at the start of `script`. `isBuiltIn` marks a script that ships with the
-   * project, which therefore is not kept as one of the user's own runs.
+   * project, so that `userRuns` leaves it out.
    */
   constructor(script: readonly ScriptItem[] = [], isBuiltIn = false) {
     this.#script = script;
@@ -195,8 +193,8 @@ export class StorySession {
    * Returns the items that lead to the shown moment, splitting the current command if necessary.
    *
    * Throws an `Error` for the user if the command cannot be split there. The session then shows a
-   * later moment at which the user can act: after all events of the same instant of a `wait`, or
-   * else the end of the command.
+   * later moment at which the user can act: within a `wait`, the last moment at the same simulated
+   * time; otherwise the end of the command.
    */
   executedItems(): readonly ScriptItem[] {
     const items = this.#itemsToHere();
@@ -226,9 +224,9 @@ export class StorySession {
   }
 
   /**
-   * Replays, one item per iteration, the commands that an `execute` from here or a switch to
-   * `branch` needs, and caches the result. Yields the number of items replayed. Once the generator
-   * has finished, that operation needs no replay.
+   * Performs and caches the replay that `switchTo(branch)` would need. If `branch` is null, does
+   * the same for an `execute` from the current position. Each iteration replays one item, and
+   * yields the number replayed so far.
    */
   *replayInAdvance(branch: Branch | null = null): Generator<number> {
     const items = branch?.script.slice(0, branch.place.item) ?? this.#itemsToHere();
@@ -283,7 +281,10 @@ export class StorySession {
     return this.#run.interpreter.events;
   }
 
-  /** Maps the last event of each handled message or timer to whether its server was master. */
+  /**
+   * Whether a server was master after it handled a message or timer. The key is the last trace
+   * event of that handler.
+   */
   get wasMasterAfterEvent(): ReadonlyMap<TraceEvent, boolean> {
     return this.#run.interpreter.isMasterAfterEvent;
   }
@@ -427,14 +428,13 @@ export class StorySession {
     return this.#executedCount === this.#run.steps.length && this.#shownMomentIndex === null;
   }
 
-  /** Returns a run that can continue from the current position, to which `items` must lead. */
+  /** Returns a run that ends at the current position. `items` must be the items up to there. */
   #runFromHere(items: readonly ScriptItem[]): Run {
     return this.#isAtEnd ? this.#run : this.#getOrReplayRun(items);
   }
 
   /**
-   * Returns a run of these items: from the cache, or else replayed, reusing the current run's
-   * steps.
+   * Returns a cached run of these items, or replays them. A replay reuses the current run's steps.
    */
   #getOrReplayRun(items: readonly ScriptItem[]): Run {
     const cached = this.#cachedRuns.find((run) => isSameScript(run.items, items));
@@ -571,7 +571,7 @@ class Run {
   /** The number of events assigned to steps. */
   #eventsInSteps = 0;
   #moments: Moment[] = [];
-  /** True while every item so far had an earlier step, so that no new snapshots are needed. */
+  /** True while this run repeats an earlier one, whose steps and snapshots it can reuse. */
   #isReusingSteps = true;
 
   constructor() {
@@ -595,8 +595,8 @@ class Run {
   }
 
   /**
-   * Executes an item. Reuses `earlierStep`, its result in an earlier run, if all items so far
-   * match.
+   * Executes an item. `earlierStep` is the step at the same index in an earlier run. It is reused
+   * if both runs have had the same items so far.
    */
   execute(item: ScriptItem, earlierStep?: Step): Step {
     this.#isReusingSteps = this.#isReusingSteps && earlierStep?.item === item;

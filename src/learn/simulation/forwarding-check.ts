@@ -11,7 +11,8 @@ export class ForwardingCheck {
   /** For each value, how often a client sent it, and how often it was chosen. */
   readonly #counts = new Map<string, { sent: number; chosen: number }>();
   /**
-   * The requests of clients that wait for an answer. Their values may equal fire-and-forget values.
+   * The ids of requests that expect a reply. These are not counted, even if they carry the same
+   * value as a `propose`.
    */
   readonly #requests = new Set<RequestId>();
   readonly #forwardedValues = new Set<string>();
@@ -34,7 +35,7 @@ export class ForwardingCheck {
   #onChosen({ instanceNumber, value: link }: EventOf<'chosen'>): string | null {
     if (this.#chosenInstances.has(instanceNumber)) return null;
     this.#chosenInstances.add(instanceNumber);
-    // A link (log entry) may be a batch of commands. An update has its value in `update`.
+    // A link (log entry) may be a batch of commands. The field `update` holds a client's value.
     for (const command of unbatchLink(link).filter(isUpdate)) {
       const count = this.#counts.get(command.update);
       if (count === undefined || ('request' in command && this.#requests.has(command.request))) {

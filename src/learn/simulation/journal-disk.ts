@@ -1,14 +1,15 @@
 /**
  * A simulated disk with a journal (write-ahead log), modelled byte by byte, with fault injection.
  *
- * A save appends a line and fsyncs. While the journal is being rewritten, each save also writes a
- * piece of the new file and fsyncs that. The last piece is followed by a rename and an fsync of the
- * directory. As in a real journal, space is preallocated as a run of zeros, which most lines
- * overwrite. The zeros are fsynced together with the line that caused the preallocation.
+ * A save appends a line and fsyncs. A journal that has grown too long is *rewritten* to a new file.
+ * During a rewrite, each save also writes and fsyncs a piece of the new file. The last piece is
+ * followed by a rename and an fsync of the directory. As in a real journal, space is preallocated
+ * as a run of zeros, and later lines overwrite these zeros. The zeros are fsynced together with the
+ * line that caused the preallocation.
  *
- * A *power cut* loses a random part of the unsynced data: all of it, none, everything after or
- * before some byte, or some sectors. Lost bytes read as zeros. A *full disk* or a kill leaves half
- * a line, or preallocated space without a line. Bits may also flip.
+ * A *power cut* loses a random part of the unsynced data: all of it, none of it, its beginning, its
+ * end, or some sectors. Lost bytes read as zeros. A *full disk* or a kill leaves half a line, or
+ * preallocated space without a line. Bits may also flip.
  *
  * The simulator records the state that each line produces, so it knows what must be on the disk. A
  * server that starts gets its state by parsing the bytes.
@@ -36,7 +37,7 @@ import { Random } from './random.ts';
 /** Limits so small that every run rewrites the journal several times, in several pieces. */
 const REWRITE_AFTER_BYTES = 300;
 const REWRITE_PIECE_BYTES = 200;
-/** The preallocation size: most journals need to grow twice, yet most lines find space. */
+/** The preallocation size: small enough that files often grow, but large enough for most lines. */
 const PREALLOCATION_BYTES = 250;
 /** The unit of atomic writes; small, so that each line spans several sectors. */
 const SECTOR_BYTES = 16;
@@ -77,7 +78,6 @@ interface JournalBytes {
   states: { readonly state: ServerState; readonly endsAt: number }[];
 }
 
-/** Some members keep their names of version 1.2, which programs rely on. */
 export class JournalDisk implements VirtualDisk {
   /** How often each situation has occurred on this disk. */
   readonly counts = new Map<JournalSituation, number>();
@@ -87,7 +87,7 @@ export class JournalDisk implements VirtualDisk {
   #durableFile: JournalBytes | null = null;
   /** The files renamed since the last fsync of the directory, latest last. */
   #pendingRenames: JournalBytes[] = [];
-  /** Whether the marker file exists, which shows that this disk once held a state. */
+  /** Whether the *marker* exists: a separate file which shows that this disk once held a state. */
   #hasMarker = false;
   /** The index of the corrupted bit, or null. */
   #flippedBit: number | null = null;
@@ -140,7 +140,7 @@ export class JournalDisk implements VirtualDisk {
     if (endsAt !== undefined) this.#flippedBit = random.below(8 * endsAt);
   }
 
-  /** Always throws. On other simulated disks, this changes the value as a text editor would. */
+  /** Always throws: editing a journal by hand would invalidate its checksums. */
   edit(): void {
     throw new Error('a journal cannot be edited: its checksums would be wrong');
   }
@@ -161,8 +161,8 @@ export class JournalDisk implements VirtualDisk {
   /** Simulates a power cut. Returns what was lost: `nothing`, a `save`, or the whole `file`. */
   powerCut(fraction: number): DiskLoss {
     const before = this.#latestState;
-    // `fraction` is a random number. After scaling, its integer part is the number of renames that
-    // survive, and its fractional part is a new random number that decides how the file is torn.
+    // `fraction` is a random number from 0 to 1. The integer part of `survivors` is the number of
+    // renames that survive. Its fractional part decides how the file is torn.
     const survivors = fraction * (this.#pendingRenames.length + 1);
     const file = this.#pendingRenames[Math.floor(survivors) - 1] ?? this.#durableFile;
     if (file !== this.#file) this.#count('a new journal lost');
@@ -332,8 +332,8 @@ export class JournalDisk implements VirtualDisk {
   }
 
   /**
-   * Preallocates space if `bytes` do not fit, but only `fraction` of the default amount.
-   * Returns whether space was lacking.
+   * Preallocates space if a line of `bytes` bytes does not fit, and returns whether that was
+   * needed. A `fraction` below 1 simulates an interruption: only that share is allocated.
    */
   #preallocate(bytes: number, fraction: number): boolean {
     const file = this.#file;
@@ -408,7 +408,10 @@ function dataLength(bytes: Uint8Array): number {
   return bytes.findLastIndex((byte) => byte !== 0) + 1;
 }
 
-/** Broken on purpose: rejects a torn line that has its newline, unless its start is missing. */
+/**
+ * Broken on purpose: throws if a torn line has its first byte and its newline, but lacks sectors in
+ * between. A correct server truncates such a line.
+ */
 function rejectLineWithMissingSectors(torn: Uint8Array): void {
   if (torn.includes(NEWLINE) && torn[0] !== 0) throw new Error('the last line is damaged');
 }

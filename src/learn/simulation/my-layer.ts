@@ -4,8 +4,7 @@
  * need. If you add your layer to `replicas.ts`, the simulator tests it under all faults.
  *
  * The *open instance* is the first Paxos instance whose value this server does not know yet. A
- * *link* is an entry of the replicated log. Some hooks keep their terse names of version 1.2,
- * because programs override them.
+ * *link* is an entry of the replicated log.
  */
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
@@ -80,12 +79,12 @@ export function MyLayer<TBase extends Constructor<ReplicatedValue>>(Base: TBase)
       super.pursue();
     }
 
-    /** Called when a new Paxos round is to start in the open instance. */
+    /** Starts a new Paxos round in the open instance. */
     protected override drive(): void {
       super.drive();
     }
 
-    /** Called when phase 2 is to start. Asks all acceptors to accept a link. */
+    /** Starts phase 2: asks all acceptors to accept a link. */
     protected override lead(): void {
       super.lead();
     }
@@ -95,7 +94,7 @@ export function MyLayer<TBase extends Constructor<ReplicatedValue>>(Base: TBase)
       return super.nextLink();
     }
 
-    /** Called when a prepare or an accept is to be sent to all acceptors. */
+    /** Sends a prepare or an accept to all acceptors. */
     protected override ask(message: wire.PrepareOrAccept): void {
       super.ask(message);
     }
@@ -105,7 +104,7 @@ export function MyLayer<TBase extends Constructor<ReplicatedValue>>(Base: TBase)
       super.resign(done);
     }
 
-    /** Called when the server is to stand for election as master, as soon as that is allowed. */
+    /** Makes this server a candidate for master, as soon as that is allowed. */
     protected override stand(): void {
       super.stand();
     }
@@ -115,7 +114,7 @@ export function MyLayer<TBase extends Constructor<ReplicatedValue>>(Base: TBase)
       super.heard(from);
     }
 
-    /** Called when `from` has refused the current round, which ends it. */
+    /** Called when the current round ends because `from` has refused it. */
     protected override preempted(from: Uid): void {
       super.preempted(from);
     }
@@ -125,7 +124,10 @@ export function MyLayer<TBase extends Constructor<ReplicatedValue>>(Base: TBase)
       super.rested();
     }
 
-    /** Called when the next instance opens: after `link` or, if null, after a catch-up. */
+    /**
+     * Called when a later instance opens. `link` is the link that was just chosen, or null if the
+     * server has skipped instances to catch up.
+     */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
     }

@@ -2,8 +2,9 @@
  * Quiescence: once faults and clients stop, a cluster must stop all *work*, which here means Paxos
  * rounds and disk writes. Rounds and writes that keep a master's lease alive do not count as work.
  *
- * A run checks this before it submits the final values that test liveness. Choosing those values
- * would also end any useless rounds in the undecided instance, and so hide them.
+ * At the end of a run, the simulator submits some values to test liveness. It checks quiescence
+ * before that: choosing a value ends all rounds in the current instance, which would hide useless
+ * ones.
  */
 
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
@@ -13,8 +14,8 @@ import { compareProposalIds, type Uid } from '../../composable-paxos.ts';
 /** A cluster is quiescent after this long without work: longer than any backoff (20 s). */
 export const QUIET_FOR_MS = 21_000;
 /**
- * The time allowed to become quiescent. In the largest cluster (9 servers), one server after the
- * other may wait for a backoff, and then run a round that finds nothing to propose.
+ * The time allowed to become quiescent. It covers the largest cluster (9 servers), in which each
+ * server in turn may wait out a backoff and then run a round that finds nothing to propose.
  */
 export const QUIET_WITHIN_MS = 180_000;
 
@@ -31,8 +32,9 @@ export class Quiescence {
   readonly #lastRoundEvents = new Map<Uid, TraceEvent>();
 
   /**
-   * Returns the latest event of these servers that counts as work, or null if there was none. Leave
-   * out servers that can never reach a quorum again: they may keep trying forever.
+   * Returns the latest event of these servers that counts as work, or null if there was none. The
+   * caller must omit servers that can never reach a quorum again, because they may keep trying
+   * forever.
    */
   lastWorkOf(uids: readonly Uid[]): TraceEvent | null {
     const events = uids.flatMap((uid) => [
@@ -66,9 +68,9 @@ export class Quiescence {
   }
 
   /**
-   * Lease renewals make a key-value store's log grow and trigger snapshots, so the saves of a
-   * snapshot do not count as work. A second snapshot in the same instance is useless, so its
-   * saves do count.
+   * Discounts the saves that a server made for a snapshot. Even an idle key-value store takes
+   * snapshots, because lease renewals make its log grow. But a second snapshot in the same instance
+   * is useless, so its saves still count.
    */
   #noteSnapshot({ server, what, instanceNumber }: EventOf<'snapshot'>): void {
     if (what !== 'taken' || instanceNumber === this.#snapshotInstances.get(server)) return;
@@ -97,8 +99,8 @@ export class Quiescence {
     const { instanceNumber, promisedId, acceptedId, acceptedValue } = save;
     const isSameInstance = instanceNumber === last.instanceNumber;
     if (acceptedValue !== null && !isLease(acceptedValue)) return false;
-    // Treat a new log entry as a lease. If it was not one, the `advance` event has already counted
-    // it as work.
+    // Assume that a save in a new instance is for a lease. If the entry just chosen was not a
+    // lease, its `advance` event has already counted as work.
     if (!isSameInstance || compareProposalIds(acceptedId, last.acceptedId) !== 0) return true;
     const isNewPromise = compareProposalIds(promisedId, last.promisedId) !== 0;
     return isNewPromise && promisedId !== null && this.#leaseProposers.has(promisedId.uid);

@@ -14,7 +14,10 @@ import { addRemainingLayers } from './replicas.ts';
 const UIDS: readonly Uid[] = ['A', 'B', 'C'];
 /** Enough time for the servers to start, and to elect a master. */
 const WARM_UP_MS = 5_000;
-/** A scenario begins up to this much later, at a random offset from the periodic timers. */
+/**
+ * The maximum random delay after the warm-up. The delay keeps a scenario from always starting at
+ * the same phase of the servers' periodic timers.
+ */
 const START_SPREAD_MS = 10_000;
 const TIME_LIMIT_MS = 600_000;
 

@@ -13,10 +13,10 @@ export const SOURCE_PAGE = 'source.html';
 export const SEARCH_SCRIPT = 'data/search.js';
 export const SOURCE_SCRIPTS = 'data/source/';
 export const STORY_SCRIPTS = 'data/story/';
-/** The path at which a page polls the local server for `Changes`, if that server delivered it. */
+/** The URL path that a page polls for `Changes`. Only the local web server provides it. */
 export const CHANGES_ROUTE = 'changes';
 
-/** Returns the site path of the script in `folder` that has the data for a project file. */
+/** Returns the path, within the site, of the data script for the project file at `path`. */
 export function scriptPathOf(folder: string, path: string): string {
   return `${folder}${path.replace(/^\./, '')}.js`;
 }
@@ -55,7 +55,10 @@ export interface SearchEntry {
   readonly text: string;
 }
 
-/** The project files that have changed since the version that a page asked about. */
+/**
+ * The reply to a page's poll: the site's current version, and the project files that have changed
+ * since the version named in the poll.
+ */
 export interface Changes {
   readonly version: number;
   readonly paths: readonly string[];

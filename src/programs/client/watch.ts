@@ -1,5 +1,6 @@
 /**
- * `--watch`: polls the servers' status. Redraws a terminal in place, or prints a line per poll.
+ * `--watch`: polls the servers' status. On a terminal, it redraws the status in place. Otherwise it
+ * prints one line per poll.
  */
 import { clearScreenDown, cursorTo, moveCursor } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';

@@ -7,7 +7,7 @@ import { killProcessTree } from './process-tree.ts';
 
 const IS_WINDOWS = process.platform === 'win32';
 const MAX_STDERR_CHARACTERS = 8_192;
-/** How long to wait for the end of stderr. A process that has left the group may keep it open. */
+/** How long to wait for stderr to close. A child that left the process group may hold it open. */
 const CLOSE_TIMEOUT_MS = 2_000;
 
 /** The user's command, and the directory in which it runs. */

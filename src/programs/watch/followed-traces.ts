@@ -20,10 +20,7 @@ import { TraceError } from '../common/trace.ts';
 /** How long a trace may stay empty before a note is printed. */
 const EMPTY_NOTICE_AFTER_MS = 1_000;
 
-/**
- * The callbacks that receive the events and notes. They keep their names of version 1.2, which
- * programs rely on.
- */
+/** The callbacks that receive the events and notes. */
 export interface TraceFollower {
   /**
    * Called when reading starts or starts over. `uids` are all servers, and `tracedUids` those that
@@ -38,7 +35,9 @@ export interface TraceFollower {
   take(event: TraceEvent): void;
   /** Called with a remark for the user. */
   note(message: string): void;
-  /** Called when a trace is excluded. Discard all events so far: reading starts over. */
+  /**
+   * Called when a trace is excluded. Reading starts over, so discard all events received so far.
+   */
   leaveOut(message: string): void;
 }
 
@@ -53,9 +52,7 @@ export class FollowedTraces {
   readonly #follower: TraceFollower;
   readonly #now: () => number;
   #stream: TraceStream | null = null;
-  /**
-   * The servers seen so far. They are kept when reading starts over because a new server appeared.
-   */
+  /** The servers seen so far. If a new server makes reading start over, this list is kept. */
   #servers = new TracedServers();
   readonly #reportedNotes = new Set<string>();
   readonly #excluded = new Map<string, Exclusion>();
@@ -76,8 +73,8 @@ export class FollowedTraces {
   }
 
   /**
-   * Reads up to `maxEvents` events, and returns true if there may be more. A bad trace is excluded.
-   * If it is the last remaining one, throws a `TraceError` instead.
+   * Reads up to `maxEvents` events, and returns true if there may be more. Excludes an invalid
+   * trace, or throws a `TraceError` if no other trace would remain.
    */
   readBatch(maxEvents: number): boolean {
     try {

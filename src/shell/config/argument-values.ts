@@ -8,8 +8,8 @@ import { UsageError } from '../runtime/failure.ts';
 import { resolveInputPath } from '../runtime/invocation.ts';
 
 /**
- * Matches a leading `~`, `$HOME`, `${HOME}` or `%USERPROFILE%`. A shell expands none of these in
- * quotes or in `config.ts`, nor a `~` after `--flag=`.
+ * Matches a leading `~`, `$HOME`, `${HOME}` or `%USERPROFILE%`. These can reach the program
+ * unexpanded: from a quoted argument, from `config.ts`, or as in `--flag=~/dir`.
  */
 const HOME = /^(?:~|\$HOME|\$\{HOME\}|%USERPROFILE%)(?=$|[/\\])/;
 /** Matches another user's home directory, like `~alice/`. */
@@ -37,8 +37,9 @@ export function expandPath(input: string): string {
 }
 
 /**
- * Expands a path from the command line. `npm run` starts a program in the root of the package, so
- * a relative path is looked up where the command was typed first, and then in the root.
+ * Expands a path from the command line. `npm run` starts a program in the root of the package, so a
+ * relative path is tried in two places: first the directory in which the user typed the command,
+ * and then the root.
  */
 export function locatePath(input: string): string {
   const path = expandPath(input);
@@ -54,8 +55,8 @@ const PATH_PLACEHOLDER = /<(?:file|files|dir|traces|chapters)(?:\.\.\.)?>/i;
 /** Matches an option that takes a program: a path, or a name that is looked up in `$PATH`. */
 const PROGRAM_PLACEHOLDER = /<PROGRAM>/;
 /**
- * Matches the options whose values are user data, in which whitespace and dashes count: the keys of
- * the key-value store, and the name of the lock that the client's `--hold` acquires.
+ * Matches the options whose values are user data, in which whitespace and dashes are significant:
+ * the keys of the key-value store, and the name of the lock that the client's `--hold` acquires.
  */
 export const VERBATIM_OPTION = /<KEY>|--hold /;
 

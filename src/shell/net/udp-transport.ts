@@ -43,9 +43,7 @@ export interface TransportListener {
   failed(why: string): void;
 }
 
-/**
- * The transport's settings. Some fields keep their names of version 1.2, which programs rely on.
- */
+/** The transport's settings. */
 export interface TransportOptions extends Omit<AddressBookOptions, 'now'>, TransportListener {
   readonly envelope: Envelope;
   /** A server's own listen addresses, at most one per IP family. Clients use an ephemeral port. */
@@ -57,7 +55,7 @@ export interface TransportOptions extends Omit<AddressBookOptions, 'now'>, Trans
   readonly isLoopbackOnly?: boolean;
   /**
    * Called when a peer sends a fragment, or a *probe* that tests whether long datagrams arrive.
-   * Either shows that the peer is newer than release 1.0.
+   * Either shows that the peer supports fragmentation, which release 1.0 did not.
    */
   readonly heardParts?: (peer: Uid) => void;
 }
@@ -253,8 +251,9 @@ function failLater(onError: OnSendError, why: string): void {
 }
 
 /**
- * Returns the address to bind in the other IP family: loopback if the listen address is, and
- * otherwise the wildcard address. A client has no listen address, and gets an ephemeral port.
+ * Returns the address to bind for an IP family that has no listen address. That is the loopback
+ * address if `listenAddress` is a loopback address, and otherwise the wildcard address. A client
+ * has no listen address, and gets an ephemeral port.
  */
 function bindAddressFor(listenAddress: Address | undefined, family: Family): Address {
   const loopback = family === 6 ? '::1' : '127.0.0.1';

@@ -7,7 +7,7 @@ import { TextDecoder } from 'node:util';
 import { describeError } from './failure.ts';
 
 const NEWLINE = 10;
-/** The default limit for a line: enough for the largest value with every character escaped. */
+/** The default limit for a line: enough for a client's largest value, even if fully escaped. */
 const MAX_LINE_BYTES = 1 << 20;
 
 /** Decodes a text that arrives in pieces, according to its byte order mark, or as UTF-8. */
@@ -67,8 +67,8 @@ export function decodeTextFile(bytes: Uint8Array): string {
 }
 
 /**
- * Yields the lines of a stream as they arrive. Throws an `Error` that names the first line that is
- * not text, or that exceeds `maxBytes` in UTF-8, without reading the rest of that line.
+ * Yields the lines of a stream as they arrive. If a line is not text, or exceeds `maxBytes` in
+ * UTF-8, stops reading at once and throws an `Error` that names the line.
  */
 export async function* readStreamLines(
   stream: AsyncIterable<Uint8Array>,

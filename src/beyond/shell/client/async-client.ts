@@ -1,6 +1,6 @@
 /**
- * A client with a promise-based API, on the real network. It wraps `ClientSession`, which does the
- * retries and the failover, and reports through callbacks.
+ * A client with a promise-based API, on the real network. It wraps `ClientSession`, which handles
+ * retries and failover but has a callback API.
  */
 import { randomBytes } from 'node:crypto';
 import {

@@ -41,8 +41,9 @@ export const CORRECT_REPLIES: Invariant = {
     /** The number of client values in each server's queue; null if unknown. */
     const queueOf = perServer(run, () => ({ waiting: 0 as number | null }));
     /**
-     * Whether a server's refusals of membership changes are checked. Only a server with the mixin
-     * layer `MemberChanges` catches up before it refuses. Earlier releases did not.
+     * Whether a server's refusals of membership changes are checked. The check requires a server to
+     * be up to date when it refuses. Only the mixin `MemberChanges` ensures that, and earlier
+     * releases lack it.
      */
     const refusalCheckOf = perServer(run, () => ({ isEnabled: false }));
     return {
@@ -86,8 +87,8 @@ export const CORRECT_REPLIES: Invariant = {
         if (message.type !== 'changed') return effects.checkReply(message);
         return changes.checkSuccessReply(message.requestId, message.instanceNumber);
       },
-      // A removed server may shut down (step `left`) only when the new members have saved the
-      // change.
+      // The step `left` means that a removed server has shut down. It may do so only after a quorum
+      // of the new members has saved the membership change.
       members: ({ what: step }, { chain }) => {
         const { since: changeInstance = 0 } = chain.membership ?? {};
         return step === 'left' ? changes.checkSavedByNewQuorum(changeInstance) : null;
@@ -101,7 +102,10 @@ function checkChosenOnce({ link, isAgain: isDuplicate }: ChosenLink): string | n
   return isDuplicate && isUpdate(link) ? `${describeLink(link)} is chosen for a second time` : null;
 }
 
-/** Checks that a value is not chosen more often than it was requested at its server. */
+/**
+ * Checks that a value is not chosen more often than clients sent it to the server that created the
+ * link.
+ */
 function checkChosenCount(
   { servers, hasTraceGap }: ObservedRun,
   { link, isAgain: isDuplicate }: ChosenLink,
@@ -119,7 +123,10 @@ function checkChosenCount(
   );
 }
 
-/** Checks that a value which a server reports as chosen is in the chain, as often as reported. */
+/**
+ * Checks a server's report that a value is chosen. The value must be in the chain at least as often
+ * as the server has reported it.
+ */
 function checkInChain(
   run: ObservedRun,
   { id, value }: EventOf<'update'>,
@@ -146,7 +153,7 @@ function checkWaitingCount(
 ) {
   const lengthBefore = queue.waiting ?? waiting - QUEUE_DELTA[change];
   queue.waiting = lengthBefore + QUEUE_DELTA[change];
-  // A server that stops gives up all waiting values at once, but reports them one by one.
+  // A stopping server empties its queue at once, and then reports each value as `lost`.
   if (change === 'lost' || waiting === queue.waiting) return null;
   return (
     `the server reports ${waiting} waiting values, but ${queue.waiting} are unanswered ` +
@@ -166,8 +173,8 @@ class RequestEffects {
 
   /** Records, without checking them, the requests that a server applied before its trace began. */
   recordInitialState({ state }: EventOf<'start' | 'resume'>): null {
-    // A key-value store has a larger deduplication table, which `state.requests` does not include.
-    // So treat the earlier requests like evicted entries: as unknown.
+    // A key-value store records its applied requests in a table of its own, outside
+    // `state.requests`. Setting `hasEvicted` marks those requests as unknown to the checker.
     if (this.#run.isKeyValueStore && state.instanceNumber > 1) this.#effects.hasEvicted = true;
     for (const { client, number, instanceNumber } of state.requests) {
       this.#effects.set(`${client}-${number}`, instanceNumber);

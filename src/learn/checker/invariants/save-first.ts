@@ -1,4 +1,4 @@
-/** Invariant 6: an acceptor saves its state before it sends a message that reports it. */
+/** Invariant 6: an acceptor saves its state before it reports that state in a message. */
 import { compareProposalIds } from '../../../composable-paxos.ts';
 import type { Accepted, PeerMessage, Prepare, Promised } from '../../../messages.ts';
 import type { Invariant } from './invariant.ts';
@@ -23,8 +23,9 @@ function reportsSavedState(message: PeerMessage): message is Prepare | Promised 
 }
 
 /**
- * Checks a message against the disk. A prepare needs the sender's own promise saved, and a promise
- * also needs the acceptance that it reports.
+ * Checks a message against the sender's disk. For a prepare or a promise, the disk must have a
+ * promise for at least that proposal id. For a promise, it must also have the accepted proposal
+ * that the message reports.
  */
 function checkAgainstDisk(message: Prepare | Promised | Accepted, disk: DiskState): string | null {
   const { type, instanceNumber, proposalId } = message;

@@ -24,8 +24,8 @@ export class InventState {
   notice = '';
   #walkthrough: Walkthrough = this.tour;
   /**
-   * The replay under Paxos of an earlier failing schedule, which the reader has picked from the
-   * list at the tutorial's end. Null if none is being shown.
+   * The replay that is being shown, or null. At the tutorial's end, the reader can pick a schedule
+   * that broke an earlier design, and watch how Paxos handles it.
    */
   #paxosReplay: { readonly screens: readonly Screen[]; index: number } | null = null;
   readonly #onChange: () => void;
@@ -60,8 +60,8 @@ export class InventState {
   }
 
   /**
-   * Opens the position named in a URL. If that is empty, returns to where the reader left off. If
-   * it is unknown, opens the naive starting protocol with a notice.
+   * Opens the position named in a URL. If `urlPosition` is empty, returns to where the reader left
+   * off. If it is unknown, opens the naive starting protocol with a notice.
    */
   open(urlPosition: string): void {
     this.#paxosReplay = null;

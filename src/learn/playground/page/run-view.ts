@@ -1,8 +1,8 @@
 /// <reference lib="dom" />
 /**
- * Renders the run so far in the expert view (the playground's page with all controls): the
- * space-time diagram and the servers' terminal lines. `app` is the page's state, and `h` creates an
- * HTML element.
+ * Renders the history of a simulated run in the expert view (the playground's page with all
+ * controls): the space-time diagram and the servers' terminal lines. `app` is the page's state, and
+ * `h` creates an HTML element.
  *
  * A turn is a server's handling of one message or timer. It has one row in the diagram, and
  * elements with the same `data-turn` are highlighted together.
@@ -23,7 +23,7 @@ import { colouredServers, PALETTE } from './hues.ts';
 /** Only the end of a long run is shown. These are the limits for lines, rows and events. */
 const MAX_LINES = 300;
 const MAX_ROWS = 300;
-/** The row limit until the user asks for more. Drawing takes most of the time of a step. */
+/** The row limit until the user asks for more. It is low because drawing rows is slow. */
 const DEFAULT_MAX_ROWS = 60;
 const MAX_EVENTS = 4_000;
 /** The maximum length of each caption in a row's label for screen readers. */
@@ -108,7 +108,7 @@ function rowTargetsView(app: ExpertState, { rows }: Layout, width: number): SVGE
   const latest = app.session.events.at(-1);
   const violatingTurns = app.violationEvents.map(turnKey);
   const rowTurns = rows.map(({ row }) => (row.turn === null ? '' : `${row.uid} ${row.turn}`));
-  // The latest turn may have no row: it has nothing to show, or is collapsed with similar rows.
+  // The latest turn has no row if it has nothing to show, or was merged into a similar row.
   const latestHasRow = latest !== undefined && rowTurns.includes(turnKey(latest));
   const currentTurn = latestHasRow ? turnKey(latest) : rowTurns.at(-1);
   const targets = rows.map(({ row, top, bottom }, index) => {

@@ -4,8 +4,7 @@
  * all *moments* (snapshots) of the simulated run, and one lane per server that shows its state over
  * time. `h` creates an HTML element.
  *
- * A `Step` is the result of one command or paragraph of the run's script. Several fields of the
- * session and the timeline keep their names of version 1.2, and are renamed where they are read.
+ * A run follows a script of commands and paragraphs of text. A `Step` is the result of one of them.
  */
 
 import { formatClockTime } from '../labels.ts';

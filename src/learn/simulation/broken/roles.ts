@@ -1,7 +1,7 @@
 /**
- * Broken on purpose: proposers, acceptors and learners that each break one rule of Paxos, with the
- * invariant that is violated as a result. They show that the checkers detect bugs. They are also
- * exercises: guess the failing schedule before the model checker or the simulator prints it.
+ * Broken on purpose: proposers, acceptors and learners that each break one rule of Paxos. Each bug
+ * is listed with the invariant that it violates. These roles show that the checkers work. They are
+ * also exercises: guess the failing schedule before the model checker or the simulator prints it.
  */
 import type { Link } from '../../../chain.ts';
 import {
@@ -34,11 +34,7 @@ export interface Rules {
   readonly environment: (environment: Environment) => Environment;
 }
 
-/**
- * The parts of a server with one deliberate bug.
- *
- * Some fields keep their names of version 1.2, which programs rely on.
- */
+/** The parts of a server with one deliberate bug. */
 export interface BrokenRules extends Rules {
   readonly name: string;
   /** The description of the bug, in one sentence. */
@@ -46,8 +42,8 @@ export interface BrokenRules extends Rules {
   /** The number of the invariant whose violation the model checker reports. */
   readonly invariant: number;
   /**
-   * The invariant that the simulator reports in its runs, if it is a different one. The simulator
-   * checks more invariants than the model checker, so it may detect the bug sooner.
+   * The invariant that the simulator reports in its runs, if it differs from `invariant`. The
+   * simulator checks more invariants than the model checker, so it may detect the bug sooner.
    */
   readonly inRuns?: number;
 }

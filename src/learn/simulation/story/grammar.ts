@@ -13,12 +13,12 @@ import { unescapeStoryValue } from './escaping.ts';
 /** A feature that a cluster must have for a command to be offered as a completion. */
 export type Trait = 'stores' | 'leases' | 'members' | 'no journals';
 
-/** One command of a story. Some fields keep their names of version 1.2, which programs rely on. */
+/** One command of a story. */
 export interface Command {
   /**
    * The syntax that the help shows. In it, a datagram selector such as `A->BC accept` means all
-   * datagrams of that type in flight from A to B or C. Each part may be left out, `all` selects
-   * everything, and `A->B accept 2nd` selects the second match.
+   * datagrams of that type in flight from A to B or C. The sender, the receivers and the type are
+   * each optional. `all` selects everything, and `A->B accept 2nd` selects the second match.
    */
   readonly usage: string;
   /** The description in the help text. */
@@ -30,7 +30,7 @@ export interface Command {
    * Completion templates for a prompt. `…` is free text, and words in capitals are placeholders:
    *
    *   - `UP`, `DOWN`, `NEW`, `PAUSED`, `ASLEEP`: a server in that state. `ANY`: any server.
-   *   - `FLIGHT`: a datagram in flight. `KEPT`: a datagram that was put aside.
+   *   - `FLIGHT`: a datagram in flight. `KEPT`: one that `keep` or `hold back` has stored.
    *   - `LINK`: a network connection, like `A->B` (not a link of the chain). `CUT`: a connection
    *     that is cut.
    *   - `POINT`: a place in the server's code at which it can crash. `STEP`: a step of a save.
@@ -53,7 +53,7 @@ const CLUSTER_PATTERN_PARTS = [
   ')(?: seed (\\d+))?$',
 ];
 
-/** Defines a command on one server. `completion` is the verb followed by a server placeholder. */
+/** Defines a command on one server. `completion` is its template, such as `pause UP`. */
 function serverCommand(
   completion: string,
   description: string,
@@ -380,7 +380,7 @@ export const GRAMMAR: readonly Command[] = [
   ...INSPECTION_COMMANDS,
 ];
 
-/** The clause that forces a change, whether or not a new voter has caught up (is "level"). */
+/** The clause that forces a membership change even if a new voter has not caught up. */
 const FORCE_CLAUSE = 'level or not';
 
 /** Parses a membership change, such as `remove B, vote D, join E, follow F`. */

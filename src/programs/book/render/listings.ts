@@ -184,7 +184,9 @@ function renderCommand(command: string): string {
   return `<pre class="prompt" data-copy><code>${html}</code></pre>`;
 }
 
-/** Renders a line that a program prints. Dims its time, and marks violations and chosen values. */
+/**
+ * Renders a line that a program prints. Dims its timestamp, and marks violations and chosen values.
+ */
 function renderOutputLine(line: string): string {
   if (line.startsWith('✗')) return `<span class="violation">${escapeHtml(line)}</span>`;
   return escapeHtml(line)

@@ -2,9 +2,9 @@
  * The structure of the JavaScript bundle that runs the documentation's simulations: which file,
  * method and `if` a line belongs to.
  *
- * esbuild prints one statement per line, indented by its depth and without comments, however the
- * source is formatted. So indentation is enough to find that structure, even after the user has
- * edited the sources.
+ * esbuild prints one statement per line, indented by its depth and without comments, regardless of
+ * how the source is formatted. So indentation is enough to find that structure, even after the user
+ * has edited the sources.
  */
 import { SourceMap } from 'node:module';
 import type { WorkerBundle } from './job.ts';
@@ -25,7 +25,7 @@ const DECLARED_NAME = /(#?[\w$]+)(?:\(| =|;)/;
 const BEFORE_STATEMENT = /^[\s}]*(?:else )?/;
 /** Captures the original name of a class from the call with which esbuild restores it. */
 const RESTORED_CLASS_NAME = /__name\(this, "([\w$]+)"\)/;
-/** That call is within these lines: the class's header, `static {`, and the call itself. */
+/** The number of lines to search for that call: the class's header, `static {`, and the call. */
 const CLASS_NAME_LINES = 3;
 
 /** Returns the source file of each line. esbuild puts a comment with the path above each file. */
