@@ -1,10 +1,10 @@
 /**
  * Everything that a replica needs from outside: clocks, random numbers, messages, a disk. A replica
- * touches nothing else. `shell/` implements these with the real ones, `learn/simulation/` with
- * virtual ones, and a replica cannot tell the difference.
+ * touches nothing else. `shell/` provides real implementations and `learn/simulation/` provides
+ * simulated ones. A replica cannot tell the difference.
  *
- * One datagram, one timer or one call from outside is one *turn*, which ends before the next one
- * starts. An exception that escapes from a turn stops the server, so nothing that depends on a
+ * A *turn* is the handling of one datagram, one timer or one call from outside. Turns never
+ * overlap. An exception that escapes from a turn stops the server, so nothing that depends on a
  * failed save is ever sent.
  */
 import type { Link } from './chain.ts';
@@ -22,7 +22,9 @@ export interface Timer {
 export interface Clock {
   /** Monotonic time in milliseconds. It may pause while the machine is suspended. */
   now(): number;
-  /** Wall-clock time in milliseconds. It includes suspends, and may jump either way. */
+  /**
+   * Wall-clock time in milliseconds. It advances during a suspend, and may jump forward or back.
+   */
   wallNow(): number;
   /** Calls `callback` in a turn of its own, after `delayMs` milliseconds or later. */
   after(delayMs: number, callback: () => void): Timer;

@@ -39,7 +39,7 @@ export class ConnectionLimit {
     // Two more: the listening socket, and the connection that is being refused.
     const overhead = options.reservedDescriptors + MAX_LINGERING + 2;
     const free = countFreeDescriptors(options.maxConnections + overhead);
-    // With very few descriptors, the full reserve would leave none for clients.
+    // Clients get at least a quarter of the free descriptors, even if that cuts into the reserve.
     this.max = Math.min(options.maxConnections, Math.max(free - overhead, Math.ceil(free / 4)));
 
     // Node's own listener attaches the HTTP parser. A refused connection must not get one.
@@ -80,7 +80,7 @@ export class ConnectionLimit {
     socket.end(new HttpError(503, reason, errorOptions).rawResponse);
     socket.resume(); // discards the request
 
-    // `destroy` frees the descriptor at once, so the limit also holds within a burst.
+    // `destroy` frees the descriptor at once, so `MAX_LINGERING` holds even in a burst.
     this.#lingering.add(socket);
     const [oldest] = this.#lingering;
     if (oldest === undefined || this.#lingering.size <= MAX_LINGERING) return;

@@ -1,6 +1,6 @@
 /**
  * `FullServer` extends the basic `PlainServer` with the optional features: the key-value store, the
- * journal, membership changes, HTTP and leaderless mode.
+ * journal (a write-ahead log), membership changes, HTTP and leaderless mode (EPaxos).
  */
 
 import type { ClientAnswers } from '../../client/answers.ts';
@@ -46,8 +46,8 @@ export class FullServer extends PlainServer<ServerOptions> {
   }
 
   /**
-   * Adds a consumer of trace events that shuts a removed server down as soon as no other server
-   * needs it.
+   * Adds a *sink*, a consumer of trace events. If this server is removed from the cluster, the sink
+   * shuts it down once the other servers no longer need it.
    */
   protected override async createSinks(): Promise<Sink[]> {
     const sinks = await super.createSinks();
@@ -56,7 +56,7 @@ export class FullServer extends PlainServer<ServerOptions> {
     const onEvent: Sink['show'] = (event) => {
       if (event.event === 'members' && event.what === 'left') setImmediate(() => this.leave());
     };
-    // A sink gets each event through `show`, and `endTurn` after each run of an event handler.
+    // `show` is called for each trace event, and `endTurn` after each datagram or timer.
     return [...sinks, { show: onEvent, endTurn: () => {} }];
   }
 
@@ -110,7 +110,7 @@ export class FullServer extends PlainServer<ServerOptions> {
     }
   }
 
-  /** Adds the mixin layers for `--prefer` and for watching keys over HTTP. */
+  /** Adds the mixins for `--prefer` (a preferred master) and for watching keys over HTTP. */
   protected override async wrapReplica(BaseReplica: ReplicaClass): Promise<ReplicaClass> {
     const { preferred, isLeaderless } = this.options;
     let Replica = await super.wrapReplica(BaseReplica);
@@ -129,7 +129,7 @@ export class FullServer extends PlainServer<ServerOptions> {
     return this.#httpServer?.wrapMessenger(messenger) ?? messenger;
   }
 
-  // The HTTP server follows the replica's startup and shutdown.
+  // These hooks start and stop the HTTP server together with the replica.
 
   protected override beforeStart(): void {
     if (this.#httpServer === null) return;

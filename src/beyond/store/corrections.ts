@@ -20,7 +20,7 @@ interface Mistake {
 const NEEDS_QUOTES = 'a key or value with spaces or quotes must be a JSON string in double quotes';
 /** The pattern of what follows `if`: versions such as `17` or `17,18.2`, or `none` or `any`. */
 const VERSIONS = '(?:[0-9][0-9.,]*|none|any)';
-/** Matches a trailing `if VERSION`, or the keyword of `if-token NAME TOKEN`, in either case. */
+/** Matches a trailing `if VERSION`, or the keyword of `if-token NAME TOKEN`, ignoring case. */
 const CONDITION_WORDS = new RegExp(
   String.raw`\s(?:if\s+${VERSIONS}$|if-token(?=\s+\S+\s+\S+$))`,
   'i',
@@ -90,7 +90,9 @@ function withCorrection(parserMessage: string, line: string, validate: Validator
     : withExample(correction.reason ?? parserMessage, correction.line);
 }
 
-/** Appends the example to the reason, if both fit. A truncated example would be wrong. */
+/**
+ * Appends the example to the reason, if both fit in an answer. A truncated example would be wrong.
+ */
 function withExample(reason: string, example: string): string {
   const message = `${reason}; try: ${example}`;
   return message.length <= MAX_ANSWER_LENGTH ? message : reason;

@@ -1,9 +1,9 @@
 /**
  * Reassembles a snapshot that another server sends in parts, one per `SnapshotChunk` message.
  *
- * Parts may be lost, duplicated or reordered. Each part is parsed once all earlier ones have
- * arrived, into a new state that is separate from the live one. So a snapshot that turns out to be
- * invalid, even in its last line, changes nothing. Offsets and lengths are in characters.
+ * Parts may be lost, duplicated or reordered. A part is parsed as soon as all earlier parts have
+ * arrived. The result goes into a new state, separate from the live one. So a snapshot that turns
+ * out to be invalid, even in its last line, changes nothing. Offsets and lengths are in characters.
  */
 
 import type { Uid } from '../../composable-paxos.ts';
@@ -18,7 +18,7 @@ import {
 } from './snapshot.ts';
 
 export class IncomingSnapshot<State extends StateBuilder = StateBuilder> {
-  /** The server that sends it. */
+  /** The server that sends the snapshot. */
   readonly from: Uid;
   readonly instanceNumber: number;
   /** The new state that the parts are parsed into. */
@@ -33,10 +33,10 @@ export class IncomingSnapshot<State extends StateBuilder = StateBuilder> {
   readonly #outOfOrder = new Map<number, string>();
   /** All parts before this offset have been requested. */
   #requestedUntil: number;
-  /** The number of parts included in the last save. */
+  /** The number of parts that `takePrefixToSave` has handed to the caller to save to disk. */
   #savedParts = 0;
 
-  /** Takes the part length and the total from `first`. The caller must still pass it to `add`. */
+  /** Takes the part length and the total from `first`. The caller must still call `add(first)`. */
   constructor(from: Uid, first: SnapshotChunk, state: State, knownServers: KnownServers) {
     this.from = from;
     this.instanceNumber = first.instanceNumber;

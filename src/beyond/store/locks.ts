@@ -4,8 +4,7 @@
  * A client may crash while it holds a lock, so a lock is a *lease*: it is granted for a limited
  * time, and the holder renews it. The state machine cannot read a clock, because all servers must
  * reach the same state and their clocks differ. So expiry is a command in the replicated log like
- * any other.
- * `lock-expiry.ts` proposes it.
+ * any other. `lock-expiry.ts` proposes that command.
  *
  * A holder that was paused for a minute does not know that its lease has expired, and carries on.
  * So each lock has a *fencing token*: the number of the Paxos instance in which it was acquired,
@@ -28,7 +27,10 @@ import {
  * because they appear in answers and environment variables.
  */
 const NAME_PATTERN = /^[!#-~]{1,64}$/;
-/** Do not reword: the text may be stored as an answer, so all releases must agree on it. */
+/**
+ * Do not reword: servers may store this text in the replicated state, as the answer to a command,
+ * so all releases must agree on it.
+ */
 export const INVALID_LOCK_NAME_MESSAGE =
   'the name of a lock, or an owner, has 1 to 64 printable ASCII characters';
 /** The minimum lock duration. A shorter lock would expire before its holder gets the answer. */
@@ -41,12 +43,15 @@ export const MAX_LOCKS = 1_000;
 /** The answer if a command needs a lock that no client holds. */
 export const NOT_HELD = formatResult('notHeld');
 
-/** The locks of one state machine. Methods for commands return a result: see `results.ts`. */
+/**
+ * The locks of one state machine. A method that executes a command returns the answer for the
+ * client, such as `ok`.
+ */
 export class Locks {
   #held: Tree<Lock> = null;
   readonly #digest: IncrementalDigest;
 
-  /** `digest` belongs to the state machine; this class keeps the locks' share of it up to date. */
+  /** `digest` is the checksum of the whole store. This class updates it whenever a lock changes. */
   constructor(digest: IncrementalDigest) {
     this.#digest = digest;
   }
@@ -57,8 +62,8 @@ export class Locks {
   }
 
   /**
-   * Acquires the lock for `owner`, for at least `durationMs` from when the owner sent the command.
-   * An owner that already holds the lock gets the same token again.
+   * Acquires the lock for `owner`, until at least `durationMs` after the owner sent the command. An
+   * owner that already holds the lock gets the same token again.
    */
   acquire(name: string, owner: string, durationMs: number, instanceNumber: number): string {
     const lock = getValue(this.#held, name);
@@ -119,8 +124,8 @@ export class Locks {
   }
 
   /**
-   * Returns the current locks as JSON values, the *pieces* of a snapshot. Later changes do not
-   * affect the result.
+   * Returns the current locks for a snapshot, as one JSON value (a *piece*) per lock. Later changes
+   * do not affect the result.
    */
   snapshot(): Iterable<LockPiece> {
     return toPieces(this.#held);
@@ -161,7 +166,7 @@ export function validateLockArguments(words: readonly string[]): string | null {
 
 /**
  * Validates a lock duration in milliseconds. Returns an error message or null. Do not reword the
- * message: it may be stored as an answer, so all releases must agree on it.
+ * message: it may be stored in the replicated state, so all releases must agree on it.
  */
 export function validateLockDuration(word: string): string | null {
   const ms = parseSafeInteger(word) ?? 0;
@@ -170,8 +175,8 @@ export function validateLockDuration(word: string): string | null {
 }
 
 /**
- * The message for a token that is not a positive integer. Do not reword: the text may be stored as
- * an answer, so all releases must agree on it.
+ * The message for a token that is not a positive integer. Do not reword: the text may be stored in
+ * the replicated state, so all releases must agree on it.
  */
 export const INVALID_TOKEN_MESSAGE =
   'a token is the number that the answer to lock has told, like 17';

@@ -77,9 +77,9 @@ export function answerQuery(line: string, state: KeyValueState): string | null {
 }
 
 /**
- * Returns the *conflict key* of a query: a name for the key or lock that it reads, by which the
- * leaderless protocol (EPaxos) finds the commands that interfere with it. Returns null if the query
- * does not read exactly one key or lock.
+ * Returns the *conflict key* of a query, which identifies the key or lock that the query reads. The
+ * leaderless protocol (EPaxos) uses it to find the commands that interfere with the query. Returns
+ * null if the query does not read exactly one key or lock.
  */
 export function queryConflictKey(line: string): string | null {
   const query = parseQuery(line);

@@ -1,9 +1,9 @@
 /**
  * The memory that is reserved for commands which a key-value server has queued but not yet applied.
  *
- * Without reservations, a store with one free byte would accept a whole queue of commands. A
- * transaction with many short keys takes twenty times as much memory as its text, so such a queue
- * could exhaust the heap.
+ * Without reservations, a server with one byte left of its memory limit would accept a whole queue
+ * of commands. A transaction with many short keys takes twenty times as much memory as its text, so
+ * such a queue could exhaust the heap.
  */
 export class Reservations {
   /** The commands and their bytes, oldest first. */
@@ -26,8 +26,8 @@ export class Reservations {
   }
 
   /**
-   * Releases all reservations but the latest `count`. This also frees those that `release` missed,
-   * because their commands were dropped or reordered.
+   * Releases all reservations but the latest `count`. `release` misses a reservation if its command
+   * was dropped or reordered; this method frees those too.
    */
   keepLatest(count: number): void {
     while (this.#queue.length > count) this.#bytes -= this.#queue.shift()?.bytes ?? 0;

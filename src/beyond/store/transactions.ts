@@ -3,16 +3,18 @@
  *
  *     all "set alice 70 if 17" "set bob 30 if 18" "check rate if 12" "held job 5"
  *
- * Here `if 17` requires that the key has version 17. The conditions are those of single commands,
- * and all of them are checked before anything changes. `check KEY if VERSION` only checks a
- * version, and `held NAME TOKEN` checks a lock. A transaction is one command in one log entry, and
- * servers apply entries one after the other. So no client ever sees half of a transaction, and no
- * lock is needed.
+ * Here `if 17` requires that the key has version 17. Each quoted *part* may have the same
+ * conditions as a standalone command. All conditions are checked before anything changes. `check
+ * KEY if VERSION` only checks a version, and `held NAME TOKEN` checks a lock. A transaction is one
+ * command in one log entry, and servers apply entries one after the other. So no client ever sees
+ * half of a transaction, and no lock is needed.
  */
 import { formatResult, parseResult } from './results.ts';
 import { quoteWord, splitWords } from './state-machine.ts';
 
-/** The error for a part with another verb. It is stored as an answer, so its wording is frozen. */
+/**
+ * The error for a part with an unknown verb. Do not reword: it is stored in the replicated state.
+ */
 const UNKNOWN_VERB_MESSAGE = 'it is no set, delete, check or held';
 
 /** One command of a transaction. */
@@ -25,13 +27,16 @@ export interface TransactionPart {
   readonly isChange: boolean;
 }
 
-/** Parses a transaction into parts (null for an invalid one). Returns null for other commands. */
+/**
+ * Parses a transaction into its parts. An invalid part becomes null. Returns null if the line is
+ * not a transaction.
+ */
 export function parseTransaction(line: string): readonly (TransactionPart | null)[] | null {
   if (!line.startsWith('all ')) return null;
   return parseTransactionParts((splitWords(line) ?? ['all', '']).slice(1));
 }
 
-/** Parses the arguments of `all` into parts (null for an invalid one). */
+/** Parses the arguments of `all` into parts. An invalid part becomes null. */
 export function parseTransactionParts(
   texts: readonly string[],
 ): readonly (TransactionPart | null)[] {
@@ -52,7 +57,7 @@ function parsePart(text: string): TransactionPart | null {
 
 /**
  * Validates the parts of a transaction. Returns an error message or null. Never reword the
- * messages: they may be stored as answers, so all releases must agree on them.
+ * messages: they may be stored in the replicated state, so all releases must agree on them.
  */
 export function validateTransaction(
   parts: readonly (TransactionPart | null)[],
@@ -68,7 +73,7 @@ export function validateTransaction(
   return parts.length === 0 ? 'there is nothing to do' : null;
 }
 
-/** Formats the result for an invalid or failed part. `index` counts from 0, the text from 1. */
+/** Formats the result for an invalid or failed part. Index 0 is reported as part 1. */
 export function formatPartFailure(index: number, why: string): string {
   return formatResult('part', { part: index + 1, why });
 }

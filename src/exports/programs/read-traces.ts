@@ -1,4 +1,7 @@
-/** Compatibility entry point: `node/read-traces.ts`, with two helpers that were removed from it. */
+/**
+ * Re-exports the module that reads trace files, and adds deprecated helpers and aliases for
+ * backward compatibility.
+ */
 import { readFileSync } from 'node:fs';
 import { describeError, Failure } from '../../shell/runtime/failure.ts';
 

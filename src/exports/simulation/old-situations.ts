@@ -1,6 +1,7 @@
 /**
- * Makes the simulator's coverage counters also count under the labels of version 1.2. Importing
- * this file is enough; the package's source paths do.
+ * Keeps the simulator's former coverage labels working, for backward compatibility. A *coverage
+ * point* is a situation that a run may reach, such as a retransmission. Importing this file patches
+ * `SituationCounter` to count each occurrence under both its current label and its old one.
  */
 import { SituationCounter } from '../../learn/simulation/situations.ts';
 

@@ -1,6 +1,7 @@
 /**
- * Compatibility entry point: the store's `Locks` with the API of version 1.1, which takes whole
- * commands, and the exports of `locks.ts` under their old names. `TOKEN` is a fencing token.
+ * Keeps the former API of the key-value store's locks, for backward compatibility. It adds the
+ * methods `apply` and `expire` to `Locks`, and re-exports renamed functions and constants under
+ * their old names. In the commands below, `TOKEN` is a fencing token.
  */
 import { Locks as CurrentLocks, type Expiry } from '../../beyond/store/locks.ts';
 

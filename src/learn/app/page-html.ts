@@ -36,8 +36,8 @@ export function renderPlaygroundHtml(
     '<html lang="en">',
     '<head>',
     '<meta charset="utf-8">',
-    // The page can load nothing, whatever a story contains. `blob:` allows it to run its own script
-    // as a Web Worker.
+    // This policy blocks all network requests, even if a story is malicious. `blob:` allows the
+    // page to run its own script as a Web Worker.
     '<meta http-equiv="Content-Security-Policy" content="default-src \'none\'; worker-src blob:; ' +
       "style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:\">",
     '<meta name="viewport" content="width=device-width, initial-scale=1">',
@@ -100,7 +100,7 @@ const EXPERT_CONTAINERS = [
   // The cluster's settings.
   '<details><summary>Cluster</summary>',
   '<div id="choices" class="buttons"></div></details>',
-  // The playing speed, and the events at which playing pauses.
+  // The playback speed, and the events at which playback pauses.
   '<details><summary>More</summary><div id="pace" class="buttons"></div>',
   '<div id="stops" class="stops" role="group" aria-label="stop playing at"></div></details>',
   '</header>',
@@ -135,7 +135,10 @@ function escapeScript(text: string): string {
   return text.replaceAll(/<(?=!--|\/?script)/gi, '\\x3c');
 }
 
-/** `--label` is for secondary text. Its contrast is at least 4.5:1 on every pale server colour. */
+/**
+ * `--label` is for secondary text. Its contrast is at least 4.5:1 against the background tint of
+ * each server.
+ */
 const PAGE_COLOURS: Readonly<Record<ThemeName, string>> = {
   light: `--panel: #f4f7f9; --strong: #1a1a1a; --onStrong: #ffffff; --good: #05683b;
     --label: #505050;`,

@@ -1,8 +1,8 @@
 /// <reference lib="dom" />
 /**
  * The playground's router. The URL fragment selects the tutorial "Invent it", a lesson, an exercise
- * or the expert view, which shows the simulator with all its controls. *Free play* is an exercise
- * without a goal. A *story* is the text script of a simulated run.
+ * or the expert view. The expert view shows the simulator with all its controls. *Free play* is an
+ * exercise without a goal. A *story* is the text script of a simulated run.
  *
  * The field `app` of a page object holds that page's state.
  */
@@ -84,7 +84,8 @@ class Router {
   }
 
   /**
-   * Opens the view that a URL fragment names. Shows an error in the expert view if it is invalid.
+   * Opens the view that a URL fragment names. If the fragment is invalid, opens the expert view
+   * with an error message.
    */
   async open(fragment: string): Promise<void> {
     try {
@@ -153,7 +154,7 @@ class Router {
         const { name, pressed: stepIndex } = route;
         return lessonsState.openNamed(name, stepIndex);
       }
-      // A run that violates an invariant, which a user has shared as a lesson. URLs call it `lie`.
+      // A run that violates an invariant, which a user has shared as a lesson. Its URL has `#lie=`.
       case 'lie':
         return lessonsState.openSharedRun(route.text);
       case 'exercise':
@@ -174,8 +175,8 @@ class Router {
   }
 
   #showExpertPage(): ExpertPage {
-    // Empty the lessons' picture of the cluster. The keyboard focus is restored by `data-key`, and
-    // the expert view's picture uses the same keys.
+    // Clear the lessons' picture of the cluster. Its elements have the same `data-key` attributes
+    // as those in the expert view, so restoring the keyboard focus by key could pick the wrong one.
     elementById('lesson-stage').replaceChildren();
     this.#lessonViewContent = 'lesson';
     this.#lessons.app.cancelAnimation();

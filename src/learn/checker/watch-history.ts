@@ -5,8 +5,8 @@
  * A *watcher* is a client that subscribes to the changes of all keys with some prefix. A *link* is
  * the log entry that one Paxos instance chose.
  *
- * The expected changes come from replaying all links on one state machine, each request once. None
- * of the servers' watch code is used.
+ * The expected changes come from replaying all links on one state machine, skipping duplicate
+ * requests. None of the servers' watch code is used.
  */
 
 import { ClientTable, MAX_CLIENT_TABLE_SIZE } from '../../beyond/store/client-table.ts';
@@ -29,12 +29,9 @@ export interface StoredKey {
   readonly version: string;
 }
 
-/**
- * One thing that a watcher observed. The field `note` gives its kind. Some fields and tags here
- * keep their names of version 1.2, which programs rely on.
- */
+/** One thing that a watcher observed. The field `note` gives its kind. */
 export type WatchEntry =
-  /** The watcher read all its keys as of instance `upTo`, and watches from there. */
+  /** The watcher read all keys with its prefix as of instance `upTo`, and watches from there. */
   | { readonly note: 'read'; readonly upTo: number; readonly keys: readonly StoredKey[] }
   | { readonly note: 'change'; readonly change: LoggedChange }
   /** A progress notification: the server has delivered all changes up to instance `upTo`. */

@@ -1,8 +1,8 @@
 /**
  * Simulates the peers and the client of the server under test, for the conformance test.
  *
- * To see that the server does *not* answer a message, a test case needs no timeout. It sends a
- * higher prepare after that message: once the promise arrives, the server has read both.
+ * A test case needs no timeout to check that the server does *not* answer a message. It sends the
+ * message, and then a prepare with a higher id. Once the promise arrives, the server has read both.
  *
  * The *chain* is the replicated log, and a *link* is one of its entries. The *open* instance is the
  * first one that is not decided yet. The session's *transcript* lists all messages so far.
@@ -63,7 +63,7 @@ export class Peers {
     }
   }
 
-  /** Returns an id above all so far, including those of the server, which may propose any time. */
+  /** Returns a proposal id higher than any used so far, by the peers or by the server. */
   nextId(uid: Uid): ProposalId {
     const highest = Math.max(this.#highestPeerNumber, this.#highestTestedNumber);
     this.#highestPeerNumber = highest + NUMBER_STEP;
@@ -166,8 +166,8 @@ export class Peers {
   }
 
   // Exchanges. Each one repeats its messages until the server answers. In `session.expect`, `find`
-  // looks for that answer among the recent messages. If none comes, the user sees "Expected:" with
-  // the `description`, and the section of the documentation that `rule` names.
+  // looks for that answer among the recent messages. If none comes, the user sees "Expected:"
+  // followed by `description`, and a link to the documentation section that `rule` names.
 
   /**
    * Sends prepares from `uid` until the server promises, and returns the promised id. Calls
@@ -187,7 +187,7 @@ export class Peers {
     });
   }
 
-  /** Sends messages that the server may ignore, and waits until it has read them. */
+  /** Sends messages that need no reply, and waits until the server has read them. */
   async sendAndWaitUntilRead(send: () => void): Promise<void> {
     await this.prepareUntilPromised('A', send);
   }
@@ -225,7 +225,10 @@ export class Peers {
     await this.expectInstance(this.instanceNumber + 1);
   }
 
-  /** Asks for the server's chain until it has this instance open. The peers then open it too. */
+  /**
+   * Polls the server until it has reached this instance. Then moves the peers to the server's
+   * instance.
+   */
   async expectInstance(instanceNumber: number): Promise<void> {
     const { message } = await this.session.expect({
       description: `a catchup with instance ${instanceNumber}, in answer to a sync_request for #1`,

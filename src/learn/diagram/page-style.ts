@@ -1,12 +1,15 @@
 /**
- * The style sheet of a diagram's page, without its colours.
+ * The style sheet of the HTML page that shows a space-time diagram. It defines no colours itself.
  *
  * The selectors match the markup of `page.ts`. The colour variables come from `palette.ts`: `--ink`
  * for text, `--quiet` for secondary text, `--guide` for borders and `--trouble` for errors.
  */
 import { FONT_FAMILY } from './text.ts';
 
-/** Returns the CSS. The panel is beside the picture, or at the bottom of a narrow window. */
+/**
+ * Returns the CSS. The details panel is beside the diagram, or at the bottom if the window is
+ * narrow.
+ */
 export function pageStyle(pictureWidth: number): string {
   return `
 * { box-sizing: border-box; }

@@ -59,13 +59,13 @@ export function buildPlaybackScene(
     next: arriving[0]?.name ?? null,
     groups: groupsAt(point),
     enough: 'enough', // the label for a quorum, a term that the tutorial has not introduced yet
-    owners: PROPOSER_BY_VALUE, // each value is drawn in the colour of its owner
+    owners: PROPOSER_BY_VALUE, // each value is drawn in the colour of its proposer
   };
 }
 
 /**
- * Returns the scene without its next message. If the server refused that message in `event`, adds
- * the server's nack as the message in flight.
+ * Returns the scene without the message that was about to arrive. `event` is the delivery of that
+ * message. If the receiver refused it, the scene shows the receiver's nack in flight instead.
  */
 export function withReplyInFlight(
   { model }: Playback,
@@ -85,7 +85,7 @@ export function withReplyInFlight(
     type: 'nack',
     id: showsIds ? formatId(id) : '',
     instance: '',
-    // `says` is the message's caption. `carries` is a short form of its payload, not shown here.
+    // `says` is the message's caption. `carries`, a summary of its payload, is left empty.
     says: value === undefined ? prepareRefusal : `no, I refuse “${value}”`,
     carries: '',
     owner: id.uid,
@@ -99,7 +99,7 @@ export function withoutNextMessage(scene: Scene): Scene {
   return { ...scene, messages, next: null };
 }
 
-/** Returns whether the event answers a message from another server. */
+/** Returns whether the event is a server receiving a prepare or accept from another server. */
 export function isDelivery(model: ClusterModel, { kind, round, server }: PlaybackEvent): boolean {
   return (kind === 'prepare' || kind === 'accept') && server !== model.idOfRound(round).uid;
 }
@@ -165,7 +165,7 @@ function serverAt(point: Point, uid: Uid): SceneServer {
   };
 }
 
-/** Says what the server is doing. `round` is its latest own round, if it has begun one. */
+/** Says what the server is doing. `round` is the latest round that it has started, if any. */
 function headlineOf({ playback, past, state }: Point, uid: Uid, round: number | undefined): string {
   const isBlocked = past.some((event) => event.kind === 'blocked' && event.round === round);
   if (isBlocked) return 'cannot propose';
@@ -181,7 +181,7 @@ function headlineOf({ playback, past, state }: Point, uid: Uid, round: number | 
   return value === undefined ? 'asks first' : `proposes “${value}”`;
 }
 
-/** Returns the votes in a round: its acceptances once it has a value, and its promises before. */
+/** Returns the votes in a round: the promises until a value is proposed, then the acceptances. */
 function votesIn({ playback, detail, past, state }: Point, round: number): Votes | null {
   const proposal = state.rounds[round] ?? null;
   if (proposal === null && !detail.showsPrepare) return null;
@@ -206,7 +206,7 @@ function groupsAt({ playback: { model }, detail, state }: Point): VoteGroup[] {
     const owner = PROPOSER_BY_VALUE.get(value) as Uid;
     const isQuorum = uids.length >= model.acceptQuorum;
     const id = model.idOfRound(round);
-    // The label names the attempt, because two attempts may propose the same value. It is in the
+    // The label identifies the round, because two rounds may propose the same value. It is in the
     // past tense, because a server may have replaced its vote since.
     const name = detail.showsIds ? `“${value}” under ${formatId(id)}` : `${id.uid}’s “${value}”`;
     return [{ kind: 'accepted', uids, owner, label: `${name} got votes from`, isQuorum }];

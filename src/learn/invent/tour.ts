@@ -2,7 +2,7 @@
  * The reader's position in the guided tour "Invent it", in which the reader derives Paxos by fixing
  * one broken protocol after another.
  *
- * Each *chapter* plays a *failure*, a schedule of messages that breaks the protocol so far, and
+ * Each *chapter* plays a *failure*, a schedule of messages that breaks the current protocol, and
  * asks how to fix it. Each *answer* changes some rules, and the failure is replayed under them. The
  * right answer is the chapter's *solution*. A *screen* is one picture with its text.
  */
@@ -38,7 +38,7 @@ const PROBLEM_SCREEN = illustratedScreen('problem', {
 /** The positions before the first chapter and after the last. */
 const START = -1;
 const END = CHAPTERS.length;
-/** The URL names of the start, the chapters and the end. */
+/** The names by which URLs refer to the start, the chapters and the end. */
 const SECTION_KEYS = ['start', ...CHAPTERS.map(({ key }) => key), 'end'];
 /** `tour/SECTION`, then optionally `/ANSWER`, and optionally `:SCREEN_INDEX`. */
 const URL_POSITION = /^tour\/(\w+)(?:\/(\w+))?(?::(\d+))?$/;
@@ -77,7 +77,7 @@ export class Tour implements Walkthrough {
     return `tour/${SECTION_KEYS[this.#chapterIndex - START]}${answer}${index}`;
   }
 
-  /** The number of chapters solved. A solution counts once its replay has ended. */
+  /** The number of chapters solved. A chapter counts once the replay of its solution has ended. */
   get solvedChapterCount(): number {
     const isJustSolved = this.#isSolution && this.index === this.screens.length - 1;
     return Math.max(0, this.#chapterIndex) + Number(isJustSolved);
@@ -112,7 +112,7 @@ export class Tour implements Walkthrough {
     }
   }
 
-  /** Chooses the answer with this key to the current chapter's question. */
+  /** Answers the current chapter's question. `key` identifies the chosen answer. */
   answer(key: string): void {
     const answer = CHAPTERS[this.#chapterIndex]?.answers.find((other) => other.key === key);
     if (answer !== undefined) this.#goTo(this.#chapterIndex, answer, 0);
@@ -155,14 +155,17 @@ function failureScreens(chapterIndex: number, failedAnswers: ReadonlySet<TourAns
   );
 }
 
-/** Returns the screens that replay the failure with an answer, and then any failure it causes. */
+/**
+ * Returns the screens that replay the chapter's failure under an answer's rules. If those rules
+ * have a failure of their own, its screens follow.
+ */
 function answerScreens(chapterIndex: number, answer: TourAnswer): Screen[] {
   const chapter = CHAPTERS[chapterIndex] as Chapter;
   const { protocol } = rulesAfterChapters(chapterIndex);
   const { rules, detail, opening = '', takeaway, failure, texts } = answer;
   const changed = { ...protocol, ...rules };
   const retry = 'Try another answer';
-  // Some wrong answers stop the chapter's failure too, but then cause a failure of their own.
+  // Some wrong answers prevent the chapter's failure too, but then cause a failure of their own.
   const stopsChapterFailure = answer.key === chapter.solution || failure !== undefined;
   const replay = replayScreens(
     play(protocol, chapter.failure),

@@ -1,8 +1,6 @@
 /**
  * A snapshot of the simulated cluster, as plain data: each server's state in memory and on disk,
  * and the messages in flight. It is built from the simulated world and the servers' trace events.
- *
- * Some fields of these types keep their names of version 1.2, which programs rely on.
  */
 
 import { Leaderless } from '../../beyond/leaderless/leaderless.ts';
@@ -27,8 +25,8 @@ export interface OnDisk {
 export interface ServerSnapshot {
   readonly uid: Uid;
   /**
-   * The state of the server's process. It is `absent` if it was never started, `paused` if it is
-   * stopped by a signal, and `asleep` if its machine is suspended.
+   * The state of the server's process: `absent` if it was never started, `paused` if a signal has
+   * stopped it, and `asleep` if its machine is suspended.
    */
   readonly condition: 'absent' | 'down' | 'paused' | 'asleep' | 'running';
   /**
@@ -41,7 +39,7 @@ export interface ServerSnapshot {
   readonly acceptedId: ProposalId | null;
   readonly acceptedValue: Link | null;
   readonly currentValue: string | null;
-  /** The proposal id of the server's own round, or null if it has none. */
+  /** The proposal id of the round that this server is running as proposer, or null. */
   readonly round: ProposalId | null;
   /** The number of promises for that round. */
   readonly promises: number;
@@ -70,7 +68,7 @@ export interface ServerSnapshot {
  */
 export type Membership = 'voting' | 'passive' | 'removed' | 'unknown';
 
-/** A message that is in flight, or that a story command holds back to deliver it later. */
+/** A message that is in flight, or that is held back for later delivery. */
 export interface InFlightMessage {
   /** Null if a client sent the message. */
   readonly from: Uid | null;
@@ -85,11 +83,12 @@ export interface InFlightMessage {
 /** The snapshot of the whole cluster. */
 export interface ClusterSnapshot {
   readonly uids: readonly Uid[];
-  /** Whether the servers are key-value stores, whose values are commands. */
+  /** Whether the servers run a key-value store. The proposed values are then its commands. */
   readonly isStore: boolean;
   /** Whether the membership can change. */
   readonly hasMembers: boolean;
   readonly hasLeases: boolean;
+  /** Whether the servers save their state in write-ahead logs. */
   readonly hasJournals: boolean;
   readonly nowMs: number;
   /** The state of each server, which the page draws as a card. */

@@ -6,12 +6,12 @@
 export interface LessonFollowUp {
   /**
    * The exercise's id in URLs, which is the name of a goal in `goals.ts`. Reaching the goal leads
-   * to the next lesson, so no two lessons may share one.
+   * to the next lesson, so no two lessons may share a goal.
    */
   readonly goal: string;
   /** The file and anchor of the section, such as `README.adoc#algorithm`. */
   readonly section: string;
-  /** The heading of that section. Of a heading in two parts, only the second. */
+  /** The heading of that section. If it has the form "Topic: question?", only the question. */
   readonly heading: string;
   /** Set if the lesson shows all possible quorums side by side. */
   readonly hasQuorums?: true;

@@ -1,5 +1,5 @@
 /**
- * Parses and writes the comments of a story (a script of commands for the simulated cluster). Since
+ * Parses and writes the comments of a story (a script of commands for the simulated cluster). In
  * story format 2, a comment can be a heading, or a question that the user answers before the next
  * command reveals the right answer.
  *
@@ -40,7 +40,7 @@ export interface Paragraph {
 export const NEWEST_FORMAT = 2;
 /** Matches `# story format 2`, after an optional byte order mark. */
 const FORMAT_DECLARATION = /^\uFEFF?# *story format ([0-9]+)$/i;
-/** Matches a line that starts an entry of a question, and captures its mark and its text. */
+/** Matches a line that starts with `# ?`, `# +`, `# -` or `# !`. Captures the mark and the text. */
 const QUESTION_ENTRY = /^# ([?+!-]) (.+)$/;
 const MAX_COLUMNS = 98;
 

@@ -1,6 +1,6 @@
 /**
  * Suggests a corrected command line after a mistake in the client's two operands: the server and
- * the value, as in `A hello`. The flag `--any` takes the place of the server.
+ * the value, as in `A hello`. The user may give the flag `--any` instead of a server.
  */
 import type { Command } from 'commander';
 import type { Uid } from '../../composable-paxos.ts';
@@ -71,8 +71,8 @@ export function suggestValueCorrection(
 }
 
 /**
- * Returns the server that the first operand names. If it names none, throws a `UsageError` with
- * the command that was probably meant.
+ * Returns the server that the first operand names. If the operand is no server name, throws a
+ * `UsageError` with the command that was probably meant.
  */
 export function parseServerOperand(
   command: Command,
@@ -97,8 +97,8 @@ export function parseServerOperand(
 }
 
 /**
- * Guesses the intended operands if the server is missing or comes second, or a flag lacks its
- * dashes.
+ * Guesses the intended operands after one of three mistakes: a missing server (`hello`), swapped
+ * operands (`hello A`), or a flag without its dashes (`status`).
  */
 function guessOperands(command: Command, server: Uid, first: string, second?: string): string[] {
   const flag = findOption(command, `--${first}`)?.long ?? '';

@@ -39,8 +39,9 @@ export class ClusterPrompt {
   }
 
   /**
-   * Passes each input line to `execute`, until the input ends or `signal` aborts. In a terminal the
-   * prompt returns immediately; in a script each command finishes before the next one starts.
+   * Passes each input line to `execute`, until the input ends or `signal` aborts. In a terminal,
+   * the next prompt appears without waiting for the command. With piped input, each command
+   * finishes before the next one starts.
    */
   async run(execute: (line: string) => Promise<void>, signal: AbortSignal): Promise<void> {
     const { input, output, isTerminal, complete } = this.#options;
@@ -54,7 +55,7 @@ export class ClusterPrompt {
       signal.addEventListener('abort', () => resolve(), { once: true });
     });
     reader.on('SIGINT', () => reader.close());
-    let isTerminalClosed = false; // reading from a closed terminal fails, which is no error here
+    let isTerminalClosed = false; // reading from a closed terminal fails, and we ignore that
     input.on('error', () => {
       isTerminalClosed = true;
     });

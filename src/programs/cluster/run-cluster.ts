@@ -39,8 +39,8 @@ const START_HELP = `
 
 /**
  * Parses the arguments and runs a cluster until the user quits. Unless `--servers` is given, the
- * servers are those of `configuredCluster`, on its ports if they are free. If `configuredCluster`
- * is null, the default is three servers on any free ports.
+ * servers are those of `configuredCluster`, and use the configured ports if those are free. If
+ * `configuredCluster` is null, the default is three servers on any free ports.
  */
 export async function runClusterProgram(
   name: string,

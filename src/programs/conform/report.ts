@@ -1,7 +1,7 @@
 /**
- * The results of `npm run conform`, as text for people and as JSON for graders. That command tests
- * a user's own Paxos server. A *stage* is one test case, and a *mistake* is the reason why it
- * failed.
+ * `npm run conform` tests a user's own Paxos server. This file formats the results, as text for
+ * people and as JSON for grading scripts. A *stage* is one test case, and a *mistake* is the reason
+ * why a stage failed.
  */
 import { join, relative } from 'node:path';
 import { RULE_DOC_PATHS, type Rule } from '../../learn/conformance/mistake.ts';

@@ -1,12 +1,13 @@
 /**
  * `npm run invent` model-checks a consensus protocol that the user has written, in a worker thread.
- * This file defines how the worker reports to the main thread: by messages with results, and by
- * shared memory, in which a watchdog sees whether the user's code hangs.
+ * This file defines how the worker reports to the main thread. It sends results as messages. It
+ * also records its activity in shared memory, so that a watchdog can detect if the user's code
+ * hangs.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import type { ProtocolFunctionName } from '../../learn/invent/own-protocol.ts';
 
-/** The result of one check. Some fields keep their names of version 1.2, which programs rely on. */
+/** The result of one check. */
 export interface CheckResult {
   readonly name: string;
   /** The number of states that were searched; 0 for a check that needs no search. */
@@ -56,7 +57,8 @@ export function violationOf({ wrong: violation }: CheckResult): string | null {
 /** Holds the index in `PROTOCOL_FUNCTIONS` of the running function, or `IDLE` or `LOADING`. */
 export const ACTIVITY_SLOT = 0;
 /**
- * Counts the calls of the user's functions, so that one long call differs from many short ones.
+ * Counts the calls of the user's functions, so that the watchdog can tell one long call from many
+ * short ones.
  */
 export const CALL_COUNT_SLOT = 1;
 export const SLOT_COUNT = 2;
@@ -66,7 +68,7 @@ export const IDLE = -1;
 /** The activity while the user's file is being imported. */
 export const LOADING = -2;
 
-/** The constants above, under the names that version 1.2 exported. */
+/** The five constants above under their former names, for backward compatibility. */
 export const PROGRESS = {
   doing: ACTIVITY_SLOT,
   calls: CALL_COUNT_SLOT,

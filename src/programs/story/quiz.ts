@@ -1,5 +1,6 @@
 /**
- * Runs a lesson as a terminal quiz. It stops at each question, then plays on to the answer.
+ * Runs a lesson as a terminal quiz. The quiz stops at each question and reads the user's answer.
+ * Then it continues the simulation, which shows the right answer.
  *
  * A *story* is a script of commands that drives a simulated cluster, and a *lesson* is a story with
  * multiple-choice questions.

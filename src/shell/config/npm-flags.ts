@@ -1,7 +1,7 @@
 /**
  * Detects flags that npm kept for itself because `--` was left out, as in `npm run server A
- * --master`. npm turns such a flag into an environment variable, `npm_config_master=true`, and
- * passes a value that follows the flag on as an ordinary argument.
+ * --master`. npm turns such a flag into an environment variable, `npm_config_master=true`. If a
+ * value follows the flag, the program receives that value as an ordinary argument.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import { UsageError } from '../runtime/failure.ts';
 import { commandLine, isScriptOfThisPackage, npmScript } from '../runtime/invocation.ts';
 import { closestName, findOption } from './typos.ts';
 
-/** Flags that npm takes for abbreviations of its own options, and the settings that result. */
+/** Flags that npm reads as abbreviations of its own options, and the settings that result. */
 const ABBREVIATIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   '--add': { all: 'true', loglevel: 'info' },
   '--any': { all: 'true', yes: 'true' },
@@ -21,7 +21,7 @@ const ABBREVIATIONS: Readonly<Record<string, Readonly<Record<string, string>>>> 
   '--verbose': { loglevel: 'verbose' },
 };
 /**
- * Flags with a value that npm takes for abbreviations, keyed by the setting that results. For
+ * Flags with a value that npm reads as abbreviations, keyed by the setting that results. For
  * example, npm expands `--to` to `--token-description`.
  */
 const FLAG_BY_EXPANDED_SETTING: Readonly<Record<string, string>> = {
@@ -40,8 +40,8 @@ interface SwallowedFlag {
 }
 
 /**
- * Throws a `UsageError` with the corrected command if npm kept flags of this program. Only warns
- * if all of them may have been meant for npm.
+ * Throws a `UsageError` with the corrected command if npm kept flags of this program. If all those
+ * flags may have been meant for npm, prints a warning instead.
  */
 export function checkNpmFlags(command: Command, args: readonly string[]): void {
   if (npmScript() === null || !process.env['npm_config_user_agent']?.startsWith('npm/')) return;
@@ -144,7 +144,7 @@ function candidatesFor(flag: SwallowedFlag, args: readonly string[]): readonly n
   const isPath = (arg: string) => isWord(arg) && /[./\\]/.test(arg);
   const placeholder = placeholderOf(flag);
   const wantsPath = /^(?:FILES?|DIR)$/.test(placeholder);
-  // Help texts name a server by UID, or by an example such as B.
+  // The placeholder for a server is `UID`, or an example name such as `B`.
   const wantsServer = /^(?:UID|[A-E])$/.test(placeholder);
   // The tests are in order of preference: the first one that any argument passes is used.
   let tests = [isNumber, isWord];

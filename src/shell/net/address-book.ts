@@ -1,8 +1,9 @@
 /**
  * DNS resolution for the servers of a cluster. A host in the cluster file may be a name that does
- * not resolve yet, or whose address changes. So names are resolved again while the program runs: an
- * unresolved name with exponential backoff, and a resolved one when its server has been silent for
- * a while, or when a server-to-server message arrives from an unknown address.
+ * not resolve yet, or whose address changes. So names are resolved again while the program runs. An
+ * unresolved name is retried with exponential backoff. A resolved name is looked up again when its
+ * server has been silent for a while, or when a server-to-server message arrives from an unknown
+ * address.
  */
 import { lookup as lookUpHost } from 'node:dns/promises';
 import { isIP } from 'node:net';
@@ -42,7 +43,7 @@ export interface AddressBookOptions {
 
 export const MIN_LOOKUP_BACKOFF_MS = 1_000;
 export const MAX_LOOKUP_BACKOFF_MS = 60_000;
-/** A running server sends messages more often than this. */
+/** A server counts as silent after this long without a message. A running one sends more often. */
 export const SILENT_AFTER_MS = 15_000;
 /** The minimum interval between lookups that a message from an unknown address triggers. */
 export const MIN_REFRESH_INTERVAL_MS = 5_000;
@@ -224,9 +225,9 @@ export class AddressBook {
   }
 
   /**
-   * Rebuilds the map from addresses to servers. A server on a loopback address is also listed under
-   * the loopback address of the other IP family, with the same port, because its datagrams to
-   * peers of that family come from that address.
+   * Rebuilds the map from addresses to servers. A server at `127.0.0.1:PORT` is also listed under
+   * `[::1]:PORT`, and vice versa. That is the source address of its datagrams to peers of the other
+   * IP family.
    */
   #rebuildOwners(): void {
     const owners = new Map<string, Uid>();
@@ -259,7 +260,10 @@ function createEntry(uid: Uid, { host, port }: Address): Entry {
   };
 }
 
-/** Returns the delay until the next lookup. A resolved server first gets time to send something. */
+/**
+ * Returns the delay until the next lookup. If the name is resolved, the delay is at least
+ * `SILENT_AFTER_MS`, so that the server has time to send a message.
+ */
 function nextLookupDelayMs({ addresses, backoffMs }: Entry): number {
   return addresses.length > 0 ? Math.max(SILENT_AFTER_MS, backoffMs) : backoffMs;
 }

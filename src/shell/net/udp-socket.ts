@@ -26,7 +26,7 @@ export function familyOf(host: string): Family {
 export async function openSocket({ host, port }: Address): Promise<Socket> {
   const family = familyOf(host);
   // Node's default lookup calls back on a later tick, so an fsync right after `send` would delay
-  // the datagram. All hosts are IP addresses by now, so this lookup calls back synchronously.
+  // the datagram. Callers pass only IP addresses, so this lookup can call back synchronously.
   const socket = createSocket({
     type: family === 6 ? 'udp6' : 'udp4',
     ipv6Only: family === 6, // a separate socket binds the same port for IPv4

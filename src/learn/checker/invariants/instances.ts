@@ -25,7 +25,9 @@ export interface Instance {
   readonly proposals: Proposal[];
   /** The first link that a quorum has accepted under one id. */
   chosen: Link | null;
-  /** The chain before this instance, computed from the chosen links; null if unknown. */
+  /**
+   * The state of the chain before this instance, computed from the chosen links; null if unknown.
+   */
   before: ChainState | null;
   /** The hash of that chain; null until a server has reached this instance. */
   digest: string | null;
@@ -69,7 +71,7 @@ export class Instances {
     this.#byNumber.set(number, this.#lastLookedUp);
   }
 
-  /** Evicts the instances before `oldest`, and further old ones while above `MAX_INSTANCES`. */
+  /** Evicts the instances before `oldest`, and more if needed to keep at most `MAX_INSTANCES`. */
   forgetBefore(oldest: number): void {
     for (const number of this.#byNumber.keys()) {
       if (number >= oldest && this.#byNumber.size <= MAX_INSTANCES) return;

@@ -19,16 +19,12 @@ import { MessageAnimator } from './message-animator.ts';
 import { openShareDialog } from './share-dialog.ts';
 import { drawStage } from './stage-view.ts';
 
-/** The number of the servers' latest terminal lines that are shown. */
+/** How many of the servers' most recent terminal lines are shown. */
 const MAX_LINES = 200;
 /** Matches the URL fragments of an exercise, of a shared run, and of free play. */
 const OTHER_VIEW_FRAGMENT = /^#(?:exer|lie|play)/; // `#lie=` is the keyword of a shared run
 
-/**
- * The callbacks from a lesson to the rest of the page.
- *
- * Some fields keep their names of version 1.2, which programs rely on.
- */
+/** The callbacks from a lesson to the rest of the page. */
 export interface LessonPageCallbacks {
   /** Opens the exercise with this name. */
   readonly tryGoal: (name: string) => void;
@@ -39,7 +35,7 @@ export interface LessonPageCallbacks {
 }
 
 export class LessonPage {
-  /** The state of the lessons. `isBuiltIn` is false if it holds a shared run instead. */
+  /** The page's state. `app.isBuiltIn` is true for a lesson, and false for a shared run. */
   readonly app: LessonsState;
   readonly #callbacks: LessonPageCallbacks;
   readonly #stage: HTMLElement;
@@ -128,7 +124,7 @@ export class LessonPage {
     return true;
   }
 
-  /** Handles the main button: takes the next step, or opens the exercise at a lesson's end. */
+  /** Handles the main button: takes the next step or, if the lesson is over, opens its exercise. */
   #advance(): void {
     const { app: lessons } = this;
     const followUp = LESSON_FOLLOW_UPS[lessonSlug(lessons.name)];

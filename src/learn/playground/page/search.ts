@@ -1,7 +1,6 @@
 /// <reference lib="dom" />
 /**
- * Controls the search for a run that exposes a broken rule: tracks its progress, and plays the
- * result.
+ * Searches for a run that shows why a rule of the protocol is needed, and plays that run.
  *
  * The search simulates random seeds with one rule of the protocol disabled, until a run violates an
  * invariant. The result is a story: a script of simulator commands.
@@ -11,9 +10,9 @@ import { firstViolation } from '../steps.ts';
 import type { StorySession } from '../story-session.ts';
 import { MINIMISING, type SearchProgress, startViolationSearch } from './search-worker.ts';
 
-/** What the search needs from the page. The members keep their names of version 1.2. */
+/** What the search needs from the page. */
 interface Page {
-  /** The settings of the current cluster, including its broken rule. */
+  /** The settings of the current cluster, including which rule is disabled. */
   readonly choice: ClusterSettings;
   readonly session: StorySession;
   /** Shows an error or a message as a notice. */

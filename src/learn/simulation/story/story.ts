@@ -42,11 +42,7 @@ export interface StoryStepResult {
   readonly violations: readonly Violation[];
 }
 
-/**
- * The result of running a story.
- *
- * Some fields keep their names of version 1.2, which programs rely on.
- */
+/** The result of running a story. */
 export interface StoryResult {
   /** The story with the output of this run in place of the recorded output. */
   readonly text: string;
@@ -56,8 +52,8 @@ export interface StoryResult {
   /** The trace events of all servers. */
   readonly events: readonly TraceEvent[];
   /**
-   * Whether a server considered itself master after it handled a datagram or timer. The key is
-   * the last trace event of that handler.
+   * For each datagram or timer that a server handled: whether the server then considered itself
+   * master. The key is the last trace event that the handler emitted.
    */
   readonly beliefs: ReadonlyMap<TraceEvent, boolean>;
 }
@@ -75,7 +71,7 @@ export function executeStory(
   const steps: StoryStepResult[] = [];
   const sourceLines = story.trimEnd().split(/\r?\n/);
   let isRecordedOutput = false; // true from a `----` to the next empty line
-  let isAfterBlankOrComment = true; // so that an empty line follows what each command prints
+  let isAfterBlankOrComment = true; // if false, a blank line is inserted before the next block
   for (const [index, raw] of sourceLines.entries()) {
     const line = raw.startsWith('#') ? escapeStoryComment(raw) : escapeStoryLine(raw);
     if (line === '') isRecordedOutput = false;

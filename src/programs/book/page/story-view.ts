@@ -27,7 +27,7 @@ export class StoryView {
    * forward selects line 3, and a step back selects line 2.
    */
   #cursor = -1;
-  /** Counts requests, so that a slow run cannot replace one that was asked for later. */
+  /** Numbers the requests for a story, so that a slow response cannot overwrite a newer one. */
   #latestRequestId = 0;
 
   constructor(code: CodeView) {
@@ -60,7 +60,7 @@ export class StoryView {
 
   /**
    * Shows a story with no line selected. Scrolls to its first violated invariant, or else to its
-   * first line that differs from the recorded output. `hint` is shown above a correct run.
+   * first line that differs from the recorded output. `hint` is shown only if the run passes.
    */
   async show(path: string, hint = ''): Promise<void> {
     if (!(await this.#load(path))) return;
@@ -158,7 +158,7 @@ export class StoryView {
     if (row !== undefined) centreRows(this.#list, row);
   }
 
-  /** Marks the line at the cursor, here and in the page's listings of this story. */
+  /** Moves the cursor, and highlights its line in this pane and in the page's story listings. */
   #moveCursor(index: number): void {
     this.#cursor = index;
     for (const [n, row] of this.#rows.entries()) row.classList.toggle('selected', n === index);

@@ -2,7 +2,9 @@
 import type { HighlighterCore, ThemedToken } from 'shiki/core';
 import { escapeHtml } from './html.ts';
 
-/** The grammar for each listing language and file extension. Other text is not highlighted. */
+/**
+ * Maps a code block's language, or a file extension, to a grammar. Other text is not highlighted.
+ */
 const GRAMMARS: Readonly<Record<string, keyof typeof GRAMMAR_MODULES>> = {
   ts: 'typescript',
   typescript: 'typescript',
@@ -28,7 +30,7 @@ const THEME = 'classes';
 /** Shiki is loaded on first use, so that a page without code does not wait for it. */
 let highlighter: Promise<HighlighterCore> | null = null;
 
-/** Returns the HTML of each line. `language` is a listing's language or a file extension. */
+/** Returns the HTML of each line. `language` is a language name or a file extension. */
 export async function highlight(lines: readonly string[], language: string): Promise<string[]> {
   const lang = GRAMMARS[language];
   if (lang === undefined || lines.length === 0) return lines.map(escapeHtml);

@@ -5,8 +5,9 @@
  * To map each line of output to the code that caused it, `recorder.ts` captures the call stack at
  * each trace event. But the methods that made the decision, such as those of the proposer, acceptor
  * and learner, have already returned by then. In the bundle, `return value` therefore becomes
- * `return storyProbe.result = value`. That returns the same value, and calls a setter in
- * `recorder.ts` on the way. No line moves, so the source map's line numbers stay valid.
+ * `return storyProbe.result = value`. The new statement returns the same value, but also triggers a
+ * setter in `recorder.ts`, which records the return. No line moves, so the source map's line
+ * numbers stay valid.
  */
 import { type BuildFailure, build, type Message } from 'esbuild';
 import type { WorkerBundle } from './job.ts';
@@ -14,7 +15,7 @@ import { fileOfEachLine, withoutStrings } from './outline.ts';
 import { isProtocolFile, ROLES_FILE, RUNNER_DIRECTORY } from './source-files.ts';
 
 const MAX_ERRORS_SHOWN = 3;
-/** Matches a line up to and including `return`, also if that follows `if (…)` or `else`. */
+/** Matches a line up to and including `return`, even one that follows `if (…)` or `else`. */
 const UP_TO_RETURN = /^\s*(?:.*(?:\)|else) )?return(?=[ ;])/;
 
 /**

@@ -1,6 +1,6 @@
 /**
- * For an event that a story (a scripted simulation) prints, finds the source line that caused it,
- * usually an `if`, so that the documentation site can show that line.
+ * Finds the source line, usually an `if`, that caused an event in a story (a scripted simulation).
+ * The documentation site shows that line.
  *
  * Each event comes with the call stack at which it was traced, and with the `return` statements
  * that ran before it in the same *turn*: the server's handling of one message or timer.
@@ -11,7 +11,7 @@
  *   1. In a role (proposer, acceptor or learner) that has already returned.
  *   2. In the method that returned the event's reason (its `why` text), such as
  *      `MasterLeases.reasonToRefuse`.
- *   3. On the stack, in the first method that is more than a helper for such reports.
+ *   3. On the stack, in the first method that is not just a reporting helper.
  *
  * Within that method, the cause is the `if` around the statement, or else the guard clause (an
  * `if` with an early exit) above it.
@@ -19,8 +19,9 @@
  * The code under inspection is a bundle that records its returns: `bundle.ts` has rewritten each
  * `return x` as `return storyProbe.result = x`.
  *
- * `cause-rules.ts` names the methods. The rules are written for the core Multi-Paxos files. In the
- * key-value store and in EPaxos, only an `if` that ignores a message or gives a reason is found.
+ * `cause-rules.ts` lists the role methods and the reporting helpers. Its rules cover the *core*
+ * files, which implement Multi-Paxos. In the key-value store and in EPaxos, a cause is found only
+ * if it is an `if` that ignores a message or returns a reason.
  */
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
 import {
@@ -36,7 +37,7 @@ import { originOf, type RecordedReturn, type Stack } from './recorder.ts';
 import type { CodeLocation } from './results.ts';
 import { isCoreFile } from './source-files.ts';
 
-/** Matches a `return` that gives no reason to refuse, or leaves that to the superclass. */
+/** Matches a `return` that gives no reason to refuse, or delegates to the superclass. */
 const NO_REASON = /return storyProbe\.result = (?:null;|super\.)/;
 
 /** Captures the name of a variable that is returned. */
@@ -97,7 +98,10 @@ export class CauseFinder {
     return isDispatched && isCoreFile(outline.fileAt(handler)) ? stack.slice(index) : [];
   }
 
-  /** Returns the causing line and its callers, from the three places in the file header. */
+  /**
+   * Returns the causing line and its callers, searching the three places listed at the top of this
+   * file.
+   */
   #causeStack(event: TraceEvent): Stack {
     const outline = this.#outline;
     const origin = originOf(event);
@@ -173,8 +177,7 @@ export class CauseFinder {
 
   /**
    * Returns the line whose condition led to a statement, or that computed the value it returns.
-   * With `exitPattern`, a guard above the statement counts only if it leaves by a matching
-   * statement.
+   * If `exitPattern` is given, a guard clause counts only if its early exit matches that pattern.
    */
   #causeOf(line: BundleLine, exitPattern?: RegExp): BundleLine {
     const outline = this.#outline;
@@ -188,7 +191,10 @@ export class CauseFinder {
     return outline.conditionOf(line) ?? definition ?? outline.guardAbove(line, exitPattern) ?? line;
   }
 
-  /** Maps a stack to the sources. A callback and the call that passes it count as one frame. */
+  /**
+   * Maps a stack of bundle lines to source locations. A callback and the call that passes it count
+   * as one frame.
+   */
   #locate(stack: Stack): CodeLocation[] {
     // A line that passes a callback appears twice, with the function that calls the callback in
     // between.

@@ -50,7 +50,10 @@ async function readStory(path: string, root: string): Promise<StoryFile> {
   }
 }
 
-/** Uses a process and not only a thread, because V8 aborts the process on some memory errors. */
+/**
+ * Runs the job in a child process. A thread is not enough, because V8 aborts the whole process on
+ * some memory errors.
+ */
 function runInChildProcess(supervisor: string, job: StoryJob): Promise<StoryResults> {
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, ['--eval', supervisor], {
