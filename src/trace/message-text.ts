@@ -1,8 +1,9 @@
 /**
  * The terminal texts for messages, at the sender and at the receiver.
  *
- * This file covers the basic server. Extensions, such as the key-value store, register the texts
- * for their own messages in `wire/text-providers.ts`, and `registered` looks those texts up.
+ * This file covers the messages of a server that replicates a single value. Extensions, such as the
+ * key-value store, register the texts for their own messages in `wire/text-providers.ts`, and
+ * `registered` looks those texts up.
  *
  * The servers speak in the first person. A server's *open* instance is its first undecided one.
  */
@@ -59,7 +60,7 @@ const SENT_TEXTS: {
   sync_request: () => 'have I missed anything?',
   // "It" is the receiver, which gets the sender's state.
   catchup: (message) => ({ before: 'it is behind: ', ...currentValueText(message.currentValue) }),
-  // A server that has lost its disk asks for its peers' open instances before it votes again.
+  // A server that has lost its disk asks each peer for its open instance, before voting again.
   rejoin_request: () => 'I have lost my votes: what do you have open?',
   rejoin_answer: () => 'this instance is open here',
   forward: ({ value }) => ({ before: 'please propose ', value }),
@@ -89,7 +90,10 @@ export function sentMessageContent(message: PeerMessage, isAdoptedValue: boolean
   return verboseOnlyIf(isPeriodic(message), withText(messageContent(message), text, tone));
 }
 
-/** Describes the lost datagram number `seq`. `message` is undefined if its content is unknown. */
+/**
+ * Describes a lost datagram with sequence number `seq`. `message` is undefined if its content is
+ * unknown.
+ */
 export function lostMessageContent(
   message: Message | undefined,
   seq: number,
@@ -114,7 +118,7 @@ export function replyContent(message: Reply): LineContent {
   return isVersion ? { ...content, instanceNumber: null } : content;
 }
 
-/** Describes the accepted value that a promise reports, after `prefix`. */
+/** Describes the accepted value that a promise reports. The text starts with `prefix`. */
 export function lastAcceptedText(
   prefix: string,
   message: Extract<Message, { type: 'promise' }>,

@@ -1,6 +1,7 @@
 /**
  * Checks at startup that a server's saved state belongs to the cluster in its configuration. The
- * error messages are printed after the name of the server or its state file, which "its" refers to.
+ * caller prints an error message after the name of the server or of its state file. The word "its"
+ * in a message refers to that name.
  */
 import type { Uid } from '../composable-paxos.ts';
 import { ANY_UID, isListOf, isUid } from '../wire/shapes.ts';
@@ -8,7 +9,7 @@ import { ANY_UID, isListOf, isUid } from '../wire/shapes.ts';
 /** A fatal error: the server must not continue with its state. The message says why. */
 export class FatalStateError extends Error {}
 
-/** The state belongs to a cluster with other servers than the ones that this server was given. */
+/** The error for a saved state whose members differ from the configured servers. */
 export class OtherClusterError extends FatalStateError {
   /** The servers that the state names, separated by spaces. */
   readonly members: string;

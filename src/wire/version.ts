@@ -1,7 +1,7 @@
 /**
  * Version checks for file formats that one release writes and another reads.
  *
- * Format version 1 is what version 1.0 of the program wrote, and has no `version` field. A format
+ * Release 1.0 of the program wrote format version 1, which has no `version` field. A format
  * that older releases cannot read gets `"version": 2`, and so on. See
  * `src/docs/compatibility.adoc`.
  */

@@ -1,7 +1,7 @@
 /**
  * A pool of client sessions inside the server. Each HTTP request is executed by a session that acts
- * like `client.ts`, with the same request ids and the same redirection to the master. Messages to
- * the local replica bypass the network.
+ * like the command-line client, with the same request ids and the same redirection to the master.
+ * Messages to the local replica bypass the network.
  */
 import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
@@ -32,8 +32,8 @@ function isWrite(request: SessionRequest): request is Extract<SessionRequest, { 
 }
 
 /**
- * Creates the result of a write that the pool did not submit. `not asked` means that it timed out
- * before it was sent. The field `lastWord` holds the reason.
+ * Creates the result of a write that the pool did not submit. `not asked` means that the write
+ * timed out before it was sent. The field `lastWord` holds the reason.
  */
 function notSubmitted(
   outcome: 'refused' | 'not asked',
@@ -71,11 +71,13 @@ export class ClientPool {
   /**
    * Creates an empty pool.
    *
-   * - `getVoters` returns the current voters, as the same array until they change.
+   * - `getVoters` returns the current voters. It must return the same array object until they
+   *   change.
    * - `pickServer` returns the server to ask first: this one, or the master if `mayFailOver` is
    *   true.
-   * - `getCurrentInstance` returns an instance that the log has reached, or null if unknown. A new
-   *   request id must contain such an instance, so this saves the session from asking a server.
+   * - `getCurrentInstance` returns the number of a Paxos instance that the log has reached, or null
+   *   if none is known. A new request id must contain such a number. Without it, the session would
+   *   first have to ask a server for one.
    * - `send` sends a message to this server or another one.
    */
   constructor(
@@ -130,7 +132,10 @@ export class ClientPool {
     }
   }
 
-  /** Pings the voters. Resolves with those that answered, at a quorum or at the timeout. */
+  /**
+   * Pings the voters. Resolves with those that have answered, as soon as they form a quorum or the
+   * timeout expires.
+   */
   pingQuorum(timeoutMs: number): Promise<ReadonlySet<Uid>> {
     const requestId = `${newClientId()}-1-1`; // CLIENT-INSTANCE-COUNTER
     const responders = new Set<Uid>();
@@ -189,7 +194,8 @@ export class ClientPool {
         for (const id of pooled.pendingIds) this.#replyHandlers.delete(id);
         pooled.pendingIds.clear();
         // Do not reuse a session whose write has an unknown outcome: its next request would replace
-        // this one in the deduplication table, and the HTTP client may still retry by its id.
+        // this one in the deduplication table, and the HTTP client may still retry the write with
+        // the same request id.
         const isReusable = outcome.outcome !== 'unknown' || !isWrite(request);
         if (isReusable) this.#idleSessions.push(pooled);
         else this.#sessions.delete(pooled);

@@ -6,9 +6,10 @@
  * state in many messages, so it can remember many more clients, and their answers. This table
  * decides which requests are new, and it is part of every snapshot.
  *
- * The table is also bounded in size: an answer has at most `MAX_ANSWER_LENGTH` characters, so all
- * answers together take at most four million bytes. `chain.ts` explains which client is evicted
- * when a new one arrives, and why eviction cannot make a request take effect twice.
+ * The table's size is bounded. It holds at most `MAX_CLIENT_TABLE_SIZE` clients, and an answer has
+ * at most `MAX_ANSWER_LENGTH` characters, so all answers together take at most four million bytes.
+ * `chain.ts` explains which client is evicted when a new one arrives, and why eviction cannot make
+ * a request take effect twice.
  */
 import {
   parseRequestId,
@@ -40,7 +41,7 @@ type ClientEntryPiece = readonly [
 
 /**
  * The latest request of each client, and its answer. The table is replicated state: servers that
- * have applied the same log entries hold the same entries.
+ * have applied the same log entries have identical tables.
  */
 export class ClientTable {
   readonly #maxClients: number;

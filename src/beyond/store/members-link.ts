@@ -1,7 +1,7 @@
 /**
  * Reconfiguration as an entry of the replicated log. The log is called the *chain*, and an entry a
- * *link*. This file defines the link that changes the members, and how the chain's state applies
- * it.
+ * *link*. This file defines the link that changes the members, and how that link updates the
+ * replicated state.
  *
  * The short field names (`used`, `of`, `by`, `since`) are part of the wire and disk formats.
  */
@@ -18,7 +18,7 @@ import { mixNumber, mixText } from '../../wire/digest.ts';
 /** The role of a server: it votes, will vote later, or never votes. */
 export type Role = 'voting' | 'joining' | 'passive';
 
-/** A server of the cluster, and the address that the others send to. */
+/** A server of the cluster: its network address and its role. */
 export interface Member {
   readonly address: string;
   readonly role: Role;
@@ -59,7 +59,7 @@ declare module '../../chain.ts' {
     members: MembersLink;
   }
   interface ChainState {
-    /** The members. Missing until the first change; until then the cluster file applies. */
+    /** The members. Absent before the first change, when the configuration file defines them. */
     readonly membership?: Membership;
   }
 }
@@ -98,7 +98,7 @@ export function formatRoster(members: Roster): string {
 
 /** The members, split into voters and non-voters. */
 export interface VotersAndNonVoters {
-  /** The membership that the lists were derived from; undefined for the cluster file. */
+  /** The membership that the lists were derived from; undefined before the first change. */
   readonly membership: Membership | undefined;
   readonly voters: readonly Uid[];
   /** The members that do not vote. */

@@ -11,10 +11,7 @@ import { IncomingSnapshot } from './incoming-snapshot.ts';
 import type { SnapshotChunk } from './messages.ts';
 import type { Snapshot, SnapshotHeader, StateBuilder } from './snapshot.ts';
 
-/**
- * The outcome of adding a chunk. Neither field is set if more chunks are needed. The fields keep
- * their names of version 1.2, which programs rely on.
- */
+/** The outcome of adding a chunk. Neither field is set if more chunks are needed. */
 interface ChunkOutcome {
   /** The snapshot's header, once the download is complete. */
   readonly head?: SnapshotHeader;
@@ -31,7 +28,7 @@ export class SnapshotDownload<State extends StateBuilder = StateBuilder> {
     return this.#incoming;
   }
 
-  /** The prefix of the download to include in the saved state; null if there is none. */
+  /** The downloaded part that the server must save with its state; null if there is none. */
   get prefixToSave(): Snapshot | null {
     return this.#prefixToSave;
   }
@@ -57,7 +54,7 @@ export class SnapshotDownload<State extends StateBuilder = StateBuilder> {
     this.#prefixToSave = null;
   }
 
-  /** Adds a chunk. Returns null if it was not requested from that server, or is a duplicate. */
+  /** Adds a chunk. Returns null if the chunk was not requested from `from`, or is a duplicate. */
   addChunk(from: Uid, chunk: SnapshotChunk): ChunkOutcome | null {
     const incoming = this.#incoming;
     if (incoming?.from !== from || !incoming.isExpected(chunk)) return null;

@@ -3,8 +3,8 @@
  *
  * The version is in the event that begins a server's run (`start` or `resume`), not in a file
  * header, because a server appends to the same file after an upgrade. Format 1 has no version
- * field. Format 2 adds it, and more events. Format 3 adds the values that one server forwards to
- * another.
+ * field. Format 2 adds that field, and more event types. Format 3 also records client values that
+ * one server forwards to another.
  *
  * The *preview* format is that of the release before format 1: see `preview-events.ts`.
  */
@@ -36,8 +36,8 @@ export class EventReader {
   }
 
   /**
-   * Decodes the parsed JSON of a line. Returns the event, or an error message. The caller prefixes
-   * that with the line's location.
+   * Decodes the parsed JSON of a line. Returns the event, or an error message. The caller puts the
+   * line's location before the message.
    */
   read(line: unknown): TraceEvent | string {
     let event = line;

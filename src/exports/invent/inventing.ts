@@ -21,7 +21,7 @@ import { checkerProgressView } from '../../learn/invent/page/invent-views.ts';
 import { type Counterexample, TRIALS } from '../../learn/invent/trials.ts';
 
 /**
- * The page's state under its old member names, which existing programs rely on.
+ * The page's state under its old member names, for backward compatibility.
  * @deprecated Use `InventState`, and its `panel` and `screen`.
  */
 export class Inventing extends InventState {
@@ -71,7 +71,10 @@ export class Inventing extends InventState {
     return `Try “${answerOf(PAXOS_DESIGN, decision).label}”.`;
   }
 
-  /** Whether `hint` can still help: the design has failed, and no question is shown yet. */
+  /**
+   * Whether `hint` can still help: the design has failed, and the page does not yet show the
+   * question that was answered wrongly.
+   */
   get hasHint(): boolean {
     return this.fault !== null && this.screen.answers.length === 0;
   }
@@ -80,7 +83,7 @@ export class Inventing extends InventState {
     super.open(protocolName === '' ? formatDesign(this.panel.design) : protocolName);
   }
 
-  /** Changes an answer, and opens the new design directly, so that `goTo(0)` is its first frame. */
+  /** Changes an answer, and opens the new design. `goTo(0)` then shows its replay's first frame. */
   override choose(decision: DesignDecision, key: string): void {
     this.open(formatDesign({ ...this.panel.design, [decision]: key }));
   }

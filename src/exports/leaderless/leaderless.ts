@@ -1,4 +1,4 @@
-/** Compatibility entry point: the EPaxos class `Leaderless`, with the deprecated `reply`. */
+/** Compatibility entry point: the EPaxos class `Leaderless`, with its deprecated method `reply`. */
 import { Leaderless } from '../../beyond/leaderless/leaderless.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { PeerMessage } from '../../messages.ts';

@@ -1,6 +1,6 @@
 /**
  * Compatibility entry point: `UdpMessenger` and `LocalMessenger`, with the methods and member names
- * that they had in version 1.2, which programs rely on.
+ * that they had in version 1.2.
  *
  * A messenger sends and receives a server's messages. A `Witness` is the object with which version
  * 1.2 detected that a server had lost its state file: it records which peers have ever saved state.
@@ -25,8 +25,8 @@ export * from '../../shell/net/udp-messenger.ts';
 declare module '../../shell/net/udp-messenger.ts' {
   interface UdpMessenger {
     /**
-     * Connects the witness to this messenger. If this server has no state file, also asks the
-     * peers, and resolves to one that has seen it vote, or to null.
+     * Connects the witness to this messenger. If this server has no state file, also asks the peers
+     * whether they have seen it vote. Resolves to a peer that has, or else to null.
      * @deprecated Servers now compare the ids of their saved states: see `checkPeersWith`.
      */
     callWitness(witness: Witness, peers: readonly Uid[]): Promise<Uid | null>;
@@ -46,7 +46,10 @@ export class LocalMessenger extends UdpMessenger {
   protected receiver: Receiver | null = null;
   protected witness: Witness | null = null;
 
-  /** The caller must then open a transport and assign it to the setter `post`, as `open` does. */
+  /**
+   * Creates a messenger without a transport. The caller must open one and assign it to the setter
+   * `post`, as `open` does.
+   */
   protected constructor(uid: Uid, servers: Cluster, turns: Turns, faults: NetworkFaults) {
     super(uid, servers, [], turns, { faults, isLoopbackOnly: true });
     this.uid = uid;
@@ -109,7 +112,7 @@ export class LocalMessenger extends UdpMessenger {
   }
 
   protected override recordSender(peer: Uid | null, body: Uint8Array): void {
-    // A custom transport has no address book to update.
+    // Only a `UdpTransport` keeps a table of peer addresses that needs updating.
     if (this.post instanceof UdpTransport) super.recordSender(peer, body);
     this.heard(peer, body);
   }
@@ -140,7 +143,7 @@ UdpMessenger.prototype.callWitness = async function (witness, peers) {
     // A trailing space in a datagram says that its sender has saved state.
     messageSuffix: () => (witness.hasState ? ' ' : ''),
     receiveControl: (from, datagram) => {
-      // The witness handles its own questions and answers. The result is null for other datagrams.
+      // `take` handles the datagrams that witnesses exchange, and returns null for all others.
       const result = witness.take(from, datagram);
       if (result?.answer) this.sendDatagram(from, result.answer);
       return result !== null;
@@ -151,7 +154,8 @@ UdpMessenger.prototype.callWitness = async function (witness, peers) {
       return null;
     },
   });
-  // Only a new server, one that has never saved state here, needs to ask its peers.
+  // Only a new server, one that has never saved state here, needs to ask its peers whether they
+  // have seen it vote.
   if (!witness.isNew) return null;
   return witness.ask(peers, (to, datagram) => this.sendDatagram(to, datagram), {
     addressOf: (uid) => this['transport'].addressOf(uid),

@@ -1,6 +1,7 @@
 /**
  * Compatibility entry point for `node/program.ts`, the path of `shell/program.ts` in earlier
- * releases. It exports everything that the file did then, also under the old names.
+ * releases. It exports everything that the old file exported. Renamed functions are available under
+ * both their old and their new names.
  */
 export {
   loadCluster,

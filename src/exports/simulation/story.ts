@@ -53,7 +53,7 @@ function WithRequestMethods<TBase extends Constructor<CurrentStoryActions>>(Base
 
 /** The actions that a story's commands perform on the simulated cluster. */
 export class StoryActions extends WithRequestMethods(CurrentStoryActions) {}
-/** The name of `StoryInterpreter`, which executes a story's commands, in version 1.1. */
+/** Executes a story's commands. This is the name that `StoryInterpreter` had in version 1.1. */
 export class StoryTeller extends WithRequestMethods(StoryInterpreter) {}
 export type {
   /** @deprecated Use `StoryResult`. */

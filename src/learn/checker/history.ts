@@ -67,7 +67,7 @@ export class HistoryRecorder implements History {
   }
 
   /**
-   * Records a fire-and-forget value or command, which may take effect at any later time, or never.
+   * Records a write whose client expects no reply. It may take effect at any later time, or never.
    */
   recordFireAndForget(
     client: string,

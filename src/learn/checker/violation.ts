@@ -17,7 +17,7 @@ export function formatViolationHeadline(invariant: number): string {
   return `${subject} is violated. ${name}: ${statement}`;
 }
 
-/** The rule that the simulator reports as invariant 0. */
+/** The assumption that the simulator reports as invariant 0. It is not in `INVARIANTS`. */
 const FAIL_STOP = { name: 'Fail-stop', sentence: 'a server stops only when its disk fails' };
 
 /** Formats the location, as in "server B, instance 7, at 00:12.345: accept 3.A". */

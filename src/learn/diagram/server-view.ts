@@ -24,11 +24,7 @@ export type ServerRole =
   /** The server knows that another server holds the lease. */
   | 'follows';
 
-/**
- * An immutable snapshot of one server's state.
- *
- * Some fields keep their names of version 1.2, which programs rely on.
- */
+/** An immutable snapshot of one server's state. */
 export interface ServerView {
   /** The server's role. */
   readonly condition: ServerRole;
@@ -83,7 +79,10 @@ export function viewAfterCrash(before: ServerView): ServerView {
   return { ...before, ...NO_ROUND, ...volatileState, condition: 'down' };
 }
 
-/** Overrides the traced role with the server's own `isMaster`, unless that is unknown (null). */
+/**
+ * Corrects the role that was derived from the trace. `isMaster` says whether the server considers
+ * itself master. If it is null (unknown), the role is unchanged.
+ */
 export function viewWithMasterBelief(traced: ServerView, isMaster: boolean | null): ServerView {
   const { condition: role, round, holder } = traced;
   if (isMaster === null || role === 'down' || isMaster === (role === 'master')) {
@@ -108,7 +107,8 @@ function applyEvent(before: ServerView, event: TraceEvent): ServerView {
   switch (event.event) {
     case 'start':
       return fromSavedState(event.state);
-    // Each trace file restates the server's state. That matters only if no earlier file was read.
+    // A long trace is split into files, and each later file starts with a `resume` event that
+    // repeats the server's state. That state is needed only if the earlier files were not read.
     case 'resume':
       return before.condition === 'absent' ? fromSavedState(event.state) : before;
     case 'stop':

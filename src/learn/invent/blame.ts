@@ -3,8 +3,9 @@
  * answering four design questions (`designs.ts`). A `DesignDecision` names one question, and a
  * `Design` holds the answers to all four.
  *
- * The counterexample is replayed with one of the user's answers replaced by the answer of Paxos. If
- * the replay diverges, the replaced answer is to blame, at the step where it diverges.
+ * The counterexample is replayed with one of the user's answers replaced by the answer that Paxos
+ * gives. If the replay then differs from the original, the replaced answer is to blame. The first
+ * step that differs is where the protocol went wrong.
  */
 import { ClusterModel, isPrepareStep } from './checker.ts';
 import {
@@ -109,7 +110,7 @@ const EXPLANATIONS: Readonly<Record<DesignDecision, Readonly<Record<string, stri
   },
 };
 
-/** Explains why the chosen answer to this question fails. Returns '' for Paxos's answer. */
+/** Explains why the user's answer to this question fails. Returns '' for Paxos's answer. */
 export function explainWrongAnswer(design: Design, decision: DesignDecision): string {
   return EXPLANATIONS[decision][answerOf(design, decision).key] ?? '';
 }

@@ -2,9 +2,9 @@
  * Plays a schedule (an order of events) under any of the consensus protocols of the tutorial
  * "Invent it", one message at a time. The result is a *playback*.
  *
- * The model checker asks a whole quorum in one step, and explores only steps that succeed. A
- * playback also records refusals. So if a schedule broke one protocol, a playback can show where an
- * improved protocol stops that schedule.
+ * In the model checker, one step sends a prepare to a whole quorum, and only steps that succeed are
+ * explored. A playback also records refusals. So if a schedule made one protocol fail, a playback
+ * can show which of its requests an improved protocol refuses.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import {
@@ -49,7 +49,7 @@ export type Ending = 'agreed' | 'conflict' | 'stuck';
 
 export interface Playback {
   readonly schedule: Schedule;
-  /** The schedule's model, with one extra round for a final attempt. */
+  /** The model of the cluster. It has one extra round, for a last attempt to choose a value. */
   readonly model: ClusterModel;
   readonly events: readonly PlaybackEvent[];
   readonly ending: Ending;
@@ -154,7 +154,7 @@ class Player {
     return servers.toSorted((a, b) => Number(b === uid) - Number(a === uid));
   }
 
-  /** Asks the servers until a quorum has said yes. The proposer answers its own request last. */
+  /** Sends each server a prepare until a quorum has promised. The proposer is asked last. */
   #prepare(round: number, servers: readonly Uid[]): void {
     const { number, uid } = this.#model.idOfRound(round);
     const start = this.#state;

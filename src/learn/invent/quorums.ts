@@ -1,7 +1,7 @@
 /**
  * Checks quorum sizes by arithmetic, for clusters that are too large to search. A proposer hears of
  * a chosen value only if its phase 1 quorum shares a server with the phase 2 quorum that chose the
- * value. That is guaranteed exactly if the two sizes add up to more than the number of servers.
+ * value. That is guaranteed if and only if the two sizes add up to more than the number of servers.
  */
 import {
   ACCEPT_PHASE,
@@ -25,11 +25,14 @@ export interface QuorumSizes {
 export interface QuorumProblem {
   readonly description: string;
   readonly explanation: readonly string[];
-  /** A schedule in which two values are chosen, if the direct attempt to build one succeeds. */
+  /** A schedule (a list of protocol steps) that chooses two values; null if none was found. */
   readonly counterexample: Counterexample | null;
 }
 
-/** The smallest clusters come last, because a failure in a larger one teaches more. */
+/**
+ * The cluster sizes to check, in order. The smallest come last, because a failure in a larger one
+ * teaches more.
+ */
 export const CLUSTER_SIZES: readonly number[] = [3, 4, 5, 6, 7, 8, 9, 2, 1];
 /** Smaller clusters are not expected to tolerate a crash. */
 const MIN_FAULT_TOLERANT_SIZE = 3;

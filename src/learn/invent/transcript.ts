@@ -205,7 +205,9 @@ function finalAttemptLines(
   ];
 }
 
-/** Formats a proposal number as an id, such as `2.A`, or as it is if no round has that number. */
+/**
+ * Formats a proposal number as an id, such as `2.A`. Returns the bare number if no round has it.
+ */
 function formatIdNumber(model: ClusterModel, number: number): string {
   const roundIndex = number - model.firstId;
   const isKnownRound = model.proposers.charAt(roundIndex) !== '';

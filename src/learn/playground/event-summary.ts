@@ -1,7 +1,7 @@
 /**
- * Summarises one move of the user in a plain sentence, from the servers' trace events. A move
- * consists of one or more story commands. A *link* is an entry of the replicated log: the value
- * that one instance of Paxos chooses.
+ * Summarises a *move* in one sentence, based on the servers' trace events. A move is one action of
+ * the playground's user. It runs one or more story commands on the simulated cluster. A *link* is
+ * an entry of the replicated log: the value that one instance of Paxos chooses.
  */
 
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
@@ -13,12 +13,15 @@ import { formatShortValue, withCurlyQuotes } from './labels.ts';
 import { formatMessageType } from './message-labels.ts';
 import type { StorySession } from './story-session.ts';
 
-/** Returns a sentence for `event`, which is one of `events`, or null if it is not worth one. */
+/**
+ * Returns a sentence for `event`, which is one of `events`, or null if the event is not of
+ * interest.
+ */
 type Formatter<Event> = (event: Event, events: readonly TraceEvent[]) => string | null;
 type EventFormatters = { readonly [Kind in TraceEvent['event']]?: Formatter<EventOf<Kind>> };
 
 function formatValue(link: Link): string {
-  // In the leaderless protocol (EPaxos), a link is a no-op if no command is placed in it.
+  // In the leaderless protocol (EPaxos), `placed` is the link's command, or null for a no-op.
   if (isEpaxosLink(link) && link.placed === null) return 'a no-op';
   return withCurlyQuotes(formatShortValue(link)).replace(/^lease for/, 'a lease for');
 }
@@ -74,7 +77,7 @@ function describePreAccept(event: EventOf<'seen'>): string {
     : `${server} answers that #${instanceNumber} comes after ${formatInstances(dependencies)}.`;
 }
 
-/** Describes how many replies to its pre-accept an EPaxos server has, from the second on. */
+/** Describes how many servers have answered an EPaxos pre-accept. Returns null if only one has. */
 function describePreAcceptReplies(event: EventOf<'heard'>): string | null {
   const { server, instanceNumber, count, servers } = event;
   return count > 1
@@ -153,7 +156,8 @@ const COMMAND_SUMMARIES: readonly (readonly [RegExp, string])[] = [
 /**
  * Describes the move that consists of the session's steps (executed commands) from `start` up to
  * but not including `end`. Only one command is described: the last `wait`, or else the first
- * command. The move's other commands only skip timers without effect or deliver sync requests.
+ * command. The move's other commands are of no interest: they wait for timers that have no effect,
+ * or deliver the periodic polls by which servers check whether they are behind.
  */
 export function summarizeMove(
   { steps, events }: Pick<StorySession, 'steps' | 'events'>,

@@ -1,7 +1,7 @@
 /**
  * Detects idle traffic: the sync requests that servers keep exchanging when all are caught up. A
  * sync request asks a peer whether it is ahead. A user of the playground should not have to step
- * through them.
+ * through such requests.
  *
  * In a `ClusterSnapshot`, `cards` are the servers' states and `flights` the messages in flight.
  */
@@ -31,8 +31,8 @@ export function isNoOpSyncRequest(
 }
 
 /**
- * Returns the oldest message in flight that is not idle traffic, or null if there is none. A step
- * delivers this message and all idle traffic before it.
+ * Returns the oldest message in flight that is not idle traffic, or null if there is none. The
+ * user's next step delivers this message and all older idle traffic.
  */
 export function oldestRelevantMessage(cluster: ClusterSnapshot): InFlightMessage | null {
   const { flights: inFlight } = cluster;

@@ -1,7 +1,7 @@
 /**
  * Interprets the commands of a story (a script for the simulated cluster) for the playground's
- * page: labels the button that runs them, and finds the message that they deliver and the values
- * that they submit.
+ * page. Given a list of commands, these functions label the button that runs them, find the message
+ * that they deliver, and find the values that they submit.
  *
  * Commands look like `crash A`, `submit A apple`, `request A c1 apple` (from client c1), `deliver
  * A->B prepare`, `cut A|B`, which disconnects A and B, and `mend AB->AB`, which reconnects them. In
@@ -58,7 +58,10 @@ export function formatStepLabel(commands: readonly string[]): string {
   return 'Go on';
 }
 
-/** Returns the message that these commands deliver first, or null if something else comes first. */
+/**
+ * Returns the message in flight that these commands deliver first. Returns null if there is none,
+ * or if a `submit`, `start` or `wait` comes before the delivery.
+ */
 export function firstDeliveredMessage(
   commands: readonly string[],
   cluster: ClusterSnapshot | null,

@@ -13,8 +13,8 @@ import { formatShortValue, withCurlyQuotes } from './labels.ts';
 import type { SceneMessage } from './scene.ts';
 
 /**
- * Converts a message for display. Some fields of `SceneMessage` keep their names of version 1.2:
- * `says` is the text, `carries` the short payload, and `owner` the proposer.
+ * Converts a message for display. In the result, `says` is the text, `carries` is the short
+ * payload, and `owner` is the proposer.
  */
 export function toSceneMessage({ message, name, from, to }: InFlightMessage): SceneMessage {
   const [text, payload] = describeMessage(message);
@@ -50,8 +50,8 @@ function describeMessage(message: Message): readonly [text: string, payload: str
       return describeValue('please accept', message.proposalValue);
     case 'accepted':
       return describeValue('I accepted', message.proposalValue);
-    // In the leaderless protocol (EPaxos), a pre-accept asks which commands must come before its
-    // own command, `link`.
+    // In the leaderless protocol (EPaxos), a pre-accept carries a command (`link`), and asks which
+    // other commands must come before it.
     case 'pre_accept':
       return [`before ${formatShortValue(message.link)}?`, ''];
     case 'pre_accepted': {

@@ -5,8 +5,8 @@ const ROOT_FONT_PX = 16;
 
 /**
  * Converts all `px` lengths of a style sheet to `rem`, rounded to four decimals, except in the
- * conditions of media queries. Lengths written as `PX` are left alone: use that inside an SVG,
- * which scales as a whole.
+ * conditions of media queries. Lengths with the upper-case unit `PX` are not converted. Write `PX`
+ * for lengths inside an SVG, which already scales as a whole.
  */
 export function pxToRem(style: string): string {
   return style.replaceAll(/@media[^{]*|([\d.]+)px/g, (match, px) =>

@@ -1,10 +1,10 @@
 /**
  * Single-stepping through a story, a scripted run of a simulated cluster.
  *
- * A script is a list of *items*: paragraphs of text, and commands. While a session executes an
- * item, it takes one or more snapshots of the cluster, called *moments*. One step of the user shows
- * the next moment if there is one. Otherwise the step delivers the oldest message in flight, or
- * else waits for a timer.
+ * A script is a list of *items*: paragraphs of text, and commands. A `StorySession` runs the
+ * script. While it executes an item, it takes one or more snapshots of the cluster, called
+ * *moments*. When the user takes a step, the page shows the next moment if there is one. Otherwise
+ * the step delivers the oldest message in flight, or else waits for a timer.
  */
 
 import type { ClusterSnapshot, InFlightMessage } from './cluster-snapshot.ts';
@@ -17,7 +17,7 @@ import { momentsOf, type Position, type StorySession } from './story-session.ts'
 /** The notice for a step that has nothing to do. */
 const IDLE_NOTICE = 'no message is in flight: give a value to a server, or crash one';
 
-/** What the next step does. The fields keep their names of version 1.2, which programs rely on. */
+/** What the next step does. */
 interface NextStep {
   /** A short description for the user. */
   readonly words: string;
@@ -73,9 +73,10 @@ export function showNextMoment(session: StorySession): boolean {
 }
 
 /**
- * Delivers the oldest message that matters, and any *idle sync requests* before it: the periodic
- * polls of servers that have nothing to catch up on. If no other message is in flight, waits for a
- * timer. Throws an `Error` for the user if the cluster is idle.
+ * Delivers messages, oldest first, up to and including the first that is not an *idle sync request*
+ * (a periodic poll by a server that has nothing to catch up on). If only such requests are in
+ * flight, delivers them and then waits for a timer. Throws an `Error` for the user if the cluster
+ * is idle.
  */
 export function deliverOldest(session: StorySession): void {
   for (;;) {
@@ -100,7 +101,8 @@ export function waitForTimer(session: StorySession): void {
 }
 
 /**
- * Returns the position of the first new violation after the first `eventsBefore` events, or null.
+ * Returns the position of the first moment that shows a new violation of an invariant, or null. A
+ * violation is new if it occurred after the session had recorded `eventsBefore` trace events.
  */
 export function firstViolation(
   { steps: itemResults, violations }: StorySession,

@@ -1,6 +1,7 @@
 /**
- * Simulated clients that request membership changes (reconfiguration). Each requests one change
- * that suits the members at the time of sending. They may have changed when the request arrives.
+ * Simulated clients that request membership changes (reconfiguration). Each client requests one
+ * change, based on the membership at the time of sending. The membership may be different by the
+ * time the request arrives.
  *
  * A member is a *voter*, a *joining* server that is catching up, or a follower that never votes. A
  * change lists the servers to `remove`, to promote to voters (`vote`), to add as joining servers
@@ -62,7 +63,7 @@ export class MembersClients {
 }
 
 /**
- * Tests whether the fault model allows this server to lose its disk. All of these must hold:
+ * Tests whether the simulator may destroy this server's disk. All of these must hold:
  *
  * - The server is a voter.
  * - No other disk is lost at present.
@@ -107,12 +108,12 @@ function pickChange(world: World, random: Random): MembersChange | null {
   const joining = nonVoters.filter((uid) => membership?.members[uid]?.role === 'joining');
   const isForced = random.chance(0.2);
   const pickOne = (uids: readonly Uid[]) => (uids.length === 0 ? [] : [random.pick(uids)]);
-  // A new server is named with its address. One that is already joining needs none.
+  // A change must give the address of a new server, but not of a server that is already joining.
   const pickNewServer = () => placeholderAddresses(pickOne(candidates));
   const withoutAddresses = (uids: readonly Uid[]) =>
     Object.fromEntries(uids.map((uid) => [uid, null]));
   const pickJoining = () => withoutAddresses(pickOne(joining));
-  // While a voter has a lost disk, every change works towards replacing it.
+  // If a voter has lost its disk, every change is a step towards replacing that voter.
   const withoutDisks = voters.filter((uid) => world.machine(uid).disk.isLost);
   if (withoutDisks.length > 0) {
     if (joining.length > 0) return { ...NO_CHANGE, remove: withoutDisks, vote: pickJoining() };

@@ -55,8 +55,9 @@ export function generateMembersSchedule(
   const schedule = generateSchedule(seed, servers, seconds, applicableFaults);
   const changes = generateChanges(new Random(seed, 'changes'), schedule);
   const adjustedActions = schedule.actions.map((action) => {
-    // A disk loss can normally be deferred to a crash `point` in the server's code, after `skip`
-    // passes. Here it happens at once, because the current members decide whether it is allowed.
+    // In other schedules, a disk loss may wait until the server reaches a given `point` in its
+    // code, and may `skip` that point a few times. Here the loss happens at once, because whether
+    // it is allowed depends on the membership at that time.
     if (action.do === 'lose disk') return { ...action, point: 'now' as const, skip: 0 };
     return isProbeAction(action) ? { ...action, atMs: action.atMs + EXTRA_RECOVERY_MS } : action;
   });
@@ -65,8 +66,8 @@ export function generateMembersSchedule(
     ...schedule,
     founders: initialVoters,
     actions: [...adjustedActions, ...changes].sort((a, b) => a.atMs - b.atMs),
-    // The time limit for an answer is lifted: a client that asks a removed server first has to find
-    // the servers that are left.
+    // The time limit for an answer is lifted: a client may send its request to a removed server,
+    // and must then search for the remaining ones.
     patienceMs: Number.POSITIVE_INFINITY,
     probeMs: schedule.probeMs + EXTRA_RECOVERY_MS,
     endMs: schedule.endMs + EXTRA_RECOVERY_MS,
@@ -77,7 +78,7 @@ export function generateMembersSchedule(
 function generateChanges(random: Random, { uids, healMs, actions }: Schedule): Action[] {
   const changeAt = (atMs: number): Action => {
     const uid = random.pick(uids);
-    // The request goes to server `uid`. Which change it asks for is drawn later, from this seed.
+    // The request goes to server `uid`. The change itself is picked later, using this seed.
     const seed = random.next();
     return { atMs, do: 'change', uid, luck: seed };
   };

@@ -8,8 +8,8 @@
  *
  * A server catches up without ever noticing that it is behind. The price is traffic that never
  * stops, and a delay: a server that has missed a log entry cannot vote until gossip reaches it.
- * Unlike `CatchUp`, this mixin does not compare digests, so it does not detect that states have
- * diverged.
+ * Unlike `CatchUp`, this mixin does not compare digests (hashes of the chain), so it does not
+ * detect that two servers' states have diverged.
  */
 import { chainOf } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
@@ -26,8 +26,8 @@ import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
 const GOSSIP_INTERVAL_MS = 500;
 
 /**
- * Sends the chain to random peers, and adopts a later one. Can be applied directly to
- * `ReplicatedValue`: it needs no other mixin.
+ * Sends the chain to random peers, and adopts the chain of a peer that is ahead. Can be applied
+ * directly to `ReplicatedValue`: it needs no other mixin.
  */
 export function Gossip<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class Gossip extends Base {
@@ -81,9 +81,10 @@ export function Gossip<TBase extends Constructor<ReplicatedValue>>(Base: TBase) 
     #scheduleGossip(): void {
       this.#gossipTimer = this.environment.clock.after(GOSSIP_INTERVAL_MS, () => {
         this.#scheduleGossip();
-        // An empty chain helps no peer. Sending it would also make peers record the id of our disk
-        // before we have saved anything, so that a restart would look like a lost disk: see
-        // `trouble/storage-ids.ts`.
+        // An empty chain helps no peer. Sending one would also do harm. Each datagram carries the
+        // random id of its sender's state, which peers record to detect a lost disk. If we
+        // restarted before our first save, we would get a new id, and would seem to have lost our
+        // disk: see `trouble/storage-ids.ts`.
         if (this.instanceNumber === 1) return;
         const peer = this.peers[Math.floor(this.environment.random() * this.peers.length)];
         if (peer !== undefined) this.#sendChain(peer);

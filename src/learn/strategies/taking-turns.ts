@@ -28,7 +28,7 @@ import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
 const FIRST_SLOT_MS = 100;
 const MAX_SLOT_MS = 3_200;
 const RETRANSMIT_INTERVAL_MS = 1_000;
-/** After this much silence, a server uses its next slot to finish what others began. */
+/** If a peer's round is silent for this long, a server finishes the instance in its next slot. */
 const SILENCE_MS = 3_000;
 
 /**
@@ -40,7 +40,7 @@ export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TB
     /** The timer of a busy server: it repeats a prepare or accept, or waits for the next slot. */
     #workTimer: Timer | null = null;
     #silenceTimer: Timer | null = null;
-    /** True once a round of ours has found nothing to finish in the open instance. */
+    /** True once a round of ours in the open instance has found no value to propose. */
     #foundNothing = false;
 
     protected get isBusy(): boolean {
@@ -84,13 +84,16 @@ export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TB
       this.prepare();
     }
 
-    /** Called when a prepare or accept is broadcast. Repeats it until a quorum has answered. */
+    /** Called when a prepare or accept is broadcast. Resends it until a quorum has answered. */
     protected override ask(request: PrepareOrAccept): void {
       this.#retransmitLater(request);
       super.ask(request);
     }
 
-    /** Called when a proposal or vote from `from` arrives. Takes over if silence follows. */
+    /**
+     * Called when a proposal or vote from `from` arrives. If no other follows within `SILENCE_MS`,
+     * this server starts its own round to finish the instance.
+     */
     protected override heard(from: Uid): void {
       super.heard(from);
       if (from !== this.uid && !this.isBusy && this.mayBeUnfinished) this.#takeOverAfterSilence();

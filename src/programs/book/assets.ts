@@ -1,6 +1,6 @@
 /**
- * Builds the parts of the documentation site that do not come from pages: script, style sheet and
- * playground.
+ * Builds the documentation site's assets: its script, its style sheet, and the playground (an
+ * interactive page with a simulated cluster).
  */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
@@ -46,8 +46,8 @@ export async function buildSitePlayground(root: string, previewImageUrl?: string
   ];
   const options = { cwd: root, timeout: PLAYGROUND_TIMEOUT_MS, maxBuffer: MAX_PLAYGROUND_BYTES };
   const run = promisify(execFile)(process.execPath, args, options);
-  // The build runs the protocol, which may loop forever after a reader's edit. So the child must
-  // not outlive this process.
+  // The build runs the protocol, which may loop forever if a reader has edited its code. So the
+  // child process must not outlive this process.
   const kill = () => run.child.kill('SIGKILL');
   process.once('exit', kill);
   try {

@@ -9,8 +9,9 @@ const ELISION = /^ *…$/;
 const DECLARED_NAME = /^ *(?:[a-z]+ )*(#?\w+)(?=[(<:]| [={]| extends)/;
 
 /**
- * Returns the index in `lines` of each line of a quotation, or null for an elision and for the
- * blank lines around one. Returns null if the file does not contain the quotation.
+ * Maps each line of a quotation to its index in `lines`, the lines of the quoted file. An elision
+ * (`…`) and the blank lines around it map to null. The whole result is null if the file does not
+ * contain the quotation.
  */
 export function locateQuotation(
   quotation: readonly string[],

@@ -40,8 +40,8 @@ export function suspendAwareNow(): number {
  */
 const WATCHDOG_SCRIPT = 'read -r group && { read -r all_done || kill -s KILL -- "-$group"; }';
 /**
- * The shell script that starts the command. It waits for an `exec` line on file descriptor 3, which
- * the client sends only after it has written the group id to the watchdog.
+ * The shell script that starts the command. It waits for an `exec` line on file descriptor 3, and
+ * runs that line. The client sends it only after writing the group id to the watchdog.
  */
 const START_SCRIPT = 'eval "$(cat <&3)"';
 
@@ -52,7 +52,7 @@ function buildExecLine(environment: NodeJS.ProcessEnv): string {
   );
   // Single-quote each `NAME=VALUE` for the shell.
   const settings = nonShellVariables.map((pair) => ` '${pair.join('=').replaceAll("'", "'\\''")}'`);
-  // `"$@"` is the command, and `3<&-` closes the start pipe.
+  // `"$@"` is the command, and `3<&-` closes file descriptor 3, on which this line arrives.
   return `exec ${nonShellVariables.length > 0 ? `env --${settings.join('')} ` : ''}"$@" 3<&-`;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Executes the commands typed at the prompt of `npm run cluster`, which runs several servers on
- * this machine, and prints their results.
+ * Executes the commands typed at the prompt of `npm run cluster`, and prints their results. That
+ * program runs several servers on this machine.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { AsyncClient } from '../../beyond/shell/client/async-client.ts';
@@ -61,7 +61,9 @@ export class ClusterCommandRunner {
     return new ClusterCommandRunner(cluster, network, writeLine);
   }
 
-  /** Executes one line and resolves when it is done. The command `quit` aborts `shutdown`. */
+  /**
+   * Executes one line and resolves when it is done. The command `quit` calls `shutdown.abort()`.
+   */
   async executeLine(line: string, shutdown: AbortController): Promise<void> {
     const command = parseClusterCommand(line, this.#cluster.uids);
     if (typeof command === 'string') return this.#print(command); // a syntax error

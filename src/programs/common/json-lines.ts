@@ -7,7 +7,7 @@ import { describeError, Failure } from '../../shell/runtime/failure.ts';
 import { ChunkDecoder, hasByteOrderMark } from '../../shell/runtime/text-file.ts';
 
 const CHUNK_BYTES = 64 * 1_024;
-/** The line limit. The longest event or operation has only a few values of 32 KiB. */
+/** The maximum line length. Even the longest valid line holds only a few values of 32 KiB each. */
 const MAX_LINE_BYTES = 1_024 * 1_024;
 const NEWLINE = 10;
 const CARRIAGE_RETURN = 13;
@@ -20,11 +20,11 @@ export interface JsonLine {
   readonly number: number;
 }
 
-/** A kind of file. Some fields keep their names of version 1.2, which programs rely on. */
+/** A kind of JSON Lines file, such as a trace or a history. */
 export interface JsonLinesFormat {
-  /** What messages call such a file. */
+  /** The name for such a file in error messages, such as "the trace". */
   readonly name: string;
-  /** What messages call the program that writes the file, such as "server". */
+  /** The name in messages for the program that writes the file, such as "server". */
   readonly writer: string;
   /**
    * Tests whether a parsed line can be the first that the writer writes after it starts or
@@ -38,8 +38,8 @@ export interface JsonLinesFormat {
 /**
  * A reader that tolerates torn (partly written) lines. A killed writer leaves a torn line at the
  * end of its file. After a restart the writer appends a newline, and may be killed again during its
- * first line. So several torn lines may follow each other, but the next complete line must be the
- * first line after a start. Invalid JSON anywhere else is an error.
+ * first line. So several torn lines may follow each other, but the next complete line must be one
+ * that the writer writes on startup. Invalid JSON anywhere else is an error.
  */
 export class JsonLinesReader {
   readonly path: string;

@@ -17,7 +17,7 @@ export interface OutageOptions {
   /** Real seconds after which no further seed is started. */
   readonly timeLimitSeconds: number;
   readonly servers: number;
-  /** The kind of cluster: basic, key-value store or leaderless, with or without a master. */
+  /** What the servers run: a single replicated value or a key-value store, and which protocol. */
   readonly clusterKind: Kind;
 }
 

@@ -16,7 +16,7 @@ const PORT_SUFFIX = /:[0-9]+$/;
 const IPV6_IN_BRACKETS = /^\[(.*)\]$/;
 /** The reserved file descriptors are for the program's trace files and child processes. */
 const CONNECTION_LIMIT = { maxConnections: 1_000, reservedDescriptors: 96 };
-/** How many consecutive ports are tried, from the default port on, before any free one is taken. */
+/** How many consecutive ports to try, starting at the default. If all fail, the OS picks a port. */
 const DEFAULT_PORT_ATTEMPTS = 10;
 
 export interface ListenOptions {
@@ -24,13 +24,14 @@ export interface ListenOptions {
   readonly port: number;
   /** The address to listen on. Defaults to loopback. */
   readonly host?: string;
-  /** Whether the user did not ask for this port, so that another one will do if it is taken. */
+  /** True if `port` is only a default. If it is in use, another port is then tried. */
   readonly isDefaultPort?: boolean;
 }
 
 /**
  * Adds the options `--port` and `--host`. Give a `defaultPort` if the page uses `localStorage`: a
- * browser keeps it per port, so a page on a random port would start empty every time.
+ * browser keeps separate storage for each port, so a page on a random port would start empty every
+ * time.
  */
 export function addListenOptions(command: Command, defaultPort = 0): Command {
   const fallback = defaultPort === 0 ? '' : '; if the default is taken, the next free one is used';
@@ -75,7 +76,9 @@ async function listen(http: Server, port: number, host: string): Promise<void> {
   await once(http, 'listening');
 }
 
-/** Tries the following ports in order, so that the fallback is the same on the next start. */
+/**
+ * Tries consecutive ports from `firstPort`, so that the next run is likely to get the same port.
+ */
 async function listenWithFallback(http: Server, firstPort: number, host: string): Promise<void> {
   const lastPort = Math.min(MAX_PORT, firstPort + DEFAULT_PORT_ATTEMPTS - 1);
   for (let port = firstPort; port <= lastPort; port += 1) {
@@ -92,9 +95,9 @@ async function listenWithFallback(http: Server, firstPort: number, host: string)
 
 /**
  * Whether a `Host` header names this machine. This protects against DNS rebinding, in which a site
- * points its own name at this machine so that its scripts can read the page. That is impossible
- * with `localhost`, an IP address, or a GitHub codespace's port-forwarding name. The value of
- * `--host` is allowed too. The port is ignored, because a tunnel or container may map it.
+ * points its own name at this machine so that its scripts can read the page. The attack is
+ * impossible with `localhost`, an IP address, or a GitHub codespace's port-forwarding name. The
+ * value of `--host` is allowed too. The port is ignored, because a tunnel or container may map it.
  */
 export function isOwnHost(
   header: string,

@@ -7,8 +7,8 @@ const MARGIN_MS = 2_000;
 
 /**
  * Returns the events between two times, in milliseconds since the start of the run. Earlier events
- * update the servers' states and are checked against the invariants, but are not kept. The result,
- * a `RunWindow`, buffers consecutive events of a run, and tracks the state before the first of
+ * update the servers' states and are checked against the invariants, but are not kept. The
+ * resulting `RunWindow` holds the events in the range, and the servers' states before the first of
  * them.
  */
 export function extractTimeRange(stream: TraceStream, fromMs: number, toMs: number): RunWindow {
@@ -17,8 +17,8 @@ export function extractTimeRange(stream: TraceStream, fromMs: number, toMs: numb
   for (const event of stream.events()) {
     startMs ??= event.at;
     if (event.at > startMs + toMs + MARGIN_MS) break;
-    // An *orphan event* receives a message whose send is missing from a truncated trace. Invariant
-    // checks after it would be unreliable.
+    // An *orphan event* is the receipt of a message that no trace shows being sent, because the
+    // sender's trace is truncated. Invariant checks after such an event would be unreliable.
     if (event === stream.firstOrphanEvent) range.checksInvariants = false;
     range.observe(event);
     // Before the range: drop the buffered events, and keep only the state that they led to.

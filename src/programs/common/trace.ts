@@ -11,7 +11,7 @@ import { describeError, errorCodeOf, Failure } from '../../shell/runtime/failure
 import { isRecord } from '../../wire/shapes.ts';
 import { type JsonLine, type JsonLinesFormat, JsonLinesReader } from './json-lines.ts';
 
-/** The event types that may occur before a server has started. */
+/** The event types that are valid even if the trace has not yet shown the server starting. */
 export const EVENTS_BEFORE_START = ['start', 'resume', 'fail', 'lost', 'reject', 'address'];
 
 const TRACE_FORMAT: JsonLinesFormat = {
@@ -23,7 +23,7 @@ const TRACE_FORMAT: JsonLinesFormat = {
 
 /**
  * Whether a parsed line may come directly after a torn one: it is an event of a restarting server,
- * or the `crash` event that is appended by the program that killed the server.
+ * or a `crash` event. A program that kills a server appends a `crash` event to its trace.
  */
 function mayFollowTornLine(line: unknown): boolean {
   return (
@@ -69,7 +69,10 @@ export class TraceIterator implements Iterator<TraceEvent> {
   #isFinished = false;
   readonly #remarks: string[] = [];
 
-  /** If the trace is still growing, pass as `now` the clock that timestamps its events. */
+  /**
+   * Pass a clock as `now` only if the trace is still growing. It is used to record when each event
+   * was read.
+   */
   constructor(path: string, now: (() => number) | null = null) {
     this.path = path;
     this.#now = now;
@@ -213,7 +216,7 @@ function listTraceFiles(path: string): string[] {
   return [path];
 }
 
-/** Collects the senders and recipients in a trace, for traces that do not list the members. */
+/** Collects the names of all servers in a trace. Old traces do not list the cluster's members. */
 function readServers(path: string): readonly Uid[] {
   const uids = new Set<Uid>();
   for (const { value } of new JsonLinesReader(TRACE_FORMAT, path).all()) {

@@ -8,7 +8,7 @@ import { defaultWindow, describeRowRange, renderSvg } from '../../learn/diagram/
 import { UsageError } from '../../shell/runtime/failure.ts';
 import { checkOutput, type OutputKind, writeOutput } from './write-output.ts';
 
-/** The text by which an earlier diagram is recognised as safe to overwrite. */
+/** Every diagram contains this text. An existing file that contains it is safe to overwrite. */
 const DIAGRAM_SIGNATURE = '<title>Space-time diagram of ';
 const DIAGRAM: OutputKind = {
   name: 'the diagram',

@@ -1,7 +1,8 @@
 /**
- * Runs one *stage* (test case) of the conformance test against a user's own server, as a real
- * process. The testbed owns the process and the sockets. The session checks the server's datagrams,
- * and records them in a transcript. A `Mistake` is a protocol violation or a missing reply.
+ * Runs one *stage* (test case) of the conformance test against a server that the user has written.
+ * The server runs as a real process. The testbed owns the process and the sockets. The session
+ * checks the server's datagrams, and records them in a transcript. A `Mistake` is a protocol
+ * violation or a missing reply.
  */
 import { Mistake } from '../../learn/conformance/mistake.ts';
 import { Peers } from '../../learn/conformance/peers.ts';
@@ -34,7 +35,7 @@ const WRONG_PORT =
   `Server ${TESTED_UID} sent a datagram from another port than the one it listens on. Servers ` +
   'recognise each other by address and port: send from the socket on which you listen.';
 
-/** Runs a stage, and leaves no process or file behind. Throws if the command cannot be started. */
+/** Runs a stage, and leaves no process or file behind. Throws if the server cannot be started. */
 export async function runStage(stage: Stage, options: StageOptions): Promise<StageResult> {
   const testbed = new UdpTestbed(options);
   const session = new Session(stage.uids, testbed, options.onEntry);
@@ -50,7 +51,8 @@ export async function runStage(stage: Stage, options: StageOptions): Promise<Sta
     if (!(error instanceof Mistake)) throw error;
     session.fail(error);
   } finally {
-    // Kill before closing the sockets, so that the session also checks the datagrams in flight.
+    // Kill the server before closing the sockets, so that the session also checks the datagrams
+    // that are still in flight.
     await testbed.kill();
     testbed.close();
   }

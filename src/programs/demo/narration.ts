@@ -23,7 +23,7 @@ export function narrate(text: string): void {
   demoOutput.print(`-- ${text}`);
 }
 
-/** Whether the terminal and the environment allow colour. The demo has no flag that disables it. */
+/** Whether the terminal and the environment allow colour. The demo has no `--no-color` flag. */
 function supportsColour(): boolean {
   return wantsColour({ isColoured: true });
 }

@@ -91,7 +91,7 @@ async function check(path: string, signal: AbortSignal): Promise<boolean> {
     path,
     (result) => {
       if (signal.aborted) return;
-      // The checks report one by one. The last one explores every order of message delivery.
+      // Each check reports its own result. The last check explores every order of message delivery.
       const isLastCheck = result.kind === 'explored';
       hasPassed = isLastCheck && violationOf(result) === null;
       for (const line of formatResult(result, basename(path))) print(line);

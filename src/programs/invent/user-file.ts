@@ -20,10 +20,14 @@ import { ACTIVITY_SLOT, CALL_COUNT_SLOT, IDLE } from './results.ts';
 import type { Capture, FakeInputs, UserGlobals } from './user-globals.ts';
 
 /**
- * An offset of about 400 days. It changes every field of a date, and whether the timestamp is odd.
+ * An offset of about 400 days. Adding it changes every field of a date, and also the parity of the
+ * timestamp.
  */
 const CLOCK_OFFSET_MS = 34_567_891_235;
-/** Two extreme fakes of `Math.random` and the clock. A pure function answers alike under both. */
+/**
+ * Two opposite sets of fake values for `Math.random` and the clock. A pure function returns the
+ * same result with both.
+ */
 const LOW_INPUTS: FakeInputs = { random: 0, clockOffsetMs: -CLOCK_OFFSET_MS };
 const HIGH_INPUTS: FakeInputs = { random: 1 - Number.EPSILON, clockOffsetMs: CLOCK_OFFSET_MS };
 
@@ -85,9 +89,9 @@ export class UserFile {
   }
 
   /**
-   * Repeats every call that has not been repeated yet: in another order, on both instances of the
-   * module, and with other random numbers and times. Throws an `ImpureFunctionError` if an answer
-   * changes.
+   * Repeats the protocol calls that were recorded since the last check. They run in another order,
+   * on both instances of the module, and with different random numbers and times. Throws an
+   * `ImpureFunctionError` if an answer changes.
    */
   assertPure(): void {
     const calls = this.protocol.takeNewCalls();

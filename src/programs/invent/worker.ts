@@ -24,7 +24,8 @@ import { UserGlobals } from './user-globals.ts';
 const COMPILE_ERROR = /^(.*):([0-9]+):[0-9]+: ERROR: (.*)/m;
 
 /**
- * Returns an error's line in the user's file, or else the line of the function that failed.
+ * Returns the line of the user's file that an error names. If it names none, returns the line that
+ * defines the failed function, or null if that is unknown too.
  */
 function findErrorLine(error: unknown, path: string, activity: number): number | null {
   const { message = '', stack = '' } = error instanceof Error ? error : {};
@@ -45,8 +46,8 @@ function summarizeError(error: unknown, path: string): string {
 }
 
 /**
- * Turns an error into a result. If the user's functions keep state between calls, reports that
- * instead, since it may have caused the error.
+ * Turns an error into a result. If the user's functions keep state between calls, the result
+ * reports that hidden state instead, since the state may have caused the error.
  */
 function reportError(
   error: unknown,
@@ -91,8 +92,8 @@ export async function checkFile(
   let file: UserFile | null = null;
   try {
     progress[ACTIVITY_SLOT] = LOADING;
-    // A second instance of the module reveals state that is kept between calls. What it prints on
-    // loading goes into a new capture, so that it is not shown twice.
+    // A second instance of the module reveals state that is kept between calls. Its console output
+    // during loading goes into a separate buffer, so that the user does not see that output twice.
     const modules = await importTwice(path, () => globals.startCapture());
     file = new UserFile(modules, globals, progress);
     progress[ACTIVITY_SLOT] = IDLE;

@@ -42,7 +42,7 @@ export function createSharedKey(bytes: Uint8Array): KeyObject {
   return createSecretKey(bytes);
 }
 
-/** Whether a sender's name is that of a client: 16 hex digits, generated in `hmac-envelope.ts`. */
+/** Whether a sender is a client. A client's name consists of 16 random hexadecimal digits. */
 export function isClientName(name: string): boolean {
   return /^[0-9a-f]{16}$/.test(name);
 }

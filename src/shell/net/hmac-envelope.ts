@@ -7,8 +7,8 @@
  * counter and the body. A datagram with a wrong seal is dropped.
  *
  * **Replay protection.** An eavesdropper can record a sealed datagram and send it again later. So
- * each side draws a random nonce when it starts, its *session*, and numbers the datagrams that it
- * sends. A datagram names the sessions of both ends. If it does not name the receiver's current
+ * each side draws a random nonce at startup, called its *session*, and numbers the datagrams that
+ * it sends. A datagram names the sessions of both ends. If it does not name the receiver's current
  * session, it may be a replay. The receiver then drops it and sends a *handshake* datagram, which
  * names the current session and the counter of the dropped datagram. If the dropped datagram named
  * no receiver session at all, its sender seals the body again and resends it. So the first contact
@@ -18,8 +18,8 @@
  * receiver restarts are lost, which UDP allows anyway. Datagrams in flight when their *sender*
  * restarts are just late, and are delivered once. Because datagrams can be reordered, the receiver
  * keeps a replay window of the last 256 counters for each sender, and drops anything older. If
- * there are too many senders, it starts a new session, discards all windows, and repeats the
- * handshakes.
+ * there are too many senders, the receiver starts a new session, discards all windows, and repeats
+ * the handshakes.
  *
  * **What it protects.** Without the key, an attacker cannot forge, modify or replay a message,
  * reflect it to its sender, or redirect it to another server.
@@ -89,7 +89,7 @@ export class HmacEnvelope implements Envelope {
   #session = randomHex();
   #counter = 0;
   #pendingBodies: PendingBody[] = [];
-  /** The latest session of each sender that has been accepted during our current session. */
+  /** For each sender: its session in the last datagram that we accepted in our current session. */
   readonly #sessions = new Map<string, string>();
   /** The replay window for each pair of sender and sender session. */
   readonly #replayWindows = new Map<string, ReplayWindow>();
@@ -108,7 +108,10 @@ export class HmacEnvelope implements Envelope {
     return bytes;
   }
 
-  /** Returns a datagram's body, the handshake `answers` to send back, or why it is `rejected`. */
+  /**
+   * Verifies a datagram. Returns one of three results: its `body`, the handshake datagrams to send
+   * back (`answers`), or the reason for dropping it (`rejected`).
+   */
   open(datagram: Uint8Array, isAllowedSender: (name: string) => boolean): OpenedDatagram {
     const bytes = Buffer.from(datagram.buffer, datagram.byteOffset, datagram.byteLength);
     const header = this.#readHeader(bytes);
@@ -144,8 +147,8 @@ export class HmacEnvelope implements Envelope {
 
   /**
    * Keeps a body for resending after the handshake. This is safe only if its datagram named no
-   * receiver session, since no receiver accepts such a datagram. One that named a session may have
-   * been delivered before the receiver restarted.
+   * receiver session, since no receiver accepts such a datagram. A datagram that named a session
+   * may have been delivered before the receiver restarted.
    */
   #keepForResend(entry: PendingBody): void {
     this.#pendingBodies.push(entry);
@@ -232,8 +235,8 @@ const WINDOW_SIZE = 256;
 const WINDOW_MASK = (1n << BigInt(WINDOW_SIZE)) - 1n;
 
 /**
- * The recent counters that were seen. It tolerates reordering by fewer than `WINDOW_SIZE`
- * datagrams.
+ * The counters recently received from one sender. The window tolerates reordering by fewer than
+ * `WINDOW_SIZE` datagrams.
  */
 class ReplayWindow {
   #highest = 0;

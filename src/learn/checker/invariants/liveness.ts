@@ -10,7 +10,7 @@ import { INVARIANT } from './numbers.ts';
 
 export const LIVENESS: Invariant = {
   number: INVARIANT.liveness,
-  // The name, the statement and the source of the invariant, as reports show them.
+  // Reports show the invariant's `name`, its statement (`sentence`) and its source (`paper`).
   name: 'Healing',
   sentence:
     'once faults stop and a quorum is up, all running servers agree ' +

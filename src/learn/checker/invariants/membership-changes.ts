@@ -52,7 +52,8 @@ export class MembershipChangeChecker {
   }
 
   /**
-   * Checks a reply that says the change was made in this instance. Returns the problem, or null.
+   * Checks a reply which claims that `request` changed the members in instance `instanceNumber`.
+   * Returns the problem, or null.
    */
   checkSuccessReply(request: RequestId, instanceNumber: number): string | null {
     this.#lastAcknowledged = Math.max(this.#lastAcknowledged, instanceNumber);
@@ -63,8 +64,8 @@ export class MembershipChangeChecker {
   }
 
   /**
-   * Checks a final refusal of this change, and returns the problem or null. The server must know
-   * all changes that were acknowledged before this one was requested.
+   * Checks a server's permanent refusal of `request`. The server must know every change that was
+   * acknowledged to a client before `request` arrived. Returns the problem, or null.
    */
   checkRefusal(request: RequestId, { uid, instanceNumber }: Server): string | null {
     const acknowledged = this.#acknowledgedAtArrival.get(request) ?? 0;

@@ -10,12 +10,12 @@ import { ClusterModel } from '../checker.ts';
 import { buildProtocol, type Design } from '../designs.ts';
 import { type Counterexample, runTrial, TRIALS, type Trial, type TrialOutcome } from '../trials.ts';
 
-/** The number of trials that run synchronously. */
+/** The number of small trials. They come first in `TRIALS`, and run synchronously. */
 const SYNCHRONOUS_TRIALS = 2;
 
 /** The request to the worker. */
 export interface TrialRequest {
-  /** The protocol to check, as the reader's answers in the tutorial "Invent it". */
+  /** The protocol to check. It consists of the user's answers in the tutorial "Invent it". */
   readonly invent: Design;
 }
 

@@ -38,7 +38,7 @@ export class MessageAnimator {
     this.#animation?.finish();
   }
 
-  /** Animates the next message out of its sender, if the message is new. */
+  /** Animates the next message out of its sender, unless the previous call saw the same text. */
   animateSend(): void {
     const message = this.#nextMessage;
     const text = message?.textContent ?? '';
@@ -58,7 +58,8 @@ export class MessageAnimator {
   }
 
   get #nextMessage(): HTMLElement | null {
-    // The next message is drawn either large, or as one small chip among others.
+    // The next message is drawn either large, or as a small label (a *chip*) among the other
+    // messages in flight.
     return this.#picture.querySelector<HTMLElement>('.next-message, .chip.next');
   }
 

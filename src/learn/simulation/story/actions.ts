@@ -4,7 +4,8 @@
  *
  * A *story* is a text script that drives a simulated cluster step by step. A *turn* is the handling
  * of one datagram or timer by one server. A *selector* is a pattern for datagrams, such as
- * `A->B accept`. The *stash* holds datagrams that the story has put aside.
+ * `A->B accept`. The *stash* holds datagrams that the story has taken or copied from the network,
+ * to deliver them later.
  */
 
 import type { Kind } from '../../../beyond/kinds.ts';
@@ -32,10 +33,10 @@ import { unescapeStoryValue } from './escaping.ts';
 /** The largest factor by which a clock may run slow or fast. */
 const MAX_CLOCK_FACTOR = 10;
 
-/** The limit for `deliver all`: servers that break a rule may exchange messages forever. */
+/** The limit for `deliver all`: servers with an injected bug may exchange messages forever. */
 const MAX_DELIVERIES = 1_000;
 
-/** The most time that one command may advance, so that a story from a URL cannot run forever. */
+/** The limit on simulated time per command, so that a story from a URL cannot run forever. */
 const MAX_WAIT_MS = 3_600_000;
 
 /** With this many messages in flight, time stops advancing until some are delivered or dropped. */
@@ -92,7 +93,7 @@ export class StoryActions {
     );
   }
 
-  /** The last command, split into one command for each server or datagram. */
+  /** The last command, split into one per server or datagram: `start A B` gives two `start`s. */
   readonly expandedCommands: string[] = [];
 
   /** The world of this story; null before the `cluster` command. */
@@ -115,7 +116,7 @@ export class StoryActions {
     return this.#initialVoters !== null;
   }
 
-  /** The datagrams that the story has put aside, to deliver them later or again. Oldest first. */
+  /** The stashed datagrams, oldest first. `unstash` puts them back in flight. */
   get stashed(): readonly Datagram[] {
     return this.#stashed;
   }
@@ -131,8 +132,9 @@ export class StoryActions {
 
   /**
    * Advances time until a timer causes a visible event, and returns the equivalent `wait` command
-   * with its output. Returns null, and changes nothing, if no timer is set. Most timers have no
-   * visible effect, so it gives up after `maxTimers` of them.
+   * with its output. Returns null, and changes nothing, if no timer is set. Every trace event
+   * except a save counts as visible. Most timers cause none, so the method gives up after
+   * `maxTimers` timers.
    */
   waitForTimer(
     maxTimers = 200,
@@ -248,7 +250,7 @@ export class StoryActions {
     return withPreferredMaster(correctClass as typeof MasterReplica, this.#preferredMaster);
   }
 
-  /** Sets the mode, `leases` or `plain`, of the servers that start from now on. */
+  /** Sets whether servers that start from now on use leases (mode `leases`) or not (`plain`). */
   switchMode(mode: string): void {
     this.#kind = { ...this.#kind, leases: mode === 'leases' };
     this.#activeWorld.replicaClass = this.#replicaClass;
@@ -279,14 +281,17 @@ export class StoryActions {
     return this.#activeWorld.machine(uid);
   }
 
-  /** Starts servers. Both arguments are lists of server names, separated by spaces. */
+  /**
+   * Starts the servers `uids`, configured with the members `cluster`. Both arguments are lists of
+   * server names, separated by spaces.
+   */
   start(uids: string, cluster = ''): void {
     // Look up all servers first, so that none starts if one is unknown.
     const machines = uids.split(' ').map((uid) => this.machine(uid));
     const suffix = cluster === '' ? '' : ` of the cluster ${cluster}`;
     for (const machine of machines) {
       this.expandedCommands.push(`start ${machine.uid}${suffix}`);
-      // The members that the server's cluster file lists; by default, the initial voters.
+      // The members in the server's configuration; by default, the initial voters.
       machine.members = cluster === '' ? this.#activeWorld.founders : cluster.split(' ');
       machine.start();
     }

@@ -1,6 +1,6 @@
 /**
  * Builds the documentation site's search index: one entry per section of a page, and one per source
- * file's header.
+ * file, with the text of its header comment.
  */
 import { type AbstractBlock, Block, ListItem } from '@asciidoctor/core';
 import { sitePathOf } from '../../../learn/playground/site-paths.ts';
@@ -71,7 +71,7 @@ async function readOwnText(section: AbstractBlock): Promise<string> {
 
 async function readText(block: AbstractBlock): Promise<string> {
   const title = textOf(block.title ?? '');
-  // A search result must not give away the answer to a question.
+  // A collapsible block hides the answer to an exercise, which a search must not reveal.
   if (block.hasOption('collapsible')) return title;
   if (block.context === 'table') {
     const cells = bodyRowsOf(block).flat();

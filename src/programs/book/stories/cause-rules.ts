@@ -1,7 +1,8 @@
 /**
- * The rules with which `cause-finder.ts` maps a trace event to the source line that caused it,
- * which the documentation site highlights. An event is caused either by a *role* (`Proposer`,
- * `Acceptor` or `Learner`), or by a *layer*: one of the mixins that make up the rest of the server.
+ * Rules that map a trace event to the source line that caused it. `cause-finder.ts` applies them,
+ * and the documentation site highlights that line. An event is caused either by a *role*
+ * (`Proposer`, `Acceptor` or `Learner`), or by a *layer*: one of the mixins that make up the rest
+ * of the server.
  *
  * Methods are recognised by their names, and lines by a part of their code, never by position, so
  * the rules survive edits. After a renaming, `test/book/decisions.long.ts` shows which rule needs
@@ -39,7 +40,7 @@ export function isDispatcher(method: string): boolean {
 
 /** Where a role makes a decision. */
 export interface RoleRule {
-  /** The methods that decide. The latest call of any of them counts. */
+  /** The methods that can make the decision. The most recent call to any of them is the cause. */
   readonly methods: readonly string[];
   /**
    * Matches the line to show, at or above the executed `return`. By default, the `if` that guards
@@ -74,7 +75,10 @@ export const ROLE_OF_MESSAGE: Readonly<Record<string, RoleRule>> = {
   accepted: { methods: [ACCEPT], linePattern: /return / },
 };
 
-/** Returns which role decides an event that `method` reports; undefined if a layer decides it. */
+/**
+ * Returns the rule for an event that the server's `method` has traced. Returns undefined if a layer
+ * caused the event, and not a role.
+ */
 export function roleRuleFor(event: TraceEvent, method: string): RoleRule | undefined {
   if (event.event === 'send') return ROLE_OF_MESSAGE[event.message.type];
   // A master skips phase 1, so it starts phase 2 (`lead`) without counting any promises.
@@ -84,8 +88,9 @@ export function roleRuleFor(event: TraceEvent, method: string): RoleRule | undef
 }
 
 /**
- * By default, the cause of a layer's event is the nearest `if`. These patterns match the causing
- * line of the exceptions. A key is the event's name, followed by its `what` field if it has one.
+ * By default, the cause of a layer's event is the nearest `if`. For the events listed here, the
+ * cause is instead the line that matches the pattern. A key is the event's name, followed by its
+ * `what` field if it has one.
  */
 const LINE_PATTERNS: Readonly<Record<string, RegExp>> = {
   start: /storage\.load\(/,

@@ -46,8 +46,9 @@ export class OutputStacks {
     const isOwnPromise = event.event === 'promise' && event.to === event.server;
     if (!isOwnPromise && event.event !== 'accept') return this.#causeFinder.findForEvent(event);
 
-    // A server's reply to itself shares a line with the vote count. Point to the counting code only
-    // if the reply completes a quorum: of promises (`lead`) or of votes (`chosen`).
+    // A server's own promise or acceptance is printed on one line with the resulting vote count.
+    // Use the stack of the code that counts votes only if this vote completes a quorum. The event
+    // `lead` reports a quorum of promises, and `chosen` a quorum of acceptances.
     const outcome = later.find((next) => next.event !== 'send');
     const isQuorum = outcome?.event === 'lead' || outcome?.event === 'chosen';
     return isQuorum
@@ -55,7 +56,11 @@ export class OutputStacks {
       : this.#causeFinder.findForReplyToSelf(event);
   }
 
-  /** Returns the stack of the message's outcome if that is `next`, or else of its handler. */
+  /**
+   * Returns the call stack for a message's arrival. If the following event (`next`) is the
+   * message's outcome, this is the stack of that event. Otherwise it is that of the message
+   * handler.
+   */
   #stackOfArrival(
     arrival: TraceEvent,
     message: Message,
