@@ -1,7 +1,7 @@
 /**
  * Makes renamed *hooks* (methods and getters that subclasses override) available under their old
  * names, for *layers* (mixin classes of the server) that were written for earlier releases.
- * Importing this file is enough: every server and the simulator's programs do.
+ * Importing this file is enough: every server program and simulator program imports it.
  *
  * Forwarding calls is not enough, because each layer may override a hook and then call `super`. So
  * every class that has a hook under one name also gets it under the other, and `super` reaches the
@@ -9,7 +9,7 @@
  *
  * There are two groups of old names:
  *
- *   - The keys of `RENAMED` were no longer hooks in version 1.2, so a layer may use one for an
+ *   - The keys of `RENAMED` were given up before version 1.2, so a layer may use such a name for an
  *     unrelated member. Such a member counts as a hook only if it calls `super` under the same
  *     name, or if the program has opted in by importing `old-hooks.ts`.
  *   - The names in `old-replica-members.ts` were renamed after 1.2, and always count as hooks.
@@ -19,7 +19,7 @@ import { ReplicatedValue } from '../replicated-value.ts';
 import { defineForwardingProperty } from './alias-members.ts';
 import { RENAMED_REPLICA_MEMBERS } from './old-replica-members.ts';
 
-/** The current name of each hook that was renamed before version 1.2, by its old name. */
+/** Maps the old name of each hook that was renamed before version 1.2 to its current name. */
 export const RENAMED = {
   refuse: 'turnAway',
   refused: 'preempted',
@@ -47,7 +47,7 @@ const runningArguments = new Map<string, readonly unknown[]>();
 
 let areOldNamesReserved = false;
 
-/** From now on, a method or getter under an old name is a hook even if it never calls `super`. */
+/** Makes a method or getter with an old name count as a hook even if it never calls `super`. */
 export function reserveOldNames(): void {
   areOldNamesReserved = true;
 }
@@ -124,7 +124,7 @@ function checkHidesNoGetter(prototype: object, name: string): void {
   }
 }
 
-/** Defines a getter that is replaced if a layer assigns a field of the same name. */
+/** Defines a getter. If a layer assigns to the same name, the assigned value hides the getter. */
 export function defineGetter(prototype: object, name: string, get: (this: never) => unknown): void {
   function set(this: object, value: unknown): void {
     const field = { value, writable: true, enumerable: true, configurable: true };
@@ -160,7 +160,7 @@ export function addRemovedGetters(prototype: object): void {
 
 /**
  * Inserted as the superclass of `ReplicatedValue`, only so that this constructor runs. Every
- * replica thus has both names as soon as it exists, and no class has to be replaced by a subclass.
+ * replica thus gets the aliases when it is constructed, without a special subclass.
  */
 abstract class AliasingHooks extends Hooks {
   constructor(...args: ConstructorParameters<typeof Hooks>) {
@@ -170,7 +170,8 @@ abstract class AliasingHooks extends Hooks {
 }
 Object.setPrototypeOf(ReplicatedValue, AliasingHooks);
 addRemovedGetters(Hooks.prototype);
-// Fields, and the members of classes that have no instance yet, are reached through the base class.
+// `addAliases` misses fields, and classes that were never instantiated.
+// So the base class also forwards each old name to the current one.
 for (const [oldName, name] of RENAMED_AFTER_1_2) {
   if (Object.hasOwn(Hooks.prototype, name)) addMemberAlias(Hooks.prototype, oldName, name);
   else defineForwardingProperty(Hooks.prototype, oldName, name);

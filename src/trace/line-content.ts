@@ -1,12 +1,12 @@
 /**
- * The content of a terminal line, without its time, server and direction, and helpers that build
- * it. In `promise 3.A #3 2 of 3: I LEAD`, the verb is followed by a proposal id, an instance and
- * a text that explains the event.
+ * Builds the content of a terminal line: everything after the time, the server and the message's
+ * direction. For example, `promise 3.A #3 2 of 3: I LEAD` consists of a *verb* (`promise`), a
+ * proposal id (`3.A`), an instance (`#3`) and a text that explains the event.
  */
 import type { ProposalId } from '../composable-paxos.ts';
 import type { LineText, LineTone, StyledText } from '../wire/text-providers.ts';
 
-/** The content of one line. Some fields keep their names of version 1.2, which programs rely on. */
+/** The content of one line. */
 export interface LineContent {
   /** The message type or event name that the line shows. */
   readonly verb: string;

@@ -2,9 +2,10 @@
  * Interference in EPaxos: the pairs of commands that every server must execute in the same order.
  *
  * Two commands interfere if they share a *conflict key*. Each key of the store and each lock that a
- * command names is a conflict key (see `store/commands.ts`). So is the client that sent it, because
- * a client's latest request and its answer are part of the state (see `store/client-table.ts`). Two
- * copies of one request thus interfere, and only the first has an effect.
+ * command names is a conflict key (see `store/commands.ts`). So is the client that sent the
+ * command, because a client's latest request and its answer are part of the state (see
+ * `store/client-table.ts`). Two copies of one request thus interfere, and only the first has an
+ * effect.
  *
  * All locks share one more conflict key, because their number is limited (see `store/locks.ts`).
  * Commands that acquire or release a lock change that number. If they had no common order, each
@@ -12,7 +13,8 @@
  *
  * A *barrier* is a command that interferes with all others. It changes nothing, but every command
  * known so far comes before it, and every new one comes after it. So all servers have the same
- * state there. That is why snapshots and reads of all keys happen at barriers.
+ * state when they execute a barrier. That is why snapshots and reads of all keys happen at
+ * barriers.
  *
  * For each conflict key, `ConflictIndex` tracks the instances that the next command must depend on.
  * Of the executed instances, the last one is enough: it comes after all earlier ones.
@@ -31,12 +33,12 @@ export function createBarrier(id: LinkId): Command {
   return { read: null, id };
 }
 
-/** Returns the first conflict key of a command or query. Kept for users of version 1.1. */
+/** Returns the first conflict key of a command or query. Kept for backward compatibility. */
 export function firstConflictKeyOf(text: string): string {
   return queryConflictKey(text) ?? commandConflictKeys(text)[0] ?? '';
 }
 
-/** Returns the conflict keys of a command or a batch. Not for barriers, which conflict with all. */
+/** Returns the conflict keys of a command or a batch. The command must not be a barrier. */
 export function conflictKeysOf(command: Command): ReadonlySet<string> {
   const keys = new Set<string>();
   // A link holds the text of a store command in `update`, and its client's request id in `request`.
@@ -59,7 +61,7 @@ interface LastExecuted {
   readonly version: number;
 }
 
-/** The last executed barrier and the highest version before it. Both are 0 before the first. */
+/** The last executed barrier and the highest version before it. Both are 0 until one executes. */
 export type LastBarrier = LastExecuted;
 
 export class ConflictIndex {
@@ -73,7 +75,10 @@ export class ConflictIndex {
   /** The conflict keys of each unexecuted instance. */
   readonly #keysByInstance = new Map<number, readonly string[]>();
 
-  /** The last executed barrier. It is the dependency for all conflict keys not used since. */
+  /**
+   * The last executed barrier. A new command depends on it for each conflict key that has not been
+   * used since that barrier.
+   */
   get lastBarrier(): LastBarrier {
     return this.#lastBarrier;
   }

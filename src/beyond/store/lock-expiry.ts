@@ -5,13 +5,13 @@
  * a lock expires through a link (a log entry), `expire NAME SINCE`, and clocks only decide when to
  * *propose* that link. Each server times each lock on its own monotonic clock, starting when it
  * applies the command that acquired or renewed the lock. When the time is up, the master proposes
- * the link. Without masters any server does, after a random extra delay, so that usually only one
- * of them proposes.
+ * the link. In a cluster that elects no master, any server may propose it. Each server adds a
+ * random delay, so that usually only one proposes.
  *
  * This gives two guarantees:
  *
- *   1. *A lock lasts at least as long as requested.* A server counts from when it applies the
- *      command, and the holder from when it sent it, which is earlier. The lock lasts longer if no
+ *   1. *A lock lasts at least as long as requested.* The holder starts counting when it sends the
+ *      command. A server starts later, when it applies the command. The lock lasts longer if no
  *      server can propose the expiry, or if the servers that could propose it have restarted or
  *      installed a snapshot. Such servers do not know how long the lock has been held, and start
  *      counting again.
@@ -19,8 +19,9 @@
  *      acquired or last renewed. If the lock was renewed since, or has a new holder, the link
  *      changes nothing.
  *
- * Only the first guarantee depends on clocks: if a clock is off by 5 %, so is the duration. That is
- * one more reason for a holder to send its fencing token with each request: see `locks.ts`.
+ * Only the first guarantee depends on clocks: if a clock is off by 5 %, so is the duration. So a
+ * holder should not rely on time alone, and should send its fencing token with each request (see
+ * `locks.ts`).
  */
 import type { Link } from '../../chain.ts';
 import type { Timer } from '../../environment.ts';
@@ -38,8 +39,8 @@ const RETRY_MS = 1_000;
 const MIN_DELAY_MS = 1;
 
 /**
- * The deadline of a lock, on this server's clock. `Expiry` has the lock's `name`, and in `since`
- * the instance in which the lock was acquired or last renewed.
+ * The deadline of a lock, on this server's clock. The inherited field `name` is the lock's name,
+ * and `since` is the instance in which the lock was acquired or last renewed.
  */
 interface Deadline extends Expiry {
   readonly atMs: number;

@@ -1,6 +1,6 @@
 /**
- * A port probe, which finds out whether a server is running at an address. Version 1.2 called it a
- * "knock", and the exports keep that name.
+ * A port probe, which finds out whether a server is running at an address. The exported names call
+ * a probe a "knock", for backward compatibility.
  *
  * Silence proves nothing, since the network may be slow. But a machine answers a datagram to a
  * closed port with an ICMP error, which a connected socket reports.
@@ -16,8 +16,8 @@ import { type Address, isLoopback } from '../../shell/config/cluster.ts';
 import { familyOf } from '../../shell/net/udp-socket.ts';
 
 /**
- * The probe's only byte. It must not be 4 or 5, because the datagrams of `witness.ts` begin with
- * those bytes.
+ * The probe's only byte. It must not be 4 or 5, because those values mark the datagrams that
+ * `witness.ts` sends.
  */
 const PROBE = Uint8Array.of(6);
 

@@ -1,6 +1,6 @@
 /**
  * Checks that all servers have the same log and the same state. It compares what their traces
- * report: the links that they decided, and the digests of their state.
+ * report: the links that the servers decided, and the digests (hashes) of their state.
  *
  * A *link* is one entry of the log (the chain). Each is chosen in one numbered *instance* of Paxos.
  */
@@ -39,14 +39,14 @@ export class TracedLog {
       this.end = Math.max(this.end, instanceNumber);
       if (digest !== null) this.#recordDigest(instanceNumber, digest);
     }
-    // `advance`: the server has moved on to this instance, so its link belongs to the one before.
+    // `advance`: the server has moved on to this instance, so `link` belongs to the previous one.
     if (event.event !== 'advance') return;
     this.end = Math.max(this.end, event.instanceNumber);
     if (event.link !== null) this.#recordLink(event.instanceNumber - 1, event.link);
   }
 
   /**
-   * Returns the digest before this instance, or null if it is unknown. A link without
+   * Returns the digest of the state before this instance, or null if it is unknown. A link without
    * commands leaves the state unchanged, so the digest before such a link still applies. The digest
    * may be unknown because a killed server did not trace its last digests.
    */
@@ -76,11 +76,7 @@ export class TracedLog {
   }
 }
 
-/**
- * How the logs of several servers compare.
- *
- * Some fields keep their names of version 1.2, which programs rely on.
- */
+/** The result of comparing the logs of several servers. */
 export interface Comparison {
   /** Whether no two reports conflict. */
   readonly isSame: boolean;
@@ -90,7 +86,7 @@ export interface Comparison {
   readonly sentence: string;
 }
 
-/** Compares the logs pairwise. Reports the earliest difference, or how far the servers are. */
+/** Compares the logs pairwise. Reports the earliest difference, or else each log's progress. */
 export function compareLogs(logs: readonly TracedLog[]): Comparison {
   const mismatch = { isSame: false, isLevel: false };
   for (const { contradiction } of logs) {

@@ -2,21 +2,17 @@
  * The model of one lock, for the linearizability checker. It is an independent implementation: it
  * shares only the parsing of answers with `locks.ts`.
  *
- * Servers, not clients, propose the expiry of a lock, so they take part in the history: each
- * proposed expiry is an operation with an unknown outcome. A history is valid only if every lock is
- * released by such an expiry or by `unlock`, and fencing tokens never decrease. A lock's fencing
- * token is the number of the Paxos instance in which the lock was granted.
+ * Servers, not clients, propose the expiry of a lock, so servers appear in the history too: each
+ * proposed expiry is an operation with an unknown outcome. In a valid history, only such an expiry
+ * or an `unlock` releases a lock, and fencing tokens never decrease. A lock's fencing token is the
+ * number of the Paxos instance in which the lock was granted.
  */
 
 import { parseLockHolder, parseLockToken } from '../../beyond/store/locks.ts';
 import { parseSafeInteger, splitWords } from '../../beyond/store/state-machine.ts';
 import type { Model, TimedOperation } from './linearizability.ts';
 
-/**
- * An operation on one lock: a command, a query, an expiry, or a write fenced by its token.
- *
- * Some fields keep their names of version 1.2, which programs rely on.
- */
+/** An operation on one lock: a command, a query, an expiry, or a write fenced by its token. */
 export interface LockOperation extends TimedOperation {
   /** The text of the command or query, such as `unlock job 17`. */
   readonly line: string;

@@ -43,7 +43,10 @@ export function votesIn(instanceMessages: Transcript): Vote[] {
   return [...announced, ...reported];
 }
 
-/** Returns a promise in which the server has stated that it has no vote for this id, if any. */
+/**
+ * Finds a promise which proves that the server did not accept proposal `id`: a promise for a higher
+ * id that reports no acceptance, or one below `id`.
+ */
 export function findPromiseRulingOutVote(
   instanceMessages: Transcript,
   id: ProposalId,
@@ -57,9 +60,9 @@ export function findPromiseRulingOutVote(
 /**
  * Returns the link that a quorum has accepted under one id, or null if the server cannot tell.
  *
- * We only assume that the server accepted the proposals that it saw, so several ids may appear to
- * have a quorum. Taking the highest of them is safe: if any link is chosen, every proposal with a
- * higher id carries that link.
+ * The server's own votes are a guess: each proposal that it saw counts as accepted, unless a
+ * promise rules that out. So several ids may appear to have a quorum. Taking the highest is safe:
+ * if any link is chosen, every proposal with a higher id carries that link.
  */
 export function chosenLink(instanceMessages: Transcript, quorum: number): Link | null {
   const votes = votesIn(instanceMessages)

@@ -8,8 +8,8 @@
  * that one Paxos instance chooses. A *vote* is an `accepted` message.
  *
  * The checks see only the transcript, and have no clock. They also cannot tell in which order the
- * server sent two messages to different peers. So they rely on one fact alone: a message that the
- * test had received before it sent a request was sent before the reply to that request.
+ * server sent two messages to different peers. So they rely on one fact alone: if the test received
+ * message M before it sent a request, then the server sent M before its reply to that request.
  */
 import {
   type ChainState,
@@ -156,8 +156,8 @@ function checkLastAccepted(transcript: Transcript, promise: Promised): Mistake |
 }
 
 /**
- * Checks that a vote has the link of its accept, and that no promise for a higher id has reported
- * that this vote was not cast.
+ * Checks that a vote repeats the link of the `accept` that it answers. Also checks that the server
+ * has not already promised a higher id without reporting this vote.
  */
 function checkVote(transcript: Transcript, vote: Accepted): Mistake | null {
   const { proposalId, proposalValue } = vote;
@@ -216,7 +216,7 @@ function checkProposalId(transcript: Transcript, request: PrepareOrAccept): Mist
   return new Mistake('unique-id', why, [earlier, ...promises.slice(-MAX_EVIDENCE)]);
 }
 
-/** Checks that a quorum has promised, and that the accept carries the link that they report. */
+/** Checks that a quorum has promised, and that the accept adopts the link from the promises. */
 function checkPromises(transcript: Transcript, accept: Accept, quorum: number): Mistake | null {
   const { proposalId, proposalValue } = accept;
   const instanceMessages = inInstance(transcript, accept.instanceNumber);
@@ -234,8 +234,8 @@ function checkPromises(transcript: Transcript, accept: Accept, quorum: number): 
     sentByServer(instanceMessages, 'accepted').filter(hasIdBelow(proposalId)),
   );
   const reportedIds = promises.map(({ message }) => message.lastAcceptedId);
-  // The server may have used any quorum of these promises. In its favour, assume the quorum whose
-  // highest accepted id is lowest.
+  // The server may have used any quorum of these promises. Assume the most lenient one: the quorum
+  // that reports the lowest accepted ids.
   const ids = [ownVote?.message.proposalId ?? null, ...reportedIds].sort(compareProposalIds);
   const minAdoptedId = ids[quorum - 1] ?? null;
   if (minAdoptedId === null) return null;

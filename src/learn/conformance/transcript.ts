@@ -44,7 +44,7 @@ export function sentByServer<Type extends MessageType>(
   return select(transcript, 'sent', types);
 }
 
-/** Returns the messages of these types that its peers have sent to the server under test. */
+/** Returns the messages of these types that the server under test has received from peers. */
 export function receivedByServer<Type extends MessageType>(
   transcript: Transcript,
   ...types: readonly Type[]
@@ -73,8 +73,8 @@ export function inInstance(transcript: Transcript, instanceNumber: number): Tran
 
 /**
  * Returns the entries that show a server's mistake (`evidence`), in the order of the transcript.
- * Adds the kills of the server and the `catchup` messages to it that lie between the first and the
- * last of those entries, because they often cause the mistake.
+ * Also includes likely causes from the same period: each time that the server was killed or
+ * received a `catchup` message.
  */
 export function excerptOf(transcript: Transcript, evidence: Transcript): Transcript {
   const first = transcript.findIndex((entry) => evidence.includes(entry));
@@ -88,7 +88,7 @@ export function excerptOf(transcript: Transcript, evidence: Transcript): Transcr
   });
 }
 
-/** The word that stands in place of the message type in the line of a fault. */
+/** The word that a fault's line shows in the column for the message type. */
 const FAULT_VERBS = { kill: 'kill -9', disk: 'disk', bytes: 'bytes' } as const;
 /** The width of a short timestamp and the gap after it. */
 const TIME_COLUMNS = 10;
@@ -96,13 +96,13 @@ const TIME_COLUMNS = 10;
 /** Formats an entry as a line of a server's terminal, without the time. */
 export function formatEntry(entry: TranscriptEntry, colours: ColourScheme = NO_COLOURS): string {
   const [line = ''] = formatLine(
-    // A transcript has no timestamp (`at`) and no number of the event handler's run (`turn`).
+    // `at` and `turn` say when an event happened. A transcript records neither, so both are 0.
     { at: 0, server: TESTED_UID, turn: 0 },
     directionOf(entry),
     // `mood` selects the highlighting of the line: none.
     { ...contentOf(entry), mood: 'plain' },
     {
-      // The colours, without one for the server's name (`tag`).
+      // Leaves the server's name (`tag`) uncoloured.
       paint: { ...colours, tag: NO_COLOURS.tag },
       time: 'short',
       tagColumns: 3,

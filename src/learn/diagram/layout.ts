@@ -7,8 +7,7 @@
  * second lane can be close to it. With more servers, all labels are on the right. The more lanes
  * there are, the narrower they get, and long labels are wrapped.
  *
- * Some fields keep their names of version 1.2, which programs rely on. In them, *words* means
- * labels.
+ * In field names such as `wordsFrom`, *words* means labels.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Caption, CaptionEmphasis, Icon } from './captions.ts';
@@ -36,14 +35,14 @@ export interface PlacedLine {
   /** The emphasis, which selects the colour and the font weight. */
   readonly mood: CaptionEmphasis;
   readonly icon: Icon | null;
-  /** The edge of the icon that faces the lane. `x` is the same edge of the text. */
+  /** `iconX` and `x` locate the icon and the text, each by its edge that faces the lane. */
   readonly iconX: number;
   readonly x: number;
   /** The vertical centre of the line. */
   readonly y: number;
 }
 
-/** A row, which shows what one server did at one time, with its position. */
+/** A row and its position. A row shows what one server did at one time. */
 export interface PlacedRow {
   readonly row: Row;
   readonly lane: Lane;
@@ -208,7 +207,7 @@ export function formatTimeOfDay(ms: number): string {
   return ms < MIN_WALL_CLOCK_MS ? '' : new Date(ms).toISOString().slice(11, 23);
 }
 
-/** Runs at least this long show their times in hours, minutes and seconds. */
+/** The run length from which times are shown in hours, minutes and seconds. */
 export const LONG_RUN_MS = 1_000_000;
 
 /** Returns the heading of the time column. */
@@ -409,12 +408,12 @@ function hasLabelOnSide({ lines, lane }: PlacedRow, side: number): boolean {
   return lines.length > 0 && lane.side === (side > 0 ? 'right' : 'left');
 }
 
-/** Returns the y where an arrow starts: below the row's label if it would cross it. */
+/** Returns the y where an arrow starts: below the row's label if the label is in the way. */
 function arrowStartY(row: PlacedRow, direction: number): number {
   return hasLabelOnSide(row, direction) ? row.bottom - ARROW_START_INSET_PX : row.y;
 }
 
-/** Returns the bends that lead an arrow over the row's label, if it arrives from that side. */
+/** Returns the bends that route an arriving arrow over the row's label, if that is in the way. */
 function bendsAroundLabel(row: PlacedRow, direction: number, sizePx: number): readonly Point[] {
   if (!hasLabelOnSide(row, -direction)) return [];
   const { lane, lines, top } = row;

@@ -8,8 +8,8 @@ import type { Position, StorySession } from './story-session.ts';
 export type Landmark = 'chosen' | 'instance' | 'violation';
 
 /**
- * Returns the position of the next such landmark after the current position, wrapping around to the
- * first. Returns null if the run has none.
+ * Returns the position of the next landmark of this kind, wrapping around at the end of the run.
+ * Returns null if the run has none.
  */
 export function landmarkAfter(session: StorySession, landmark: Landmark): Position | null {
   const { allEvents } = session;

@@ -1,7 +1,7 @@
 /**
- * The data for a lesson in which a proposer tries every possible quorum, to show that each of them
- * reports the chosen value. The lesson has one box per quorum, which shows a result only once that
- * quorum has been tried.
+ * The data for a lesson in which a proposer runs phase 1 with every possible quorum. The lesson
+ * shows that in each quorum, some promise reports the chosen value. It draws one box per quorum,
+ * and fills in the result once that quorum has been tried.
  */
 import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';

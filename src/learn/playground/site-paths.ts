@@ -1,9 +1,9 @@
-/** The layout of the site that `npm run book` builds. The book and the playground both use it. */
+/** Paths in the site that `npm run book` builds: the documentation (*book*) and the playground. */
 
 /** The playground's path in the site. */
 export const PLAYGROUND_PAGE = 'playground.html';
 
-/** The book URL of a playground that is part of the site: the book is in the same directory. */
+/** The URL of the book, relative to the playground, when both are in the same site. */
 export const SAME_DIRECTORY_BOOK_URL = '.';
 
 /**

@@ -84,7 +84,7 @@ function isBatchRecovered(
  * applied between the two answers.
  */
 function hasDeduplicatedAnswer({ events }: RunState): boolean {
-  // A store replies to a command with a message of the type `answered`.
+  // A key-value server replies to a command with a message of type `answered`.
   const answers = events.flatMap(({ server, ...event }, index) =>
     event.event === 'reply' && event.message.type === 'answered'
       ? [{ server, index, ...event.message }]
@@ -105,13 +105,13 @@ function hasDeduplicatedAnswer({ events }: RunState): boolean {
 }
 
 /**
- * Returns true if the event applies an update or a batch of an instance above `earlierInstance`.
+ * Returns true if the event applies an update or a batch chosen after `earlierInstance`.
  */
 function isUpdateAfter(
   { link, instanceNumber }: EventOf<'advance'>,
   earlierInstance: number,
 ): boolean {
-  // An `advance` event names the instance that it opens. Its link belongs to the one before.
+  // `instanceNumber` is the instance that the server enters. `link` was chosen in the one before.
   return (
     link !== null && ('update' in link || isBatch(link)) && instanceNumber - 1 > earlierInstance
   );

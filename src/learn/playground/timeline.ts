@@ -21,7 +21,7 @@ export interface StateInterval {
   readonly kind: 'down' | 'calm' | 'candidate' | 'master';
 }
 
-/** The timeline of a run. Some fields keep their names of version 1.2, which programs rely on. */
+/** The timeline of a run. */
 export interface Timeline {
   /** The positions of all moments, including those after the current one. */
   readonly places: readonly Position[];

@@ -2,10 +2,10 @@
  * A simulated disk with one state file, with fault injection.
  *
  * A real save has four steps: write a temporary file, fsync it, rename it, fsync the directory. A
- * *killed process* loses nothing that was written. A *power cut* may undo renames if the directory
- * was not fsynced; how many is random. A file that was renamed without an fsync may survive the
- * power cut but be empty. The file may also be lost, and then a *marker*, a second file that the
- * first save creates, shows that it existed.
+ * *killed process* loses nothing that was written. A *power cut* undoes a random number of the
+ * renames since the directory was last fsynced. A file that was renamed without an fsync may
+ * survive the power cut but be empty. The state file may also be lost. To detect that, the first
+ * save creates a second file, the *marker*.
  *
  * A bit may flip, so that the disk returns different data than was written. A real server detects
  * that with a checksum. Here the disk simply remembers the flip.
@@ -44,9 +44,7 @@ export type SkippableStep =
   | 'storage ids' // noticing, by the random id of its disk, that a peer has lost its state
   | (typeof JOURNAL_STEP)[keyof typeof JOURNAL_STEP];
 
-/**
- * A step of a save or a load. Some fields keep their names of version 1.2, which programs rely on.
- */
+/** A step of a save or a load. */
 export interface Step {
   /**
    * The fault injection point that precedes this step: there the process may be killed, or the disk
@@ -70,10 +68,7 @@ export interface OpenDisk {
   save(state: ServerState): readonly Step[];
 }
 
-/**
- * The simulator's interface to a disk, for inspection and fault injection. Some members keep their
- * names of version 1.2, which programs rely on.
- */
+/** The simulator's interface to a disk, for inspection and fault injection. */
 export interface VirtualDisk {
   /** Whether the disk once had a state file, and no longer has one. */
   readonly isLost: boolean;
@@ -90,8 +85,8 @@ export interface VirtualDisk {
   /** Replaces the replicated value in the file, as a person with an editor could. */
   edit(currentValue: string): void;
   /**
-   * Repairs the file: undoes a bit flip or an edit by restoring the latest state. An older copy
-   * would be unsafe.
+   * Repairs the file: undoes a bit flip or an edit by restoring the latest state. Restoring an
+   * older state would be unsafe.
    */
   mend(): void;
   /** Removes the state file. */
@@ -105,7 +100,8 @@ export interface VirtualDisk {
 
 /**
  * Tests whether a server with this state may vote in its current instance. After losing its state,
- * a server votes only from the instance `votesFrom` on, which is null until it is known.
+ * a server may vote only in instance `votesFrom` and later. `votesFrom` is null until the server
+ * has determined that instance.
  */
 export function mayVote({ votesFrom, instanceNumber }: ServerState): boolean {
   return votesFrom !== null && votesFrom <= instanceNumber;

@@ -7,7 +7,7 @@ import { Transform } from 'node:stream';
 import type { ReadStream } from 'node:tty';
 
 /**
- * The limit for a command at a prompt. A command with the largest value that a server accepts fits,
+ * The limit for a command at a prompt. It leaves room for the largest value that a server accepts,
  * even if the value has escapes.
  */
 export const MAX_COMMAND_BYTES = 65_536;
@@ -17,7 +17,9 @@ export const MAX_OUTPUT_BYTES = 8_192;
 /** Replaces the part of a line that is beyond the limit. */
 const TRUNCATION_MARK = '… [cut: the line is too long]';
 const LINE_END = /([\r\n])/;
-/** In a terminal, the keys that delete text or send a signal must get through as well. */
+/**
+ * In a terminal, the keys that delete text or send a signal must pass even when the line is full.
+ */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: Ctrl-C, -D, -H, -U, -W, -Z, backspace
 const LINE_END_OR_KEY = /([\r\n\x03\x04\x08\x15\x17\x1a\x7f])/;
 

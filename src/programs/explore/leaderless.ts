@@ -15,7 +15,7 @@ import { parseWholeNumber } from '../../shell/program.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
 import { findByName } from '../common/find-by-name.ts';
 
-/** The parsed flags. `rule` keeps its name of version 1.2, which programs rely on. */
+/** The parsed flags. */
 export interface LeaderlessOptions {
   /** The maximum number of crashes: 0 or 1. */
   readonly crashes: number;

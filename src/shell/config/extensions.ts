@@ -1,8 +1,8 @@
 /**
- * What the basic server tells users about its extensions (the key-value store, membership changes
- * and leaderless mode): their flags, and why it refuses their requests. These are plain strings,
- * because the basic server imports nothing from `src/beyond/`, where the extensions are. Tests
- * compare the strings with the definitions there.
+ * Help and error texts about the server's extensions: the key-value store, membership changes and
+ * leaderless mode. A server that runs without extensions still lists their flags, and explains why
+ * it refuses requests that need one. Such a server imports nothing from `src/beyond/`, where the
+ * extensions are defined, so the texts are repeated here. Tests check that both copies match.
  */
 
 type FlagHelp = readonly [flags: string, help: string];
@@ -30,7 +30,7 @@ export const STORE_AND_MEMBERSHIP_FLAGS: readonly FlagHelp[] = [
 ];
 
 /**
- * All flags of the extensions, so that the basic server can recognise them in a mistyped command.
+ * All flags of the extensions, so that they can be recognised in a mistyped command line.
  * The help texts in this list are never printed, so some are empty.
  */
 export const EXTENSION_FLAGS: readonly FlagHelp[] = [

@@ -12,9 +12,9 @@ export interface Correction {
 
 /** Hyphens, and the dashes that word processors and chats turn them into. */
 const DASHES = /^[-\u2010-\u2015\u2212]+/;
-/** Shorter names are within one edit of too many others. */
+/** The minimum length of a name for fuzzy matching. Shorter names would match too many words. */
 const MIN_FUZZY_LENGTH = 4;
-/** A shorter prefix is not completed to a flag. */
+/** The minimum length of a prefix that is completed to a flag. */
 const MIN_PREFIX_LETTERS = 3;
 
 /**
@@ -63,8 +63,8 @@ function looksLikeFlag(word: string): boolean {
 
 /**
  * Returns the arguments with every recognisable flag spelled correctly: `-master`, `--mastr`,
- * `--master=true` and `master` all become `--master`. Words without dashes are changed only if
- * the command has no room for them as operands.
+ * `--master=true` and `master` all become `--master`. A word without dashes is changed only if the
+ * command accepts no further operand.
  */
 export function fixFlagSpelling(command: Command, args: readonly string[]): readonly string[] {
   // Drops the lone `=` of `--flag = value`.
@@ -103,7 +103,7 @@ function guessOption(command: Command, typed: string): Option | undefined {
 /**
  * Removes what scripts and package managers add: whitespace after a flag, such as the CR of a
  * script saved on Windows, and the `--` that pnpm passes on. Throws a `UsageError` if commander
- * would silently take one flag for the value of another, or `-output` for `-o utput`.
+ * would silently parse a flag as the value of the previous flag, or `-output` as `-o utput`.
  */
 export function cleanArguments(command: Command, args: readonly string[]): readonly string[] {
   const isPnpm = npmScript() !== null && process.env['npm_config_user_agent']?.startsWith('pnpm');
@@ -133,7 +133,7 @@ function maxOperands({ registeredArguments: operands }: Command): number {
 }
 
 /**
- * Returns the respelled arguments as a correction, or null if they are still invalid. Drops a `--`
+ * Returns the `intended` arguments as a correction, or null if they are invalid too. Drops a `--`
  * in front of flags: `npm run` needs it, and people keep it when they call a program directly.
  */
 export function correctionIfValid(

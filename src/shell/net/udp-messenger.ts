@@ -1,11 +1,11 @@
 /**
  * The messenger of a real server. It encodes, validates and traces messages, and passes the
  * datagrams to the transport (`udp-transport.ts`). The messenger also tracks the peers' protocol
- * versions, and their addresses if the membership changes.
+ * versions, and updates their addresses when the membership changes.
  *
- * A datagram's HMAC or, without a key, its source address identifies the peer. Any other sender is
- * a client, and may only send client messages. A datagram between servers names the sender's
- * cluster, and is rejected if that cluster is a different one.
+ * A peer is identified by the datagram's HMAC, or by its source address if the cluster has no key.
+ * Any other sender is a client, and may only send client messages. A datagram between servers names
+ * the sender's cluster, and is rejected if that cluster is a different one.
  *
  * `Turns` runs each event handler as one *turn*, and traces its events. The `PeerCheck` detects a
  * peer that has lost its disk, by a *storage id* that is appended to each datagram.
@@ -108,10 +108,7 @@ const PROBE_TIMEOUT_MS = 3_000;
 /** The first protocol version that supports fragments and probes (see `fragmentation.ts`). */
 const FIRST_VERSION_WITH_FRAGMENTS = 2;
 
-/**
- * Sends and receives the messages of one server over UDP. Some methods keep their names of version
- * 1.2, which programs rely on.
- */
+/** Sends and receives the messages of one server over UDP. */
 export class UdpMessenger implements Messenger {
   /** Called when a message comes from a server with other flags or another list of servers. */
   onOtherCluster: (source: string) => void = () => {};
@@ -125,7 +122,7 @@ export class UdpMessenger implements Messenger {
   #peerCheck: PeerCheck | null = null;
   /** The messages that arrived before the server started. */
   readonly #earlyArrivals: Arrival[] = [];
-  /** A cache of `receiver.cluster`, which would otherwise be rebuilt for every datagram. */
+  /** The cluster's name, cached because `receiver.cluster` rebuilds it on every call. */
   #cluster: string | null = null;
   #seq = 0;
   #isClosed = false;
@@ -156,7 +153,7 @@ export class UdpMessenger implements Messenger {
     // A server does not send to itself over the network.
     const peers = new Map([...cluster].filter(([peer]) => peer !== uid));
     const onLookupResult = (report: LookupReport) => turns.run(() => this.#traceLookup(report));
-    // A peer that sends a fragment or a probe reveals its minimum version.
+    // A peer that sends a fragment or a probe must run a version that supports them.
     const onFragmentOrProbe = (peer: Uid) => {
       if (!this.#peerVersions.has(peer)) this.#peerVersions.set(peer, FIRST_VERSION_WITH_FRAGMENTS);
     };
@@ -291,9 +288,9 @@ export class UdpMessenger implements Messenger {
   }
 
   /**
-   * Returns the peers that this server has not heard from, so that their protocol version is
-   * unknown, and sends each a probe. After a timeout, returns none. Release 1.0 ignores probes, so
-   * the caller must also send a message that release 1.0 answers.
+   * Returns the peers whose protocol version is unknown because they have sent nothing yet, and
+   * sends each a probe. From `PROBE_TIMEOUT_MS` after the first probe, returns an empty list.
+   * Release 1.0 ignores probes, so the caller must also send a message that release 1.0 answers.
    */
   unheard(): readonly Uid[] {
     const members = this.#members;
@@ -331,8 +328,8 @@ export class UdpMessenger implements Messenger {
   /**
    * Returns the addresses in the chain that should be ignored. If this server's own address differs
    * from the chain's, the server was moved and its cluster file was updated. The file is then
-   * trusted for the other servers too, because the chain cannot be corrected until they can reach
-   * each other.
+   * trusted for the other servers too, because the chain cannot be corrected until the servers can
+   * reach each other.
    */
   #findStaleAddresses(members: Members): ReadonlyMap<Uid, string> {
     const ownUid = this.#uid;
@@ -350,7 +347,7 @@ export class UdpMessenger implements Messenger {
     return new Map(moved.map(([uid, member]) => [uid, member.address]));
   }
 
-  /** Traces a lookup result. Before the server starts it is dropped; a failed lookup is retried. */
+  /** Traces the result of a DNS lookup. Does nothing until the server has started. */
   #traceLookup({ peer, address, why, againMs: retryInMs }: LookupReport): void {
     if (this.#receiver === null) return;
     const retryNote = retryInMs === null ? '' : `; it is looked up again in ${retryInMs / 1_000} s`;
@@ -404,8 +401,8 @@ export class UdpMessenger implements Messenger {
     if ('rejected' in arrival) return this.#reject(arrival.source, arrival.rejected);
     const { peer, body } = arrival;
     if (peer !== null && this.#peerCheck?.receiveControl(peer, body)) return;
-    // Only a starting server sends this query. A query from a peer was handled above, so the sender
-    // belongs to another cluster.
+    // Only a starting server asks for storage ids. If it were one of our peers, the line above
+    // would have handled the query, so the sender belongs to another cluster.
     if (isStorageIdQuery(body)) return this.onOtherCluster(arrival.source);
     this.#deliverOrQueue(arrival);
   }
@@ -448,8 +445,8 @@ export class UdpMessenger implements Messenger {
   }
 
   /**
-   * Rejects a message of an unknown type with a specific reason, if it is meant for a server with
-   * an extension that this one lacks, such as `--store`. Returns false if nothing suggests that.
+   * Handles a message of an unknown type. If the message needs an extension that this server lacks,
+   * such as `--store`, rejects it with that explanation and returns true. Otherwise returns false.
    */
   #rejectForExtension({ body, peer, client, source }: Arrival, requestId?: string): boolean {
     const { type, cluster } = JSON.parse(new TextDecoder().decode(body));

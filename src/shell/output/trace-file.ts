@@ -34,9 +34,9 @@ export const ROTATED_SUFFIX = '.1';
  */
 const TAIL_BYTES = 256 * 1_024;
 
-/** The `where` of a crash event if the point in the code is unknown, as outside a simulation. */
+/** The `where` field of a real crash. Only a simulation knows where in the code a server died. */
 const NO_CRASH_POINT = 'now';
-/** The `lost` of a crash event if the disk lost nothing, as when a process is killed. */
+/** The `lost` field of a crash event if the disk lost nothing, as when a process is killed. */
 const NO_DISK_LOSS = null;
 
 /**
@@ -123,7 +123,10 @@ export class TraceFile implements Sink {
     }
   }
 
-  /** Rotates the file if it is full. Between turns, the server's state is enough to resume from. */
+  /**
+   * Rotates the file if it is full. Rotation happens between turns, when a `resume` event tells a
+   * reader of the new file all that it needs.
+   */
   endTurn(): void {
     if (this.#bytes < this.#maxBytes || this.#resumeTracker.resumeEvent() === null) return;
     try {
@@ -141,8 +144,9 @@ export class TraceFile implements Sink {
   }
 
   /**
-   * Writes to a deleted file succeed, and nobody can read them. So the path is looked up once in
-   * each turn. If no new file can be created, the server goes on, and the next turn tries again.
+   * Reopens the file if it was deleted, replaced or truncated. Writes to a deleted file succeed but
+   * are lost, so this check runs once per turn. If no new file can be created, the server goes on,
+   * and the next turn tries again.
    */
   #reopenIfGone(): void {
     if (!this.#openedStats.isFile()) return; // a pipe or a terminal

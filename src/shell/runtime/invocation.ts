@@ -9,10 +9,10 @@ import { basename, dirname, join, relative, sep } from 'node:path';
 const PACKAGE_DIRECTORY = join(import.meta.dirname, '..', '..', '..');
 const IS_INSTALLED = PACKAGE_DIRECTORY.split(sep).includes('node_modules');
 const NPX_COMMAND = 'npx multi-paxos';
-/** Longer arguments are left out of a suggested command. */
+/** In a suggested command, an argument longer than this is replaced by `…`. */
 const MAX_ECHOED_LENGTH = 200;
 
-/** Rewrites the checkout commands in a text to `npx multi-paxos`, if the package is installed. */
+/** If the package is installed, rewrites commands like `npm run X` to `npx multi-paxos X`. */
 export function rewriteCommandsForNpx(text: string): string {
   if (!IS_INSTALLED) return text;
   // Rewrites `npm start`, then `node --import tsx X.ts` and `npm run X`, then the usage line.
@@ -67,7 +67,7 @@ export function commandLine(name: string, args: readonly string[]): string {
   return [script === null ? rewriteCommandsForNpx(start) : start, ...words].join(' ');
 }
 
-/** Quotes a word for a shell, if it needs quotes. Prefers double quotes, which Windows knows. */
+/** Quotes a word for a shell, if it needs quotes. Prefers double quotes, which work on Windows. */
 export function shellQuote(word: string): string {
   // Letters, digits and this punctuation are safe without quotes.
   if (/^[\p{L}\p{N}_@%+=:,./…-]+$/u.test(word)) return word;

@@ -73,8 +73,8 @@ export class ClientNetwork {
 
   /**
    * Resolves the servers' host names and opens the sockets. Failed lookups are retried in the
-   * background. `log` is called with one line about each lookup result and, rate-limited, about
-   * ignored datagrams. Throws a `Failure` if no host can be resolved.
+   * background. `log` gets one line per lookup result, and rate-limited lines about ignored
+   * datagrams. Throws a `Failure` if no host can be resolved.
    */
   static async open(
     cluster: Cluster,

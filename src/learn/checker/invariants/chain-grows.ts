@@ -1,5 +1,5 @@
 /**
- * Invariant 7: a server's instance number never decreases, and skips only by catch-up.
+ * Invariant 7: a server's instance number never decreases, and only a catch-up may skip instances.
  *
  * *Catch-up* means that a server that is behind copies the state of another one. Otherwise it
  * advances by one *link*, an entry of the chain (the replicated log), at a time.
@@ -38,8 +38,7 @@ export const CHAIN_ONLY_GROWS: Invariant = {
         }
         return null;
       },
-      // The server has moved to another instance: by applying `link`, or by catch-up if that is
-      // null.
+      // The server has moved to another instance by applying `link`. Null means by catch-up.
       advance: ({ instanceNumber, link }, server) => {
         const { previousInstanceNumber } = server;
         const step = `from instance ${previousInstanceNumber} to ${instanceNumber}`;

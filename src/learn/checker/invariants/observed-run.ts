@@ -7,7 +7,7 @@
  *
  * A simulation checks every event, so this code avoids copying and string building. Memory is
  * bounded for traces of any length: an instance is forgotten when all servers have left it, and all
- * other tables have a size limit. Forgotten facts are not checked.
+ * other tables have a size limit. Checks that would need a forgotten fact are skipped.
  */
 
 import { applyLink, chainOf, digestOf, unbatchLink } from '../../../beyond/store/links.ts';
@@ -85,8 +85,8 @@ export class Server {
    */
   lastStartKind: 'first' | 'start' | 'seamless' | 'gap' | 'not yet' = 'not yet';
   /**
-   * The server's instance when its trace resumed after missing events; 0 if none are missing.
-   * Rounds up to this instance may have started before the trace did.
+   * The instance that the server was in when its trace resumed after missing events; 0 if none are
+   * missing. Rounds up to this instance may have started before the trace did.
    */
   instanceAfterTraceGap = 0;
   /** The index of the server's latest start in the sequence of all events. */
@@ -112,11 +112,7 @@ export class Server {
   }
 }
 
-/**
- * The servers that vote in an instance.
- *
- * Some fields keep their names of version 1.2, which programs rely on.
- */
+/** The servers that vote in an instance. */
 export interface Voters {
   /** A bit mask with the `serverBit` of each voter. */
   readonly bits: number;
@@ -152,7 +148,7 @@ export class ObservedRun {
   isKeyValueStore = false;
   /** The members of the cluster before any reconfiguration. */
   initialMembers: readonly Uid[];
-  /** The links that are chosen because of the latest event. */
+  /** The links that the latest event caused to be chosen. */
   newlyChosen = NO_LINKS;
   readonly #votersByMembership = new Map<Membership | undefined, Voters>();
   readonly #linkIds = new RecentMap<LinkId, true>(MAX_REMEMBERED_ENTRIES);
@@ -259,7 +255,7 @@ export class ObservedRun {
     const { state } = event;
     const isFirst = server.lastStartKind === 'not yet';
     if (isFirst) this.#trustInitialState(event);
-    // A server that has lost its disk has no vote, so it may start over without a violation.
+    // A server that has lost its disk may not vote yet, so its empty state is no violation.
     const hasLostDisk = state.votesFrom === null && state.instanceNumber === 1;
     const { disk: diskBeforeStart } = server;
     this.#loadState(server, event);
@@ -360,7 +356,8 @@ export class ObservedRun {
   /** Records that a server has reached this instance. `chain` is null if the event omits it. */
   #recordInstanceReached(instanceNumber: number, digest: string, chain: ChainState | null): void {
     const instance = this.instances.at(instanceNumber);
-    // No chosen link leads to this instance. That is a violation, which `stability.ts` reports.
+    // The server has reached this instance although no link was chosen in the previous one. That is
+    // a violation, which `stability.ts` reports.
     if (instance.before === null && this.areAllServersTraced && !instance.isForgotten) return;
     instance.before ??= chain;
     instance.digest ??= instance.before === null ? digest : digestOf(instance.before);
@@ -385,7 +382,8 @@ export class ObservedRun {
     event: EventOf<'receive' | 'update' | 'forward' | 'lease'>,
   ): void {
     if (event.event === 'forward') {
-      // A server that has become master repeats its request to itself, without a datagram.
+      // A server that was forwarding a request has become master, and now sends the request to
+      // itself. No `receive` event follows, so count it here.
       if (event.to === event.server) requestCounts.countRequest(event.value);
       // Once forwarding to the master has ended, the request no longer counts at this server.
       const { what: status } = event;
@@ -438,7 +436,10 @@ export class ObservedRun {
     this.#recordChosen(instance, link);
   }
 
-  /** Trusts a server's report that a link is chosen, but only if the checker lacks the votes. */
+  /**
+   * Trusts a server's report that a link is chosen, but only if the checker cannot count the votes
+   * itself: some server is not traced, or the instance is forgotten.
+   */
   #trustAnnouncement(instanceNumber: number, link: Link): void {
     const instance = this.instances.at(instanceNumber);
     if (instance.chosen !== null || (this.areAllServersTraced && !instance.isForgotten)) return;

@@ -1,8 +1,8 @@
 /**
  * Invariant 4: within an instance, a proposal id is used for only one value.
  *
- * A value is a *link*, an entry of the replicated log. A server begins a round by promising to
- * itself, so such a promise reveals the round's proposal id.
+ * A value is a *link*, an entry of the replicated log. A server begins a round by sending a promise
+ * to itself, so that promise tells the checker the round's proposal id.
  */
 import type { Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId } from '../../../composable-paxos.ts';

@@ -30,7 +30,7 @@ export const STABILITY: Invariant = {
       return `in instance ${instanceNumber} ${describeLink(chosen)} was chosen`;
     };
 
-    /** Checks that a server opens an instance only after the previous one is decided. */
+    /** Checks that a server enters an instance only after the previous one is decided. */
     const checkOpened = (instanceNumber: number) => {
       // The log before this instance is null until the previous link is chosen.
       const { before: logBefore, isForgotten: hasMissingEvents } = instances.at(instanceNumber);
@@ -41,7 +41,7 @@ export const STABILITY: Invariant = {
 
     return {
       chosen: ({ instanceNumber, value }) => checkAnnounced(instanceNumber, value),
-      // The server has entered `instanceNumber`: by applying `link` or, if null, by a catch-up.
+      // The server has entered `instanceNumber` by applying `link`. Null means by a catch-up.
       advance: ({ instanceNumber, link }) =>
         (link === null ? null : checkAnnounced(instanceNumber - 1, link)) ??
         checkOpened(instanceNumber),

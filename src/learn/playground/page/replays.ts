@@ -2,15 +2,15 @@
 /**
  * Replays long runs in time slices, so that the page stays responsive and the user can cancel.
  *
- * A run is a list of simulator commands, which a `StorySession` plays. To act at an earlier point,
- * or to switch to a run that the user has left (a `Branch`), the session must execute the commands
- * again from the start.
+ * A run is a list of simulator commands, which a `StorySession` plays. The user can continue from
+ * an earlier point, or return to a run that they abandoned (a `Branch`). In both cases the session
+ * must execute the commands again from the start.
  */
 import type { Branch, StorySession } from '../story-session.ts';
 
 const SLICE_MS = 40;
 
-/** What replays need from the page. The fields keep their names of version 1.2. */
+/** The callbacks that a replay needs from the page. */
 interface Page {
   /** Shows the progress of a replay. */
   readonly tell: (notice: string) => void;
@@ -35,8 +35,9 @@ export class ReplayScheduler {
   }
 
   /**
-   * Replays the commands that lead to `branch`, or to the session's current position if it is null,
-   * and then calls `action`. The call is synchronous if the replay fits into one slice.
+   * Replays the commands that lead to `branch`, then calls `action`. If `branch` is null, replays
+   * up to the session's current position. The call is synchronous if the replay fits into one
+   * slice.
    */
   afterReplay(session: StorySession, branch: Branch | null, action: () => void): void {
     this.cancel();

@@ -10,7 +10,7 @@ export function startWorker(
   onMessage: (data: unknown) => void,
   onError: (reason: string) => void = () => {},
 ): () => void {
-  // `boot.ts` has put the decompressed program into this script element.
+  // The page's script is shipped compressed. `boot.ts` has unpacked it into this element.
   const program = document.getElementById('unpacked')?.textContent ?? '';
   const url = URL.createObjectURL(new Blob([program], { type: 'text/javascript' }));
   const worker = new Worker(url);

@@ -17,7 +17,10 @@ export type Focus =
   | { readonly kind: 'line'; readonly line: number }
   /** The lines that a listing in the text quotes. */
   | { readonly kind: 'quotation'; readonly lines: readonly string[] }
-  /** The line that an exercise asks the reader to edit: it has `text`, and is inside `name`. */
+  /**
+   * The line that an exercise asks the reader to edit. It contains `text`, and follows the
+   * declaration of `name`.
+   */
   | { readonly kind: 'exercise'; readonly text: string; readonly name: string }
   /** The lines that the reader has edited. */
   | { readonly kind: 'edits' };
@@ -51,7 +54,7 @@ export class CodeView {
     else if (focus.kind !== 'edits' || !isSameFile) this.#container.scrollTop = 0;
   }
 
-  /** Shows the current version of the same lines. */
+  /** Loads the shown file again, and keeps the focus. */
   async reload(): Promise<void> {
     if (this.#shown !== null) await this.show(this.#shown.path, this.#shown.focus);
   }
@@ -110,7 +113,10 @@ function isEdit(row: HTMLElement): boolean {
   return row.localName !== 'div';
 }
 
-/** Returns the rows whose indexes `locate` finds in their text, or null if it returns null. */
+/**
+ * Passes the text of the rows to `locate`, and returns the rows at the resulting indexes. Returns
+ * null if `locate` does.
+ */
 function pickRows(
   rows: readonly HTMLElement[],
   locate: (lines: string[]) => readonly (number | null)[] | null,

@@ -1,6 +1,6 @@
 /// <reference lib="dom" />
 /**
- * The entry point of the script on every page of the documentation site. It runs in the head,
+ * The entry point of the script on every page of the documentation site. It runs in `<head>`,
  * before the first paint.
  */
 import { PLAYGROUND_PAGE } from '../../../learn/playground/site-paths.ts';
@@ -42,7 +42,7 @@ document.addEventListener('DOMContentLoaded', () => {
 /** Handles the URL fragment: redirects to the playground, or opens a source file in the pane. */
 function openFragment(pane: Pane): void {
   const fragment = location.hash.slice(1);
-  // Links to the playground may point at the site's root, where it was once published.
+  // Old links to the playground point at the site's root page, so redirect them.
   if (dataset['page'] === 'README.adoc' && PLAYGROUND_FRAGMENT.test(fragment)) {
     return location.replace(siteUrl(PLAYGROUND_PAGE) + location.hash);
   }
