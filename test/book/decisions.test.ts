@@ -47,7 +47,7 @@ suite('runStories', () => {
     assert.match(describeFrame(frames.at(-1)), /super\.receive\(from, message\)/);
   });
 
-  test('traces a skipped phase 1 to the `if` in MasterLeases, not to its helpers', () => {
+  test('attributes a skipped phase 1 to the `if` in MasterLeases.drive, not to a helper', () => {
     const { frames } = outputLine(master, 'the lease is mine');
     assert.match(describeFrame(frames[0]), /^MasterLeases\.drive: if \(this\.isMaster && /);
   });

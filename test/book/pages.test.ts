@@ -93,7 +93,7 @@ test('findProblems reports dead links, missing images and stale quotations', asy
   );
 });
 
-test('search matches word starts in pages and file headers, but not in answers', async (t) => {
+test('search finds word prefixes in pages and file headers, not in quiz answers', async (t) => {
   const page =
     '= Read it\n\nPlease.\n\n.Who wins?\n[%collapsible]\n====\nThe lease holder.\n====\n';
   const index = await siteOf(createProject(t, { 'src/README.adoc': page })).searchIndex();
@@ -133,7 +133,7 @@ test("LiveSite serves only the project's pages and sources, as escaped text", as
   }
 });
 
-test('the server decodes a path, and answers 404 if its encoding is invalid', async (t) => {
+test('the book server decodes URL paths, and answers 404 to invalid escapes', async (t) => {
   const root = createProject(t, { 'test/stories/my größe.txt': '' });
   const server = createBookServer(root, { port: 0 }, assert.fail);
   const url = await startHttpServer('the book', server, { port: 0 });
@@ -178,7 +178,7 @@ test('locateQuotation finds the parts between elisions, in order', () => {
   assert.equal(locateQuotation(['c', '…', 'a'], lines), null);
 });
 
-test('locateChange prefers the line in the named declaration', () => {
+test('locateChange picks the match inside the named method if several lines match', () => {
   const lines = ['first() {', '  save();', '}', 'override #second(x) {', '  save();', '}'];
   assert.equal(locateChange('save', '#second', lines), 4);
   assert.equal(locateChange('save', '', lines), 1);

@@ -107,7 +107,7 @@ suite('The logs of several stores', () => {
     );
   });
 
-  test('are the same if a store was killed before it reported the effect of a link', () => {
+  test('are equal even if a store was killed before it traced applying its last link', () => {
     const killed = tracedLog('B', links(3));
     killed.observe({ event: 'advance', instanceNumber: 5, link: link(4), chain: null, digest: '' });
     const { isSame, isLevel, sentence } = compareLogs([tracedLog('A', links(4)), killed]);
@@ -156,7 +156,7 @@ suite('npm run check -- --store', () => {
     assert.equal(isSame, false);
   });
 
-  test('compares the traces of a run with all its restarts and snapshots', async (t) => {
+  test('finds equal logs in the traces of a run with restarts and snapshots', async (t) => {
     const events: TraceEvent[] = [];
     const faults = ['loss', 'delay', 'duplication', 'crashes', 'stops'] as const;
     runSchedule(generateSchedule(7, 3, 60, faults), { leases: false, store: true }, (event) => {

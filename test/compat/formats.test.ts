@@ -99,7 +99,7 @@ suite('From an earlier release, this version reads', () => {
     });
   }
 
-  test('a store with changed members, with its snapshot, its links and its locks', (t) => {
+  test('the snapshot, links and locks of a store whose membership has changed', (t) => {
     const file = new JournalFile(copyFixture(t, 'b0a1f58/store'), 'A');
     const server = startAndStop(file, membersReplica(true, false, 4));
     assert.deepEqual(server.replica.uids, ['A', 'B']);
@@ -165,7 +165,7 @@ suite('Data from a newer version', () => {
   });
 });
 
-test('a journal replaces the state file by one that an older version refuses', (t) => {
+test('switching to a journal leaves a stub state file that older versions refuse to load', (t) => {
   const directory = copyFixture(t, 'b0a1f58/plain');
   const file = new JournalFile(directory, 'A');
   file.save(file.load() as ServerState);
@@ -197,7 +197,7 @@ suite('Commands of a store', () => {
     assert.equal(releaseOfCommand(`set ${'😀'.repeat(101)} x`), 2);
   });
 
-  test('are refused while a server is too old to know them', () => {
+  test('are refused while any server runs a release that does not support them', () => {
     const server = new ReplicaHarness(StoreReplica, ['A']);
     let older = ['B'];
     server.environment.messenger.olderThan = (release) => (release > 1 ? older : []);

@@ -57,7 +57,7 @@ test('every name that a layer may use still exists', () => {
   assert.deepEqual(missing, []);
 });
 
-test('a layer that calls a hook by its old name reaches all layers around it', () => {
+test('calling a hook by its old name runs the overrides in the other layers', () => {
   function NoShouting<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
     return class NoShouting extends Base {
       protected override enqueue(link: Parameters<UpdateQueue['enqueue']>[0]): void {
@@ -218,7 +218,7 @@ test('a getter under an old hook name is not hidden by a layer that overrides th
   assert.equal((replica as unknown as Counting).refused, 7);
 });
 
-test('a subclass of WithOldHooks has a hook under its old and its current name', () => {
+test('a getter defined on a WithOldHooks subclass is also visible under its other name', () => {
   class CustomLayer extends WithOldHooks {
     get listeners(): readonly string[] {
       return ['A'];
@@ -262,7 +262,7 @@ test('a layer above Leaderless can answer a peer with `reply`', () => {
   assert.deepEqual([server.sentTo, server.sent], [['B'], [progress]]);
 });
 
-test('`applyChosenLinks` is not called for a link that the server saw chosen itself', () => {
+test('`applyChosenLinks` is not called for a link that the server learned from the votes', () => {
   const closedLinks: unknown[] = [];
   class Recording extends UpdateQueue(BaseReplica) {
     protected override applyChosenLinks(
@@ -308,7 +308,7 @@ test('a layer above a store can inspect and withhold proposals through `nextLink
   assert.equal(proposed, proposalValue);
 });
 
-test('old hook names work above a store, and ReplicatedValue stays the same class', () => {
+test('old hook names work in a StoreReplica subclass, and ReplicatedValue is not wrapped', () => {
   const refused: string[] = [];
   class Replica extends (StoreReplica as unknown as Constructor<UpdateQueue>) {
     protected override refuse(value: string, reason: string): void {
@@ -323,7 +323,7 @@ test('old hook names work above a store, and ReplicatedValue stays the same clas
   assert.equal(ReplicatedValue, CurrentReplicatedValue);
 });
 
-test('the old composition of EPaxos layers still serves clients and handles progress', () => {
+test('EPaxos layers composed in the old way still handle client and progress messages', () => {
   const WithStatus = Status(Commands(Reads(Forgetting(Recovery(Leaderless)))));
   const WithBatches = Batches(WithStatus as unknown as Constructor<UpdateQueue>);
   class Replica extends LockExpiry(WithBatches as unknown as Constructor<Store>) {}

@@ -119,7 +119,7 @@ suite('A diagram', () => {
     for (const ms of ticksMs) assert.ok(ms >= startMs && ms <= piece.endMs, `${ms}`);
   });
 
-  test('can hide kinds of arrows and servers, and rows keep their numbers', () => {
+  test('keeps its row numbers when message kinds or servers are hidden', () => {
     const diagram = buildDiagram(eventsOfStory('02-duel'));
     const filtered = filterDiagram(diagram, {
       kinds: new Set(['phase 1']),

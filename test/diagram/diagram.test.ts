@@ -98,7 +98,7 @@ suite('The SVG diagram', () => {
     });
   }
 
-  test('is stored in diagrams/ only for stories that exist', () => {
+  test('has no stored file in test/diagrams/ without a matching story', () => {
     const pictures = readdirSync(projectUrl('test/diagrams/'));
     const others = pictures.filter((file) => !STORY_NAMES.includes(file.replace(/-\w+\.svg$/, '')));
     assert.deepEqual(others, []);
@@ -337,7 +337,7 @@ suite('A large diagram', () => {
 });
 
 suite('The server colours of a diagram', () => {
-  test('go to all servers or, if there are many, to the owners of the most proposals', () => {
+  test('are given to every server or, in a large cluster, to the most active proposers', () => {
     assert.deepEqual(buildDiagram(simulatedEvents(3, 5)).hued, ['A', 'B', 'C']);
     const { uids, hued, arrows } = buildDiagram(simulatedEvents(9, 5));
     const owned = (uid: Uid) => arrows.filter(({ owner }) => owner === uid).length;

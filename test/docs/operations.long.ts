@@ -80,7 +80,7 @@ test('a membership change that would leave no reachable quorum is refused', asyn
   assertPrints(await client(cluster, 'B', 'set k 3', '--wait'), /chosen/);
 });
 
-test('a server that never started can be removed again', async (t) => {
+test('a member that was added with --force but never started can be removed', async (t) => {
   const cluster = await startCluster(t, { flags: ['--members'] });
   const address = `D=127.0.0.1:${await freePort()}`;
   assertPrints(await client(cluster, 'A', '--add', address, '--force'), DONE);

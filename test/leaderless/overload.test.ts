@@ -49,7 +49,7 @@ suite('An EPaxos server that cannot reach a quorum', () => {
     assert.deepEqual([...cluster.chosen], [1, 4]);
   });
 
-  test('begins fewer instances the slower its disk is', () => {
+  test('starts fewer instances if its disk is slower', () => {
     const instanceCounts = [1, 15, 100].map((saveDurationMs) => {
       const server = startServer();
       server.saveDurationMs = saveDurationMs;
@@ -89,7 +89,7 @@ suite('An EPaxos server that cannot reach a quorum', () => {
   });
 
   for (const queryText of ['size', 'get color']) {
-    test(`refuses "${queryText}" at the limit of the queue, and drops abandoned queries`, () => {
+    test(`refuses the query "${queryText}" if its queue is full, and expires old queries`, () => {
       const server = startServer();
       let clients = 0;
       for (; server.replica.waitingCount < MAX_WAITING; clients += 1) {
@@ -125,7 +125,7 @@ suite('An EPaxos server that has missed 100 instances', () => {
     assert.deepEqual(instancesIn(startLaggingServer().wait(30_000), 'prepare'), [2, 5]);
   });
 
-  test('learns all of them with a few saves when answers come in time', () => {
+  test('recovers all of them in fewer than ten disk writes if a peer answers promptly', () => {
     const server = startLaggingServer();
     let saves = 0;
     server.onSave = () => {
@@ -181,7 +181,7 @@ test('RecoveryWindow grows on success, halves once per late recovery, and resets
   assert.equal(recoveries.freeSlots, 2);
 });
 
-test('a whole-store EPaxos query sees a confirmed write even if an older barrier is open', () => {
+test('an EPaxos query of all keys sees an acknowledged write despite an older open query', () => {
   const cluster = new Cluster();
   // B and C answer A's barrier, but A hears nothing. Then B confirms a write after that barrier.
   cluster.ask('A', 'query', 'size');

@@ -262,7 +262,7 @@ suite('The playground in a browser', { skip }, () => {
     }
   });
 
-  test('leaves the arrow keys to a focused timeline slider or drop-down list', async (t) => {
+  test('disables arrow-key shortcuts while a slider or drop-down has focus', async (t) => {
     const { page } = await openPlayground(t, { hash: '#at=02-duel:30' });
     await page.focus(key('timeline'));
     const position = await page.innerText('output');
@@ -530,7 +530,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.match(await page.innerText(key('play')), /Play/);
   });
 
-  test('replays recorded messages one at a time, and stops exactly at the event', async (t) => {
+  test('stops autoplay at the selected event even in the middle of a command', async (t) => {
     const { page } = await openPlayground(t);
     const commands = ['cluster A B C', 'start A B C', 'submit A v', 'deliver all', 'submit B w'];
     await pasteAndPlayStory(page, commands.join('\n\n'));

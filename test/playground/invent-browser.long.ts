@@ -174,7 +174,7 @@ suite('The "Invent it" tutorial in a browser', { skip }, () => {
     }
   });
 
-  test('marks the result of every failing protocol with stripes, but not of Paxos', async (t) => {
+  test('shows a striped result for every faulty protocol, but not for Paxos', async (t) => {
     const { page } = await openPlayground(t, { ...PHONE, ...REDUCED_MOTION, hash: '#invent' });
     const readPicture = () =>
       page.evaluate<string>(`(() => {
@@ -237,7 +237,7 @@ suite('The "Invent it" tutorial in a browser', { skip }, () => {
     });
   }
 
-  test('explains an invalid URL fragment, and falls back to the plain vote', async (t) => {
+  test('reports an invalid URL fragment, and opens the default protocol', async (t) => {
     const { page } = await openPlayground(t, { ...REDUCED_MOTION, hash: '#invent=yes,<b>' });
     assert.match(
       await page.innerText('#invent-verdict .invent-notice'),

@@ -42,7 +42,7 @@ test('npm run invent creates its file once, and checks it on every save', async 
   assert.equal(readFileSync(file, 'utf8'), PAXOS);
 });
 
-test('npm run invent checks again when an imported file changes, under a separator', async (t) => {
+test('npm run invent prints a separator and checks again when an import changes', async (t) => {
   const directory = temporaryDirectory(t);
   const file = join(directory, 'mine.ts');
   const sizes = join(directory, 'sizes.ts');
@@ -63,7 +63,7 @@ test('npm run invent checks again when an imported file changes, under a separat
 });
 
 for (const type of ['module', 'commonjs']) {
-  test(`npm run invent finds hidden state in an imported file of type ${type}`, async (t) => {
+  test(`npm run invent finds hidden state in an import (package type: ${type})`, async (t) => {
     const directory = temporaryDirectory(t);
     const file = join(directory, 'mine.ts');
     const helper = 'let first; export const isFirst = (value) => value === (first ??= value);';

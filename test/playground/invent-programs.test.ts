@@ -83,7 +83,7 @@ suite('npm run invent reports an error for a protocol file', () => {
   }
 });
 
-test('an endless loop in a file that has been removed is reported without a line', async (t) => {
+test('an endless loop is reported without a line number if its file is deleted', async (t) => {
   const selfDeletingLoop =
     "process.getBuiltinModule('fs').rmSync(new URL(import.meta.url)); for (;;);";
   const [report] = await checkInWorker(t, editedTemplate({ 'return own;': selfDeletingLoop }));

@@ -74,7 +74,7 @@ suite('The playground lesson', () => {
       assert.deepEqual(parseScript(formatScript(parseScript(story))), parseScript(story));
     });
 
-    test(`${name} has a new heading at every step, and a button label for the next`, () => {
+    test(`${name} has a unique heading and a specific button label at every step`, () => {
       const lesson = new Lesson(story);
       const headings = new Set<string>();
       for (let pressed = 0; pressed <= lesson.stepCount; pressed += 1) {
@@ -118,7 +118,7 @@ suite('The playground lesson', () => {
 });
 
 suite('The lesson "orphan"', () => {
-  test('takes a quiz answer before the step it asks about, and shows the solution after', () => {
+  test('asks its quiz question before a step, and shows the solution after that step', () => {
     const lesson = loadLesson('orphan');
     lesson.goTo(4);
     const { asked } = lesson.page;
@@ -268,7 +268,7 @@ suite('The list of chosen values in a lesson', () => {
     }
   });
 
-  test('keeps an instance with two values, and the latest values, if not all instances fit', () => {
+  test('keeps conflicting instances and the latest values if space is short', () => {
     const slots = [['a', 'b'], ['c'], ['d'], ['e'], []].map((values, index) => ({
       number: index + 1,
       values,
@@ -310,7 +310,7 @@ suite('The groups of servers that a lesson highlights', () => {
     ]);
   });
 
-  test('do not reveal what a quorum reports before a proposer has asked it', () => {
+  test('show the values that a quorum reports only after a proposer has queried it', () => {
     const lesson = loadLesson('why-it-stays-chosen');
     const resultsAt = (pressed: number) => {
       lesson.goTo(pressed);
@@ -331,7 +331,7 @@ suite('The groups of servers that a lesson highlights', () => {
     assert.deepEqual(groupsAt('a-forgotten-promise', 6), groups);
   });
 
-  test('remain until a server takes part in the next instance', () => {
+  test('stay highlighted until a server takes part in the next instance', () => {
     assert.deepEqual(groupsAt('orphan', 7), ['accepted “orphan”: A B C', '']);
     assert.deepEqual(groupsAt('the-next-value', 1), ['promised 2.B: B', '']);
   });

@@ -70,7 +70,7 @@ suite('A value in a story', () => {
     }
   });
 
-  test('is shown safely if it is written raw, in a command or in a paragraph', () => {
+  test('with unescaped special characters keeps its meaning when the story is printed', () => {
     const random = new Random('raw');
     for (let round = 0; round < 80; round += 1) {
       const special = Array.from({ length: 1 + random.below(6) }, () =>
@@ -121,7 +121,7 @@ suite('StorySession', () => {
     });
   }
 
-  test('records commands as a story, with undo and next', () => {
+  test('records commands as a story, and can undo a command and step forward again', () => {
     const session = quietCluster();
     session.execute('submit A hello');
     assert.equal(session.stage?.flights.length, 2);
@@ -297,7 +297,7 @@ suite('StorySession', () => {
     }
   });
 
-  test('redoes the command that was just undone, not an older one at the same place', () => {
+  test('redoes the command that was just undone, not one from an older branch', () => {
     const session = quietCluster();
     const { place } = session;
     session.execute('submit A hello');
@@ -318,7 +318,7 @@ suite('StorySession', () => {
     assert.throws(() => session.toStory(), { message: 'no command has been executed yet' });
   });
 
-  test('finishes a command that cannot be split before it runs the next one', () => {
+  test('rejects actions in the middle of an indivisible command, and skips to its end', () => {
     const commands = ['submit A hello', 'pause B', 'deliver all', 'submit B mine'];
     const session = doAll(quietCluster(), ...commands, 'resume B');
     const end = visibleSessionState(session);
@@ -340,7 +340,7 @@ suite('StorySession', () => {
     assert.deepEqual({ ...visibleSessionState(session), script: [] }, { ...end, script: [] });
   });
 
-  test('waits until a timer has an effect, and records that as a wait command', () => {
+  test('advances time until a timer causes an event, and records a wait command', () => {
     const session = quietCluster('A B C', ' with leases');
     const events = session.moment.events;
     const step = session.waitForTimer();
@@ -374,7 +374,7 @@ suite('StorySession', () => {
     assert.deepEqual(session.place, { item, moment });
   });
 
-  test('can replay up to the current position incrementally before a new command', () => {
+  test('replays the earlier commands one at a time to prepare for a new command', () => {
     const session = playAll(StorySession.fromStory(readStoryFile('02-duel.txt')));
     assert.deepEqual([...session.replayInAdvance()], []);
     session.goTo({ item: 8, moment: END });

@@ -10,7 +10,7 @@ import { NEEDS_SIGNALS, skipOnWindows } from '../support/platform.ts';
 import { client, run, sendBytes, startCluster } from '../support/processes.ts';
 
 suite('The client', () => {
-  test('sends a value without waiting, and the servers agree on it', async (t) => {
+  test('sends a value and exits without waiting, and the servers then choose it', async (t) => {
     const cluster = await startCluster(t);
     const exit = await client(cluster, 'B', 'hello');
     assert.deepEqual([exit.code, exit.stdout, exit.stderr], [0, '', '']);
@@ -46,7 +46,7 @@ suite('A server', () => {
     assert.equal(stdout.includes('\u001b'), false);
   });
 
-  test('without a store refuses a query, and says that it has no store', async (t) => {
+  test('started without --store refuses a query, and says that it is not a store', async (t) => {
     const cluster = await startCluster(t, { uids: ['A'] });
     const args = ['A', '--read', 'get color', '--cluster', cluster.clusterFile];
     const { code, stderr } = await run('client.ts', ...args);

@@ -51,7 +51,7 @@ test('a listed mutant is found if its lines have moved, and reported if they are
   assert.deepEqual(lost, [mutants[2]]);
 });
 
-test('generateMutants forces, shortens and inverts conditions', () => {
+test('generateMutants replaces a condition with true, drops operands and changes operators', () => {
   const text = 'function f(a: number, b: boolean) {\n  if (a < 5 && !b) return a;\n  g();\n}\n';
   assert.deepEqual(changedLinesOf(text).toSorted(), [
     '',
@@ -66,7 +66,7 @@ test('generateMutants forces, shortens and inverts conditions', () => {
   ]);
 });
 
-test('generateMutants forces a ternary either way, and makes a function return early', () => {
+test("generateMutants makes a ternary's condition constant, and inserts an early return", () => {
   assert.deepEqual(changedLinesOf('export const f = (a: boolean) => (a ? g() : h());\n'), [
     'export const f = (a: boolean) => ( true ? g() : h());',
     'export const f = (a: boolean) => ( false ? g() : h());',

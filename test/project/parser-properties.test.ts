@@ -375,7 +375,7 @@ suite('Traces', () => {
     });
   });
 
-  test('a damaged trace is refused with its name, or can be checked and drawn', (t) => {
+  test('a damaged trace can still be checked and drawn, or the error names its file', (t) => {
     const path = join(temporaryDirectory(t), 'run.ndjson');
     const events = eventsFor('');
     const asLines = (items: readonly unknown[]) =>

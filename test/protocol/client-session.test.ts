@@ -182,7 +182,7 @@ suite('ClientSession', () => {
     assert.equal(new Set(client.messages.map((message) => JSON.stringify(message))).size, 1);
   });
 
-  test('stays with its server if mayMove is false', () => {
+  test('never switches to another server if the mayMove option is false', () => {
     const client = new Harness().ask(LOCAL_READ, { mayMove: false }).wait(5_000);
     assert.equal(client.serverOrder, 'AAAAA');
     const { latestId: requestId } = client;
@@ -242,7 +242,7 @@ suite('After a refusal, ClientSession', () => {
     }
   });
 
-  test('resets its backoff, however long it has waited before', () => {
+  test('resets its retry delay to the initial value', () => {
     for (const mayMove of [true, false]) {
       const client: Harness = new Harness().ask(READ, { mayMove }).wait(2_200);
       const before: string = client.serverOrder;
@@ -255,7 +255,7 @@ suite('After a refusal, ClientSession', () => {
     }
   });
 
-  test('gives up on a full store, unless another server may have taken the request', () => {
+  test('gives up if the store is full, unless another server may hold the request', () => {
     const why = 'the store is full';
     const full = { ...refused(null, why), isFull: true };
     const client = new Harness().set().wait(0);
@@ -282,7 +282,7 @@ suite('After a refusal, ClientSession', () => {
     assert.equal(client.serverOrder, 'AABB', 'no further request is sent');
   });
 
-  test('ignores a redirect from a server that it has already left', () => {
+  test('ignores a redirect from a server after it has switched to another one', () => {
     const client = new Harness().set();
     client.session.receive('A', refused('C'));
     client.session.receive('A', refused('B'));

@@ -104,7 +104,7 @@ test('a server that missed an election reports a lower bound for the leadership 
 });
 
 for (const replicaClass of [TrackingReplica, TrackingStore]) {
-  test(`a paused server reports a lower bound for the term length: ${replicaClass.name}`, () => {
+  test('is unknown to a server after a pause, which reports a minimum duration instead', () => {
     const { world, leases, reignAt: termAt } = startCluster(3, replicaClass);
     world.runUntil(MINUTE_MS);
     const holder = leases.at(-1)?.holder;

@@ -214,7 +214,7 @@ for (const { number, description, story, broken, isDetected } of BUGS) {
   });
 }
 
-test('original bug 12: a value that fits an accept but not a promise is rejected', () => {
+test('original bug 12: an accept is rejected if its value is too large to fit in a promise', () => {
   const update = 'x'.repeat(MAX_DATAGRAM_BYTES - 200);
   const id = 'A-0123abcd-1';
   const round = { instanceNumber: 1, proposalId: { number: 2 ** 47, uid: 'A' } };

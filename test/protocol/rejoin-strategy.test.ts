@@ -35,7 +35,7 @@ suite('A server that rejoins after losing its acceptor state', () => {
   const countRequests = (sent: readonly PeerMessage[]) =>
     sent.filter(({ type }) => type === 'rejoin_request').length;
 
-  test('reports only once that too many servers have lost their votes', () => {
+  test('reports once that it is stuck if too many of its peers are rejoining too', () => {
     const server = startWithLostState();
     const question = nonceOf(server);
     for (const peer of ['B', 'B', 'C']) {

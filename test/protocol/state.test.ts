@@ -120,7 +120,7 @@ test('the state of another server is refused', () => {
   assertRefused({ ...FULL, uid: 'x'.repeat(9_999) }, /^.{1,60}$/);
 });
 
-test('a server outside of this cluster is refused', () => {
+test('the state of a server that is not a member of the cluster is refused', () => {
   assert.throws(() => readServerState({ ...FULL, uid: 'D' }, 'D', UIDS), /invalid uid/);
 });
 
@@ -170,7 +170,7 @@ test('a state with an impossible proposal id is refused', () => {
   assert.deepEqual(readServerState(largest, 'A', UIDS), largest);
 });
 
-test('the state of another cluster is refused, whether that is larger or smaller', () => {
+test('a state saved by a cluster with more, fewer or different members is refused', () => {
   for (const members of [['A'], ['A', 'B'], [...UIDS, 'D'], ['A', 'B', 'D'], []]) {
     assertRefused({ ...FULL, members }, /^its state belongs to cluster .*, not A B C/);
   }

@@ -109,7 +109,7 @@ suite('StorageIdCheck', () => {
     assert.deepEqual([a.receive(c), c.receive(a)], ['counts', 'counts'], 'a rejoin settles it');
   });
 
-  test('records nothing from a sender whose address belongs to another server', () => {
+  test('rejects a message that names another server as its sender, and records no id', () => {
     const a = new Server('A');
     const b = new Server('B');
     assert.match(
@@ -119,7 +119,7 @@ suite('StorageIdCheck', () => {
     assert.deepEqual([a.receive(new Server('C')), a.receive(b)], ['counts', 'counts']);
   });
 
-  test('writes to disk only when it learns something', () => {
+  test('does not write to disk if a message contains no new storage id', () => {
     const a = new Server('A');
     const b = new Server('B');
     a.receive(b);
@@ -131,7 +131,7 @@ suite('StorageIdCheck', () => {
     assert.equal(a.check.claim(), a.check.claim());
   });
 
-  test('records the id of a peer with no state, except from sync_request or progress', () => {
+  test('records the id of a peer with no saved state, except on sync_request or progress', () => {
     const a = new Server('A');
     const b = new Server('B', { hasState: false });
     a.receive(new Server('B', { hasState: false }), 'sync_request');
@@ -152,7 +152,7 @@ suite('StorageIdCheck', () => {
     assert.equal(a.receive(b), 'drops');
   });
 
-  test('lets each rejoin replace the id, and refuses the earlier states', () => {
+  test('accepts a new id each time a wiped server rejoins, and refuses its older ids', () => {
     const [a, original] = [new Server('A'), new Server('B')];
     a.receive(original);
     const waiting = Object.assign(new Server('B'), { isAllowedToVote: false, votesFrom: null });
@@ -165,7 +165,7 @@ suite('StorageIdCheck', () => {
     }
   });
 
-  test('rejects a previously accepted storage id once its server has rejoined', () => {
+  test('rejects the old id of a server that has lost its disk and rejoined', () => {
     const a = new Server('A');
     const original = new Server('B');
     const claim = original.check.claim();
@@ -176,7 +176,7 @@ suite('StorageIdCheck', () => {
     assert.equal(a.receive(original, 'promise', claim), 'drops');
   });
 
-  test('checks the id of a server as soon as that server has a vote', () => {
+  test('stops a server with a changed storage id only once it is allowed to vote', () => {
     const a = new Server('A');
     a.receive(new Server('B'));
     const b = Object.assign(new Server('B'), { isAllowedToVote: false });
@@ -186,7 +186,7 @@ suite('StorageIdCheck', () => {
     assert.equal(b.receive(a, 'promise', claim), 'stops');
   });
 
-  test('stops a server from another cluster only when a quorum refuses it', () => {
+  test("stops a server with another cluster's disk only once a quorum has refused it", () => {
     const connectedCluster = () => {
       const servers = ['A', 'B', 'C'].map((uid) => new Server(uid));
       for (const receiver of servers)
@@ -202,7 +202,7 @@ suite('StorageIdCheck', () => {
     );
   });
 
-  test('refuses a peer from before storage ids if it was wiped, but not if upgraded', () => {
+  test("accepts a peer's first storage id after an upgrade, but not after a disk wipe", () => {
     const a = new Server('A');
     const c = new Server('C');
     a.check.admitWithoutClaim('B', true);
@@ -220,7 +220,7 @@ suite('StorageIdCheck', () => {
     assert.equal(a.receive(new Server('B', { isUpgraded: true })), 'drops');
   });
 
-  test('accepts a new state that has voted among servers without ids', () => {
+  test('accepts a new server that voted before its peer was upgraded to storage ids', () => {
     const b = new Server('B');
     b.check.admitWithoutClaim('A', false);
     const upgraded = new Server('A', { isUpgraded: true });
@@ -296,7 +296,7 @@ suite('The storage id data in a datagram', () => {
     }
   });
 
-  test('is not found in ordinary white space', () => {
+  test('is decoded as absent if the JSON is followed only by ordinary whitespace', () => {
     for (const end of ['', '\n', ' \n', '\r\n', ' '.repeat(7), '\t'.repeat(13)]) {
       assert.equal(decodeClaim(claimBytesOf(Buffer.from(`{}${end}`))), null);
     }
@@ -311,7 +311,7 @@ suite('StorageIdExchange', () => {
     return { exchange: new StorageIdExchange(options), sent };
   }
 
-  test('answers the query of an older server with whether it has recorded that server', () => {
+  test('tells a peer of an older release, on request, whether it has a record of it', () => {
     const a = new Server('A');
     a.receive(new Server('B'));
     const { exchange, sent } = exchangeOf(a);
@@ -333,7 +333,7 @@ suite('StorageIdExchange', () => {
     assert.doesNotThrow(() => exchange.receiveControl('C', Uint8Array.of(5, 1)));
   });
 
-  test('lets a server with a saved state start even if an older peer knows it', async () => {
+  test('lets a server with a saved state start even if a legacy peer has recorded it', async () => {
     const b = new Server('B', { hasState: false });
     const { exchange } = exchangeOf(b);
     const started = exchange.queryPeers(['A']);

@@ -76,7 +76,7 @@ test('waitForTimer waits for a distant timer in steps of at most an hour', () =>
   }
 });
 
-test('a story limits copied datagrams to a thousand, in flight or held back', () => {
+test('`repeat` and `keep` in a story fail beyond 1,000 datagrams in flight or held back', () => {
   for (const command of ['repeat all', 'keep all']) {
     const teller = tellerWith();
     const inFlightCount = () => teller.world?.inFlight.length ?? 0;

@@ -172,7 +172,7 @@ suite('AddressBook', () => {
     assert.deepEqual(addresses('C'), ['10.0.0.8:2']);
   });
 
-  test('re-resolves all hosts when an unknown address sends, with a rate limit', async () => {
+  test('looks up all host names again on refreshAll(), with a rate limit', async () => {
     const { book, lookups, advance } = openBook();
     await book.open();
     await advance(100);
@@ -227,7 +227,7 @@ suite('AddressBook', () => {
     assert.deepEqual([addresses('B'), addresses('C')], [['10.0.0.7:1'], ['10.0.0.2:1']]);
   });
 
-  test('recognises a local server by the loopback address of the other IP family', async () => {
+  test('treats 127.0.0.1 and ::1 as the same host, unless two servers share the port', async () => {
     const cluster = parseCluster({
       A: '127.0.0.1:1',
       B: '[::1]:2',

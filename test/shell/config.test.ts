@@ -90,7 +90,7 @@ suite('A cluster file', () => {
     ['is not a cluster', '[]', /cannot be used: the cluster must be an object/],
   ];
   for (const [description, text, expected] of invalidFiles) {
-    test(`that ${description} is named in the error`, (t) => {
+    test(`that ${description} is rejected with an error that names the file`, (t) => {
       const file = join(temporaryDirectory(t), 'cluster.json');
       writeFileSync(file, text);
       assert.throws(() => readClusterFile(file), isUsageError(expected));
@@ -130,7 +130,7 @@ suite('The options of a server', () => {
     );
   });
 
-  test('turn colour on only on a terminal, unless the user decides', () => {
+  test('enable colour only on a terminal, unless a flag or environment variable overrides', () => {
     const options = readServerOptions(['A']);
     assert.equal(wantsColour(options, true, {}), true);
     assert.equal(wantsColour(options, false, {}), false);
@@ -142,7 +142,7 @@ suite('The options of a server', () => {
     assert.equal(wantsColour(noColorOptions, true, { FORCE_COLOR: '1' }), false);
   });
 
-  test('let a server rejoin only if the others can be a quorum', (t) => {
+  test('allow --rejoin only if the other servers can form a quorum', (t) => {
     for (const [count, others] of [
       [1, /there are none: see /],
       [2, /there is only one, which is not a quorum: see /],
@@ -208,7 +208,7 @@ test('every option that names a server accepts lower case and stray whitespace',
   assert.deepEqual([joining.uid, joining.join], ['D', 'A']);
 });
 
-test('an error about a server names the place where the cluster is defined', (t) => {
+test('an unknown-server or port-in-use error says where the addresses are configured', (t) => {
   const file = join(temporaryDirectory(t), 'five.json');
   writeFileSync(file, JSON.stringify(servers(5)));
   assert.throws(() => readServerOptions(['F', '--cluster', file]), /F in the cluster file .*five/);
@@ -240,7 +240,7 @@ test('--prefer names a server of the cluster, and needs --master', () => {
   assert.throws(() => options('--master', '--prefer', 'X'), /X/);
 });
 
-test('a store keeps a journal, and with --journal every server does', () => {
+test('a server uses a journal only if it is run with --store or --journal', () => {
   const hasJournal = (...args: string[]) => readServerOptions(['A', ...args]).hasJournal;
   assert.deepEqual(
     [hasJournal(), hasJournal('--store'), hasJournal('--journal')],

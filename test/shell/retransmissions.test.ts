@@ -38,7 +38,7 @@ function simulateCluster(kind: Kind, names: string, running: string, verbose = f
 }
 
 for (const kind of [{}, { leases: true }, { leaderless: true }]) {
-  test(`a lone server names the missing servers once: ${describeKind(kind)}`, () => {
+  test(`a server without a quorum lists its silent peers once: ${describeKind(kind)}`, () => {
     const { world, wait } = simulateCluster(kind, 'ABC', 'A');
     assert.equal(wait(5_000).match(/quorum .*no answer from B and C/g)?.length, 1);
     assert.equal(wait(18_000), ''); // with leases, it drops the value after 30 seconds
@@ -49,7 +49,7 @@ for (const kind of [{}, { leases: true }, { leaderless: true }]) {
   });
 }
 
-test('two running servers of five report the three missing ones, and then print nothing', () => {
+test('with three of five servers down, the others report them and then stay quiet', () => {
   const { wait } = simulateCluster({}, 'ABCDE', 'AB');
   assert.match(wait(2_000), /no answer from C, D and E/);
   wait(20_000); // B takes over, and finds that it has no quorum either

@@ -92,7 +92,7 @@ suite('A text file', () => {
   });
 });
 
-test('a history may be a JSON list with comments; a truncated line is reported', (t) => {
+test('readHistory accepts a JSON list with comments, and reports a truncated line', (t) => {
   const file = join(temporaryDirectory(t), 'history.json');
   const line = '{"client":"c1","op":"write","value":"x","call":1,"return":2,"outcome":"ok"}';
   writeFileSync(file, `[\n  // by hand\n  ${line},\n${line}\n]\n${line.slice(0, 20)}`);
@@ -128,7 +128,7 @@ test('JSON may have comments and trailing commas, and an error names the line', 
   for (const [text, expected] of invalidCases) assert.throws(() => parseJson(text), expected, text);
 });
 
-test('JSON that lacks any one quote, colon or comma is reported in the line that lacks it', () => {
+test('parseJson names the line in which a quote, colon or comma is missing', () => {
   const text = '{\n\u00a0 "A": "a:1",\n\n  "B": "b:2",\n  "C": "c:3"\n}\n';
   assert.deepEqual(Object.keys(parseJson(text) as object), ['A', 'B', 'C']);
   for (const { index } of text.matchAll(/"|: |,/g)) {

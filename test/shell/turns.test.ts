@@ -29,7 +29,7 @@ suite('Turns (the event handlers of a server, run one at a time)', () => {
     }
   });
 
-  test('use the correct time even after a suspend', (t) => {
+  test('stamp events with the wall-clock time even after the machine was suspended', (t) => {
     const { turns, events } = createRecordedTurns();
     turns.run(() => turns.trace({ event: 'stop' }));
     const wallNow = Date.now;
@@ -67,7 +67,7 @@ suite('Turns (the event handlers of a server, run one at a time)', () => {
     assert.deepEqual(errors.map(String), ['Error: the disk is full']);
   });
 
-  test('scheduled without a delay run before all timers, unless cancelled', async () => {
+  test('run before all timers if scheduled without a delay and not cancelled', async () => {
     const { turns } = createRecordedTurns();
     const calls: string[] = [];
     const done = new Promise<void>((resolve) => turns.after(1, resolve));
@@ -78,7 +78,7 @@ suite('Turns (the event handlers of a server, run one at a time)', () => {
     assert.deepEqual(calls, ['soon']);
   });
 
-  test('scheduled with a delay never run early', async () => {
+  test('never run before their delay has passed', async () => {
     const { turns } = createRecordedTurns();
     const delays = Array.from({ length: 50 }, (_, index) => 1 + index / 7);
     const wakeUps = delays.map((delayMs) => {
@@ -90,7 +90,7 @@ suite('Turns (the event handlers of a server, run one at a time)', () => {
     for (const lateMs of await Promise.all(wakeUps)) assert.ok(lateMs >= 0);
   });
 
-  test('scheduled with a delay do not run early even if system timers do', async (t) => {
+  test('wait for their full delay even if setTimeout fires early', async (t) => {
     const real = globalThis.setTimeout;
     const early = (callback: () => void, delayMs: number) => real(callback, delayMs / 2);
     t.mock.method(globalThis, 'setTimeout', early as typeof setTimeout);
@@ -102,7 +102,7 @@ suite('Turns (the event handlers of a server, run one at a time)', () => {
     assert.ok(lateMs >= 0, `${lateMs}`);
   });
 
-  test('that are cancelled do not run', async () => {
+  test('do not run if they are cancelled', async () => {
     const { turns } = createRecordedTurns();
     const cancelled = turns.after(1, () => assert.fail('it was cancelled'));
     cancelled.cancel();

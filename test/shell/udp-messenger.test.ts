@@ -37,7 +37,7 @@ const CHOSEN: Reply = { type: 'chosen', requestId: REQUEST_ID, instanceNumber: 3
 
 for (const Messenger of [LocalMessenger, UdpMessenger]) {
   suite(`A ${Messenger.name}`, () => {
-    test('sends before it returns, so that no fsync can delay a datagram', async (t) => {
+    test('sends a datagram synchronously, so that a later fsync cannot delay it', async (t) => {
       const port = await freePort();
       const flag = new Int32Array(new SharedArrayBuffer(4));
       const listener = new Worker(LISTENER_SOURCE, { eval: true, workerData: { port, flag } });
@@ -106,7 +106,7 @@ for (const Messenger of [LocalMessenger, UdpMessenger]) {
       ]);
     });
 
-    test('replies to an unintelligible request only if it comes from a client', async (t) => {
+    test('replies with a refusal to a malformed request only if a client sent it', async (t) => {
       const peer = await openPeer(t);
       const client = await openPeer(t);
       const { port, received, waitForEvents } = await openA(t, `${HOST}:${peer.port}`, {
@@ -213,7 +213,7 @@ for (const Messenger of [LocalMessenger, UdpMessenger]) {
 }
 
 suite('A UdpMessenger', () => {
-  test('lists a peer as unheard until it has learned its protocol version', async (t) => {
+  test('lists a peer in unheard() until the protocol version of that peer is known', async (t) => {
     const port = await freePort();
     const cluster = parseCluster({ A: `${HOST}:${await freePort()}`, B: `${HOST}:${port}` });
     const { messenger } = await openCluster(t, cluster);
@@ -259,7 +259,7 @@ suite('A UdpMessenger', () => {
     assert.deepEqual(received, ['B: sync_request']);
   });
 
-  test('reaches a peer of the other address family, or says that it cannot', async (t) => {
+  test('reaches an IPv6 peer from IPv4, or traces a loss if IPv6 is unavailable', async (t) => {
     const portOfA = await freePort();
     const portOfB = await freePort();
     const cluster = parseCluster({ A: `${HOST}:${portOfA}`, B: `[::1]:${portOfB}` });
@@ -304,7 +304,7 @@ suite('A UdpMessenger', () => {
     ]);
   });
 
-  test('listens at the given address, but on all interfaces only with a key', async (t) => {
+  test('listens on the given address, and needs a shared key for 0.0.0.0 or ::', async (t) => {
     const port = await freePort();
     const peer = await openPeer(t);
     const cluster = parseCluster({ A: '192.0.2.1:1', B: `${HOST}:${peer.port}` });
@@ -332,7 +332,7 @@ suite('A UdpMessenger', () => {
 });
 
 suite('Throttle (rate limit)', () => {
-  test('passes on a few reports per window, and counts the rest', () => {
+  test('forwards the first reports of each time window, and summarises the rest', () => {
     const replies: string[] = [];
     let endOfWindow = () => {};
     const after = (_delayMs: number, callback: () => void) => {

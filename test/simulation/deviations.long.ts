@@ -37,7 +37,7 @@ suite('The schedule search', () => {
     assert.equal(result.completeUpTo, 1);
   });
 
-  test('finds a violation if quorums are counted among the founding members', () => {
+  test('finds a violation if an injected bug counts quorums among the initial members', () => {
     const broken = MEMBERSHIP_BUGS.find(({ name }) => name === 'quorum-of-founders');
     assert.ok(broken);
     const { replicaClass } = broken;

@@ -45,7 +45,7 @@ for (const variant of VARIANTS) {
   });
 }
 
-test('the simulator reports endless empty rounds after a proposer dies before phase 2', () => {
+test('the simulator detects a bug that starts endless rounds after a proposer is cut off', () => {
   const generated = generateSchedule(1, 3, 60, []);
   const actions = [
     { atMs: 1_000, do: 'spoil', uid: 'A', asItLeads: true, how: 'cut off' },

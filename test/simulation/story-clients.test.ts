@@ -32,8 +32,8 @@ function runStoryWith(breakName: string | null, ...commands: readonly string[]) 
   return executeStory(`${prefix}\n\n${commands.join('\n\n')}\n`);
 }
 
-suite('The clients of a story', () => {
-  test('detect a stale value that is reported as current', () => {
+suite('The linearizability check of a story', () => {
+  test('reports a violation if a read returns a stale value as current', () => {
     const { violations, text, events } = runStoryWith('stale-reads', 'read C c2');
     assert.equal(violations[0]?.invariant, 9);
     assert.match(text, /✗ violates 9\. .* the read of nothing by c2 .* cannot come after/);
@@ -44,13 +44,13 @@ suite('The clients of a story', () => {
     );
   });
 
-  test('accept a stale local read, and a read of the current value', () => {
+  test('accepts a stale local read, and a read of the current value', () => {
     assert.deepEqual(runStoryWith('stale-reads', 'read C c2 locally').violations, []);
     assert.deepEqual(runStoryWith('stale-reads', 'read A c2').violations, []);
     assert.deepEqual(runStoryWith(null, 'read C c2', 'deliver all').violations, []);
   });
 
-  test('accept that a submitted value takes effect at any later time', () => {
+  test('allows a submitted value to take effect at any later time', () => {
     const { violations } = runStoryWith(
       'stale-reads',
       'submit C fired',

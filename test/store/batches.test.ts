@@ -107,8 +107,8 @@ function storeWithBatchLimit(bytes: number): ReplicaClass {
   };
 }
 
-suite('A batch contains', () => {
-  test('all waiting commands in their order, and a command that waits alone is sent alone', () => {
+suite('A proposed batch', () => {
+  test('contains all waiting commands in order, and is not used for a single command', () => {
     const server = new TestServer().submit('add n 1', 'add n 2', 'add n 3');
     assert.deepEqual(commandsIn(server.deliverPromise()), ['add n 1', 'add n 2', 'add n 3']);
     server.deliverAccepted();
@@ -119,7 +119,7 @@ suite('A batch contains', () => {
     assert.deepEqual(commandsIn(last), ['add n 4']);
   });
 
-  test('as many commands as its bytes allow, whatever their lengths', () => {
+  test('contains as many commands as fit its byte limit, whatever their lengths', () => {
     const commands = [3, 50, 7, 120, 1, 30, 30, 2].map((n, index) => {
       return `set key${index} ${(n % 2 === 0 ? 'x' : 'é').repeat(n)}`;
     });
@@ -150,7 +150,7 @@ suite('A batch contains', () => {
     assert.ok(unbatchedCount > 100);
   });
 
-  test('no more requests than the chain remembers', () => {
+  test('contains at most MAX_BATCH_LINKS requests, and leaves the rest for the next batch', () => {
     const server = new TestServer();
     for (let n = 0; n < MAX_BATCH_LINKS + 5; n += 1) server.request(n, 1, 'add n 1');
     assert.equal(unbatchLink(server.deliverPromise()).length, MAX_BATCH_LINKS);
@@ -162,7 +162,7 @@ suite('A batch contains', () => {
     assert.equal(unbatchLink(server.deliverPromise()).length, 5);
   });
 
-  test('only one request of each client, and every request is answered', () => {
+  test('contains at most one request per client, and leaves the rest for the next batch', () => {
     const server = new TestServer();
     server.request(1, 1, 'add n 1');
     server.request(2, 1, 'add n 1');
@@ -175,7 +175,7 @@ suite('A batch contains', () => {
     assert.deepEqual(server.answers, ['1', '2', '3', '4']);
   });
 
-  test('no command that is already chosen, but the commands that wait behind it', () => {
+  test('omits a command that is already chosen, but includes those queued after it', () => {
     const server = new TestServer().submit('add n 1');
     const request = server.request(7, 1, 'add n 10');
     server.submit('add n 100');
@@ -189,7 +189,7 @@ suite('A batch contains', () => {
     assert.equal(server.answers.at(-1), 'found 111');
   });
 
-  test('the same commands in a second round, even if a client has stopped asking', () => {
+  test('is unchanged in a second round, even if one of its requests has expired', () => {
     const server = new TestServer().submit('add n 1');
     server.request(7, 1, 'add n 10');
     const first = server.deliverPromise();
@@ -210,7 +210,7 @@ suite('A batch contains', () => {
     assert.equal(server.replica.waitingCount, 0);
   });
 
-  test('only as much as can be sent: the size is halved until the batch fits', () => {
+  test('is halved in size until it fits into a datagram', () => {
     const maxDatagramBytes = 20_000;
     const value = 'x'.repeat(1_000);
     const server = new TestServer();
@@ -232,7 +232,7 @@ suite('A batch contains', () => {
   });
 });
 
-test('a master batches requests that arrive just after a choice into its next proposal', () => {
+test('a master waits one tick after a value is chosen, to batch newly arrived requests', () => {
   const server = new TestServer(MasterStoreReplica);
   const proposedCommands = () => commandsIn(server.lastSent('accept').proposalValue);
   server.wait(1_000);
@@ -252,8 +252,8 @@ test('a master batches requests that arrive just after a choice into its next pr
   assert.equal(server.timers.size, 0);
 });
 
-suite('A waiting client or value', () => {
-  test('gets its own answer, for every kind of request', () => {
+suite('A queued client request', () => {
+  test('gets its own answer when it is batched with other writes and queries', () => {
     const server = new TestServer().submit('set color blue');
     server.request(1, 1, 'swap color blue red');
     server.query(2, 'get color');
@@ -273,7 +273,7 @@ suite('A waiting client or value', () => {
     assert.equal(server.replica.waitingCount, 0);
   });
 
-  test('is answered if a link from another server carries its request', () => {
+  test('is answered when the server learns from a peer that its batch was chosen', () => {
     const server = new TestServer();
     server.submit('add n 1', 'add n 2').request(1, 1, 'add n 3');
     const link = server.deliverPromise();
@@ -307,7 +307,7 @@ suite('A batch in the chain', () => {
     id: 'B-00000000-3',
   };
 
-  test('has the same effect as its links one by one, even with stale or duplicate requests', () => {
+  test('has the same effect as applying its links singly, even with stale or repeated ones', () => {
     const random = new Random(7);
     let batched = EMPTY_CHAIN;
     let unbatched = EMPTY_CHAIN;
@@ -326,7 +326,7 @@ suite('A batch in the chain', () => {
     assert.ok(batched.forgottenUpTo > 0);
   });
 
-  test('counts each request once, within a batch and across two, on every path to a server', () => {
+  test('applies a duplicate request once, also after a catch-up or a restart', () => {
     const stores = [StoreReplica, WithoutBatches].map((replicaClass) =>
       new TestServer(replicaClass).choose(batch).choose(secondBatch),
     );
@@ -345,7 +345,7 @@ suite('A batch in the chain', () => {
     );
   });
 
-  test('is sent to a lagging server like other links, and alone if it is long', () => {
+  test('is sent to a lagging server during catch-up, in its own message if it is large', () => {
     const server = new TestServer();
     for (let n = 1; n <= 60; n += 1) server.submit(`set k${n} ${'x'.repeat(200)}`);
     const long = server.deliverPromise();
@@ -361,7 +361,7 @@ suite('A batch in the chain', () => {
     assert.deepEqual(requestLinksFrom(2), [[batch, secondBatch]]);
   });
 
-  test('is also applied by a replica without a store, which rejects datagrams of stores', () => {
+  test('is applied by a replica without a store, but rejected in a datagram from a store', () => {
     const server = new ReplicaHarness(PlainReplica, UIDS);
     server.replica.start();
     for (const from of ['A', 'B']) {

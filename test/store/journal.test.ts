@@ -155,7 +155,7 @@ suite('A journal line', () => {
 });
 
 suite('A journal', () => {
-  test('of a store restores every state, in few bytes, and continues after each restart', () => {
+  test('restores every saved state of a store, across compactions and restarts', () => {
     const states = generateStoreStates(90);
     assert.ok(states.length >= 90);
     for (const limits of [[0, 400], [0, 1_000], [500, 2_000], [JOURNAL_LIMIT_BYTES]]) {
@@ -195,7 +195,7 @@ suite('A journal', () => {
     );
   });
 
-  test('splits a large first state into short lines, and needs all of them to load', () => {
+  test('splits a large initial state into short lines, and fails to load if truncated', () => {
     const list = Array.from({ length: 40_000 }, (_, n) => ({ n, word: `the number ${n}` }));
     const kept = { short: [1], long: list, deep: { empty: [], list: list.slice(0, 33) } };
     const [first] = saveAll([{ ...STATE, kept }]) as [JournalWrite];
@@ -215,7 +215,7 @@ suite('A journal', () => {
     }
   });
 
-  test('writes a bounded piece per save during compaction', () => {
+  test('spreads a compaction over several saves, each of limited size', () => {
     const list = Array.from({ length: 40_000 }, (_, n) => ({ n }));
     const journal = new Journal(1_000, 50_000);
     const file = new JournalInMemory();
@@ -290,7 +290,7 @@ suite('The journal of a long log', () => {
     assert.ok((file.pieces[1] ?? 0) > BLOCKS, `${file.pieces}`);
   });
 
-  test('grows little after a restart, and only by the new block when one is full', () => {
+  test('appends only changed fields after a restart, and only the new block of links', () => {
     const journal = new Journal();
     const [first] = saveAll([stateWithLog(log)]) as [JournalWrite];
     const loaded = journal.load(bytesIn(first)).state as ServerState;
@@ -361,7 +361,7 @@ suite('A loaded journal', () => {
     }
   });
 
-  test('gives the same results with preallocated zeros, even if torn or corrupt', () => {
+  test('detects torn and corrupt lines even if preallocated zeros follow them', () => {
     const padding = Buffer.alloc(40);
     const [first = 0] = ends;
     for (let length = first; length < bytes.length; length += 1) {
@@ -486,7 +486,7 @@ suite('A large snapshot in a journal', () => {
     Array.from({ length: count }, (_, n) => `${label} ${n} ${'x'.repeat(1_000)}`);
   const jsonLength = (state: ServerState) => JSON.stringify(state).length;
 
-  test('that was saved in parts replaces the old one with a short line', () => {
+  test('is not written again when it replaces the old one after being saved in parts', () => {
     const journal = new Journal();
     const old = { instanceNumber: 1, parts: makeParts(1_000, 'old') };
     const parts = makeParts(1_000, 'new');

@@ -84,7 +84,7 @@ test('a passive server follows the chain, and cannot be given a vote', async (t)
   assert.equal((await passive.program.end()).code, 0);
 });
 
-test('--force adds a server that never joined, and names cannot be reused', async (t) => {
+test('--add needs --force for a server that has not joined, and refuses used names', async (t) => {
   const cluster = await startCluster(t, { flags: ['--members'] });
   const port = await freePort();
   const newMember = `D=127.0.0.1:${port}`;
@@ -102,7 +102,7 @@ test('--force adds a server that never joined, and names cannot be reused', asyn
   assertPrints(await client(cluster, 'A', 'on', '--wait'), /^chosen in instance [0-9]+/);
 });
 
-test('a server with different options cannot join, and says why', async (t) => {
+test('a server whose flags do not match the cluster cannot join, and says why', async (t) => {
   const cluster = await startCluster(t, { master: true, flags: ['--members'] });
   const mismatches: readonly (readonly [string, string[], RegExp])[] = [
     [
@@ -158,7 +158,7 @@ test('a server with a wrong key or no key cannot join', async (t) => {
   await last.program.exited;
 });
 
-test('two concurrent membership changes each succeed or are refused', async (t) => {
+test('of two concurrent removals, one succeeds and the other succeeds or is refused', async (t) => {
   const cluster = await startCluster(t, { uids: ['A', 'B', 'C', 'D', 'E'], flags: ['--members'] });
   const both = ['D', 'E'].map((uid, index) =>
     client(cluster, index === 0 ? 'A' : 'B', '--remove', uid, '--timeout', '20000'),

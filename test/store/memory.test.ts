@@ -137,7 +137,7 @@ suite('A store at its memory limit', () => {
     assert.equal(server.replica.waitingCount, 4);
   });
 
-  test('refuses to overwrite a value whose memory a queued transaction will reuse', () => {
+  test('refuses a write that needs memory reserved for a queued transaction', () => {
     const server = new LimitedServer(MEMORY_BYTES, null, ['A', 'B', 'C']);
     const links = Array.from({ length: 40 }, (_, n) => ({
       update: `set k${n} ${VALUE}`,
@@ -156,7 +156,7 @@ suite('A store at its memory limit', () => {
     [StoreReplica, 'quorum_query'],
     [LeaderlessReplica, 'query'],
   ] as const) {
-    test(`lets only a few long queries wait for a quorum: ${Replica.name}, ${type}`, () => {
+    test(`limits the bytes of queries that wait for a quorum: ${Replica.name}, ${type}`, () => {
       const server = new LimitedServer(MEMORY_BYTES, null, ['A', 'B', 'C'], Replica);
       const countRefused = (query: string, first: number) => {
         const before = server.replies.length;
@@ -200,7 +200,7 @@ suite('A store at its memory limit', () => {
     assert.deepEqual([server.replies.length, server.replica.waitingCount], [replies, 1]);
   });
 
-  test('restarts with even less memory, and still applies what others choose', () => {
+  test('restarts with a lower limit, and still applies commands chosen by its peers', () => {
     const before = new LimitedServer(MEMORY_BYTES);
     const count = before.fill();
     const after = new LimitedServer(MEMORY_BYTES / 4, before.saved);
@@ -223,7 +223,7 @@ suite('A store at its memory limit', () => {
 });
 
 for (const Replica of [StoreReplica, LeaderlessReplica]) {
-  test(`the command queue of a ${Replica.name} is bounded in bytes`, () => {
+  test(`limits the size of its command queue in bytes: ${Replica.name}`, () => {
     // The peers never answer, so every accepted command stays in the queue.
     const server = new LimitedServer(MEMORY_BYTES, null, ['A', 'B', 'C'], Replica);
     const submit = () => {
@@ -247,7 +247,7 @@ test('a store with --keep-links keeps fewer links if they would fill the heap', 
   assert.ok((server.replica as StoreReplica).firstKept > 1);
 });
 
-test('the watch history counts object overhead, and two bytes per wide character', () => {
+test('the size limit of the watch history counts object overhead and two-byte characters', () => {
   const countBuffered = (value: string, count: number): number => {
     const Watched = Watch(StoreReplica);
     const server = new LimitedServer(MEMORY_BYTES / 8, null, ['A'], Watched);
@@ -259,7 +259,7 @@ test('the watch history counts object overhead, and two bytes per wide character
   assert.ok(countBuffered('1', 200) < 200);
 });
 
-test('an EPaxos server counts each copy of a two-byte string towards its next snapshot', () => {
+test('an EPaxos server counts all copies of a UTF-16 value in its snapshot threshold', () => {
   const server = new LimitedServer(MEMORY_BYTES, null, ['A'], LeaderlessReplica);
   const count = Math.ceil(MEMORY_BYTES / 16 / (3 * 2 * VALUE.length));
   for (let n = 0; n < count; n += 1) {
@@ -269,7 +269,7 @@ test('an EPaxos server counts each copy of a two-byte string towards its next sn
   assert.ok(server.decisions.some((event) => event.event === 'snapshot' && event.what === 'taken'));
 });
 
-test('a memory budget scales with the heap limit, up to a maximum that is the default', () => {
+test('a memory budget shrinks with a small heap, and never exceeds its default', () => {
   const environment = (memoryBytes?: number) => ({ memoryBytes }) as Environment;
   assert.equal(budgetBytes(MEMORY_BUDGETS.links, environment()), 4_000_000);
   assert.equal(budgetBytes(MEMORY_BUDGETS.links, environment(16_000_000)), 1_000_000);

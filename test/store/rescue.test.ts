@@ -86,7 +86,7 @@ suite('Rescue from surviving disks', () => {
     assert.equal(other.replica.digest, server.replica.digest);
   });
 
-  test('keeps the accepted value with the highest id, which may have been chosen', () => {
+  test('keeps the value with the highest proposal id, because it may have been chosen', () => {
     const disks = [
       savedStateOf('A', ['set a 1'], ['set a 2', 5]),
       savedStateOf('B', ['set a 1'], ['set a 3', 7]),
@@ -137,7 +137,7 @@ suite('Rescue from surviving disks', () => {
     assert.throws(buildState, /^Error: the old cluster had a server B, .* a new name, like B2$/);
   });
 
-  test('keeps the value of a plain server, and rejects a server that lost its state', () => {
+  test("recovers the value of a non-store server, and rejects a wiped server's state", () => {
     const server = new ReplicaHarness(PlainReplica, UIDS);
     server.replica.start();
     server.replica.receive('B', {

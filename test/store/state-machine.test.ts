@@ -111,7 +111,7 @@ test('the conflict keys of a command cover every key and lock that it touches', 
   }
 });
 
-test('no command creates a value that is too long to be read', () => {
+test('no command can grow a value beyond the maximum value size', () => {
   const half = 'x'.repeat(MAX_VALUE_BYTES / 2);
   for (const { form } of Object.values(COMMANDS)) {
     const machine = new KeyValue();
