@@ -6,8 +6,8 @@ const JITTER_MS = 2;
 /**
  * A suspend-aware clock: it keeps counting while the machine sleeps. It combines the monotonic
  * clock, which may stop during sleep, with the wall clock, which may be set forward or back.
- * Between two calls it trusts the one that advanced further: if the wall clock gains on the
- * monotonic clock, the difference counts as sleep, and if it is set back, that is ignored.
+ * Between two calls of `now`, the clock that advanced further counts. If the wall clock advanced
+ * further, the difference is treated as sleep. If the wall clock was set back, that is ignored.
  *
  * One error remains: if the wall clock is set back during the sleep itself, the sleep seems that
  * much shorter.
@@ -24,8 +24,8 @@ export class SuspendAwareClock {
   }
 
   /**
-   * Returns milliseconds for measuring durations. Call it often: a sleep and a backward adjustment
-   * of the wall clock between the same two calls cancel out.
+   * Returns milliseconds for measuring durations. Call it often: if the machine sleeps and the wall
+   * clock is set back between the same two calls, the two effects cancel out.
    */
   now(): number {
     const nowMs = this.#clock.now();

@@ -2,9 +2,10 @@
  * `Thrifty`: a mixin layer with the thrifty optimization of EPaxos. An instance's owner (the server
  * that proposes in it) sends to only as many servers as it needs.
  *
- * Pre-accept goes to the nearest servers that form a fast quorum with the owner, and accept to the
- * nearest that form a quorum. The others still learn the result. If a server does not answer in
- * time, the owner retransmits to all, and ranks that server last for a while.
+ * A pre-accept message goes to the nearest servers that form a fast quorum with the owner. An
+ * accept message goes to the nearest servers that form an ordinary quorum with the owner. The
+ * others still learn the result. If a server does not answer in time, the owner retransmits to all,
+ * and for a while uses that server only as a last resort.
  *
  * Safety is unaffected: to the other servers, it is as if the message had been lost. Each owner
  * decides for itself, so servers with and without this layer work together.
@@ -87,14 +88,20 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
       super.fallBackToSlowPath(instanceNumber);
     }
 
-    /** Retransmits an accept after the short fast-path timeout: one silent server can stall it. */
+    /**
+     * Returns the retransmission timeout. An accept uses the short fast-path timeout: it goes to
+     * just enough servers for a quorum, so one silent server would stall the instance.
+     */
     protected override retransmitTimeoutMsFor(request: PrepareOrAccept | PreAccept): number {
       return request.type === 'accept'
         ? this.fastPathTimeoutMs
         : super.retransmitTimeoutMsFor(request);
     }
 
-    /** Skips servers that got only a retransmission, whose round-trip time would look too long. */
+    /**
+     * Measures the round-trip time to `from`, unless that server got only the retransmission. Its
+     * time would then look too long.
+     */
     protected override updateRoundTripTime(from: Uid, instanceNumber: number): void {
       const request = this.#sentRequests.get(instanceNumber);
       if (request === undefined || request.unanswered.has(from))

@@ -1,12 +1,13 @@
 /**
- * The results of commands: each is a code with data, encoded as a readable text.
+ * The results of the key-value store's commands. A result is a code with data, encoded as readable
+ * text: the code `token` with the number 7 becomes "token 7".
  *
  * Servers remember the result of each client's latest request. It is replicated state, so all
  * servers must produce the same text, even during a rolling upgrade. **Never change a template in
  * `TEMPLATES`.** New templates may be added for new commands.
  *
  * People can read the text as it is. Programs parse it into code and data with `parseResult`, and
- * may word it differently.
+ * may then display it in their own words.
  */
 
 /**
@@ -35,7 +36,7 @@ const FIELD_PATTERNS = {
  */
 const TEMPLATES = {
   done: 'ok',
-  /** A `set` that changed its key a second or later time in one instance, like 17.2. */
+  /** A `set` of a key that this instance had already changed. The version is then like 17.2. */
   doneAs: 'ok, as {version}',
   /** The new value after an `add`. */
   sum: '{sum}',

@@ -2,11 +2,11 @@
  * The snapshot format, used both on disk and on the wire.
  *
  * A snapshot consists of JSON lines. The first line, the *header*, contains the instance number,
- * the chain's state and a digest. Every other line is a *piece* of the state. So a busy server can
- * write a snapshot a few lines at a time, between other work, and read one in the same way, into a
- * new state that is separate from the live one. The text is split into *parts* of equal length, and
- * each part is sent in one `snapshot_chunk` message. The text is ASCII, so no split falls inside a
- * character.
+ * the state of the chain (the replicated log) and a digest. Each further line is a *piece* of the
+ * state machine's data. So a busy server can write or read a snapshot a few lines at a time,
+ * between other work. It reads into a new state that is separate from the live one. The text is
+ * split into *parts* of equal length, and each part is sent in one `snapshot_chunk` message. The
+ * text is ASCII, so no split falls inside a character.
  */
 
 import type { ChainState } from '../../chain.ts';

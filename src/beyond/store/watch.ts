@@ -6,11 +6,12 @@
  * a watcher that loses its server can resume at another one.
  *
  * A *link* (log entry) does not show what it changed, because a command like `swap` may fail. That
- * is known only when the command is applied. So each server buffers the latest changes themselves,
- * starting from its snapshot. A watcher that needs older changes must read the keys again.
+ * is known only when the command is applied. So each server keeps a buffer of the latest changes.
+ * The buffer reaches back no further than the snapshot that the server last loaded. A watcher that
+ * needs older changes must read the keys again.
  *
- * Watchers are only notified, and *pull* the changes at their own pace, so a slow watcher uses no
- * extra memory here.
+ * The server only tells a watcher that there may be new changes. The watcher then *pulls* them at
+ * its own pace, so a slow watcher costs the server no extra memory.
  */
 import type { Link, LinkId, UpdateLink } from '../../chain.ts';
 import type { Constructor } from '../../replicated-value.ts';
@@ -52,7 +53,7 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
     #bytes = 0;
     /** All changes since this instance are kept. */
     #firstInstance = 0;
-    /** The instance expected next. Any other one means that a snapshot was installed. */
+    /** The next instance to apply. If a different one is applied, a snapshot was installed. */
     #nextInstance = 0;
     #currentChanges: Change[] = [];
     readonly #watchers = new Set<() => void>();
@@ -81,8 +82,9 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
     }
 
     /**
-     * Returns the id of this instance's link; null if it is no longer known. A cluster that was
-     * recreated with empty disks has other link ids, so a watcher can detect that.
+     * Returns the id of this instance's link; null if it is no longer known. A watcher can use the
+     * id to detect that the cluster was recreated with empty disks: the same instance then has a
+     * different link id.
      */
     linkIdAt(instanceNumber: number): LinkId | null {
       const entry = this.changesFrom(instanceNumber);

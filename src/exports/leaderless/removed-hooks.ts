@@ -1,7 +1,7 @@
 /**
- * Two mixin classes that restore methods which were removed from the EPaxos server, for programs
- * written for earlier releases: `readAt`, a quorum read with a callback, and `size`, the number of
- * keys in the store.
+ * Backward compatibility: two mixins that restore methods which the EPaxos server had in earlier
+ * releases. `readAt` is a quorum read with a callback, and `size` is the number of keys in the
+ * key-value store.
  */
 import type { Leaderless } from '../../beyond/leaderless/leaderless.ts';
 import type { WritersRequest } from '../../beyond/leaderless/messages.ts';

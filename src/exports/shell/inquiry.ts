@@ -3,18 +3,18 @@
  * either new, or has lost its disk. To find out which, it asks each peer whether that peer has seen
  * it vote. A peer that has is a *witness*. This file decides how long to wait for the answers.
  *
- * A running peer must be heard, even on a slow network. But in a new cluster the peers may not be
- * running yet, and the server should then start quickly. So the long timeout applies only to peers
- * from which nothing at all comes back. If a peer's port is closed or its name does not resolve,
- * the poll waits a few round trips, in case that peer is just starting.
+ * The server must wait for the answer of a running peer, even on a slow network. But in a new
+ * cluster the peers may not be running yet, and the server should then start quickly. So the long
+ * timeout applies only to peers from which nothing at all comes back. If a peer's port is closed or
+ * its name does not resolve, the poll waits a few round trips, in case that peer is just starting.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Address } from '../../shell/config/cluster.ts';
 import { type Knock as PortProbe, knock as startPortProbe } from './knock.ts';
 
-/** The poll's interface to the network. It keeps its names of version 1.2. */
+/** The poll's interface to the network. */
 export interface Reach {
-  /** Sends the question, which may be lost. */
+  /** Asks a peer whether it has seen this server vote. The message may be lost. */
   ask(uid: Uid): void;
   /** Returns a peer's address, or null if it is unknown. */
   addressOf(uid: Uid): Address | null;
@@ -46,7 +46,7 @@ interface PeerPoll {
 
 /**
  * One run of the bootstrap poll.
- * @deprecated Only the deprecated `Witness` uses it. It keeps the names that it had in version 1.2.
+ * @deprecated Only the deprecated `Witness` uses it.
  */
 export class Inquiry {
   readonly #network: Reach;
@@ -76,7 +76,7 @@ export class Inquiry {
 
   /**
    * Handles a peer's answer. `hasVoted` says whether the peer has seen this server vote. It is null
-   * if the peer sent its own question instead.
+   * if the message is not an answer, but the question of the peer's own bootstrap poll.
    */
   hear(from: Uid, hasVoted: boolean | null): void {
     const peer = this.#peers.get(from);

@@ -1,6 +1,6 @@
 /**
- * Backward compatibility: keeps subclasses of `PlainServer` (the basic server process) working that
- * were written for version 1.2, and override its hooks under the names that they had then.
+ * Backward compatibility for subclasses of `PlainServer`, the class that runs a server process. Its
+ * hooks were renamed after version 1.2. This module lets a subclass still override the old names.
  *
  * A hook is a method or getter that a subclass may override.
  */
@@ -51,8 +51,9 @@ export declare class OldServerHooks {
 }
 
 /**
- * Returns a subclass in which each current hook calls the old one, and the old one calls the
- * implementation. A further subclass can thus override a hook under either name.
+ * Returns a subclass in which each hook's current name forwards to its old name, and the old name
+ * holds the implementation from `Base`. A further subclass can thus override a hook under either
+ * name.
  */
 export function withOldHooks(Base: Constructor<object>): unknown {
   const { prototype } = class extends Base {};

@@ -8,8 +8,8 @@ import { showPage } from './routes.ts';
 
 if (typeof document === 'undefined') {
   addEventListener('message', ({ data }) => {
-    // A string is a simulated run in which to search for a violated invariant. Any other message is
-    // a protocol to model-check.
+    // A string names a deliberate bug: search for a simulated run in which that bug violates an
+    // invariant. Any other message is a protocol to model-check.
     if (typeof data === 'string') runViolationSearch(data);
     else runLargeTrials(data, (result) => postMessage(result));
   });

@@ -47,7 +47,7 @@ interface PageMessages {
   readonly errors?: string;
   /** A notice that the picture shows only part of the run. */
   readonly notice: string;
-  /** The number of dropped rows before the first one shown, or null for a static page. */
+  /** On a live page, the number of older rows that are no longer shown. Null on a static page. */
   readonly rowsBefore: number | null;
 }
 
@@ -74,7 +74,8 @@ const STATIC_POLICY =
 export const LIVE_POLICY = `${STATIC_POLICY}; connect-src 'self'`;
 
 /**
- * An empty run, shown until the first event arrives. `earlier` lists violations in dropped rows.
+ * An empty run, shown until the first event arrives. The field `earlier` is for invariant
+ * violations in older rows that are no longer shown.
  */
 export const NO_RUN: LatestPart = { diagram: buildDiagram([]), rowsBefore: 0, earlier: [] };
 
@@ -354,7 +355,7 @@ export function toScriptSafeJson(value: unknown): string {
   return JSON.stringify(value).replaceAll('<', '\\u003c');
 }
 
-/** Formats a time for use outside the time column, whose heading would name the unit. */
+/** Formats a time with its unit. (The time column omits the unit, which is in its heading.) */
 function formatWithUnit(diagram: Diagram, ms: number): string {
   const text = formatRunTime(diagram, ms);
   return diagram.endMs < LONG_RUN_MS ? `${text} ms` : text;

@@ -10,7 +10,10 @@ import type { Message } from '../../messages.ts';
 
 /** All events that one datagram, timer or external call caused at one server. */
 export interface Turn {
-  /** The sort key. An integer, except for the inferred kills that are inserted between turns. */
+  /**
+   * The sort key. An integer, except for an *inferred kill*: a turn that is inserted between two
+   * others where a server must have been killed.
+   */
   readonly position: number;
   /** The time in milliseconds. */
   readonly at: number;
@@ -19,10 +22,7 @@ export interface Turn {
   readonly events: readonly TraceEvent[];
 }
 
-/**
- * One datagram to one server. Each duplicate counts separately. Some fields keep their names of
- * version 1.2, which programs rely on.
- */
+/** One datagram to one server. Each duplicate counts separately. */
 export interface Datagram {
   readonly message: Message;
   /** The sender, or null for a client. */
@@ -182,7 +182,7 @@ class TurnGrouper {
     const { server, seq } = event;
     const ended = this.#turns.at(-1);
     for (const to of event.to) {
-      // A receiver can also trace a loss, but then `seq` is not one of its own sequence numbers.
+      // Skip a loss that the receiver traced: its `seq` does not refer to a send by `server`.
       const sent = to === server ? undefined : this.#sentByKey.get(datagramKey(server, seq, to));
       if (sent === undefined || ended === undefined) continue;
       sent.isSettled = true;
@@ -193,8 +193,9 @@ class TurnGrouper {
   }
 
   /**
-   * Infers the turn in which a server was killed, between its last event and its restart: when the
-   * first datagram that it missed was sent, or else just before the restart.
+   * Infers the turn in which a server was killed, somewhere between its last event and its restart.
+   * If the server missed datagrams, the kill is placed just after the first of them was sent.
+   * Otherwise it is placed just before the restart.
    */
   #inferKill(server: Uid, last: Turn | null, start: Turn): Turn {
     const missed = this.#sent.find(

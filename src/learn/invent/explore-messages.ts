@@ -17,8 +17,8 @@ import { MAX_STATES } from './scenarios.ts';
 
 const PROPOSER_COUNT = 2;
 /**
- * The explorer's text for a step with a crash has one line for the event, one for each effect that
- * took place, and one for the crash.
+ * The explorer describes a step that ends in a crash with one line per effect (a save or a send),
+ * plus two more lines: the event that began the step, and the crash.
  */
 const LINES_BESIDES_EFFECTS = 2;
 
@@ -86,7 +86,8 @@ export function* replayMessages(
       return [uid, { server, state: server.initialState() }];
     }),
   );
-  // The explorer reports a step only as text, so each message is filed under that text.
+  // The explorer reports a step only as text, so each sent message is keyed by the text of the step
+  // that would deliver it.
   const sent = new Map<string, { from: Uid; message: InstanceMessage }>();
   for (const lines of schedule) {
     const [event = ''] = lines;

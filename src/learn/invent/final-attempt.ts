@@ -1,6 +1,6 @@
 /**
- * Explains a liveness failure: with one server down, works out the final round that a surviving
- * server attempts, and which servers refuse it.
+ * Explains a liveness failure. One server is down, and a surviving server attempts one last round.
+ * This module simulates that round, and reports which servers promise and accept.
  */
 import type { ProposalId, Uid } from '../../composable-paxos.ts';
 import type { AcceptorMemory } from './checker.ts';

@@ -54,9 +54,9 @@ export class RecordedProtocol implements Protocol {
   }
 
   /**
-   * Returns and clears the recorded calls, in the order most likely to expose hidden state: errors
-   * and refusals (null results) first, since earlier calls may have caused them, and then the
-   * newest first.
+   * Returns and clears the recorded calls, ordered so that repeating them is most likely to expose
+   * hidden state. Errors and refusals (null results) come first, since earlier calls may have
+   * caused them. Within each group, the newest call comes first.
    */
   takeNewCalls(): RecordedCall[] {
     const isErrorOrRefusal = ({ answer }: RecordedCall) => [THROWS, 'null'].includes(answer);

@@ -34,8 +34,8 @@ const OWN_VALUE_PLACEHOLDER = 'its own value';
 
 /**
  * The acceptor state of an invented protocol. `promisedId` is the highest id that the server
- * has promised or accepted, wherever the protocol's memory stores that. Proposers rely on
- * `promisedId` to pick a higher id, and to reuse no id after a crash.
+ * has promised or accepted. It is tracked here, whatever the protocol keeps in its memory.
+ * Proposers rely on `promisedId` to pick a higher id, and to reuse no id after a crash.
  */
 class InventedAcceptorState<Value> implements AcceptorState<Value> {
   readonly promisedId: ProposalId | null;
@@ -112,7 +112,7 @@ export function memoryToSave<Value>(
 
 /**
  * Converts proposal ids to plain numbers and back, preserving their order. For example, proposal
- * number 3 of the second server becomes 32.
+ * number 3 of the second server becomes 32: the number, followed by the server's position.
  */
 class ProposalIdCodec {
   readonly #uids: readonly Uid[];
@@ -145,7 +145,7 @@ class ProposalIdCodec {
     try {
       if (id !== null) return { id, value: JSON.parse(accepted.value) };
     } catch {
-      // The error below covers an altered value, too.
+      // The protocol has altered the value, so that it is no longer JSON. Reported below.
     }
     throw new InvalidFunctionError(
       'accept',
@@ -223,8 +223,9 @@ class InventedProposer<Value> extends Proposer<Value> {
   }
 
   /**
-   * Asks the protocol for the value after each promise. The extra state field `heard` collects the
-   * accepted values that the promises of this round have reported. A new round starts without it.
+   * After each promise, asks the protocol which value to propose. The extra state field `heard`
+   * collects the accepted values that the promises of this round have reported. Each new round
+   * starts without that field.
    */
   protected override highestAccepted(message: PromiseMessage<Value>) {
     const { heard: reportedEarlier = [] } = this.state as ProposerState<Value> & {

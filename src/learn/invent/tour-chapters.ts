@@ -4,9 +4,9 @@
  * the servers must agree on who gets it.
  *
  * Each chapter shows one failure and asks one question about it. The failure comes from a
- * *schedule*, a fixed order of events that isolates one idea. Its outcome is computed by playing it
- * under the reader's rules, one screen at a time. After changing a schedule, check the screen
- * indexes in `texts` and `questionPictureIndex`.
+ * *schedule*, a fixed order of events that isolates one idea. The tour plays the schedule, one
+ * screen at a time, under the rules that the reader has chosen so far. After changing a schedule,
+ * check the screen indexes in `texts` and `questionPictureIndex`.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Protocol, Step } from './checker.ts';
@@ -39,7 +39,7 @@ export interface TourAnswer {
   readonly opening?: string;
   /** The conclusion of the replay. */
   readonly takeaway: string;
-  /** For a wrong answer that stops the chapter's failure: the failure that it causes instead. */
+  /** Set if the answer fixes the chapter's failure but causes another: that new failure. */
   readonly failure?: FailingSchedule;
   readonly texts?: ScreenTexts;
 }
@@ -69,7 +69,10 @@ const prepare = (round: number, ...asked: Uid[]): Step => ({ round, asked });
 /** This server accepts the round's value. */
 const accept = (round: number, acceptor: Uid): Step => ({ round, acceptor });
 
-/** Returns the rule that the answer `key` gives for a design decision, as a protocol change. */
+/**
+ * Returns a partial protocol that implements option `key` of a design decision. For example,
+ * `ruleFor('quorum', 'majority')` has only a `quorum` function, which requires a majority.
+ */
 function ruleFor(decision: DesignDecision, key: string): Partial<Protocol> {
   return { [decision]: answerOf({ ...NAIVE_DESIGN, [decision]: key }, decision).decide };
 }

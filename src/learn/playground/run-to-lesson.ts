@@ -1,8 +1,8 @@
 /**
- * Turns a user's run in the playground into a lesson (a story with explanations, which is played
- * page by page), so that the user can share a run that violates an invariant.
- * Each move (one action of the user, recorded as one or more commands) becomes one page of the
- * lesson, with a heading that summarises its effect.
+ * Turns a user's run in the playground into a lesson, so that the user can share a run that
+ * violates an invariant. A lesson is a story (a scripted simulation) with explanations, played page
+ * by page. Each move (one action of the user, recorded as one or more commands) becomes one page of
+ * the lesson, with a heading that summarises its effect.
  */
 import { INVARIANTS } from '../checker/invariants/all.ts';
 import { summarizeMove } from './event-summary.ts';

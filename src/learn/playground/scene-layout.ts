@@ -17,13 +17,13 @@ import { layOutMessageStacks, type MessageStack, type StackLayout } from './mess
 import type { Scene, SceneMessage } from './scene.ts';
 
 /**
- * How much a layout shows. The simplified layout, `calm`, has large cards, shows only the next
- * message to arrive with its text, and each other message as a small marker. The `full` layout
+ * How much a layout shows. The simplified layout, `calm`, has large cards. It shows the text of
+ * only one message, the next to arrive, and draws the others as small markers. The `full` layout
  * shows every message, so that the user can select any of them.
  */
 export type Density = 'calm' | 'full';
 
-/** In the simplified layout: the maximum area of the cards, and the margins below and above it. */
+/** In the simplified layout: the largest area that holds all cards, and the margins around it. */
 const MAX_AREA: Size = { width: 700, height: 590 };
 const BOTTOM_MARGIN_PX = 12;
 const TOP_MARGIN_PX = 14;
@@ -71,10 +71,7 @@ export interface MessageMarker extends Point {
   readonly degrees: number;
 }
 
-/**
- * The positions of everything on the stage. Some fields keep their names of version 1.2, which
- * programs rely on.
- */
+/** The positions of everything on the stage. */
 export interface SceneLayout {
   readonly cards: ReadonlyMap<Uid, Box>;
   /** The size class of the cards. */
@@ -104,7 +101,7 @@ const STRIP_PX = { large: 60, small: 40, short: 30 };
 /** A stage below this height gets the shortest strip. */
 const SHORT_STAGE_HEIGHT_PX = 340;
 
-/** The part of the stage that the strip, the violation banner and the legend leave free. */
+/** The area for the scene: the stage without the strip, the violation banner and the legend. */
 export interface SceneArea extends Size {
   readonly top: number;
   /** Whether the violation banner is below the scene, in place of the legend. */

@@ -1,7 +1,7 @@
 /**
  * Groups the servers that have promised or accepted the same proposal, so that the picture of the
- * cluster can outline quorums. Only the last two groups of the latest instance are kept: a server
- * in their overlap knows about both proposals.
+ * cluster can outline quorums. Only the last two groups of the latest instance are kept. The
+ * picture can then show their overlap: the servers that know about both proposals.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -11,7 +11,7 @@ import { formatId } from '../../trace/event-text.ts';
 import { formatShortValue, withCurlyQuotes } from './labels.ts';
 import type { VoteGroup } from './scene.ts';
 
-/** More groups would be hard to tell apart. */
+/** The maximum number of groups to draw. More would be hard to tell apart. */
 const MAX_GROUPS = 2;
 
 /** One server's promise or acceptance. */

@@ -44,7 +44,8 @@ const COMPACTION_PREDICATES = {
 const LATE_REPLY_TO_OWNER = 'a late reply to the owner of a compacted instance';
 /**
  * A server takes a snapshot when it executes a *barrier*, a command that conflicts with all others.
- * In this situation it knows of a chosen no-op that is not among the barrier's dependencies.
+ * In this situation, the server that takes the snapshot knows of a chosen no-op that is not among
+ * the barrier's dependencies.
  */
 const NO_OP_AFTER_BARRIER = 'a snapshot taken while a no-op outside its barrier is known';
 

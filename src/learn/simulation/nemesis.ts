@@ -3,11 +3,11 @@
  * comes from Jepsen.) `HANDLERS` has a row for each action: its story command, how it begins, and
  * how it ends.
  *
- * A new fault needs a row here, and in `schedule.ts` its fields and a row that generates it.
+ * To add a fault, add a row to `HANDLERS`. Then, in `schedule.ts`, declare the fault's fields and
+ * add a row that generates it.
  *
  * A *schedule* is the list of timed actions for one run. A *story* is a text script that replays a
- * run command by command: see `story/story.ts`. The `World` is the simulated cluster. Some actions
- * and fields keep their names of version 1.2, which programs rely on.
+ * run command by command: see `story/story.ts`. The `World` is the simulated cluster.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -20,7 +20,7 @@ import { toStoreCommand } from './store-clients.ts';
 import { createWipedMachine, isKnownToAll } from './wiped-server.ts';
 import type { World } from './world.ts';
 
-/** How long a server stays down if no action specifies it, as in a minimised schedule. */
+/** The default downtime. A schedule that was shrunk may lack the action that specified one. */
 const DEFAULT_DOWN_MS = 1_000;
 
 /** The client that requests master transfers. It has no reply address, and ignores the answers. */
@@ -44,7 +44,7 @@ interface Handler<TAction extends Action> {
   readonly end?: (nemesis: Nemesis, action: TAction) => void;
 }
 
-/** The handlers shared by network faults, which add to and remove from the set of active ones. */
+/** The handlers that all network faults share: `begin` activates the fault, `end` removes it. */
 const NETWORK_FAULT = {
   begin: (nemesis: Nemesis, action: Action) => nemesis.addNetworkFault(action),
   end: (nemesis: Nemesis, action: Action) => nemesis.removeNetworkFault(action),
@@ -75,7 +75,7 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
       else machine.crash(point, hasPowerCut, occurrencesToSkip);
     },
   },
-  // The disk is gone for good. (`wipe disk` only hides it for a while.)
+  // The disk is gone for good. (`wipe disk` gives the server an empty disk only for a while.)
   'lose disk': {
     format: ({ uid, point }) => `lose disk ${uid}${formatCrashPoint(point)}`,
     begin: (nemesis, action) => {
@@ -311,8 +311,8 @@ export class Nemesis {
   }
 
   /**
-   * Tests whether a quorum can vote without this server. If not, it could never rejoin after losing
-   * its disk.
+   * Tests whether a quorum can vote without this server. If not, the server must not lose its disk:
+   * it would need that quorum to regain its vote.
    */
   hasQuorumWithout(uid: Uid): boolean {
     const machines = [...this.world.machines.values()];
@@ -374,7 +374,10 @@ export class Nemesis {
     network.setDelays(faults.filter((fault) => fault.do === 'delay'));
   }
 
-  /** Ends the faults: servers that are down start, and paused ones continue. */
+  /**
+   * Ends all temporary faults: restarts the servers that are down, and resumes the paused ones.
+   * Permanent faults remain, and pending ones begin now.
+   */
   heal(): void {
     for (const [uid, fault] of this.pendingPermanentFaults) this.injectPermanentFault(uid, fault);
     this.uidsToCrashAfterSnapshot.clear();
@@ -383,8 +386,8 @@ export class Nemesis {
     this.restartAllWith(this.participants.own);
     const machines = [...this.world.machines.values()];
     for (const wiped of this.world.wipedMachines.values()) wiped.kill();
-    // A machine with a replica class of its own runs with the wrong lease setting. Stop all of
-    // them, including paused ones, before correcting any setting.
+    // A machine whose `replicaClass` is set overrides the cluster's class, and so runs with the
+    // wrong lease setting. Stop all such machines, even paused ones, before correcting any.
     const misconfigured = machines.filter(({ replicaClass }) => replicaClass !== null);
     for (const machine of misconfigured) machine.kill();
     for (const machine of misconfigured) machine.replicaClass = null;

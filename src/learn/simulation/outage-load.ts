@@ -1,5 +1,5 @@
 /**
- * The load of an outage run: a pool of clients, and the operations that wait for one of them.
+ * The load of an outage run: a pool of clients, and the operations that wait for an idle client.
  *
  * An *outage run* tests whether a cluster recovers while requests keep arriving: see `outage.ts`.
  */
@@ -13,16 +13,16 @@ import type { World } from './world.ts';
 export interface Workload {
   /** The size of the pool. Each client has one operation in flight at most. */
   readonly clients: number;
-  /** The number of keys in a database; null: the servers keep a single value. */
+  /** The number of keys in the key-value store, or null if the servers keep a single value. */
   readonly keys: number | null;
   /**
-   * Whether reads are mixed in with the writes. A database then also gets size queries, and locks
-   * that expire.
+   * Whether reads are mixed in with the writes. With a key-value store, the clients then also query
+   * its size, and take locks that expire.
    */
   readonly isMixed: boolean;
 }
 
-/** Longer than any run: a client that gave up would hide a part of the backlog. */
+/** The clients' timeout. It outlasts any run: a client that gave up would hide some backlog. */
 const TIMEOUT_MS = 3_600_000;
 /** The probability of each kind of operation in a mixed workload. The others are writes. */
 const READ_SHARE = 0.1;
@@ -31,9 +31,9 @@ const LOCK_SHARE = 0.05;
 const LOCK_COUNT = 20;
 const LOCK_MS = 1_000;
 /**
- * A request carries a recent instance number, so that servers can reject the retries of a client
- * that they have evicted from their deduplication table. A client normally asks a server for that
- * number first. This pool is too small to cause evictions, so a constant saves the round trip.
+ * A request carries a recent instance number, so that a server can reject a late retry after it has
+ * evicted the client from its deduplication table. A client normally asks a server for that number
+ * first. This pool is too small to cause evictions, so a constant saves the round trip.
  */
 const KNOWN_INSTANCE = 1;
 
@@ -42,7 +42,8 @@ export class Load {
   /** The number of operations that were answered. */
   answeredCount = 0;
   /**
-   * The highest index of a confirmed write. Operations are indexed from 0, in the order offered.
+   * The highest index of a confirmed write. Operations are indexed from 0, in the order in which
+   * `offer` added them.
    */
   lastConfirmedWriteIndex = -1;
   readonly #world: World;

@@ -1,6 +1,7 @@
 /**
- * Prepares what the documentation site's code pane shows: highlighted sources and runs of stories
- * (scripted simulations), each compared with its unedited version.
+ * Prepares what the documentation site's code pane shows: highlighted source files, and the output
+ * of stories (scripted simulations). The reader may edit the sources, so each file is compared with
+ * its original, and each story's output with the recorded output.
  */
 import { posix } from 'node:path';
 import { diffLines } from './line-diff.ts';

@@ -2,10 +2,10 @@
  * `--on-change KEY [-- COMMAND]`: prints the value of a key, or runs a command with it, once at the
  * start and then after each change.
  *
- * The client polls with reads that add no entry to the replicated log: quorum reads, or reads from
- * the master if there is one. Neither is stale, so the client never reports an older value after a
- * newer one. If the key changes several times between two polls, or while the command runs, only
- * the latest value is reported.
+ * The client polls with reads that add no entry to the replicated log: it asks the master if there
+ * is one, and otherwise a quorum of servers. Neither kind of read is stale, so the client never
+ * reports an older value after a newer one. If the key changes several times between two polls, or
+ * while the command runs, only the latest value is reported.
  */
 import { spawn } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';

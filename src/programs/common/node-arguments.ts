@@ -16,7 +16,8 @@ export function nodeArguments(file: string, ...preloads: readonly string[]): rea
 
 /**
  * Returns the path of the script to run for `file`. The tests start hundreds of programs, and tsx
- * takes a second for each, so they use bundles in the directory that `PAXOS_BUNDLES` names.
+ * takes a second to start each one. So the tests run prebuilt bundles, from the directory that the
+ * environment variable `PAXOS_BUNDLES` names.
  */
 export function scriptPath(file: string): string {
   const bundles = process.env['PAXOS_BUNDLES'];

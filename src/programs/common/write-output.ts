@@ -4,9 +4,9 @@ import { describeError, Failure } from '../../shell/runtime/failure.ts';
 
 /** A kind of output file. */
 export interface OutputKind {
-  /** What messages call such a file: "the diagram". */
+  /** The name of such a file in error messages, such as "the diagram". */
   readonly name: string;
-  /** The signature: text that every release writes near the start of such a file. */
+  /** The signature: text near the start of every such file, whichever release wrote it. */
   readonly sign: string;
 }
 

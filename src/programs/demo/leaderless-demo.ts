@@ -11,7 +11,7 @@ import { bold, demoOutput, narrate, printHeading } from './narration.ts';
 
 /** The message types that each cost a round trip to the peers before a client is answered. */
 const ROUND_TRIP_MESSAGES = ['pre_accept', 'prepare', 'accept'];
-/** The final value of `visits`: three increments with all servers up, and two without B. */
+/** The final value of the key `visits`: three increments with all servers up, two without B. */
 const FINAL_VISITS = '5';
 const MASTER_FLAGS = ['--store', '--master', '--quiet'] as const;
 
@@ -68,7 +68,7 @@ function hasExecuted(events: readonly TraceEvent[], answer: string): boolean {
   return events.some((event) => event.event === 'done' && event.answers.includes(answer));
 }
 
-/** The number of round trips that the client of each server waited for. */
+/** For each server, the number of round trips that its client waited for an answer. */
 type RoundTrips = ReadonlyMap<Uid, number>;
 
 async function measureWithMaster(uids: readonly Uid[]): Promise<RoundTrips> {

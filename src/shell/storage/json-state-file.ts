@@ -13,7 +13,7 @@
  * A separate *marker file* records that a state has existed, so that a deleted state file is not
  * mistaken for a first start.
  *
- * In the error messages, "it" is the state file: callers put its path before them.
+ * In the error messages, "it" is the state file: callers prefix each message with the file's path.
  */
 
 import { createHash } from 'node:crypto';
@@ -103,12 +103,12 @@ export class JsonStateFile implements StateFile {
     });
   }
 
-  /** Called to finish a migration from another file format. No format migrates to JSON. */
+  /** Finishes a migration from another file format. Does nothing: no format migrates to JSON. */
   settle(): void {}
 
   /**
-   * Saves an initial state which records that the earlier state is lost, for `--rejoin`. Throws a
-   * `Failure` if a state still exists.
+   * Saves an initial state which records that the earlier state is lost. The flag `--rejoin` does
+   * this to restart a server that has lost its disk. Throws a `Failure` if a state still exists.
    */
   saveAsLost(members: readonly Uid[]): void {
     if (this.exists) this.#directory.checkNoStateFile(this.path);

@@ -2,8 +2,8 @@
  * Invariant 5: an acceptor's promised and accepted ids never decrease within an instance.
  *
  * The invariant also checks that a server votes (promises or accepts) only where it is allowed to.
- * A server that has lost its disk may vote again from the instance `votesFrom` on, which is null
- * until the server has learned that instance from the others.
+ * A server that has lost its disk must *rejoin*: it learns from the others the first instance in
+ * which it may vote again. The field `votesFrom` holds that instance, and is null until then.
  */
 import { isMembersLink } from '../../../beyond/store/members-link.ts';
 import { compareProposalIds } from '../../../composable-paxos.ts';

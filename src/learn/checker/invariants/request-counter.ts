@@ -12,10 +12,7 @@ import { RecentMap } from '../../../trace/recent.ts';
 /** The maximum number of values to remember per server. */
 const MAX_REMEMBERED = 20_000;
 
-/**
- * How often one value was requested, chosen, and reported to a client as chosen. Some fields keep
- * their names of version 1.2, which programs rely on.
- */
+/** How often one value was requested, chosen, and reported to a client as chosen. */
 export interface ValueCounts {
   /** The number of requests. */
   asked: number;
@@ -60,8 +57,8 @@ export class RequestCounter {
   }
 
   /**
-   * Counts the request behind a link that the server proposed before its trace began. The link may
-   * still be chosen.
+   * Counts a request that is missing from the trace. The server proposed `link` for it before the
+   * trace began, and that link may still be chosen.
    */
   countUntracedRequest(link: Link): void {
     if (isLease(link)) this.leases.asked += 1;

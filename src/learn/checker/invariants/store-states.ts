@@ -26,7 +26,10 @@ export class StoreStateChecker {
     return this.#checkDigest(instanceNumber + 1, digest);
   }
 
-  /** Compares a snapshot with the state after the last command. Returns the difference, or null. */
+  /**
+   * Compares a snapshot's digest with the digest that the servers reported after the last command
+   * before the snapshot. Returns the difference, or null.
+   */
   checkSnapshot(event: EventOf<'snapshot'>): string | null {
     const { instanceNumber, digest } = event;
     const isDownloading = event.what === 'reading';

@@ -72,8 +72,8 @@ export async function saveBeforeAnswering(peers: Peers): Promise<void> {
 }
 
 /**
- * Sends prepares and accepts that the server must refuse, because their ids are just below an id of
- * B: first with a lower number, and then with the same number and a lower uid.
+ * Sends prepares and accepts that the server must refuse, because their ids are just below the
+ * given id, which belongs to B. For the id 5.B, it sends 4.A and then 5.A.
  */
 function sendLowerIds(peers: Peers, { number }: ProposalId): Promise<void> {
   return peers.sendAndWaitUntilRead(() => {

@@ -5,7 +5,7 @@
  */
 import { h, type Props } from './dom.ts';
 
-/** Creates a button. `key` becomes its `data-key`, which keeps the focus across renders. */
+/** Creates a button. `key` becomes its `data-key`, used to restore the focus after a render. */
 export function button(
   label: string,
   key: string,

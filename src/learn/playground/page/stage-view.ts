@@ -32,14 +32,17 @@ import { positionStyle, rem, sizeOf } from './lengths.ts';
 
 /**
  * The attributes and listeners for each kind of element. An element without them is not
- * interactive. Some fields keep their names of version 1.2, which programs rely on.
+ * interactive.
  */
 export interface StageHandlers {
   readonly server?: (server: SceneServer) => Props;
   readonly message?: (message: SceneMessage) => Props;
   /** For the network connection between two servers. */
   readonly link?: ConnectionHandlers;
-  /** For the counter of hidden messages. `route` describes their route; `key` is its `data-key`. */
+  /**
+   * For the counter of hidden messages. `route` is a text such as "from A to B". `key` is the
+   * counter's `data-key` attribute.
+   */
   readonly more?: (messages: readonly SceneMessage[], route: string, key: string) => Props;
 }
 
@@ -66,7 +69,7 @@ function stageView(
   const area = sceneArea(scene, size, density);
   const layout = layOutScene(scene, area, density);
   const {
-    form: sizeClass, // of the servers' cards
+    form: sizeClass, // the size class of the servers' cards
     letter: nextMessageBox,
     piles: stacks, // one stack of messages for each sender and receiver
     marks: markers, // symbols for the messages other than the next one

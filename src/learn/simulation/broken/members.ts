@@ -85,7 +85,7 @@ export const MEMBERSHIP_BUGS = defineBugs(['members'], {
     description: 'the name of a removed server is given to a new one, with an empty disk',
     invariants: [INVARIANT.promisesOnlyGrow, INVARIANT.liveness],
     replicaClass: class NameGivenTwice extends MembersReplica {
-      /** Forgets the removed servers. `used` should list every name that was ever a member. */
+      /** The bug: `used` lists only the current members. It should also list all former ones. */
       protected override get currentMembership() {
         const { members, of: latestChangeInstance } = super.currentMembership;
         return { members, of: latestChangeInstance, used: Object.keys(members) };

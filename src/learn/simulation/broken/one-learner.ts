@@ -1,8 +1,8 @@
 /**
- * Broken on purpose: key-value stores with a distinguished learner, each with one bug.
+ * Broken on purpose: key-value servers that use a distinguished learner. Each class has one bug.
  *
  * The master is the only learner: it counts the acceptances, and announces only the id of the
- * chosen proposal (`chosen_id`). Each bug extends `SmallMasterStoreReplica`, the correct replica
+ * chosen proposal (`chosen_id`). Each class extends `SmallMasterStoreReplica`, the correct replica
  * with small limits for simulation. A `Link` is an entry of the replicated log.
  */
 import type { Link } from '../../../chain.ts';

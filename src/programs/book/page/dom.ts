@@ -26,7 +26,10 @@ export function hasModifier(event: MouseEvent | KeyboardEvent): boolean {
   return event.ctrlKey || event.metaKey || event.altKey;
 }
 
-/** Scrolls only `container`, which must be positioned, to centre the rows `first` to `last`. */
+/**
+ * Scrolls `container`, but not the page, so that the rows from `first` to `last` are centred. The
+ * container's CSS `position` must not be `static`.
+ */
 export function centreRows(container: HTMLElement, first: HTMLElement, last = first): void {
   const height = last.offsetTop + last.offsetHeight - first.offsetTop;
   const margin = Math.max(first.offsetHeight, (container.clientHeight - height) / 2);

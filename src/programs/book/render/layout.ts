@@ -25,7 +25,10 @@ export interface LayoutOptions {
   readonly version: number | null;
 }
 
-/** Renders a whole page. Its own ids begin with `book-`, so as not to collide with the text's. */
+/**
+ * Renders a whole page. The template's element ids begin with `book-`, so that they do not collide
+ * with the ids in the chapter's text.
+ */
 export function renderLayout(options: LayoutOptions): string {
   const { path, title, bookTitle, html, hasCode, version } = options;
   const root = rootUrlOf(sitePathOf(path));

@@ -22,14 +22,15 @@ export interface StoryLine {
   readonly frames: CodeLocation[];
 }
 
-/** One story, with the output that the sources produce now. */
+/** One story, with the output that the current source code produces for it. */
 export interface StoryRun {
   readonly path: string;
   /** If a command fails, the lines end with that command. */
   readonly lines: StoryLine[];
   /**
-   * What went wrong, in the words of `npm run story`, on one or more lines: a violated invariant, a
-   * failed command, or output that differs from the file's. Null if nothing did.
+   * The failure message that `npm run story` would print, or null if the story passed. It reports a
+   * violated invariant, a failed command, or output that differs from the output recorded in the
+   * story's file. It may have several lines.
    */
   readonly verdict: string | null;
   /** Whether every command printed the output that the story's file records. */

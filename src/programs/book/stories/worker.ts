@@ -1,7 +1,7 @@
 /**
- * Runs the stories (scripted simulations) of a job in a worker thread, and maps each line of their
- * output to the source lines that caused it. This is the entry point of the instrumented bundle
- * that `bundle.ts` builds for the documentation site.
+ * Runs stories (scripted simulations) in a worker thread, and maps each line of their output to the
+ * source lines that caused it. This is the entry point of the instrumented bundle that `bundle.ts`
+ * builds for the documentation site.
  */
 import '../../../exports/hook-aliases.ts'; // keeps the method names of earlier releases working
 import { parentPort, workerData } from 'node:worker_threads';
