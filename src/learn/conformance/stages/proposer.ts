@@ -117,8 +117,22 @@ async function finishInstance(
   voteOfA: Proposal | null,
   voteOfB: Proposal | null,
 ): Promise<void> {
+  promiseInOrder(peers, await peers.prepareUntilPromised('E'), voteOfA, voteOfB);
+  peers.sendClientValue(`kiwi ${peers.instanceNumber}`);
+  await peers.makeChosen(await peers.expectAccept());
+}
+
+/**
+ * Makes A and then B answer a prepare with these votes, in whichever order the prepare reaches
+ * them. They refuse a prepare below `promisedId`.
+ */
+function promiseInOrder(
+  peers: Peers,
+  promisedId: ProposalId,
+  voteOfA: Proposal | null,
+  voteOfB: Proposal | null,
+): void {
   const { instanceNumber, session } = peers;
-  const promisedId = await peers.prepareUntilPromised('E');
   peers.onRequest = (peer, request) => {
     if (request.type !== 'prepare' || request.instanceNumber !== instanceNumber) return;
     if (refuseBelow(peers, promisedId, peer, request)) return;
@@ -130,19 +144,13 @@ async function finishInstance(
     peers.sendPromise('A', request, voteOfA);
     peers.sendPromise('B', request, voteOfB);
   };
-  peers.sendClientValue(`kiwi ${instanceNumber}`);
-  await peers.makeChosen(await peers.expectAccept());
 }
 
 /** The server must never propose two links under one id, not even after a restart. */
 export async function useIdOnce(peers: Peers): Promise<void> {
   // A late promise reports a vote, after the server may have proposed its own link.
   const promisedId = await peers.prepareUntilPromised('B');
-  peers.onRequest = (peer, request) => {
-    if (request.type !== 'prepare' || request.instanceNumber !== 1) return;
-    if (refuseBelow(peers, promisedId, peer, request)) return;
-    peers.sendPromise(peer, request, peer === 'B' ? { id: promisedId, link: PEAR_LINK } : null);
-  };
+  promiseInOrder(peers, promisedId, null, { id: promisedId, link: PEAR_LINK });
   peers.sendClientValue('kiwi');
   const proposal = await peers.expectAccept();
   peers.onRequest = () => {};
