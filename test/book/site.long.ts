@@ -252,7 +252,7 @@ suite('The served book', () => {
     t.after(() => writeCore(CORE_LINES));
     writeCore(CORE_LINES.map((line) => line.replace('(servers / 2) + 1', '(servers / 2)')));
     const text = await (await fetch(`${url}playground.html`)).text();
-    assert.match(text, /^the playground cannot be built: 01-first-round: .*\n.*git checkout/);
+    assert.match(text, /^the playground cannot be built: lesson 01-first.*\n.*git checkout/);
     writeCore([...CORE_LINES, 'if (']);
     const syntaxError = await (await fetch(`${url}playground.html`)).text();
     assert.match(syntaxError, /composable-paxos.ts:\d+/);

@@ -82,7 +82,7 @@ suite('A server that cannot start from its state', () => {
       /: start this server with --members$/,
       ['--members'],
     ],
-    ['--store', journal, [], /: start it with --journal, or with --store /, ['--journal']],
+    ['--store', journal, [], /: start the server with --journal, /, ['--journal']],
     ['its earlier flags', leaderless, [], /with --store or --leaderless /, ['--leaderless']],
     ['no --store', save, ['--store'], /: omit that flag$/, []],
     [

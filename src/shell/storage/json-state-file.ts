@@ -73,8 +73,8 @@ export class JsonStateFile implements StateFile {
     const hasJournal = withFileErrors(this.path, 'read', () => directory.has(this.#journalPath));
     if (hasJournal) {
       const advice =
-        'start it with --journal, or with --store or --leaderless if it was started that way';
-      throw new FatalStateError(`${this.#journalPath} has replaced it: ${advice}`);
+        'start the server with --journal, or with --store or --leaderless if you used that before';
+      throw new FatalStateError(`${this.#journalPath} has replaced the state file: ${advice}`);
     }
     if (bytes === null) {
       withFileErrors(this.path, 'read', () => directory.checkNeverUsed());
