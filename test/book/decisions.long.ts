@@ -39,7 +39,7 @@ suite('runStories on all stories', () => {
     runs = await runsOf(paths);
   });
 
-  test('returns the lines of each file, so the instrumentation changes no output', () => {
+  test('reproduces the output recorded in each story file, despite instrumentation', () => {
     for (const { path, lines, matchesFile } of runs) {
       const text = lines.map(({ text }) => `${text}\n`).join('');
       assert.equal(text, readFileSync(join(PROJECT, path), 'utf8'), path);
@@ -63,7 +63,7 @@ suite('runStories on all stories', () => {
     assert.deepEqual([...unused], [], 'no story reaches these lines');
   });
 
-  test('tells a retransmission from a first transmission, whose text is the same', () => {
+  test('attributes a retransmission to BackoffResolution, a first send to Proposer', () => {
     for (const { path, lines } of runs.filter(isOfPartOne)) {
       const outputs = lines.filter(({ text }) => kindOfOutput(text) !== null);
       for (const [index, { text, frames }] of outputs.entries()) {
@@ -75,7 +75,7 @@ suite('runStories on all stories', () => {
     }
   });
 
-  test('attaches stack frames in advanced stories only to output of roles and guards', () => {
+  test('gives no stack frames to the lines that a store layer prints through a helper', () => {
     const lines = runs.filter((run) => !isOfPartOne(run)).flatMap(({ lines }) => lines);
     const decisionsOf = (pattern: RegExp) => {
       const matching = lines.filter(({ text }) => pattern.test(kindOfOutput(text) ?? ''));
@@ -121,7 +121,7 @@ suite('runStories on edited sources, in a path with spaces', () => {
     return results.error;
   }
 
-  test('follows a guard that has moved and is formatted differently', async () => {
+  test('still attributes output to a guard after it is moved and reformatted', async () => {
     replaceAcceptGuard(`
 const note = \`
 return (not code)\`; /* return false; */
@@ -145,7 +145,7 @@ if (this.isBelowPromise(proposalId) && note !== ') return ')
     assert.match(frame, /^Acceptor\.receiveAccept: return \{ type: 'accepted'/);
   });
 
-  test('reports output that differs although no invariant is violated', async () => {
+  test('reports changed story output even if no invariant is violated', async () => {
     edit('src/resolution-strategy.ts', 'FIRST_BACKOFF_MS = 5', 'FIRST_BACKOFF_MS = 50');
     const { verdict, matchesFile } = await runOf(DUEL, root);
     assert.match(verdict ?? '', /^✗ the output differs from the story/);

@@ -82,7 +82,7 @@ suite('The static site, opened from file://', { skip }, () => {
     assert.deepEqual([code, stderr], [0, '']);
   });
 
-  test('every link, image and script exists, and no path has a dot-folder', () => {
+  test('every link, image and script exists, and no file name starts with a dot', () => {
     const paths = fs.readdirSync(output, { recursive: true, encoding: 'utf8' });
     assert.deepEqual(
       paths.filter((path) => /(?:^|[/\\])\./.test(path)),
@@ -248,7 +248,7 @@ suite('The served book', () => {
     assert.equal(await page.evaluate('scrollY'), scrollY);
   });
 
-  test('during a "Break it" edit, the playground says what is wrong and what to do', async (t) => {
+  test('the playground shows why an edit of the sources breaks its build', async (t) => {
     t.after(() => writeCore(CORE_LINES));
     writeCore(CORE_LINES.map((line) => line.replace('(servers / 2) + 1', '(servers / 2)')));
     const text = await (await fetch(`${url}playground.html`)).text();
@@ -292,7 +292,7 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   });
 }
 
-test('--output fails on a stale quotation, and writes nothing', async (t) => {
+test('book --output fails and writes nothing if a listing differs from its source', async (t) => {
   const page = join(root, 'src/stale.adoc');
   fs.writeFileSync(page, `= Stale\n\n.${CORE}\n----\nno such line\n----\n`);
   t.after(() => fs.rmSync(page));
@@ -303,7 +303,7 @@ test('--output fails on a stale quotation, and writes nothing', async (t) => {
   assert.equal(fs.existsSync(directory), false);
 });
 
-test('without the development dependencies, book says that it needs a checkout', async (t) => {
+test('book explains what to install if its development dependencies are missing', async (t) => {
   const directory = temporaryDirectory(t);
   const { dependencies } = JSON.parse(fs.readFileSync(join(PROJECT, 'package.json'), 'utf8'));
   const installed = join(directory, 'node_modules', 'multi-paxos-example');

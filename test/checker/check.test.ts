@@ -106,7 +106,7 @@ suite('npm run check', () => {
     await assertOutput(paths, 0, `${empty}\n${note}\n[0-9]+ events of A, C: ${SAFETY_HOLDS}`);
   });
 
-  test('skips events whose causes lie beyond the end of a trace, and reports that', async (t) => {
+  test('skips events that depend on the lost end of a trace, and says so', async (t) => {
     const [a = [], b = [], c = []] = simulatedTraces();
     const paths = writeFiles(t, a, b.slice(0, b.length / 2), c);
     const note =
@@ -259,7 +259,7 @@ suite('readTraces', () => {
     assert.deepEqual(remarksOn(a, []), []);
   });
 
-  test('skips a truncated line that a start event follows', (t) => {
+  test('skips a truncated line if the next line is a start event', (t) => {
     const { events, remarks } = readTraces(writeFiles(t, `${start}{"at":\n${start}`));
     assert.equal(events.length, 2);
     assert.equal(remarks.length, 1);

@@ -343,7 +343,7 @@ suite('Checking instance numbers and chain states:', () => {
     },
   );
 
-  test('invariant 11 (One state) is violated by two servers even if a trace is missing', () => {
+  test('invariant 11 (One state) is violated by differing states, even without one trace', () => {
     const run = runWithXChosen(['A', 'C']).deliverCatchUp('B', 'C');
     run.recordAdvance('B', null, { ...run.state('C'), currentValue: 'y' });
     const tracedEvents = run.events.filter(({ server }) => server !== 'C');
@@ -605,7 +605,7 @@ suite('A trace that begins in the middle of a run', () => {
 });
 
 suite('The memory limits of the checker', () => {
-  test('allow a server to return after its old events have been discarded', () => {
+  test('cause no false violation when a server restarts after a long downtime', () => {
     const run = started().crash('C');
     const invariants = new Invariants(UIDS);
     const check = () => {
@@ -625,7 +625,7 @@ suite('The memory limits of the checker', () => {
     assert.equal(invariants.checkAtEnd(true), null);
   });
 
-  test('are kept by RecentMap, which evicts its oldest entries and reports it', () => {
+  test('are enforced by RecentMap, which evicts its oldest entry and sets hasEvicted', () => {
     const map = new RecentMap<string, number>(2);
     map.set('a', 1);
     map.set('b', 2);

@@ -44,14 +44,14 @@ const brokenRule = (transcript: readonly TranscriptEntry[], message: PeerMessage
   return checkSafety(transcript, message, 2)?.rule ?? null;
 };
 
-test('judge allows a late lower promise only if its prepare preceded the higher promise', () => {
+test('judge allows promising 9.A after 10.B only if prepare 9.A was already pending', () => {
   const [low, high] = [from('A', prepare('9.A')), from('B', prepare('10.B'))];
   const answer = to('B', promise('10.B'));
   assert.equal(brokenRule([low, high, answer], promise('9.A')), null);
   assert.equal(brokenRule([high, answer, low], promise('9.A')), 'promise');
 });
 
-test('judge rejects a vote and a higher promise that omits that vote, in either order', () => {
+test('judge rejects a server that votes but omits the vote from a higher promise', () => {
   const questions = [from('A', accept('9.A', PLUM)), from('B', prepare('10.B'))];
   const [vote, denial] = [accepted('9.A', PLUM), promise('10.B')];
   assert.equal(brokenRule([...questions, to('B', denial)], vote), 'promise');
@@ -86,7 +86,7 @@ test('judge does not count a server as voting for its own preempted proposal', (
   assert.equal(brokenRule(finished, catchUpAfter(KIWI)), 'chain');
 });
 
-test('judge rejects a peer’s id, a timestamp as proposal number, and an unrequested value', () => {
+test('judge rejects proposing with a peer’s id, a huge number, or an unrequested value', () => {
   assert.equal(brokenRule([], prepare('2.A')), 'unique-id');
   assert.equal(brokenRule([], prepare('1800000000000.C')), 'datagrams');
   assert.equal(brokenRule([from('A', promise('2.C'))], accept('2.C', KIWI)), 'queue');

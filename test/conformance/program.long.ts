@@ -87,7 +87,7 @@ suite('conform with a program that misbehaves', { concurrency: 3 }, () => {
     );
   });
 
-  test('Ctrl-C leaves no process and no file, even behind a wrapper', NEEDS_SH, async (t) => {
+  test('Ctrl-C kills even a wrapped server and deletes its state', NEEDS_SH, async (t) => {
     // The server holds a TCP connection, which closes only when its process ends.
     const witness = createServer().listen(0, '127.0.0.1');
     t.after(() => witness.close());

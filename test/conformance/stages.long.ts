@@ -164,7 +164,7 @@ suite('The stages of the conformance test', { concurrency: 3 }, () => {
     });
   }
 
-  test('stage 5 kills a server that has its own process group', NEEDS_SH, async (t) => {
+  test('stage 5 can kill a server that runs in its own process group', NEEDS_SH, async (t) => {
     // A server that escaped the kill would remember its promise, although it loads no state.
     const lifetime: Edit = ['socket.bind(', 'setTimeout(process.exit, 120_000); socket.bind('];
     const words = buildServer(temporaryDirectory(t), ONE_FILE_SERVER, [LOAD, '{}'], lifetime);
@@ -199,7 +199,7 @@ test('the starter server plus the chapter’s code passes stage 1, but not stage
   assert.equal(normalize(output), normalize(listing('Stage 2 fails')));
 });
 
-test('the one-file server forms quorums with real servers, also if one is down', async (t) => {
+test('the one-file server gets values chosen with real servers, with one down', async (t) => {
   const cluster = await prepareCluster(t);
   const [, file = ''] = buildServer(temporaryDirectory(t), ONE_FILE_SERVER);
   const flags = ['--cluster', cluster.clusterFile, '--state-dir', cluster.stateDirectory];

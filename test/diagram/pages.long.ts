@@ -160,7 +160,7 @@ suite('A diagram in a browser', { skip }, () => {
     assert.equal(await readFragment(page), '#7');
   });
 
-  test('keeps a clicked row until Escape, and otherwise follows the scrolling', async (t) => {
+  test('pins the cursor on a click; after Escape it follows mouse and scroll', async (t) => {
     const diagram = buildDiagram(eventsOfStory('09-cut-off-master'));
     const page = await openDiagram(t, diagram);
     await page.click('#rows', { position: rowPosition(diagram, 5) });
@@ -254,7 +254,7 @@ suite('A diagram in a browser', { skip }, () => {
     assert.equal(await countVisibleArrows(), all);
   });
 
-  test('labels its rows with time, number, or the time of day if it is known', async (t) => {
+  test('can label its rows by elapsed time, row number, or time of day', async (t) => {
     const times = (page: Page) => page.locator('#rows .time:not(:empty)').allTextContents();
     const simulated = await openDiagram(t, '02-duel');
     const choices = ['time since the first event', 'number'];

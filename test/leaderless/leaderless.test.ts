@@ -86,7 +86,7 @@ suite('The EPaxos execution order', () => {
     assert.deepEqual(order.add(2, dependsOn(1)), [[2]]);
   });
 
-  test('stores executed instances as a prefix per server plus exceptions', () => {
+  test('stores the executed set as a high-water mark per server, plus numbers above it', () => {
     const executed = new ExecutedSet(3);
     for (const number of [1, 4, 10, 3]) executed.add(number);
     assert.deepEqual(executed.serialized, [[4, -1, 3], [10]]);
@@ -103,7 +103,7 @@ suite('The EPaxos conflict index', () => {
   const set = (key: string, id = 'A-00000000-1') => ({ update: `set ${key} 1`, id });
   const barrier = { read: null, id: 'A-00000000-2' };
 
-  test('makes a command depend on the open and the last executed ones on its key', () => {
+  test('makes a command depend on its key’s unexecuted commands and last executed one', () => {
     const index = new ConflictIndex();
     assert.equal(index.recordExecution(1, set('a')), 1);
     assert.equal(index.recordExecution(2, set('a')), 2);
@@ -114,7 +114,7 @@ suite('The EPaxos conflict index', () => {
     assert.deepEqual(index.dependenciesFor(['key a', 'key b', 'key c']), [2, 3]);
   });
 
-  test('makes later commands depend on a barrier, and keeps versions increasing', () => {
+  test('makes every command after a barrier depend on it, and does not reset key versions', () => {
     const index = new ConflictIndex();
     index.recordExecution(1, set('a'));
     index.addUnexecuted(2, barrier);

@@ -67,7 +67,7 @@ function startDownloadFromB() {
 }
 
 suite('An EPaxos server that receives a snapshot', () => {
-  test('keeps its promise in an instance that others may not have finished', () => {
+  test('keeps its promise in an instance that other servers may still need to decide', () => {
     const server = startServer(['A', 'B', 'C']);
     server.replica.receive('B', prepare(7, 5, 'B'));
     server.replica.receive('B', snapshotOfB());
@@ -75,7 +75,7 @@ suite('An EPaxos server that receives a snapshot', () => {
     assert.equal(server.sent.at(-1)?.type, 'nack');
   });
 
-  test('never votes again in an instance whose votes it has discarded', () => {
+  test('answers a prepare with a snapshot if it has discarded the votes of that instance', () => {
     const server = startServer(['A', 'B', 'C']);
     server.replica.receive('B', prepare(1, 5, 'B'));
     server.replica.receive('B', snapshotOfB());
@@ -105,7 +105,7 @@ suite('An EPaxos server that receives a snapshot', () => {
     assert.equal(server.replica.digest, digest);
   });
 
-  test('asks the other peer, not the sender, to retain the instances after the snapshot', () => {
+  test('asks a third server to retain later instances while it downloads the snapshot', () => {
     const server = startDownloadFromB();
     server.wait(300);
     assert.equal(server.sent.at(-1)?.type, 'snapshot_request');

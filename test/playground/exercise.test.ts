@@ -155,7 +155,7 @@ suite('The main button of an exercise', () => {
     assert.doesNotMatch(labels.join('\n'), /to [DE]$|hint|solution/m);
   });
 
-  test('starts two competing rounds in the forgotten-promise exercise, then offers help', () => {
+  test('starts two competing rounds in the exercise "broken-word", then offers a hint', () => {
     const exercise = startExercise('broken-word');
     const labels = pressUntilSolved(exercise);
     assert.deepEqual(labels.slice(3, 6), [
@@ -166,7 +166,7 @@ suite('The main button of an exercise', () => {
     assert.equal(exercise.hasPlayedSolution, true);
   });
 
-  test('does not mark a solution that the user found as played automatically', () => {
+  test('does not record the solution as shown if the user makes the final moves', () => {
     const exercise = startExercise('broken-word');
     play(exercise, 'go, go, go, go, go, crash C, start C, A->C accept, C->B promise, B->C accept');
     assert.deepEqual([exercise.progress, exercise.hasPlayedSolution], ['reached', false]);
@@ -180,7 +180,7 @@ suite('The main button of an exercise', () => {
     }
   });
 
-  test('first gives a value to a server, and never offers a needless sync request', () => {
+  test('starts by submitting a value, and never offers an unnecessary sync request', () => {
     const labels = pressUntilSolved(startExercise('first-value'));
     assert.equal(labels[0], 'Give “apple” to A');
     assert.doesNotMatch(labels.join(), /sync request|time pass/);
@@ -193,7 +193,7 @@ suite('The main button of an exercise', () => {
     assert.deepEqual(help, ['Show a hint', 'Show a hint', 'Show me a solution']);
   });
 
-  test('repairs a fault if waiting cannot help', () => {
+  test('offers to restart or reconnect a server if no quorum is reachable', () => {
     const expected = { 'crash B, crash C': 'Restart B', 'cut AB, cut AC': 'Reconnect A and B' };
     for (const [faults, label] of Object.entries(expected)) {
       const exercise = startExercise('first-value');
@@ -202,7 +202,7 @@ suite('The main button of an exercise', () => {
     }
   });
 
-  test('leads to the expert view if the goal needs its controls', () => {
+  test('offers to open the expert view if the goal can only be reached there', () => {
     const exercise = startExercise('silent-promise');
     play(exercise, 'go, go, go');
     assert.equal(exercise.mainAction.kind, 'expert');
@@ -219,7 +219,7 @@ suite('The main button of an exercise', () => {
 });
 
 suite('The text of an exercise', () => {
-  test('does not count a server that gives up its own round as refused', () => {
+  test('says that a server gave up its own round, rather than that it was refused', () => {
     const exercise = startExercise('refused');
     play(exercise, 'ask A, ask C, A->B prepare, C->A prepare, B->A promise');
     assert.equal(exercise.statusText, 'A gives up its own round: it has promised 2.C meanwhile.');

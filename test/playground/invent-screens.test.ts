@@ -72,7 +72,7 @@ function assertTextMatchesPicture(screen: Screen, label: string): void {
   if (answers.length === 0) assert.equal(tone, ending === 'agreed' ? 'good' : 'bad', context);
 }
 
-test('a failing protocol ends with two chosen values, or with none and a server down', () => {
+test('the last screen of a faulty protocol shows two chosen values, or a crash and none', () => {
   const endings = FAILING.map((name) => {
     const { screens, outcomes } = openPanel(name);
     const { scene, ending } = stageOf(screens.at(-1));
@@ -87,7 +87,7 @@ test('a failing protocol ends with two chosen values, or with none and a server 
   assert.equal(endings.filter((ending) => ending === 'stuck').length, 40);
 });
 
-test('after a design answer changes, the panel shows where the old failure is stopped', () => {
+test('after a design change, the panel shows whether the old counterexample still fails', () => {
   for (const name of FAILING) {
     for (const { decision, answers } of DESIGN_QUESTIONS) {
       for (const { key } of answers) {
@@ -195,7 +195,7 @@ test('in the tour, a solution ends in agreement, and a wrong answer leads to a r
   }
 });
 
-test('the tour never loses progress going forward, and Back and URLs retrace every step', () => {
+test('the tour keeps solved chapters, and each step is reachable by Back and by URL', () => {
   const tour = new Tour();
   const addresses: string[] = [];
   while (tour.urlPosition !== addresses.at(-1)) {
@@ -214,7 +214,7 @@ test('the tour never loses progress going forward, and Back and URLs retrace eve
   assert.equal(tour.canGoBack, false);
 });
 
-test('the tour shows no prepare message, id or promise before the answer that needs it', () => {
+test('the tour shows no prepare message, id or promise before it has introduced them', () => {
   const shownIn = (address: string) => {
     const texts = openTour(address).screens.flatMap((screen) => {
       const { servers, messages } = stageOf(screen).scene;

@@ -53,13 +53,13 @@ function extraMemoryAcrossCrash(protocol: Protocol): (Memory | undefined)[] {
   return [before, extraMemory()];
 }
 
-test('ByMyRules restores a custom acceptor field after a crash, and saves no unused one', () => {
+test('ByMyRules persists custom acceptor fields only if the protocol defines some', () => {
   const memory = { promised: 0, accepted: null, newest: 21 };
   assert.deepEqual(extraMemoryAcrossCrash(WITH_OWN_FIELD), [memory, memory]);
   assert.deepEqual(extraMemoryAcrossCrash(paxos), [undefined, undefined]);
 });
 
-test('ByMyRules is safe under loss and crashes if the promise is in a custom field', () => {
+test('ByMyRules stays safe under loss and crashes if a custom field holds the promise', () => {
   const broken = (Base: ReplicaClass) => ByMyRules(Base, WITH_OWN_FIELD);
   for (let seed = 1; seed <= 3; seed += 1) {
     const schedule = generateSchedule(seed, 3, 30, ['loss', 'crashes']);

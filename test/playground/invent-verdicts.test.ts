@@ -99,12 +99,12 @@ test('a protocol file created by version 1.2 still gets the same verdict', async
   );
 });
 
-test('hidden state is also found in a file that is loaded as CommonJS', async (t) => {
+test('npm run invent reports a global variable in a CommonJS protocol file', async (t) => {
   const text = paxosWith({ top: 'let first;', propose: 'return (first ??= own);' });
   assert.match(await checkText(t, text, 'mine.cts'), /propose keeps hidden state/);
 });
 
-test('console output appears once for each call in the schedule, before the verdict', async (t) => {
+test('npm run invent shows each console.log of a counterexample run once', async (t) => {
   const text = paxosWith({
     top: 'console.log("loaded");',
     prepare: 'console.log("id", id); return memory;',
@@ -161,12 +161,12 @@ for (const [title, quorum, servers] of DISJOINT_QUORUMS) {
   });
 }
 
-test('a quorum that needs every server is reported, even if only larger clusters use it', () => {
+test('findQuorumProblem reports quorums that need all servers only in larger clusters', () => {
   const problem = findQuorumProblem({ ...paxos, quorum: (n) => (n === 3 ? 2 : n) });
   assert.equal(problem?.description, 'with 4 servers, one crash blocks the others');
 });
 
-test('the verdict does not call a protocol Paxos if its quorums exceed a majority', () => {
+test('formatVerdict reports larger-than-majority quorums as safe, but not as Paxos', () => {
   const protocol: Protocol = { ...paxos, quorum: (n) => Math.ceil((2 * n) / 3) };
   assert.equal(findQuorumProblem(protocol), null);
   const verdict = formatVerdict(protocol, { kind: 'same' }).join('\n');
@@ -200,12 +200,12 @@ suite('compareWithPaxos', () => {
     assert.deepEqual(compareWithPaxos({ ...paxos, accept }), { kind: 'different', lines });
   });
 
-  test('finds a proposer that ignores promises after the fourth', () => {
+  test('reports a difference if a proposer considers only the first four promises', () => {
     const propose: Protocol['propose'] = (own, all) => paxos.propose(own, all.slice(0, 4));
     assert.equal(compareWithPaxos({ ...paxos, propose }).kind, 'different');
   });
 
-  test('gives up on a memory that keeps growing, and the verdict says so', () => {
+  test('stops after 2,000 states if acceptor state is unbounded, and the verdict says so', () => {
     const prepare: Protocol['prepare'] = (memory, id) => {
       const next = paxos.prepare(memory, id);
       const { count = 0 } = memory as { count?: number };

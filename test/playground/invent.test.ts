@@ -132,7 +132,7 @@ test('a custom protocol may mutate the memory object that it is given', () => {
   }
 });
 
-test('a counterexample shows an id that no proposal has as a plain number', () => {
+test('a counterexample prints a proposal id as a bare number if no proposer owns it', () => {
   const accept: Protocol['accept'] = (memory, _id, value) => {
     return { ...memory, accepted: { id: memory.promised, value } };
   };
@@ -199,7 +199,7 @@ function playWithRoles(create: CreateInstance, { world, schedule }: Counterexamp
   return { steps: schedule.length, announced };
 }
 
-test('every counterexample chooses the same values on the real Paxos classes', () => {
+test('every counterexample yields the same chosen values when replayed on the real roles', () => {
   for (const { choice, fault } of FAULTS) {
     const protocol = buildProtocol(choice);
     const create: CreateInstance = (uid) => rolesOf(protocol, uid, SERVERS, UNTOUCHED);
@@ -209,7 +209,7 @@ test('every counterexample chooses the same values on the real Paxos classes', (
   }
 });
 
-test('unmodified Paxos rejects a step of each counterexample with two chosen values', () => {
+test('unmodified Paxos refuses a step of every schedule in which a design chose two values', () => {
   for (const { choice, fault } of FAULTS.filter(({ fault }) => fault.down === null)) {
     const create: CreateInstance = (uid) => PaxosInstance.restore(uid, 2, UNTOUCHED);
     const { steps, announced } = playWithRoles(create, fault);
@@ -284,7 +284,7 @@ test('a design choice is blamed at the step where Paxos would have acted differe
   assert.deepEqual(blame, { decisions: ['accept'], step: 4 });
 });
 
-test('fixing the blamed design choices turns any protocol into Paxos within four changes', () => {
+test('fixing the design choice blamed for each failure reaches Paxos within 4 changes', () => {
   for (const start of ALL_DESIGNS) {
     const changes = changesFrom(start, (choice, decision) => {
       return { ...choice, [decision]: PAXOS_DESIGN[decision] };
@@ -293,7 +293,7 @@ test('fixing the blamed design choices turns any protocol into Paxos within four
   }
 });
 
-test('cycling through the options of each blamed choice reaches Paxos within nine changes', () => {
+test('trying the next option for each blamed design choice reaches Paxos within 9 changes', () => {
   const next = (choice: Design, decision: DesignDecision): Design => {
     const answers =
       DESIGN_QUESTIONS.find((question) => question.decision === decision)?.answers ?? [];

@@ -189,7 +189,7 @@ suite('The lessons in a browser', { skip }, () => {
     assert.equal(await readHeading(page), 'A is dead. What becomes of its value?');
   });
 
-  test('animate the remaining messages, unless the user clicks again', async (t) => {
+  test('animate every message of a step, but skip ahead on a second click', async (t) => {
     const hash = '#lesson=first-round:4';
     const { page } = await openPlayground(t, { hash, reducedMotion: 'no-preference' });
     await recordAnimations(page, 'this.textContent');
@@ -300,7 +300,7 @@ suite('The exercises in a browser', { skip }, () => {
     assert.ok(await page.isDisabled(key('lesson-back')), 'the key must not reach the page');
   });
 
-  test('lead on to the next lesson with the main button alone', async (t) => {
+  test('can be completed with only the main button, which opens the next lesson', async (t) => {
     const hash = '#exercise=first-value';
     const { page } = await openPlayground(t, { hash, reducedMotion: 'reduce' });
     for (let press = 0; press < 10; press += 1) await page.keyboard.press('PageDown');

@@ -69,7 +69,7 @@ suite('a lesson in a terminal', () => {
     );
   });
 
-  test('rejects a number that is no answer, and continues at the end of input', async () => {
+  test('asks again after an invalid answer, and plays to the end if stdin closes', async () => {
     assert.match(await runLesson('7\n1\n'), /Type the number of an answer[\s\S]*Not quite\. Then/);
     assert.match(
       await runLesson(''),

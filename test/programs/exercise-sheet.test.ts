@@ -91,7 +91,7 @@ suite('The exercises of a chapter', () => {
     assert.throws(() => parseChapter(unfenced, 'x'), /x:2: expected an answer between/);
   });
 
-  test('match the collapsible answers in number, across the whole book', () => {
+  test('are as many as the collapsible answer blocks, summed over the whole book', () => {
     const answerCounts = CHAPTERS.map(
       (path) => readText(path).match(/^\[%collapsible/gm)?.length ?? 0,
     );

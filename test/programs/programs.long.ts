@@ -237,7 +237,7 @@ suite('A server exits with an error on a disk failure:', () => {
 });
 
 suite('Server shutdown', () => {
-  test('is still clean after one Ctrl-C, if the server had begun to stop by itself', async (t) => {
+  test('exits with 0 on one Ctrl-C while the server is leaving the cluster', async (t) => {
     const cluster = await prepareCluster(t, { uids: ['A'] });
     const file = join(cluster.directory, 'leaving.mjs');
     const source = readFileSync('server.ts', 'utf8').replace(
@@ -312,7 +312,7 @@ test('a flood of rejected datagrams is rate-limited in the trace', async (t) => 
   assert.ok(rejects.length < 100, `${rejects.length} lines for 500 datagrams`);
 });
 
-test('simulate --break exits with 1 if no violation is found', async () => {
+test('simulate --break exits with 1 if the injected bug causes no violation', async () => {
   const { code, stdout } = await run(
     'src/programs/simulate.ts',
     '--break',

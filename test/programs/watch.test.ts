@@ -75,7 +75,7 @@ function tracePaths(t: TestContext): readonly [string, string, string] {
 const EVENTS_OF_A = new TraceBuilder(['A']).startAll().request('A', update('x')).events;
 
 suite('Followed trace files', () => {
-  test('are merged in event order, whenever their lines are written', (t) => {
+  test('are merged in event order, even if a line is read while half written', (t) => {
     const events = simulatedEvents(3, 10);
     const paths = tracePaths(t);
     let nowMs = 0;
@@ -121,7 +121,7 @@ suite('Followed trace files', () => {
     assert.deepEqual([reader.beginCount, reader.notes], [1, []]);
   });
 
-  test('are reported once if they have no first event after a second', (t) => {
+  test('get a single "waiting" note if they still have no event after one second', (t) => {
     const [a, b] = tracePaths(t);
     let nowMs = 0;
     const reader = new RecordingFollower(t, [a, b], () => nowMs);
@@ -231,7 +231,7 @@ suite('Followed trace files', () => {
     assert.throws(() => reader.readOn(), { message: /^\S+b\.ndjson:1 is not JSON$/ });
   });
 
-  test('are skipped entirely after a bad line, and the others are still checked', (t) => {
+  test('exclude a whole file that has an invalid line; the other files are still checked', (t) => {
     const events = simulatedEvents(3, 30);
     const [a = [], b = [], c = []] = splitByServer(events);
     const half = Math.floor(c.length / 2);
@@ -306,7 +306,7 @@ suite('LiveRun', () => {
     );
   });
 
-  test('keeps the numbers of its rows when earlier rows are removed', () => {
+  test('counts the rows that it has dropped, so later rows keep their numbers', () => {
     const events = simulatedEvents(3, 60);
     const { rows } = buildDiagram(events, { uids: UIDS, traced: UIDS, violations: [] });
     const { diagram, rowsBefore } = buildLiveRun(events, 400).latest();

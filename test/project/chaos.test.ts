@@ -54,7 +54,7 @@ suite('The plan of a chaos run', () => {
     assert.notDeepEqual(draw(7), draw(8));
   });
 
-  test('kills, partitions and pauses a master once each; the last two outlast its lease', () => {
+  test('kills the master once, and isolates and pauses it for longer than its lease', () => {
     for (let seed = 1; seed <= 100; seed += 1) {
       const { faults } = draw(seed);
       const masterFaults = faults.filter(({ needsMaster }) => needsMaster);
@@ -75,7 +75,7 @@ suite('The plan of a chaos run', () => {
     assert.deepEqual([...kinds].sort(), ['crash', 'pause', 'stop', 'switch']);
   });
 
-  test('has faults until its end, even if no connection can be cut', () => {
+  test('injects faults throughout the run, even if network faults are unavailable', () => {
     for (const hasLeases of [false, true]) {
       for (let seed = 1; seed <= 30; seed += 1) {
         const { faults } = drawPlan(seed, UIDS, 60_000, hasLeases, false);

@@ -115,7 +115,7 @@ suite('The state digest', () => {
   });
 });
 
-suite('A server whose state differs', () => {
+suite('A server whose state has diverged', () => {
   const edited = { instanceNumber: 2, currentValue: 'hellk' };
   const correct = { instanceNumber: 2, currentValue: 'hello' };
   const ignoreViolations = () => {};
@@ -124,7 +124,7 @@ suite('A server whose state differs', () => {
   const failures = (events: readonly TraceEvent[]) =>
     events.flatMap((event) => (event.event === 'fail' ? [`${event.server}: ${event.why}`] : []));
 
-  test('from that of two agreeing peers stops, while the peers keep running', () => {
+  test('stops if two peers agree with each other but not with it; the peers keep running', () => {
     const states = { A: correct, B: edited, C: correct };
     const { world, events } = start(UIDS, states, UIDS, ignoreViolations);
     world.runUntil(100);
@@ -137,7 +137,7 @@ suite('A server whose state differs', () => {
     assert.notEqual(world.machine('C').replica, null);
   });
 
-  test('from that of its only running peer reports it periodically, as does the peer', () => {
+  test('reports the mismatch periodically if only one peer is up, and so does that peer', () => {
     const { world, events } = start(['A', 'B'], { A: correct, B: edited });
     world.runUntil(4_000);
     assert.deepEqual(differences(events).sort(), ['AB', 'BA']);
@@ -147,7 +147,7 @@ suite('A server whose state differs', () => {
     assert.ok(differences(events).length > 4, 'but it is reported again');
   });
 
-  test('from two peers in different instances keeps running', () => {
+  test('keeps running if two peers disagree with it, but about different instances', () => {
     const { events, hear: deliver } = start(['B'], { B: edited });
     const digest = digestOf({ ...EMPTY_CHAIN, currentValue: 'hello' });
     deliver('B', 'A', { type: 'sync_request', instanceNumber: 2, digest });
@@ -162,7 +162,7 @@ suite('A server whose state differs', () => {
     assert.deepEqual(differences(events), ['BA', 'BC']);
   });
 
-  test('from two peers keeps running if one of them has since agreed with it', () => {
+  test('keeps running if two peers disagreed with it, but one of them now agrees', () => {
     const { events, hear: deliver } = start(['B'], { B: edited });
     const sendDigest = (from: Uid, currentValue: string) => {
       const digest = digestOf({ ...EMPTY_CHAIN, currentValue });
@@ -190,7 +190,7 @@ suite('A server whose state differs', () => {
     }
   });
 
-  test('reports each new difference immediately', () => {
+  test('reports a mismatch immediately if the digest of the peer has changed', () => {
     const { events, hear: deliver } = start(['B'], { B: edited });
     for (const currentValue of ['hellk', 'hello', 'hello', 'hallo']) {
       const digest = digestOf({ ...EMPTY_CHAIN, currentValue });
@@ -199,7 +199,7 @@ suite('A server whose state differs', () => {
     assert.deepEqual(differences(events), ['BA', 'BA']);
   });
 
-  test('from two peers keeps running while a third agrees with it', () => {
+  test('keeps running if two peers disagree with it but a third agrees', () => {
     const four = [...UIDS, 'D'];
     const { events, hear: deliver } = start(['B'], { B: edited }, four);
     const digest = ({ currentValue }: { currentValue: string }) =>
@@ -228,7 +228,7 @@ suite('An implausibly high proposal or instance number', () => {
     ],
   ];
   for (const [name, question] of questions) {
-    test(`in ${name} is ignored if it leaps by more than MAX_NUMBER_LEAP`, () => {
+    test(`in ${name} is ignored if over MAX_NUMBER_LEAP above the highest one seen`, () => {
       const cluster = start(['A'], promised);
       cluster.hear('A', 'C', question(id(highest + 1, 'C')));
       assert.deepEqual(promiseAt(cluster), id(5, 'B'));
@@ -239,7 +239,7 @@ suite('An implausibly high proposal or instance number', () => {
     });
   }
 
-  test('in the answer of an acceptor does not affect a proposer', () => {
+  test('in a nack or a promise is ignored by the proposer', () => {
     const cluster = start(['A'], promised);
     const huge = id(MAX_NUMBER, 'C');
     cluster.hear('A', 'C', {
@@ -264,7 +264,7 @@ suite('An implausibly high proposal or instance number', () => {
     );
   });
 
-  test('in catchup is ignored if it leaps by more than MAX_INSTANCE_LEAP', () => {
+  test('in catchup is ignored if it is more than MAX_INSTANCE_LEAP instances ahead', () => {
     const cluster = start(['A'], promised);
     const jump = (instanceNumber: number) =>
       cluster.hear('A', 'C', { type: 'catchup', ...EMPTY_CHAIN, instanceNumber });
@@ -277,7 +277,7 @@ suite('An implausibly high proposal or instance number', () => {
 
 suite('Servers whose saved state has a forged number', () => {
   const forgedIds = { A: id(FORGED_NUMBER + 2, 'A'), B: id(FORGED_NUMBER, 'C') };
-  test('make progress if the forged number is a proposal number', () => {
+  test('still choose values if it is a huge proposal number', () => {
     const forgedState = { A: { promisedId: forgedIds.A }, B: { promisedId: forgedIds.B } };
     const { world, valueAt } = start(UIDS, forgedState);
     for (const uid of UIDS) world.submit(uid, `from ${uid}`);
@@ -286,7 +286,7 @@ suite('Servers whose saved state has a forged number', () => {
     assert.equal(world.machine('C').replica?.instanceNumber, 4);
   });
 
-  test('make progress if the forged number is an instance number', () => {
+  test('still choose values if it is a huge instance number', () => {
     const forgedState = { instanceNumber: FORGED_NUMBER, currentValue: 'forged' };
     const { world, valueAt } = start(['A', 'B'], { A: forgedState, B: forgedState });
     world.submit('A', 'new');

@@ -77,7 +77,7 @@ test('five servers under load use at most one instance per write', () => {
   assert.ok(instances <= answered + inFlight, `${instances} instances, ${answered} answers`);
 });
 
-test('five servers use less than one instance per request if half are reads', () => {
+test('five servers use fewer instances than requests if half of the requests are reads', () => {
   const { instances, history } = simulateLoad({ ...BUSY, reads: true });
   const answered = history.filter(({ outcome }) => outcome === 'ok').length;
   assert.ok(instances < 0.8 * answered, `${instances} instances, ${answered} answers`);

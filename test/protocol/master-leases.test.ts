@@ -33,14 +33,14 @@ suite('SuspendAwareClock', () => {
     assert.equal(advance(10, 10), 5_160);
   });
 
-  test('never goes back, and counts a suspend after the wall clock was set back', () => {
+  test('never goes backwards, and still counts a suspend after the wall clock is set back', () => {
     const { passes: advance } = twoClocks();
     assert.equal(advance(50, -2_500), 50);
     assert.equal(advance(50, 50), 100);
     assert.ok(Math.abs(advance(0, 8_000) - 8_100) <= 2);
   });
 
-  test('loses only the amount that the wall clock is set back during a suspend', () => {
+  test('undercounts a suspend by exactly as much as the wall clock was set back during it', () => {
     const { passes: advance } = twoClocks();
     assert.equal(advance(0, 8_000 - 2_500), 5_500);
   });

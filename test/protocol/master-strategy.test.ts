@@ -87,7 +87,7 @@ test('a master that is releasing its lease refuses writes and reads', () => {
   );
 });
 
-test('a master uses the reserved proposal number at most once per instance', () => {
+test('a master that skipped phase 1 falls back to a prepare after a nack', () => {
   const server = startAsMaster();
   server.replica.submit('x');
   const { instanceNumber, proposalId } = server.lastSent('accept');
@@ -139,7 +139,7 @@ class Resigning extends MasterReplica {
   }
 }
 
-test('a server that gave up its lease accepts values when it is master again', () => {
+test('a server that gave up its lease takes client writes again once it is re-elected', () => {
   const server = new ReplicaHarness(Resigning, ['A']);
   server.replica.start();
   server.wait(0);
@@ -195,7 +195,7 @@ test('a candidate for master that has only sent a prepare can shut down immediat
   assert.equal(isDone, true);
 });
 
-test('a master stops polling the clock once none of its leases can be valid', () => {
+test('a master stops polling the clock once its lease and any pending renewal have expired', () => {
   const server = startAsMaster();
   const isPollingClock = () =>
     [...server.timers].some(({ atMs }) => atMs <= server.nowMs + CLOCK_POLL_MS);

@@ -351,7 +351,7 @@ test('a reply with unknown fields is accepted, and the fields are dropped', () =
   assertTextRejected(JSON.stringify({ seq: 1, ...refused, why: 7, extra: 1 }));
 });
 
-test('replies in the oldest wire format are decoded, and current replies convert to it', () => {
+test('replies in the oldest wire format still decode, and toLegacyReply produces them', () => {
   const { refused, status_report, chosen, answered } = SAMPLES;
   const { isFinal: _, ...legacyRefusal } = refused;
   assert.deepEqual(decodeText(JSON.stringify({ seq: 1, ...legacyRefusal })), {

@@ -111,7 +111,7 @@ test('a message for another instance is ignored, and the reason is traced', () =
   );
 });
 
-test('a high proposal number in a later instance still triggers catch-up', () => {
+test('a prepare for a later instance triggers catch-up, even with a huge proposal number', () => {
   const server = new ReplicaHarness(PlainReplica, ['A', 'B', 'C']);
   server.replica.start();
   const proposalId = { number: 2 ** 21, uid: 'B' };
@@ -123,7 +123,7 @@ test('a high proposal number in a later instance still triggers catch-up', () =>
   );
 });
 
-test('an implausible proposal number is not confirmed by a repeat in the next instance', () => {
+test('a huge proposal number is promised only if it is sent twice in the same instance', () => {
   const server = new ReplicaHarness(PlainReplica, ['A', 'B', 'C']);
   server.replica.start();
   const prepareWith = (number: number) => {
@@ -220,7 +220,7 @@ test('every layer passes its calls on to the layers below', () => {
   );
 });
 
-test('a buffered prepare for a far instance is replaced by one for a nearer instance', () => {
+test('of two prepares for future instances, a server buffers the one it will reach first', () => {
   const server = new ReplicaHarness(PlainReplica, ['A', 'B', 'C']);
   server.replica.start();
   for (const [uid, instanceNumber] of [

@@ -45,7 +45,7 @@ class Harness extends ReplicaHarness {
 }
 
 suite('UpdateQueue accepts', () => {
-  test('a maximum number of values, and not one more', () => {
+  test('up to MAX_WAITING values, and refuses the next one', () => {
     const server = new Harness();
     for (let n = 1; n < MAX_WAITING; n += 1) server.submit('x');
     assert.deepEqual(server.updateEvents('refused'), []);
@@ -56,7 +56,7 @@ suite('UpdateQueue accepts', () => {
     ]);
   });
 
-  test('a maximum number of bytes, and then not even a short value', () => {
+  test('up to MAX_WAITING_BYTES of values, and then refuses even a short one', () => {
     const server = new Harness();
     const large = 'x'.repeat(8_192);
     const maxValues = MAX_WAITING_BYTES / (2 * large.length);
@@ -69,7 +69,7 @@ suite('UpdateQueue accepts', () => {
     ]);
   });
 
-  test('new values again after it has dropped all waiting ones', () => {
+  test('values again after a full queue has been emptied', () => {
     const server = new Harness();
     Object.assign(server.environment, { memoryBytes: 8_000 });
     server.submit('x'.repeat(500), 'one too many');
@@ -80,14 +80,14 @@ suite('UpdateQueue accepts', () => {
   });
 });
 
-suite('UpdateQueue shuts down', () => {
-  test('permanently: even the shutdown callback cannot submit a value', () => {
+suite('During shutdown, UpdateQueue', () => {
+  test('refuses new values, even from the shutdown callback', () => {
     const server = new Harness();
     server.replica.retire(() => server.submit('late'));
     assert.deepEqual(server.updateEvents('refused'), [['late', 0, 'this server is stopping']]);
   });
 
-  test('once all waiting values are dropped', () => {
+  test('calls the shutdown callback once the waiting values have been dropped', () => {
     const server = new Harness().submit('mine');
     let ended = 0;
     server.replica.retire(() => {
@@ -97,7 +97,7 @@ suite('UpdateQueue shuts down', () => {
     assert.equal(ended, 1);
   });
 
-  test('without its callback if the server stops first, and refuses waiting clients', () => {
+  test('refuses waiting clients and skips the shutdown callback if the server stops first', () => {
     const server = new Harness().submit('first').request(1).read(2);
     server.replica.retire(() => assert.fail('values still wait'));
     server.replica.stop();
@@ -113,7 +113,7 @@ suite('UpdateQueue shuts down', () => {
     ]);
   });
 
-  test('at the end of an event handler, so its callback can safely stop the server', () => {
+  test('defers the shutdown callback to the end of the handler, so it can stop the server', () => {
     const round = { instanceNumber: 1, proposalId: { number: 2, uid: 'A' } };
     const nothingAccepted = { lastAcceptedId: null, lastAcceptedValue: null };
     const laterRound = { ...round, instanceNumber: 2, proposalId: { number: 2, uid: 'B' } };
@@ -132,7 +132,7 @@ suite('UpdateQueue shuts down', () => {
 });
 
 suite('UpdateQueue drops', () => {
-  test('a request that is too long to send, with a refusal that is not final', () => {
+  test('a request that is too long to send, and tells the client that it may retry', () => {
     const server = new Harness();
     server.canCarry = () => false;
     server.request(1);
@@ -143,7 +143,7 @@ suite('UpdateQueue drops', () => {
     ]);
   });
 
-  test('an answered read, and no longer counts it', () => {
+  test('a read once it is answered, so the read does not count as waiting', () => {
     const server = new Harness(['A']).read(1).submit('x');
     assert.equal(server.updateEvents('queued')[0]?.[1], 1);
   });

@@ -105,7 +105,7 @@ suite('A mistyped flag', () => {
     );
   });
 
-  test('for an optional feature is recognised by the basic server', async () => {
+  test('gets a suggestion from the basic server, even for --store', async () => {
     await assert.rejects(readPlainOptions(['A', 'store']), /try: .* A --store$/);
     const known = [...Object.values(PLAIN_FLAGS).flat(), ...EXTENSION_FLAGS].map(
       ([flags]) => flags,
@@ -116,12 +116,12 @@ suite('A mistyped flag', () => {
 });
 
 suite('A value on the command line', () => {
-  test('is trimmed of stray whitespace, as is a flag', () => {
+  test('has surrounding whitespace removed, and so does a flag name', () => {
     const { operands, flags } = parse(' a.txt ', '--seed', ' 5\r', '--master\r');
     assert.deepEqual([operands, flags['seed'], flags['master']], [['a.txt'], '5', true]);
   });
 
-  test('has ~ and $HOME expanded if it is a path, also as a default', (t) => {
+  test('has ~ and $HOME expanded if it is a path, even if it is the default', (t) => {
     const home = temporaryDirectory(t);
     setEnvironment(t, { HOME: home, USERPROFILE: home });
     const { operands, flags } = parse('~', '--output=$HOME/x.svg', '--seed', '~');
@@ -135,7 +135,7 @@ suite('A value on the command line', () => {
     );
   });
 
-  test('is taken literally, with a warning, if that path exists: it may hold state', (t) => {
+  test('keeps a literal ~, with a warning, if a directory of that name exists', (t) => {
     const before = process.cwd();
     const directory = temporaryDirectory(t);
     const warnings = captureWarnings(t);
@@ -176,7 +176,7 @@ suite('A flag that npm consumed because -- was missing', () => {
     [{ all: 'true', yes: 'true' }, 'A --any'],
     [{ 5: 'true' }, 'A -5'],
   ] as const) {
-    test(`as npm config ${JSON.stringify(settings)} is recognised by the client`, (t) => {
+    test(`makes the client print the corrected command: ${JSON.stringify(settings)}`, (t) => {
       startByNpm(t, settings);
       assert.ok(
         catchUsageError(() => readClientOptions(['A'], 'keys')).endsWith(`-- ${corrected}`),
@@ -184,19 +184,19 @@ suite('A flag that npm consumed because -- was missing', () => {
     });
   }
 
-  test('is recognised by the basic server if it is for an optional feature', async (t) => {
+  test('makes the basic server print the corrected command, even for --store', async (t) => {
     startByNpm(t, { store: 'true' });
     await assert.rejects(readPlainOptions(['A']), /npm run x -- A --store$/);
   });
 
-  test('gets only a warning if npm has the same flag', (t) => {
+  test('causes only a warning if it is also an npm flag, such as --verbose', (t) => {
     startByNpm(t, { loglevel: 'verbose' });
     const warnings = captureWarnings(t);
     assert.equal(parse().flags['verbose'], undefined);
     assert.match(warnings.join('\n'), /^warning: npm kept --verbose .* npm run x -- --verbose$/);
   });
 
-  test('is not confused with a setting in .npmrc, or with a flag that was passed on', (t) => {
+  test('is not reported if it comes from .npmrc, or was also given after --', (t) => {
     const userconfig = join(temporaryDirectory(t), 'npmrc');
     writeFileSync(userconfig, '; settings\nstate-dir = /cache\n');
     startByNpm(t, { userconfig, state_dir: '/cache', seed: '1' });
@@ -211,7 +211,7 @@ suite('A flag that npm consumed because -- was missing', () => {
     assert.deepEqual(parse().operands, []);
   });
 
-  test('is not reported by a child process of the script', (t) => {
+  test('is not reported again in a child process of the npm script', (t) => {
     startByNpm(t, { master: 'true' });
     process.env['npm_lifecycle_script'] = 'node other.ts';
     assert.deepEqual(parse().operands, []);

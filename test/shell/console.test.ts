@@ -306,7 +306,7 @@ test('the terminal shows the restored state at startup, and then the list of lay
   }
 });
 
-test('a buffered terminal line is printed before any event of the next handler', () => {
+test('ConsoleLines flushes a buffered line before it prints an event of another handler', () => {
   const lines: string[] = [];
   const write = (line: string) => lines.push(line);
   const console = new ConsoleLines({ uids: ['A', 'B'], verbose: false, paint: NO_COLOURS, write });
@@ -430,7 +430,7 @@ function eventsOfEveryKind(value: string, number: number): EventsByKind {
   };
 }
 
-test('every kind of event has a line, but common ones only with --verbose', () => {
+test('every kind of event can be printed, but routine ones only with --verbose', () => {
   const quiet = new Set<string>(['save']);
   for (const [kind, events] of Object.entries(eventsOfEveryKind('x', 1))) {
     for (const event of events) {

@@ -152,7 +152,7 @@ suite('An authenticated datagram', () => {
     assert.deepEqual(answersOf(a.open(other, allowAnySender)), []);
   });
 
-  test('sent before the handshake is not resent if too many others are pending', () => {
+  test('is not resent after the handshake if it was evicted from the full pending queue', () => {
     const a = createEnvelope(KEY, 'A');
     const b = createEnvelope(KEY, 'B');
     const sealed = Array.from({ length: MAX_PENDING_BODIES + 1 }, () => a.seal('B', BODY));
@@ -288,7 +288,7 @@ suite('A shared key', () => {
     assert.throws(() => loadSharedKey(large, {}), /it has 28001 bytes, but the maximum is 4096$/);
   });
 
-  test('file must be private, or group-readable like a mounted secret', NEEDS_FILE_MODES, (t) => {
+  test('is refused unless its file is private or has mode 0440', NEEDS_FILE_MODES, (t) => {
     const file = keyFile(t);
     for (const mode of [0o640, 0o604, 0o620, 0o601, 0o444, 0o460]) {
       chmodSync(file, mode);
@@ -320,7 +320,7 @@ suite('A shared key', () => {
     assert.match(keyed.stderr, /does not belong to this machine/);
   });
 
-  test('lets servers and a client with this key agree, even after restarts', async (t) => {
+  test('lets servers and a client get values chosen, even after restarts', async (t) => {
     const key = ['--key-file', keyFile(t)];
     const cluster = await startCluster(t, { flags: [...key, '--duplicate', '1'] });
     const restarted = [cluster.server('A'), cluster.server('B')];
@@ -333,7 +333,7 @@ suite('A shared key', () => {
     assert.equal(cluster.server('C').program.stdout.includes('horse'), false);
   });
 
-  test('lets a client send a value without --wait, even if the handshake is slow', async (t) => {
+  test('makes a client without --wait finish a slow handshake before it exits', async (t) => {
     const { server, clientFlags } = await openServer(t);
     const envelope = createEnvelope(KEY, 'A');
     const bodies: string[] = [];
@@ -353,7 +353,7 @@ suite('A shared key', () => {
     assert.match(bodies[0] ?? '', /"propose".*"fired"/);
   });
 
-  test('lets a client report that the server never answered the handshake', async (t) => {
+  test('makes a client exit with an error if its handshake gets no answer', async (t) => {
     const { clientFlags } = await openServer(t);
     const { code, stderr } = await run('client.ts', 'A', 'fired', ...clientFlags);
     assert.equal(code, 1);
@@ -361,7 +361,7 @@ suite('A shared key', () => {
   });
 
   const NEEDS_ICMP = skipOnWindows('Node on Windows does not report a closed UDP port');
-  test('lets a client notice that the port is closed', NEEDS_ICMP, async (t) => {
+  test('does not stop a client from reporting a closed port', NEEDS_ICMP, async (t) => {
     const { server, clientFlags } = await openServer(t);
     server.close();
     const dead = await run('client.ts', 'A', 'fired', ...clientFlags);

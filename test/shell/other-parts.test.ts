@@ -6,7 +6,7 @@ import '../../src/beyond/register-all.ts';
 import { UNSUPPORTED_REQUEST_MESSAGES } from '../../src/client/messages.ts';
 import { EXTENSION_REQUEST_REFUSALS, SHORT_HELP } from '../../src/shell/config/extensions.ts';
 
-test('the short help describes each kind of server as the full help does', () => {
+test('the short help and the full help describe each layer flag in the same words', () => {
   const shortHelp = new Map(SHORT_HELP);
   for (const { flag, help, layer, needs } of TRAITS) {
     if (layer !== undefined && needs === undefined) assert.equal(shortHelp.get(`--${flag}`), help);

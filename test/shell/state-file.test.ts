@@ -48,7 +48,7 @@ suite('A state file', () => {
     assert.deepEqual([...errorCounts.keys()].sort(), reasons);
   });
 
-  test('may be reformatted, or edited once its checksum is removed', (t) => {
+  test('still loads if reformatted, but if edited only once its checksum is removed', (t) => {
     const file = new JsonStateFile(temporaryDirectory(t), 'A');
     file.save({ ...STATE, currentValue: 'hello' });
     const { checksum, ...edited } = JSON.parse(readFileSync(file.path, 'utf8'));
@@ -78,7 +78,7 @@ suite('A state file', () => {
     assert.equal(readFileSync(victim, 'utf8'), 'precious');
   });
 
-  test('that was deleted is an error, unlike one that was never written', (t) => {
+  test('fails to load if it was deleted, but loads as null if it never existed', (t) => {
     const directory = temporaryDirectory(t);
     const file = new JsonStateFile(directory, 'A');
     file.save(STATE);
@@ -109,7 +109,7 @@ suite('A state file', () => {
     assert.throws(() => file.load(), { message: STATE_IS_MISSING });
   });
 
-  test('can be saved as lost for --rejoin, with or without a marker', (t) => {
+  test('is created with a disk-loss state by --rejoin, whether or not one existed before', (t) => {
     const directory = temporaryDirectory(t);
     const file = new JsonStateFile(directory, 'A');
     for (const lose of [() => {}, () => fs.rmSync(file.path)]) {
@@ -119,7 +119,7 @@ suite('A state file', () => {
     }
   });
 
-  test('that exists is never overwritten as lost, even if it is empty', (t) => {
+  test('is never overwritten by --rejoin, even if it is empty', (t) => {
     const file = new JsonStateFile(temporaryDirectory(t), 'A');
     writeFileSync(file.path, '');
     assert.throws(

@@ -17,7 +17,7 @@ suite('StorageIdFile', () => {
     peers: { B: 'r3' },
   };
 
-  test('returns what was saved, and reports a changed file or a newer version', (t) => {
+  test('loads what was saved, and throws on a wrong checksum or a newer format version', (t) => {
     const directory = temporaryDirectory(t);
     const file = new StorageIdFile(directory, 'A');
     assert.equal(file.load(), null);
@@ -39,7 +39,7 @@ suite('StorageIdFile', () => {
   });
 });
 
-test('StorageIdExchange stops an empty server if a late reply shows it had a state', async (t) => {
+test('StorageIdExchange throws if a late reply shows that the disk was wiped', async (t) => {
   const storage = new StorageIdFile(temporaryDirectory(t), 'B');
   const voter = { uid: 'B', uids: ['A', 'B'], quorum: 2, isAllowedToVote: true, votesFrom: 1 };
   const check = new StorageIdCheck(voter, storage, Math.random);

@@ -14,7 +14,7 @@ const SMALL: Outage = {
   lastsMs: 3_000,
 };
 
-test('an outage run measures the capacity that the disks allow, and the time to recover', () => {
+test('an outage run reports a disk-bound write throughput and the time to recover', () => {
   const recovery = runOutage(SMALL, { leases: true });
   assert.ok('capacity' in recovery, JSON.stringify(recovery));
   // A master needs one save for each write, and a little time for the network and its lease.

@@ -69,7 +69,7 @@ suite('The client table', () => {
   });
 });
 
-test('a store remembers 10,000 clients, and evicts the oldest when one more arrives', () => {
+test('a key-value server tracks 10,000 clients, and evicts the oldest to admit a new one', () => {
   const server = new ReplicaHarness(StoreReplica, ['C', 'A', 'B']);
   server.replica.start();
   /** Returns the link for this instance, which holds the first request of a new client. */

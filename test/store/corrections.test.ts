@@ -43,7 +43,7 @@ test('a query with a common mistake is refused with a correction', () => {
   assert.equal(suggestionFor('query', 'get my color'), 'get "my color"');
 });
 
-test('a query sent as a command, or the reverse, is refused with the arguments to use', () => {
+test('a read sent as a write, or the reverse, is refused with the correct client arguments', () => {
   assert.equal(suggestionFor('command', 'get color'), '--read "get color"');
   assert.equal(suggestionFor('command', 'Get my color'), `--read 'get "my color"'`);
   assert.equal(suggestionFor('command', 'get'), '--read "get KEY"');
@@ -64,13 +64,13 @@ test('a line whose meaning is unclear is refused without a correction', () => {
   }
 });
 
-test('a refusal of a long line names the remedy and still fits into an answer', () => {
+test('the error for a very long command keeps its advice and fits in MAX_ANSWER_LENGTH', () => {
   const why = machine.explain('command', `set text ${'word '.repeat(5_000)}`, 'too many words');
   assert.match(why, /double quotes$/);
   assert.ok(why.length <= MAX_ANSWER_LENGTH);
 });
 
-test('a malformed line that was chosen gets the same answer as in earlier releases', () => {
+test('applying a malformed command returns the same error text as in earlier releases', () => {
   assert.match(machine.apply('get color', 1), /^it is none of these: set KEY .* NAME TOKEN$/);
   assert.equal(
     machine.apply('set color dark blue', 2),

@@ -112,7 +112,7 @@ test('a saved state survives an I/O error, kill or power cut in any system call'
   );
 });
 
-test('a torn or unsynced journal line never loses a state that others may have seen', () => {
+test('a failed fsync or a power cut during a journal write loses no acknowledged state', () => {
   let holes = 0;
   for (const fault of ['it fails', 'the power is cut'] as const) {
     for (let seed = 1; seed <= 120; seed += 1) {
@@ -133,7 +133,7 @@ test('a torn or unsynced journal line never loses a state that others may have s
   assert.ok(holes > 3, `${holes}`);
 });
 
-test('a journal line whose fsync failed at one start is not trusted by the next', () => {
+test('a journal line survives a power cut even if its fsync failed at an earlier startup', () => {
   for (let seed = 1; seed <= 20; seed += 1) {
     const scenario = new CrashScenario(seed);
     const { disk } = scenario;

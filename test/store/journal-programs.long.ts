@@ -122,7 +122,7 @@ suite('npm run journal', () => {
     return Buffer.concat([bytes, Buffer.from(`{"checksum":"${checksum}",${rest}\n`)]);
   }
 
-  test('notes a torn journal, and rejects a corrupt, empty or unreadable one', async (t) => {
+  test('warns of a torn write, and rejects a corrupt, empty or unreadable file', async (t) => {
     const { path, bytes } = writeJournal(t);
     const print = async (content: Uint8Array) => {
       writeFileSync(path, content);

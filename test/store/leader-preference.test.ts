@@ -70,7 +70,7 @@ suite('The preferred master', () => {
     }
   });
 
-  test('is not handed the lease after a crash, even if it was heard recently', () => {
+  test('is not handed the lease while it is down, even if it has only just crashed', () => {
     let handovers = 0;
     for (const seed of SEEDS) {
       const random = new Random(seed, 'lives of the preferred');
@@ -119,7 +119,7 @@ suite('The preferred master', () => {
 
 for (const isStore of [false, true]) {
   const kind = isStore ? 'store' : 'single-value';
-  test(`a simulated ${kind} cluster with a preferred master violates no invariant`, () => {
+  test(`causes no invariant violation in a simulated ${kind} cluster`, () => {
     assertPreferenceIsSafe(isStore, isStore ? 4 : 10);
   });
 }

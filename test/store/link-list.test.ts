@@ -9,7 +9,7 @@ function link(number: number): Link {
 }
 
 for (const blockLength of [1, 3, 1_000]) {
-  test(`LinkList adds, finds and drops links with blocks of ${blockLength}`, () => {
+  test(`LinkList adds, finds and drops links if its block length is ${blockLength}`, () => {
     const list = new LinkList(blockLength);
     let model: Link[] = [];
     for (let number = 1; number <= 40; number += 1) {

@@ -81,7 +81,7 @@ test('LinkList.bytes covers commands with one character beyond Latin-1', () => {
   assertEstimated(build, ({ bytes }) => bytes);
 });
 
-test('a snapshot takes one byte per character, and no more than KeyValue.bytes', () => {
+test('a snapshot uses one byte of memory per character, and at most KeyValue.bytes', () => {
   for (const value of [`${TEXT}€`, '\\'.repeat(15_000)]) {
     const machine = machineAfter((n) => `set k${n} ${value}`);
     const head = { instanceNumber: 1, chain: EMPTY_CHAIN, digest: machine.digest };

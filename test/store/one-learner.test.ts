@@ -40,7 +40,7 @@ class TestServer extends ReplicaHarness {
 }
 
 suite('A follower of a master that counts the votes', () => {
-  test('broadcasts its votes until the master sends chosen_id in the current lease', () => {
+  test('broadcasts its votes until it has received a chosen_id during the current lease', () => {
     const server = new TestServer();
     assert.equal(server.accept(1, LEASE_OF_A), 'accepted to A B');
     assert.equal(server.chosen(1), '');
@@ -63,7 +63,7 @@ suite('A follower of a master that counts the votes', () => {
     assert.equal(server.accept(4, update(2)), 'accepted to A B');
   });
 
-  test('requests the chosen link if it accepted a different proposal, or none', () => {
+  test('answers chosen_id with a sync request if it has not accepted that proposal', () => {
     const server = new TestServer();
     assert.equal(server.chosen(1), 'sync_request to A');
     server.accept(1, LEASE_OF_A);
@@ -83,7 +83,7 @@ suite('A master that counts the votes', () => {
     return server;
   }
 
-  test('announces a choice by id, and in full to peers that may not support ids', () => {
+  test('sends chosen_id, plus the full link to a peer that may not understand chosen_id', () => {
     const server = startMaster();
     const answer = () => {
       const { instanceNumber, proposalId } = server.lastSent('accept');

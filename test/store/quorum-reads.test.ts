@@ -147,7 +147,7 @@ suite('A server that receives an extent_request', () => {
   const requestExtent = (server: ReplicaHarness) =>
     server.replica.receive('B', { type: 'extent_request', instanceNumber: 1, question });
 
-  test('reports its open instance, or the next one if it has accepted a value there', () => {
+  test('replies with its instance number, plus one if it has accepted a value there', () => {
     const server = startServer();
     requestExtent(server);
     assert.equal(server.lastSent('extent').instanceNumber, 1);
