@@ -1,6 +1,7 @@
 /**
- * The two ways out when a server cannot use its state: keep the cluster's data, or start over.
- * Each function returns lines of text. Indented lines are commands that can be typed as they are.
+ * Advice for an operator whose server cannot use its saved state: how to keep the cluster's data,
+ * and how to start over. Each function returns lines of text. Indented lines are commands that can
+ * be typed as they are.
  */
 import * as fs from 'node:fs';
 import { join, relative } from 'node:path';
@@ -12,7 +13,7 @@ import { RECOVERY_GUIDE } from './runtime/failure.ts';
 import { commandLine, rewriteCommandsForNpx, shellQuote } from './runtime/invocation.ts';
 import { readRegularFile } from './storage/state-directory.ts';
 
-/** A server's options, including the flags of extensions that change the advice. */
+/** A server's options, including those flags of optional features that affect the advice. */
 export interface AdviceOptions extends PlainOptions {
   /** Whether `--members` was given, so that servers can be added and removed. */
   readonly hasMembers?: boolean;
@@ -52,14 +53,14 @@ export function adviceToUseNewDirectory({ stateDirectory }: AdviceOptions): stri
   ];
 }
 
-/** Explains how the cluster keeps its data without the state of this server. */
+/** Explains how to keep the cluster's data after this server has lost its state. */
 export function adviceToReplaceLostState(options: AdviceOptions, peer?: Uid): string[] {
   const { uid, cluster, stateDirectory, hasMembers: canChangeMembers, isLeaderless } = options;
   const survivors = [...cluster.keys()].filter(
     (other) => other !== uid && !hasLostState(options, other),
   );
-  // A server that was started with `--join` knows only that one member, so it cannot compute the
-  // quorum.
+  // A server that was started with `--join` knows only the member named in that flag, so it cannot
+  // compute the quorum.
   const hasJoined = (options.join ?? null) !== null;
   if (!hasJoined && survivors.length < quorumOf(cluster.size)) {
     return [
@@ -123,7 +124,10 @@ function adviceToReplaceMember({ uid, cluster }: AdviceOptions, peer: Uid): stri
   ];
 }
 
-/** Formats the command that started this server, without `--rejoin` and the `replaced` flags. */
+/**
+ * Formats the command that started this server. Removes `--rejoin` and the flags in `replaced`, and
+ * appends the arguments in `added`.
+ */
 function restartCommand(added: readonly string[], replaced: readonly string[] = []): string {
   return commandLine('server.ts', [...argumentsWithout(replaced), ...added]);
 }

@@ -10,16 +10,16 @@
  * The claim is first written as text, such as `A,1a2b3c4d,pC,B=5e6f7a8b,C=r7`. Its fields are:
  *
  *   - the sender's name, and its storage id;
- *   - one field with two parts, each optional. First the flag `p` (`predatesId`), if the sender
- *     voted before it had a storage id. Then the names of `olderPeers`: the peers that run an
- *     earlier release, and have sent a message without a claim;
+ *   - a field for upgrades, which may be empty. It starts with `p` (`predatesId`) if the sender
+ *     voted before it had a storage id. It then names the `olderPeers`: the peers that have sent a
+ *     message without a claim, because they ran an earlier release;
  *   - `NAME=ID` for each peer whose id the sender knows.
  *
- * So in the example, A has the id 1a2b3c4d and voted before it had one, and C runs an earlier
- * release.
+ * So in the example, A has the id 1a2b3c4d and voted before it had one. C has sent A a message
+ * without a claim. A knows the ids of B and C.
  *
  * Each character then becomes six bits, with a space for 0 and a tab for 1. One more bit follows: a
- * space if the sender has saved a state on disk.
+ * space if the sender has saved a state on disk, and otherwise a tab.
  */
 import { type Claim, UNKNOWN_ID } from '../trouble/storage-ids.ts';
 
@@ -30,8 +30,8 @@ const TAB = 0x09;
 const NEWLINE = 0x0a;
 
 /**
- * The pattern of an id: eight hex digits, or `r` and an instance number if the server has rejoined
- * with an empty disk.
+ * The pattern of a storage id. An id normally has eight hex digits. If a server has lost its disk
+ * and returned to the cluster, its id is `r` followed by an instance number, such as `r7`.
  */
 export const STORAGE_ID = '(?:[0-9a-f]{8}|r[1-9][0-9]{0,15})';
 const NAME = '[A-Z][0-9]{0,4}';

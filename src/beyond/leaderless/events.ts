@@ -26,10 +26,10 @@ export const LEADERLESS_EVENT_SCHEMAS = {
     ...instanceFields,
     from: isUid,
     value: isEpaxosLinkField,
-    /** The dependencies that it reported: the instances that the command comes after. */
+    /** The dependencies that the server reported: the instances that precede the command. */
     after: isListOf(isLargePositiveInteger),
   },
-  /** `count` of the `servers` servers have answered this server's pre-accept. */
+  /** This server's pre-accept has received `count` answers. `servers` is the cluster size. */
   [EPAXOS_EVENT.preAcceptCounted]: { ...instanceFields, count: isCount, servers: isCount },
   /** The server has received a commit message. */
   [EPAXOS_EVENT.commitReceived]: { ...instanceFields, from: isUid, value: isEpaxosLinkField },
@@ -39,9 +39,12 @@ export const LEADERLESS_EVENT_SCHEMAS = {
     /** A number that all servers agree on, and that grows with each change of a key. */
     version: isCount,
     value: isCommand,
-    /** The ids of the client requests that took effect; null where no client waits. */
+    /** The request id of each command that took effect, or null if no client waits for it. */
     requests: isListOf(orNull(isRequestId)),
-    /** Their results. For a barrier (a no-op ordered against all commands), the state's hash. */
+    /**
+     * The results of those commands. A barrier (a no-op that is ordered against all commands) has
+     * the hash of the state as its result.
+     */
     answers: isListOf<string>(isText),
   },
 };

@@ -11,15 +11,19 @@
  *      and grows with each instance that is chosen without a retransmission. It is halved when a
  *      round needs a retransmission or is preempted. So a server with fast disks still catches up
  *      on thousands of instances.
- *   2. *Exponential backoff.* Each round that a server starts in an instance doubles the timeout
- *      before it starts another one there. So a round that is merely slow gets time to finish.
+ *   2. *Exponential backoff.* Whenever a server starts a round, it doubles the time that it waits
+ *      before it starts the next round in the same instance. So a round that is merely slow gets
+ *      time to finish.
  */
 
 const MIN_WINDOW = 2;
 const MAX_WINDOW = 1_000;
 const MAX_BACKOFF_FACTOR = 8;
 
-/** The recoveries of one server. This class only counts them: `Recovery` has the timers. */
+/**
+ * The recoveries of one server. This class only counts them. The mixin `Recovery` runs them, and
+ * sets the timers.
+ */
 export class RecoveryWindow {
   #windowSize = MIN_WINDOW;
   /** For each instance with a round in flight: whether that round has halved the window. */
@@ -75,7 +79,7 @@ export class RecoveryWindow {
     if (this.#inFlight.size === 0) this.#windowSize = MIN_WINDOW;
   }
 
-  /** Halves the window, unless this instance has no round in flight, or its round already did. */
+  /** Halves the window, at most once per round. Does nothing if the round is not in flight. */
   #halveWindowOnce(instanceNumber: number): void {
     if (this.#inFlight.get(instanceNumber) !== false) return;
     this.#inFlight.set(instanceNumber, true);

@@ -4,8 +4,8 @@
  *
  * A large state in one line would block the server while it is encoded, and could exceed V8's
  * maximum string length. So the first line holds the state with its large lists and records
- * emptied, and the following lines fill them in. These lines have the same format as the changes
- * later in the journal.
+ * emptied, and the following lines fill them in. These lines have the same format as the *changes*
+ * that later saves append to the journal.
  *
  * A change uses `add` to append to a list, `set` to assign fields, and `in` to descend into a
  * field. Every line of a checkpoint but the last has the flag `isPart`, which means that more lines
@@ -14,8 +14,8 @@
 import { isRecord } from '../../wire/shapes.ts';
 
 /**
- * A new journal is written incrementally: each save writes one chunk of `chunkBytes` bytes. This is
- * the target number of lines per chunk.
+ * The target number of lines per chunk. A checkpoint is written incrementally: each time the server
+ * saves its state, it also writes one chunk of `chunkBytes` bytes.
  */
 const LINES_PER_CHUNK = 4;
 /** The assumed size of a list entry, for deciding whether a list needs lines of its own. */

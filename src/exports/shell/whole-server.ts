@@ -1,4 +1,4 @@
-/** Compatibility entry point: `FullServer` with its names of version 1.2. */
+/** Backward compatibility: exports `FullServer` under the names that version 1.2 used. */
 import { FullServer } from '../../beyond/shell/full-server.ts';
 import type { ServerOptions } from '../../beyond/shell/server-options.ts';
 import { type OldServerHooks, withOldHooks } from './server-hooks.ts';

@@ -1,7 +1,7 @@
 /**
- * Compatibility entry point: `trace/fold.ts` with its names of version 1.2. It also registers the
- * log entries of the key-value store, so that a program that imports nothing else can rebuild a
- * store's state from its trace.
+ * Backward compatibility: re-exports `trace/fold.ts`, and adds the names that version 1.2 used. It
+ * also registers the key-value store's types of log entry. So a program needs no other import to
+ * rebuild the state of a key-value server from its trace.
  */
 import '../../beyond/store/links.ts';
 

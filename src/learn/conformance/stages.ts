@@ -26,8 +26,8 @@ export interface Stage {
 
 const THREE_SERVERS = ['A', 'B', 'C'];
 /**
- * Among three servers, one promise besides the server's own is a quorum, so a server that miscounts
- * promises would still pass.
+ * The cluster for the stages that test how promises are handled. With three servers, the first
+ * promise from a peer already completes a quorum, so a server that miscounts would still pass.
  */
 const FIVE_SERVERS = ['A', 'B', 'C', 'D', 'E'];
 

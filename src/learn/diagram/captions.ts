@@ -1,5 +1,5 @@
 /**
- * The captions of a diagram: a few short phrases beside a turn, or none.
+ * Writes the captions of a space-time diagram: the short phrases beside each turn.
  *
  * A *turn* is all that one datagram or timer caused at one server. It is one row of the diagram. In
  * a caption, `#3` is an instance and `2.A` is a proposal id.
@@ -30,7 +30,7 @@ export type CaptionEmphasis =
   /** A detail, in grey. */
   | 'quiet';
 
-/** One caption. Some fields keep their names of version 1.2, which programs rely on. */
+/** One caption: a short text with an optional icon. */
 export interface Caption {
   readonly icon: Icon | null;
   /** The text: a quoted `value`, with plain text `before` and `after` it. */
@@ -57,7 +57,7 @@ export class CaptionWriter {
    */
   captionsFor(turn: Turn, isMaster: boolean | null = null): readonly Caption[] {
     if (turn.events.length === 0) {
-      // A killed server traces nothing, so its turn was inferred from its restart.
+      // A killed server cannot trace its own death. This empty turn was inferred from its restart.
       return [alarm('KILLED (inferred from its restart)')];
     }
     const captions: Caption[] = [];
@@ -111,7 +111,7 @@ export class CaptionWriter {
   }
 }
 
-/** Replaces the "lease over" caption if a broken server still acts as master. */
+/** Replaces the "lease over" caption if a server with a bug still acts as master. */
 function flagStaleMaster(caption: Caption, event: TraceEvent, isMaster: boolean | null): Caption {
   if (event.event !== 'lease' || event.what !== 'over' || isMaster !== true) return caption;
   return alarm('lease over, but still acts as MASTER');
@@ -137,7 +137,7 @@ function formatProposal(event: {
   return `${formatId(event.proposalId)} in #${event.instanceNumber}`;
 }
 
-/** Captions a promise. A promise to the server itself starts a round. */
+/** Captions a promise. If a server makes a promise to itself, it is starting a round. */
 function captionPromise(event: EventOf<'promise'>, turn: readonly TraceEvent[]): Caption {
   if (event.to === event.server) return plain(`prepares ${formatProposal(event)}`);
   const answer = turn.find(isPromise)?.message as Promised | undefined;
@@ -159,7 +159,7 @@ function captionRefuse(event: EventOf<'refuse'>): Caption {
   return plain(`refuses ${formatProposal(event)}, promised ${promised}`);
 }
 
-/** Captions an acceptance, except of the server's own proposal, which `captionSend` covers. */
+/** Captions an acceptance. Skips the server's own proposals, which `captionSend` captions. */
 function captionAccept({ server, from, instanceNumber, proposalId, value }: EventOf<'accept'>) {
   if (from === server) return null;
   const icon = { accepted: instanceNumber, owner: proposalId.uid };
@@ -297,14 +297,17 @@ function captionReadResult(value: string | null, emptyText: string, isCurrent: b
   return muted({ before: 'answers ', value, after });
 }
 
-/** Captions a timer. A send without a new promise or acceptance is a retransmission. */
+/**
+ * Captions a timer that has fired. If the server sends a message in this turn, but neither promises
+ * nor accepts anything, the message is a retransmission.
+ */
 function captionTimer({ why }: EventOf<'timer'>, turn: readonly TraceEvent[]): Caption {
   const sentType = turn.find((other) => other.event === 'send')?.message.type;
   const isNew = turn.some(({ event }) => event === 'promise' || event === 'accept');
   return muted(sentType === undefined || isNew ? why : `no quorum yet: ${sentType} again`);
 }
 
-/** Captions a won phase 1. A master skips that phase, needs no promises, and gets no caption. */
+/** Captions a successful phase 1. Returns null for a master, which skips that phase. */
 function captionLead(event: EventOf<'lead'>): Caption | null {
   const { proposalId, count: promiseCount, servers, bound: adoptedValue } = event;
   if (promiseCount === 0) return null;

@@ -4,8 +4,6 @@
  *
  * A row is one *turn* of one server: all that one datagram or timer caused there. Turns with
  * nothing to show get no row, and neither do sync messages between servers that are caught up.
- *
- * Some fields of the types below keep their names of version 1.2, which programs rely on.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -65,7 +63,7 @@ export interface Row {
   readonly silenceMs: number;
   /** How often the row before this one was repeated without any effect. */
   readonly repeats: number;
-  /** A description of the message that came too late to matter; null if there is none. */
+  /** The tooltip if this row's message arrived too late to have any effect; otherwise null. */
   readonly late: string | null;
   /** The captions beside the row. */
   readonly phrases: readonly Caption[];
@@ -81,7 +79,7 @@ export type ArrowOutcome =
   | 'lost'
   /** No trace shows whether the message arrived. */
   | 'unknown'
-  /** The message arrived, but its send is in no trace, so the arrow's start is cut off. */
+  /** The message arrived, but no trace shows it being sent, so the arrow's start is cut off. */
   | 'cut';
 
 export interface Arrow {
@@ -238,8 +236,9 @@ interface Candidate {
   readonly captions: Caption[];
   hasArrow: boolean;
   /**
-   * Identifies the messages that the turn sent, if all were lost. Empty if the turn sent none. Null
-   * if one was delivered, or if the turn received a message.
+   * A key for detecting repeated retries: the types and receivers of the messages that the turn
+   * sent. Empty if the turn sent none. Null if one of them arrived, or if the turn received a
+   * message.
    */
   undeliveredKey: string | null;
 }
@@ -342,7 +341,10 @@ class RowBuilder {
     return rows;
   }
 
-  /** Returns arrows for replies to clients. They end in the same row: clients are not traced. */
+  /**
+   * Returns the arrows for a turn's replies to clients. Clients have no trace, so each arrow ends
+   * in the row in which it starts.
+   */
   #buildReplyArrows(turn: Turn): Arrow[] {
     if (!this.#turnsWithRow.has(turn)) return [];
     const row = this.rowOf(turn);

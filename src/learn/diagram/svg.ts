@@ -1,9 +1,10 @@
 /**
- * Renders a laid-out diagram as SVG: lanes and stripes first, then arrows, then text. Text is
- * backed by the background colour, so that arrows pass behind it.
+ * Renders a laid-out diagram as SVG: lanes and stripes first, then arrows, then text. Text has an
+ * opaque background, so that arrows pass behind it.
  *
  * A *lane* is the vertical time line of one server. A *stripe* on the lane shows the server's role
- * during a span of rows. The *hue* of an arrow or icon is the colour of the proposal's server.
+ * during a span of rows. The *hue* of an arrow or icon is the colour of the server that made the
+ * proposal.
  *
  * The palette's fixed colours are `ink` (text), `quiet` (grey), `guide` (grid) and `trouble` (red).
  * `down` and `paleDown` are the greys of a server that is down. `pale` gives a light shade of a
@@ -43,7 +44,7 @@ export interface TextOptions {
   readonly fill: string;
   readonly isBold?: boolean;
   readonly anchor?: 'start' | 'middle' | 'end';
-  /** Extra SVG attributes, already escaped. The name is that of version 1.2. */
+  /** Extra SVG attributes, already escaped. */
   readonly more?: string;
   /** The tooltip. */
   readonly title?: string | null;
@@ -153,7 +154,8 @@ export function drawRows(layout: Layout, palette: Palette): SvgPart {
  * violate an invariant.
  *
  * `rowOffset` is the number of earlier rows in an HTML page, or null for a standalone SVG. In a
- * page, each row has a time label that a script can replace and that links to the row.
+ * page, each row's time label is a hyperlink to the row, and the page's script can replace its
+ * text.
  */
 export function drawLayers(
   layout: Layout,

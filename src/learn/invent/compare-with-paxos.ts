@@ -1,7 +1,7 @@
 /**
  * Compares a user's protocol with Paxos, by giving both the same inputs. Only their replies and
- * proposed values are compared, so it does not matter how the protocol is written, or in which
- * field of its *memory* (an acceptor's state) it stores its promise.
+ * proposed values are compared, so it does not matter how the protocol is written, or how it
+ * represents an acceptor's state, which is called a *memory*.
  */
 import {
   type Accepted,
@@ -28,11 +28,14 @@ export const COMPARED_IDS: readonly number[] = [2, 3, 4, 9, 10, 21, 100, 1_001, 
 /** The longest list of promises that is passed to `propose`. */
 export const MAX_COMPARED_PROMISES = 9;
 export const MAX_ACCEPTOR_STATES = 2_000;
-/** Longer lists of promises are tried only in ascending and descending order. */
+/**
+ * Lists of promises up to this length are tried in every order. Longer lists are tried only in
+ * ascending and descending order.
+ */
 const MAX_PROMISES_IN_EVERY_ORDER = 4;
 /**
- * The ids of three proposals that promises may report. In all but the first set, the order as
- * strings differs from the numeric order.
+ * Sets of three proposal ids that promises may report. In all but the first set, sorting the ids as
+ * strings gives a different order than sorting them as numbers.
  */
 const REPORTED_ID_SETS = [
   [2, 3, 4],

@@ -11,10 +11,7 @@ import { type Playback, type PlaybackEvent, play, scheduleOf } from './playback.
 import { buildPlaybackScene, isDelivery } from './scenes.ts';
 import type { Counterexample } from './trials.ts';
 
-/**
- * What the page shows between two clicks. Some fields keep their names of version 1.2, which
- * programs rely on.
- */
+/** What the page shows between two clicks. */
 export interface Frame {
   /** The picture of the servers and their messages. */
   readonly scene: Scene;
@@ -55,7 +52,10 @@ export function playbackFrames(playback: Playback, detail: DetailLevel): readonl
   });
 }
 
-/** Groups the events, so that what a proposer does on its own needs no extra click. */
+/**
+ * Groups the events by click. An event that needs no message shares the click of the `prepare` or
+ * `propose` event before it, if both belong to the same round.
+ */
 function groupByClick(model: ClusterModel, events: readonly PlaybackEvent[]): PlaybackEvent[][] {
   const eventGroups: PlaybackEvent[][] = [];
   for (const [index, event] of events.entries()) {

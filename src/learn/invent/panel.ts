@@ -5,8 +5,8 @@
  * gets the last seat.
  *
  * A *design* is one set of answers, and a *decision* names one of the questions. Each answer has a
- * short *key*, such as `always`. A *screen* is one step of the walkthrough. The *blame* lists the
- * decisions that caused a failure.
+ * short *key*, such as `always`. A *screen* is what the page shows between two clicks. The *blame*
+ * lists the decisions that caused a failure.
  */
 import { type Blame, explainWrongAnswer, findBlame } from './blame.ts';
 import {
@@ -59,7 +59,7 @@ export class Panel implements Walkthrough {
   #replayScreens: readonly Screen[] = [];
   /** The screens that follow the replay: this protocol's own failure, or the tutorial's end. */
   #resultScreens: readonly Screen[] = [CHECKING_SCREEN];
-  /** The requested screen. It may lie beyond the last one until the check has finished. */
+  /** The index of the requested screen. That screen may not exist until the check has finished. */
   #index = 0;
   #failure: { readonly playback: Playback; readonly blame: Blame } | null = null;
   #cancelTrials = () => {};
@@ -108,7 +108,10 @@ export class Panel implements Walkthrough {
     return isRevealed ? (this.#failure?.blame.decisions ?? []) : [];
   }
 
-  /** Goes to the next screen. On the last one, gives the blamed question the answer of Paxos. */
+  /**
+   * Goes to the next screen. On the last screen, corrects the first answer that caused the failure:
+   * it replaces that answer with the one that Paxos gives.
+   */
   advance(): void {
     const [decision] = this.blamedDecisions;
     if (this.index < this.screens.length - 1) this.#index = this.index + 1;

@@ -55,7 +55,7 @@ function messageKey({ from, to, seq }: InFlightMessage): string {
   return `${from ?? ''}->${to} ${seq}`;
 }
 
-/** The kinds of event at which the user can have automatic play pause. */
+/** The kinds of event that can pause automatic play. The user selects among them. */
 export const STOP_CONDITIONS = ['chosen', 'nack', 'master', 'violation'] as const;
 export type StopCondition = (typeof STOP_CONDITIONS)[number];
 

@@ -3,8 +3,8 @@
  * timer, or repairing a fault. The main button of an exercise in the playground suggests that
  * action.
  *
- * Some fields of the snapshots keep their names of version 1.2, and are renamed where they are
- * read: `cards`, for example, is the list of servers.
+ * A `ClusterSnapshot` is the state of the cluster at one point in time. Its field `cards` lists the
+ * servers, and `flights` lists the messages in flight.
  */
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { ClusterSnapshot, InFlightMessage, ServerSnapshot } from './cluster-snapshot.ts';
@@ -14,7 +14,10 @@ export function runningServers({ cards: servers }: ClusterSnapshot): readonly Se
   return servers.filter(({ condition }) => condition === 'running');
 }
 
-/** Returns the messages worth delivering, oldest first, with those to stopped servers last. */
+/**
+ * Returns the messages in flight, except for catch-up polls that would change nothing. Messages to
+ * running servers come first, and each group is ordered oldest first.
+ */
 export function messagesToDeliver(cluster: ClusterSnapshot): readonly InFlightMessage[] {
   const running = runningServers(cluster).map(({ uid }) => uid);
   const { flights: inFlight } = cluster;
@@ -38,7 +41,7 @@ export function serversWithWork(cluster: ClusterSnapshot): readonly ServerSnapsh
       instanceNumber,
       unfinished: unchosenInstances,
     } = server;
-    // Only a leaderless (EPaxos) server has several instances open, and so has this list.
+    // Only leaderless (EPaxos) servers have this list, because they run several instances at once.
     if (unchosenInstances !== undefined) return unchosenInstances.length > 0 || queueLength > 0;
     const hasOpenValue = ownProposalId !== null || queueLength > 0 || acceptedId !== null;
     return needsMaster || hasOpenValue || instanceNumber < latestInstance;

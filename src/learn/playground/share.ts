@@ -3,7 +3,7 @@
  *
  * - `#story=…`: a whole story (a script of simulator commands, with paragraphs of comment),
  *   compressed so that 200 commands fit into a URL that any browser or chat program accepts.
- * - `#break=…`, `#goal=…`: a cluster with a broken rule, or an exercise, in the expert view.
+ * - `#break=…`, `#goal=…`: a cluster with a deliberate bug, or an exercise, in the expert view.
  * - `#at=02-duel`: one of the project's stories. `#at=02-duel:12` plays its first 12 paragraphs and
  *   commands.
  * - `#free`: an idle cluster in the expert view.
@@ -30,7 +30,7 @@ export type ExpertRoute =
   | { readonly kind: 'at'; readonly name: string; readonly item: number | null }
   | { readonly kind: 'free' };
 
-/** A parsed URL fragment. Some fields keep their names of version 1.2, which programs rely on. */
+/** A parsed URL fragment. */
 export type PlaygroundRoute =
   | ExpertRoute
   /** A run that violates an invariant. `text` is the lesson that replays it. */
@@ -70,7 +70,8 @@ export async function encodeViolationFragment(lesson: string): Promise<string> {
  * a message for the user if it is truncated or has an unknown form.
  */
 export async function parseFragment(rawFragment: string): Promise<PlaygroundRoute | null> {
-  // Chats and mail filters encode = as %3D, some of them twice. Our own fragments contain no %.
+  // Chat and mail programs encode = as %3D, and some encode it twice. Our own fragments contain no
+  // %.
   const fragment = rawFragment.replaceAll(PERCENT_ENCODED, (_, code) => {
     return String.fromCharCode(Number.parseInt(code, 16));
   });
@@ -78,7 +79,7 @@ export async function parseFragment(rawFragment: string): Promise<PlaygroundRout
   if (fragment === 'free' || fragment === 'play' || fragment === 'lessons') {
     return { kind: fragment };
   }
-  // An unknown protocol is passed on, so that the page can report it.
+  // The text after `invent=` is not validated here. The page reports it if it is invalid.
   const [, protocol] = /^invent=(.*)$/s.exec(fragment) ?? [];
   if (fragment.startsWith('invent'))
     return { kind: 'invent', name: protocol?.slice(0, MAX_NAME_LENGTH) ?? '' };

@@ -11,8 +11,9 @@ const MANIFEST = 'book-manifest.txt';
 const SIGNATURE = 'The files of the Multi-Paxos book. The next build replaces them.';
 
 /**
- * Returns the files of the earlier build in a directory; none if it is missing or empty. Throws a
- * `Failure` if it has other content. Call this before starting long work.
+ * Returns the files of the earlier build in a directory, or none if the directory is missing or
+ * empty. Throws a `Failure` if the directory holds files but no earlier build. Call this before
+ * starting long work.
  */
 export function checkOutputDirectory(directory: string): string[] {
   try {
@@ -32,7 +33,7 @@ export function checkOutputDirectory(directory: string): string[] {
 }
 
 /**
- * Writes the files, given by their site paths. Returns whether they replaced an earlier build.
+ * Writes the files, keyed by relative path. Returns whether they replaced an earlier build.
  * Throws a `Failure`, and writes nothing, if one of them would replace a file that the user added.
  */
 export function writeOutputDirectory(

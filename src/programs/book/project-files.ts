@@ -21,9 +21,9 @@ export const isStory = (path: string): boolean => /^test\/stories\/.+\.txt$/.tes
 export class ProjectFiles {
   readonly root: string;
   #paths: ReadonlySet<string>;
-  /** The modification time and size of each file, when `detectChanges` last looked. */
+  /** The modification time and size of each file at the last call of `detectChanges`. */
   #fingerprints = new Map<string, string>();
-  /** The TypeScript files when `startTracking` was called. */
+  /** The text that each TypeScript file had when `startTracking` was called. */
   readonly #initialTexts = new Map<string, string>();
 
   constructor(root: string) {
@@ -39,7 +39,7 @@ export class ProjectFiles {
     return this.#paths.has(path);
   }
 
-  /** Whether this file can be shown as source code beside the text. */
+  /** Whether the book can show this file as source code beside a page. */
   isSource(path: string): boolean {
     return this.has(path) && !isPage(path) && !isImage(path);
   }

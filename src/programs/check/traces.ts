@@ -6,12 +6,9 @@ import { Invariants, type Violation } from '../../learn/checker/invariants/check
 import { formatViolationHeadline, formatViolationLocation } from '../../learn/checker/violation.ts';
 import type { ServerState } from '../../state.ts';
 
-/**
- * The events of a run, as an array or a stream, and the servers that they belong to. Some fields
- * keep their names of version 1.2, which programs rely on.
- */
+/** The events of a run, as an array or a stream, and the servers that they belong to. */
 export interface RecordedRun {
-  /** The initial server states of traces that start in the middle of the run. */
+  /** The first known state of each server whose trace starts in the middle of the run. */
   readonly resumed: readonly ServerState[];
   /** All servers of the cluster. */
   readonly uids: readonly Uid[];
@@ -19,8 +16,9 @@ export interface RecordedRun {
   readonly traced: readonly Uid[];
   readonly events: Iterable<TraceEvent>;
   /**
-   * The first received message whose send is missing because the sender's trace is truncated.
-   * Checking stops at this event. It may become known only while `events` is read.
+   * The first `receive` event that has no matching `send` event, because the sender's trace is
+   * truncated. Checking stops at this event. The field can still be unset before `events` is
+   * iterated.
    */
   readonly cutAt?: TraceEvent | null;
 }

@@ -35,10 +35,10 @@ const MAX_VALUE_BYTES = 32_768;
 /** Only a master may use this proposal number, so our rounds start above it. */
 const RESERVED_NUMBER = 1;
 /**
- * With this single byte, a server with an empty disk asks whether we know it from an earlier run.
+ * A one-byte datagram from a peer with an empty disk. It asks: "Do you know me from before?"
  */
 const STORAGE_QUERY = 4;
-/** The reply "no". Without a reply, that server waits half a second before it starts. */
+/** The reply "no". Without a reply, the peer waits half a second before it starts. */
 const STORAGE_REPLY_NO = Uint8Array.of(5, 0);
 const EMPTY_CHAIN_DIGEST = '5645545f';
 const EMPTY_CHAIN = {
@@ -95,7 +95,7 @@ function compare(a: Id | null, b: Id | null): number {
   return a.number - b.number || servers.indexOf(a.uid) - servers.indexOf(b.uid);
 }
 
-/** Answers a prepare, or an accept if there is a link. It saves first, and answers second. */
+/** Answers a prepare if `link` is null, and otherwise an accept. Saves before it answers. */
 function answer(from: string, proposalId: Id, link: Link | null): void {
   if (state.promisedId !== null && compare(proposalId, state.promisedId) < 0) {
     send([from], { type: 'nack', proposalId, promisedProposalId: state.promisedId });
@@ -132,7 +132,7 @@ let retryMs = RETRY_MS;
 let retryTimer: NodeJS.Timeout | undefined;
 
 /**
- * Starts a round if a value waits. Retries after a random time, so that rivals do not keep
+ * Starts a round if the queue has a value. Retries after a random time, so that rivals do not keep
  * colliding.
  */
 function startRound(): void {
@@ -155,7 +155,7 @@ function countPromise(from: string, proposalId: Id, vote: Vote): void {
   const votes = [...round.promises.values()];
   const [highest] = votes.sort((a, b) => compare(b.lastAcceptedId, a.lastAcceptedId));
   const proposalValue = highest?.lastAcceptedValue ?? round.ownLink;
-  round = null; // a late promise must not give this id a second link
+  round = null; // a late promise must not make us propose a second link under this id
   send([...peers, me], { type: 'accept', proposalId, proposalValue });
 }
 
@@ -245,7 +245,7 @@ function parse(datagram: Buffer) {
   }
 }
 
-/** Whether the other servers would take this value. They reject a longer or broken string. */
+/** Whether the other servers would allow this value: a well-formed string that is not too long. */
 function isValidValue(value: unknown): boolean {
   const isText = typeof value === 'string' && !/\p{Surrogate}/u.test(value);
   return isText && Buffer.byteLength(JSON.stringify(value)) <= MAX_VALUE_BYTES;

@@ -1,7 +1,7 @@
 /**
  * Merges the output of several processes in timestamp order. A server holds its lines back until
- * its write to disk is complete, so they can arrive out of order. Each line is therefore buffered
- * briefly, and lines with earlier timestamps overtake it.
+ * its write to disk is complete, so the lines of different servers can arrive out of order. Each
+ * line is therefore buffered briefly, and lines with earlier timestamps overtake it.
  */
 import type { Readable } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';

@@ -167,7 +167,7 @@ export class StoreDemo {
   }
 }
 
-/** Compares the logs in a state directory: have all servers reached the same instance? */
+/** Compares the logs in a directory. They have converged if all are at the same instance. */
 function compareStoredLogs(directory: string): { haveConverged: boolean; summary: string } {
   const { isLevel: haveConverged, sentence: summary } = compareLogFiles([directory]);
   return { haveConverged, summary };
@@ -177,7 +177,7 @@ function isSnapshotInstalled(event: TraceEvent): boolean {
   return event.event === 'snapshot' && event.what === 'installed';
 }
 
-/** Describes from its trace how a server caught up: from a snapshot, from log entries, or both. */
+/** Describes how a server caught up in these events: by snapshot, by log entries, or both. */
 function describeCatchUp(uid: Uid, events: readonly TraceEvent[]): string[] {
   const steps: string[] = [];
   let entryCount = 0;

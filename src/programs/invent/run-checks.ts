@@ -37,7 +37,7 @@ import type { UserFile } from './user-file.ts';
  */
 type Result = Exclude<ProtocolCheckResult, { kind: 'error' }>;
 
-/** Yields the result of each check. Throws if a user's function throws or is not pure. */
+/** Yields the result of each check. Throws if one of the user's functions throws or is impure. */
 export function* runChecks(file: UserFile): Generator<Result> {
   for (const result of listResults(file)) {
     file.assertPure();
@@ -102,7 +102,7 @@ function checkQuorums(file: UserFile): Result {
   };
 }
 
-/** Tries every order of messages. `verdict` is the closing text, shown only if all of them pass. */
+/** Tries every order of messages. `verdict` is the closing text, shown only on success. */
 function checkMessages(file: UserFile, verdict: readonly string[]): Result {
   const { states, isComplete, hasCrashes, violation } = exploreMessages(file.protocol);
   const schedule = violation?.schedule ?? [];
@@ -125,7 +125,7 @@ function summarizeSearch(states: number, isComplete: boolean): string {
   return `stopped after ${count} states, in which nothing goes wrong`;
 }
 
-/** Returns a counterexample's schedule as text, and what the user's functions print in it. */
+/** Returns a counterexample's schedule as text, and the user's console output during it. */
 function showCounterexample(
   file: UserFile,
   counterexample: Counterexample | null,
@@ -169,7 +169,8 @@ function* replayCounterexample(
   }
   if (crashedServer === null) return;
 
-  // Repeat the calls of the extra round in which the surviving servers fail to choose a value.
+  // A counterexample to liveness ends with a crash. Repeat the calls of the round after the crash,
+  // in which the surviving servers fail to choose a value.
   const {
     up: survivors,
     id,

@@ -95,7 +95,8 @@ async function waitForHandshake(
   try {
     for await (const [bytes] of on(socket, 'message', { signal })) {
       const opened = envelope.open(bytes, (name) => name === uid);
-      // After a handshake, `answers` holds the earlier datagrams, sealed for the server's session.
+      // If this was the handshake response, `answers` holds our message, sealed again with the
+      // server's session nonce.
       if ('answers' in opened && opened.answers.length > 0) return opened.answers;
     }
   } catch (error) {

@@ -20,7 +20,10 @@ export interface Sink {
   endTurn(): void;
 }
 
-/** A rejected or lost datagram. Outsiders can cause any number of these, so they are throttled. */
+/**
+ * A rejected or lost datagram. Any host can cause a flood of these events, so their tracing is
+ * rate-limited.
+ */
 type DatagramProblem = Extract<EnvironmentEvent, { event: 'reject' | 'lost' }>;
 const MAX_REPORTS_PER_SECOND = 10;
 
@@ -94,7 +97,7 @@ export class Turns {
     throttle.report(problem);
   }
 
-  /** Stops handling events, for a caller that prepares the error for `fail` asynchronously. */
+  /** Stops running turns. Call this if the error for `fail` must be prepared asynchronously. */
   halt(): void {
     this.#isHalted = true;
   }
@@ -112,7 +115,7 @@ export class Turns {
     this.#onFailure(error);
   }
 
-  /** Ends all turns and the trace. */
+  /** Stops running turns and tracing events, permanently. */
   end(): void {
     this.#hasEnded = true;
   }

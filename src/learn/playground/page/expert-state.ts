@@ -61,11 +61,7 @@ export interface MenuEntry {
   readonly act: () => void;
 }
 
-/**
- * A context menu.
- *
- * Some fields keep their names of version 1.2, which programs rely on.
- */
+/** A context menu. */
 export interface Menu {
   readonly title: string;
   /** The `data-key` of the element that the menu belongs to. */
@@ -81,7 +77,10 @@ const REAL_MS_PER_SIMULATED_MS = 8;
 /** The shortest and the longest real pause between two steps, at speed 1. */
 const MIN_WAIT_MS = 120;
 const MAX_WAIT_MS = 900;
-/** The default input: a value for the basic server, and a command for the key-value store. */
+/**
+ * The default input: a value for a cluster that replicates a single value, and a command for a
+ * key-value store.
+ */
 const DEFAULT_VALUE = 'hello';
 const DEFAULT_COMMAND = 'set color blue';
 /** The seed for message delays if the story sets none. */
@@ -91,7 +90,7 @@ const SETUP_COMMAND = /^(?:cluster|break|start) |^deliver all$/;
 /** What the name in a URL fragment refers to, by the fragment's keyword. */
 const NOUN_BY_ROUTE_KIND = { at: 'story', goal: 'goal', break: 'deliberate bug' } as const;
 
-/** Some members (`choice`, `stage`, `say`) keep their names of version 1.2, for older programs. */
+/** The state of the expert view. Its actions call `onChange`, so that the page is rendered. */
 export class ExpertState {
   readonly stories: readonly NamedStory[];
   session = new StorySession();
@@ -125,7 +124,7 @@ export class ExpertState {
   /** The text in the input field for values and commands. */
   inputText: string = DEFAULT_VALUE;
   #autopilot = new Autopilot(DEFAULT_SEED);
-  /** The kinds of message and the servers that the diagram hides. */
+  /** The kinds of message and the servers that the run's space-time diagram hides. */
   diagramFilter: DiagramFilter = { kinds: new Set(), servers: new Set() };
   readonly search = new ViolationSearch(this);
   /** Whether the user has asked for more rows of a long run's diagram, which is slower to draw. */
@@ -230,7 +229,7 @@ export class ExpertState {
       const eventsBefore = this.#eventCount;
       this.session.execute(command);
       onSuccess();
-      // A command can change the configuration too, for example by breaking a rule.
+      // A command can change the configuration too, for example by enabling a deliberate bug.
       const settings = parseClusterSettings(this.session.script);
       if (settings !== null && !isSameCluster(settings, this.choice)) this.choice = settings;
       this.#pauseIfStopConditionMet(eventsBefore);
@@ -339,7 +338,7 @@ export class ExpertState {
     this.#replays.afterReplay(this.session, branch, () => {
       this.session.switchTo(branch);
       this.#adaptToCluster();
-      // Drop the goal if the branch has a different cluster, in which it might be trivial.
+      // Drop the goal if the branch has a different cluster, which might make the goal trivial.
       const goalSettings =
         this.goal === null ? null : parseClusterSettings(parseScript(this.goal.story));
       if (goalSettings !== null && !isSameCluster(goalSettings, this.choice)) this.goal = null;
@@ -369,8 +368,8 @@ export class ExpertState {
   }
 
   /**
-   * Jumps to the end of a turn (a server's handling of one message or timer), given by its
-   * `data-turn` key.
+   * Jumps to the end of a turn (a server's handling of one message or timer), given by the key that
+   * `turnKey` returns for its events.
    */
   goToTurn(turn: string): void {
     const last = this.session.allEvents.findLastIndex((event) => turnKey(event) === turn);

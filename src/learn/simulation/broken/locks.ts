@@ -2,7 +2,8 @@
  * Broken on purpose: key-value stores, each with one bug in its locks.
  *
  * Normally a lock expires only through an `expire` command in the replicated log. That command
- * names the grant or renewal that it ends, so that a delayed copy cannot end a later one.
+ * names one grant or renewal of the lock. So a delayed command has no effect on a lock that has
+ * since been renewed or granted again.
  *
  * Each broken store extends `SmallStoreReplica`, the correct replica with small limits for
  * simulation.
@@ -37,7 +38,7 @@ function withoutToken(command: string): string {
   return command.replace(/^(set \S+ (?:"(?:[^"\\]|\\.)*"|\S+)) if-token .*/, '$1');
 }
 
-/** Omits a piece (one record of a snapshot, `[section, content]`) if it holds a lock. */
+/** Omits a piece (one record of a snapshot, `[section, content]`) if its content is a lock. */
 const withoutLocks = (piece: StorePiece) => (isLockPiece(piece[1]) ? null : piece);
 
 /** Returns a store class that rewrites each chosen command with `rewrite` before applying it. */

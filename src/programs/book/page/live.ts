@@ -23,7 +23,8 @@ export async function watchForEdits(version: number, pane: Pane): Promise<void> 
 }
 
 /**
- * Resolves to null if the server does not answer. It may be restarted later, so polling continues.
+ * Fetches the changes since `version`. Resolves to null if the server does not answer. The caller
+ * keeps polling then, because the server may be restarted.
  */
 async function fetchChanges(version: number): Promise<Changes | null> {
   try {
