@@ -13,9 +13,11 @@ interface Trait {
   readonly flag: string;
   /** The trait's property in the server options. */
   readonly option: string;
-  /** The text for `--help`. Missing if the basic server already defines the flag. */
+  /**
+   * The text for `--help`. Omitted for `--master`, which the server's own option parser defines.
+   */
   readonly help?: string;
-  /** The phrase that follows `servers` or `stores` in `describeKind`. */
+  /** The words with which `describeKind` describes the trait, such as `with leases`. */
   readonly phrase?: string;
   /** The name of the replica mixin that the trait needs. Missing if every replica supports it. */
   readonly layer?: string;
@@ -27,7 +29,8 @@ interface Trait {
 
 /** The table of traits. */
 const TRAIT_ROWS = [
-  // The servers elect a master by leases. Despite its name, `isMaster` is set on all of them.
+  // The servers elect a master by leases. Despite its name, the option `isMaster` is set on every
+  // server, not only on the master.
   { name: 'leases', flag: 'master', option: 'isMaster', phrase: 'with leases' },
   {
     name: 'store',

@@ -21,9 +21,9 @@ import type { ReplicaEvents } from '../wire/replica-events.ts';
 /** Time between two attempts. A master drops a request that is not repeated for ten seconds. */
 export const FORWARD_RETRY_MS = 2_000;
 /**
- * Maximum number of attempts with the same master, or while there is no master. Together they take
- * longer than two of the master's lease periods, which is enough to replace a dead master. The
- * limit keeps a very old value from overwriting newer values.
+ * Maximum number of attempts to send a value to the same master, or to find a master. That many
+ * attempts take longer than two of the master's lease periods, which is enough time to replace a
+ * dead master. The limit keeps a very old value from overwriting newer values.
  */
 export const MAX_FORWARD_ATTEMPTS = 15;
 
@@ -60,11 +60,11 @@ interface InFlight {
   readonly request: RequestId;
   readonly master: Uid;
   readonly attempts: number;
-  /** Whether it was last sent to this server itself, as master. */
+  /** Whether this server has become master, and so has sent the latest attempt to itself. */
   readonly isQueuedHere: boolean;
 }
 
-/** The values that a server forwards, oldest first. */
+/** Queues fire-and-forget values, and forwards them to the master, oldest first. */
 export class Forwarder {
   readonly #server: ForwardingServer;
   readonly #values: string[] = [];
@@ -86,8 +86,8 @@ export class Forwarder {
   }
 
   /**
-   * Whether values wait here that are not in the server's own queue yet. A server that has become
-   * master must not let a new value overtake them.
+   * Whether the forwarder holds values that it has not yet passed to this server's own queue of
+   * values to propose. A server that has become master must not let a new value overtake them.
    */
   get hasValuesOutsideOwnQueue(): boolean {
     return this.waitingCount > (this.#inFlight?.isQueuedHere ? 1 : 0);
@@ -111,11 +111,11 @@ export class Forwarder {
     this.#trace('held', value, why);
   }
 
-  /** Continues after the chain has grown: it may contain the value, or name a new master. */
+  /** Called when the chain has grown. It may now contain the sent value, or name a new master. */
   onChainAdvanced(): void {
     const sent = this.#inFlight;
     const status = sent === null ? 'new' : this.#server.requestStatus(sent.request);
-    // The status is a number, the instance, if the request was chosen.
+    // If the request was chosen, the status is the number of that instance.
     if (typeof status === 'number') this.#removeHead('chosen', 'it is in the chain');
     else if (status !== 'new')
       this.#removeHead('abandoned', 'its request is too old to tell whether it was chosen');
@@ -133,7 +133,10 @@ export class Forwarder {
     if (this.waitingCount > 0) this.#scheduleSend(0);
   }
 
-  /** Takes no more values, and calls `done` once all are chosen. Without a master, calls it now. */
+  /**
+   * Refuses new values, and calls `done` once no value is left to forward. If there is no master,
+   * calls `done` at once.
+   */
   shutDownGracefully(done: () => void): void {
     this.#whenEmpty = done;
     if (this.waitingCount === 0 || this.#server.master() === null) this.#finishShutdown();
@@ -158,12 +161,16 @@ export class Forwarder {
     if (master === null) return this.#waitForMaster();
     this.#attemptsWithoutMaster = 0;
     const isMaster = this.#server.isMaster();
-    // A value that has been sent needs its request id: another master may have proposed it.
+    // A value that was sent before must keep its request id, even if this server is now master: the
+    // previous master may have proposed it.
     if (!isMaster || this.#inFlight !== null) this.#sendRequest(master, value, isMaster);
     if (isMaster) this.#queueUnsent();
   }
 
-  /** Keeps the timer running: if the same master returns, `onChainAdvanced` does not resend. */
+  /**
+   * Schedules another attempt, or drops all values after too many. The timer is needed because
+   * `onChainAdvanced` resends only to a different master, and the same one may be re-elected.
+   */
   #waitForMaster(): void {
     this.#attemptsWithoutMaster += 1;
     if (this.#attemptsWithoutMaster < MAX_FORWARD_ATTEMPTS) this.#scheduleSend(FORWARD_RETRY_MS);

@@ -1,4 +1,7 @@
-/** Compatibility entry point: the earlier exports of `replicated-value.ts`, and old hook names. */
+/**
+ * Compatibility entry point: everything that `replicated-value.ts` exported in earlier releases.
+ * Its `ReplicatedValue` also has the deprecated names of the methods that subclasses override.
+ */
 import { ReplicatedValue as CurrentReplicatedValue } from '../replicated-value.ts';
 import type { OldHooks } from './old-hooks.ts';
 import './old-hooks.ts';

@@ -14,7 +14,7 @@ import { ConsoleLines, type ConsoleOptions } from './console.ts';
 import { formatId, textLineContent } from './line-content.ts';
 import { RecentMap } from './recent.ts';
 
-/** The messages that a server repeats until a quorum has answered, and their answers. */
+/** Maps each request that is repeated until a quorum answers to the types of its answers. */
 const ANSWERS: Readonly<Record<string, readonly string[]>> = {
   prepare: ['promise'],
   accept: ['accepted', 'accepted_id'],
@@ -61,7 +61,10 @@ export class RetransmissionFilter {
   #held: TraceEvent[] | null = [];
   /** Whether this turn contains a retransmission that should be hidden. */
   #hasRepeat = false;
-  /** The sequence number of the last hidden datagram. A later turn may report its loss. */
+  /**
+   * The sequence number of the last hidden datagram. If a later turn reports that datagram as lost,
+   * the report is hidden too.
+   */
   #hiddenSeq: number | null = null;
   /** The servers that have not answered; null unless this server lacks a quorum. */
   #missing: Set<Uid> | null = null;
@@ -141,8 +144,8 @@ export class RetransmissionFilter {
   #reportQuorum(event: TraceEvent): void {
     if (provesQuorum(event))
       this.#showQuorumLine(event, 'back: enough servers answer again', 'quorum');
-    // After a catch-up the pending request is obsolete. The next request will show whether there is
-    // a quorum.
+    // `advance` means that the server has moved to a later instance, so the pending request is
+    // obsolete. The next request will show whether there is a quorum.
     if (provesQuorum(event) || event.event === 'advance') this.#missing = null;
   }
 
@@ -152,7 +155,7 @@ export class RetransmissionFilter {
   }
 }
 
-/** Returns a key for the message of this sender and type in the same round as `message`. */
+/** Returns a key that combines `sender`, `type` and the round to which `message` belongs. */
 function keyOf(sender: Uid | null, type: string, message: Message): string {
   // A rejoin request and its answers share a nonce, in their field `question`.
   if ('question' in message) return `${sender} ${type} ${message.question}`;
@@ -164,7 +167,7 @@ function keyOf(sender: Uid | null, type: string, message: Message): string {
 function provesQuorum(event: TraceEvent): boolean {
   // `lead` starts phase 2. If a master has skipped phase 1, the count is 0 and proves no quorum.
   if (event.event === 'lead') return event.count > 0;
-  // A rejoining server starts `waiting` once a quorum has answered it.
+  // A server that rejoins after losing its disk reports `waiting` once a quorum has answered it.
   if (event.event === 'rejoin') return event.what === 'waiting';
   return event.event === 'chosen';
 }

@@ -10,10 +10,10 @@
 import type { Uid } from '../composable-paxos.ts';
 import { FatalStateError } from './cluster-check.ts';
 
-/** The minimum interval between reports of one mismatch. It is shorter than the poll interval. */
+/** The minimum time between reports of one mismatch. Servers poll their peers less often. */
 const REPORT_INTERVAL_MS = 5_000;
 
-/** The latest digest from each peer that is at our instance, and when it arrived. */
+/** Tracks the latest digest of each peer that is at the same instance as this server. */
 export class DivergenceCheck {
   readonly #latest = new Map<Uid, { readonly digest: string; readonly atMs: number }>();
 

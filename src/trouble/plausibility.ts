@@ -18,7 +18,7 @@ export const MAX_NUMBER_LEAP = 2 ** 20;
 /**
  * The maximum by which a message's instance may be ahead of ours. At a thousand instances per
  * second, a cluster needs two years to get that far. A server that was away for longer must discard
- * its state and rejoin.
+ * its state and restart with `--rejoin`.
  */
 export const MAX_INSTANCE_LEAP = 2 ** 36;
 
@@ -46,9 +46,10 @@ export class PlausibilityCheck {
    * Returns why a message is implausible, or null if it is plausible. `openInstance` is our first
    * undecided instance, and `highestNumber` the highest proposal number seen in it.
    *
-   * Each rejected proposal number raises the limit by `MAX_NUMBER_LEAP`. Forged messages may have
-   * pushed a peer's number far above ours. That peer keeps sending requests and nacks, so the limit
-   * eventually reaches its number, and the peer is not shut out forever.
+   * Each rejected proposal number raises the limit by `MAX_NUMBER_LEAP`. This is needed because
+   * forged messages may have pushed a peer's number far above ours. That peer keeps sending
+   * requests and nacks, so the limit eventually reaches its number, and the peer is not shut out
+   * forever.
    */
   whyImplausible(message: PeerMessage, openInstance: number, highestNumber: number): string | null {
     if (message.instanceNumber > openInstance + MAX_INSTANCE_LEAP) {

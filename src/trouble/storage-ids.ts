@@ -9,13 +9,14 @@
  * message:
  *
  *   1. If the sender's id is not the one recorded for it, the message is dropped.
- *   2. If the claim has another id for the receiver, the receiver stops.
- *   3. If the claim has another id for a third server, the message is dropped.
+ *   2. If the claim lists an id for the receiver that is not the receiver's, the receiver stops.
+ *   3. If the claim and the receiver's record differ on a third server's id, the message is
+ *      dropped.
  *   4. Otherwise the receiver records all new ids, durably, and only then counts the message.
  *
  * **Why this is safe.** Suppose that B has voted under id `x` and now runs under id `y`. Take a
- * quorum that contains B, and a member D that had recorded `x` when it voted. No server counts both
- * votes:
+ * quorum that contains B and a server D that had recorded `x` when it voted. No server counts both
+ * D's vote and B's vote under `y`:
  *
  *   - D does not, by rule 1.
  *   - B does not, by rule 2: every datagram from D names `x`.
@@ -25,15 +26,17 @@
  * No step depends on timing or on the order in which servers start.
  *
  * **What this cannot catch.** A quorum in which no server has recorded `x`: to its members, B looks
- * exactly like a new server. When such a server later meets one that has recorded `x`, rule 3 keeps
- * the two apart, because they may have chosen different values. An old *copy* of a state is not
- * caught either, since it has the right id.
+ * exactly like a new server. When such a server later meets one that has recorded `x`, rule 3 makes
+ * them drop each other's messages. That is intended: they may have chosen different values. An old
+ * *copy* of a state is not caught either, since it has the right id.
  *
- * **Replacing an id.** A server that may not vote yet sends no id. After `--rejoin` it votes only
- * in instances that are new to it (`rejoin-strategy.ts`). Its id is then the number of the first
- * instance in which it may vote. That number grows with each rejoin, so every server can tell that
- * this id replaces the earlier ones. Rule 3 therefore lets a newer id pass. If `x` came from a
- * rejoin, a server that has missed that rejoin may count a vote under `y` before it learns of `x`.
+ * **Replacing an id.** A server that may not vote yet sends no id. A server that has lost its disk
+ * can *rejoin* (`--rejoin`, see `rejoin-strategy.ts`): it then votes only in instances that are
+ * later than all its earlier votes. Its new id is the number of the first instance in which it may
+ * vote. That number grows with each rejoin, so every server can tell that this id replaces the
+ * earlier ones. Rule 3 therefore lets a newer id pass. One risk remains if B's earlier id `x`
+ * itself came from a rejoin. A server that has missed that rejoin may count B's vote under `y`
+ * before it learns of `x`.
  *
  * **Legacy peers** run an earlier release, and send no claim. Their messages are counted unchecked,
  * so the argument does not cover them. The receiver records only that such a peer has a state.
@@ -68,9 +71,15 @@ export interface IdRecord {
   readonly id: StorageId;
   /** Whether a state has been saved under `id`. */
   readonly hasState: boolean;
-  /** Whether any peer may know this server without its id, because it voted before it had one. */
+  /**
+   * Whether this server may have voted before it had an id. Any peer may then have recorded
+   * `UNKNOWN_ID` for it.
+   */
   readonly predatesId: boolean;
-  /** The legacy peers that have sent this server a message. They may know it without its id. */
+  /**
+   * The legacy peers that have sent this server a message. Each of them may have recorded
+   * `UNKNOWN_ID` for this server.
+   */
   readonly olderPeers: readonly Uid[];
   /** The id that is recorded for each peer. */
   readonly peers: StorageIds;
@@ -135,7 +144,7 @@ export class StorageIdCheck {
   #cached: { claim: Claim; record: IdRecord; voters: readonly Uid[] } | null = null;
   /** The latest claim of each peer that has passed the check. Claims rarely change. */
   readonly #verifiedClaims = new Map<Uid, Claim>();
-  /** The peers that refuse this server while it refuses them. */
+  /** The peers that reject this server's id, and whose ids this server rejects too. */
   readonly #mutuallyRefusing = new Set<Uid>();
 
   /** Loads the record, and writes nothing. `random` returns a number from 0 up to 1. */
@@ -182,8 +191,9 @@ export class StorageIdCheck {
   }
 
   /**
-   * Applies all four rules to a message. Returns null if the replica may count it. If the conflict
-   * is about the sender, the caller sends it `claimAbout(from)`. Throws a `WrongStorageError`.
+   * Applies all four rules to a message. Returns null if the replica may count it. Otherwise
+   * returns the conflict. If that is about the sender's id, the caller must send `claimAbout(from)`
+   * to the sender. Throws a `WrongStorageError` if this server must stop (rule 2).
    *
    * The id in a periodic poll is not recorded if the sender has no state yet. So a server that was
    * started once and never used may start again from another directory.
@@ -234,20 +244,23 @@ export class StorageIdCheck {
     };
   }
 
-  /** Records what a message without a claim shows about its sender. */
+  /** Records the sender of a message without a claim as a legacy peer, and saves the record. */
   admitWithoutClaim(from: Uid, hasState: boolean): void {
     this.addLegacyPeer(from, hasState);
     this.#save();
   }
 
-  /** Records a peer that has sent a message without a claim, now or before our own upgrade. */
+  /**
+   * Records a legacy peer in memory. Its message may have arrived just now, or before this server
+   * was upgraded. `hasState` tells whether the peer has saved a state.
+   */
   addLegacyPeer(uid: Uid, hasState: boolean): void {
     const { olderPeers, peers } = this.#record;
     if (!olderPeers.includes(uid)) this.#update({ olderPeers: [...olderPeers, uid] });
     if (hasState && peers[uid] === undefined) this.#setPeer(uid, UNKNOWN_ID);
   }
 
-  /** Makes peers that have recorded `UNKNOWN_ID` for this server accept its id. */
+  /** Sets `predatesId`, so that a peer accepts this server's id in place of `UNKNOWN_ID`. */
   markAsPredatingId(): void {
     if (!this.#record.predatesId) this.#update({ predatesId: true });
   }
@@ -293,7 +306,10 @@ export class StorageIdCheck {
   }
 }
 
-/** Tests whether the server `recorder`, which has recorded the id `recorded`, accepts a claim. */
+/**
+ * Returns whether the server `recorder` accepts the id in `claim`. `recorded` is the id that
+ * `recorder` has recorded for the claim's sender.
+ */
 function matches(claim: Claim, recorder: Uid, recorded: StorageId | undefined): boolean {
   const { id } = claim;
   if (id === null || recorded === undefined || recorded === id) return true;

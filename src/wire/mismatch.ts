@@ -1,7 +1,8 @@
 /**
  * Error messages for data that fails a check of `shapes.ts`: the field, what was expected there,
- * and what was found. Checks only return booleans. Their descriptions are kept beside them, and are
- * read only after a check has failed, so valid messages do not pay for them.
+ * and what was found. Checks only return booleans. Each check's description is stored separately,
+ * and is read only after the check has failed. So descriptions do not slow down the validation of
+ * valid messages.
  */
 import type { Uid } from '../composable-paxos.ts';
 
@@ -41,9 +42,9 @@ export function withDescription<C extends Check>(check: C, description: Descript
 }
 
 /**
- * Attaches the text that follows "expected" in an error to a check, and returns the check. If the
- * check only adds a condition to another check, pass that one as `base`. When a value already fails
- * `base`, the error then names the field that `base` rejects.
+ * Registers `expected` for `check`, and returns `check`. Error messages print that text after the
+ * word "expected". If `check` only adds a condition to another check, pass the other check as
+ * `base`. If a value fails `base`, the error then names the field that `base` rejects.
  */
 export function withExpectedText<C extends Check>(
   expected: string,
@@ -64,7 +65,7 @@ export function expectedTextOf(check: Check, uids: KnownServers): string {
   return typeof expected === 'string' ? expected : expected(uids);
 }
 
-/** Finds the part of `value` that made `check` fail. Returns null if the whole value did. */
+/** Finds the part of `value` that made `check` fail. Returns null if no single part is at fault. */
 export function findMismatch(
   check: Check,
   value: unknown,
@@ -96,7 +97,7 @@ export function formatInvalidField(path: string, expected: string, value: unknow
 }
 
 const MAX_EXCERPT_LENGTH = 32;
-/** Control and format characters that a terminal could interpret, and JSON leaves unescaped. */
+/** Control and format characters that a terminal could interpret. JSON escapes only some. */
 const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 /** Returns the beginning of untrusted JSON data as text that is safe to print. */
@@ -129,7 +130,7 @@ export function truncate(text: string, maxLength: number): string {
 
 const MAX_MESSAGE_LENGTH = 300;
 
-/** Leaves out the middle of an error message that quotes a long input. */
+/** Shortens an overlong error message by replacing its middle with an ellipsis. */
 export function abridge(message: string): string {
   if (message.length <= MAX_MESSAGE_LENGTH) return message;
   const half = MAX_MESSAGE_LENGTH / 2;

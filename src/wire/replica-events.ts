@@ -2,12 +2,13 @@
  * The trace events that a replica emits. They are plain data for terminals, diagrams and checkers.
  *
  * A table of fields defines each event once. The type of the event and the check for lines of a
- * trace both come from this table. A file with events of its own has its own table, and adds their
- * types to `ReplicaEvents`.
+ * trace both come from this table. A module that defines more events declares its own table, and
+ * adds their types to `ReplicaEvents`.
  *
  * An event describes what has changed, not the whole state. It contains the state of the *chain*
- * (the replicated log, whose entries are *links*) only if a reader could not compute it. Otherwise
- * it contains a digest, so that a reader can compare its result.
+ * (the replicated log, whose entries are *links*) only if that state cannot be computed from the
+ * trace. Otherwise the event contains a digest, against which a program that reads the trace can
+ * check the state that it has computed.
  *
  * The names of events and fields are part of the trace format, and cannot change.
  */
@@ -65,7 +66,7 @@ const isPrepareOrAccept: Shape<PrepareOrAccept> = (value, uids): value is Prepar
   return validateFields(fields, PEER_SCHEMAS[type], uids) === null;
 };
 
-// What an error message says was expected when each validator fails.
+// Register the text that follows "expected" in each validator's error message.
 withExpectedText('a string', isText);
 withExpectedText('a number of milliseconds', isMs);
 withExpectedText('a positive integer', isPositive);
@@ -76,7 +77,7 @@ withExpectedText('a prepare or accept message', isPrepareOrAccept);
 
 const instanceFields = { instanceNumber: isLargePositiveInteger };
 const proposalFields = { ...instanceFields, proposalId: isLargeProposalId };
-/** `count` of the `servers` voters have answered. */
+/** `servers` is the number of voters, and `count` is how many of them have answered. */
 const countFields = { ...proposalFields, count: isCount, servers: isPositive };
 /**
  * The fields of a start event: the cluster's servers, the names of the replica's mixins (`layers`,
@@ -106,18 +107,18 @@ export const REPLICA_EVENTS = {
   /** The server starts phase 2: a quorum has promised, or it is master and skips phase 1. */
   lead: {
     ...countFields,
-    /** The value that the promises bind the proposer to; null if it may propose any value. */
+    /** The accepted value that the proposer must adopt; null if it may propose any value. */
     bound: orNull(isLink),
   },
-  /** The proposer ends its round after phase 1: neither it nor any promise has a value. */
+  /** The round ends after phase 1: the proposer has no value, and no promise reported one. */
   rest: proposalFields,
   /** A quorum has accepted the value. */
   chosen: { ...countFields, value: isLink },
-  /** The server `from` is in the same instance but has a different state, so one is wrong. */
+  /** The server `from` is in the same instance but has a different state. One state is wrong. */
   differs: { ...instanceFields, from: isUid },
   /**
    * The server has moved to the next instance by applying `link`, or to a later one by copying a
-   * peer's `chain`. The other field is null.
+   * peer's `chain`. Only one of these two fields is set; the other is null.
    */
   advance: { ...instanceFields, link: orNull(isLink), chain: orNull(isChain), digest: isDigest },
   /** The server's proposer has received a nack, which ends its round. */
@@ -126,7 +127,10 @@ export const REPLICA_EVENTS = {
   backoff: { ...instanceFields, delayMs: isMs },
   /** A message changed nothing. */
   ignore: { ...instanceFields, why: isText },
-  /** The server handles a buffered prepare or accept (`question`), which had come too early. */
+  /**
+   * The server now handles `question`, a prepare or accept that it had buffered because the message
+   * was for a later instance.
+   */
   recall: { from: isUid, question: isPrepareOrAccept },
   /** A timer ran out. */
   timer: { ...instanceFields, why: isText },
@@ -165,7 +169,7 @@ export const REPLICA_EVENTS = {
    * - `handing back`: the server returns its lease early.
    * - `ours`: the server is master for `lastsMs` from now.
    * - `theirs`: another server holds the lease.
-   * - `unknown`: the chain names a holder, but the server cannot tell when that lease began.
+   * - `unknown`: the chain names a lease holder, but the server cannot tell when the lease began.
    * - `over`: the lease has ended.
    */
   lease: {

@@ -2,8 +2,8 @@
  * Cross-origin resource sharing (CORS), for the origins given with `--http-allow-origin`.
  *
  * A browser lets a page read a response only if the response names the page's origin. Before all
- * but the simplest requests, it sends an OPTIONS request to ask for permission (a "preflight", in
- * the Fetch standard). A preflight never carries the bearer token.
+ * but the simplest requests, the browser sends an OPTIONS request to ask for permission (a
+ * "preflight", in the Fetch standard). A preflight never carries the bearer token.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 

@@ -5,7 +5,7 @@
  * The server only writes to a watcher, and writes to a dead connection appear to succeed. The
  * kernel retransmits them for up to half an hour before it reports an error. On Linux,
  * `/proc/net/tcp` shows which connections are retransmitting. On other systems, a dead watcher
- * keeps its slot until the kernel gives up.
+ * still counts as connected until the kernel gives up.
  */
 import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
@@ -54,7 +54,10 @@ export class DeadConnectionDetector {
     this.#readTable = readTable;
   }
 
-  /** Returns the sockets whose peer was unresponsive at every call for at least `timeoutMs`. */
+  /**
+   * Returns the sockets whose peer has been unresponsive for at least `timeoutMs`. Call it
+   * periodically: a connection's time is reset whenever a call finds it responsive.
+   */
   findDead(sockets: readonly Socket[], nowMs: number, timeoutMs: number): readonly Socket[] {
     const matches = sockets.length === 0 ? [] : [...this.#readTable().matchAll(ROW_PATTERN)];
     const rows = matches.map(({ groups }) => groups as Row);

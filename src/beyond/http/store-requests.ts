@@ -1,4 +1,4 @@
-/** Helpers with which routes read and write the store, and turn failures into HTTP errors. */
+/** Helpers for HTTP routes: they access the key-value store, and turn failures into HTTP errors. */
 
 import type { SessionRequest } from '../../client/session.ts';
 import { FNV_OFFSET, mixText } from '../../wire/digest.ts';
@@ -19,8 +19,8 @@ const NOT_SUBMITTED = 'not asked';
 /** A command that was chosen and applied, with its answer. */
 export interface AppliedCommand {
   /**
-   * The command's log position. Leaderless mode has no log, so there this is the version that the
-   * command gave to its keys.
+   * The command's log position. In leaderless mode, which has no log, this field holds the version
+   * that the command gave to the keys that it wrote.
    */
   readonly instanceNumber: number;
   /** The `instance` field of the HTTP response: `instanceNumber`, or null in leaderless mode. */

@@ -4,7 +4,8 @@
  * A server that was away for a long time first asks for the instances that it lacks. A peer that
  * has compacted them answers with the first chunk of its snapshot, and the lagging server requests
  * the rest. Under load, new snapshots would replace the one in transfer, and the transfer would
- * never finish. So peers postpone compaction while a server fetches a snapshot or later instances.
+ * never finish. So peers postpone compaction while a lagging server fetches a snapshot, or the
+ * instances that follow it.
  *
  * Every snapshot is taken at a *barrier*, a command that is ordered against all others (see
  * `compaction.ts`), and is identified by that barrier's instance number.
@@ -30,8 +31,8 @@ const MAX_RETRIES = 10;
 /** After this time without a request, a server stops postponing compaction for a peer. */
 const WAIT_FOR_LAGGING_PEER_MS = 5_000;
 /**
- * After lagging behind a peer's snapshot for this long, a server starts *recovery* (phase 1 of
- * Paxos) in its missing instances early, without waiting for their timeouts.
+ * How long a server may lag behind a peer's snapshot. After this time it starts *recovery* (phase 1
+ * of Paxos) in the instances that it lacks, without waiting for their timeouts.
  */
 const MAX_LAG_MS = 1_000;
 /** Maximum number of instances, oldest first, that such an early recovery covers. */
@@ -47,7 +48,8 @@ interface PeerState {
   /** The instance number of the peer's snapshot, or 0 if the peer is not known to have one. */
   snapshotInstance: number;
   /**
-   * When the peer last requested a snapshot chunk, or an instance that this server has executed.
+   * The time of the peer's last request for a snapshot chunk or for an instance that this server
+   * has already executed.
    */
   lastRequestAtMs: number;
 }
@@ -60,11 +62,12 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
     #retries = 0;
     #retryTimer: Timer | null = null;
     /**
-     * The time since which this server has lagged behind a peer's snapshot, and the last barrier
-     * that it had executed at that time. Executing another barrier restarts the measurement.
+     * Measures how long this server has lagged behind a peer's snapshot. `sinceMs` is the start of
+     * the measurement, and `barrierInstance` is the last barrier that the server had executed then.
+     * Executing another barrier restarts the measurement.
      */
     #lag = { sinceMs: 0, barrierInstance: -1 };
-    /** The instance of the last peer snapshot that made this server start recovery early. */
+    /** Identifies the peer snapshot for which `#recoverEarly` last started recovery. */
     #earlyRecoverySnapshot = 0;
 
     override stop(): void {
@@ -108,8 +111,8 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
 
     #receiveProgress(from: Uid, message: Progress): void {
       const { instanceNumber, latest: highestInstances, snapshot: snapshotInstance } = message;
-      // The trace shows a message as ignored if it causes no Paxos step, with a first-person
-      // reason.
+      // This message causes no Paxos step, so the trace shows it as ignored. The text is the reason
+      // that the terminal prints.
       this.traceIgnored(instanceNumber, 'I know how far it is');
       this.#peerState(from).snapshotInstance = snapshotInstance;
       if (this.isReceivingSnapshot) return;
@@ -217,7 +220,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
         `I have ${incoming.parsedLength} of ${incoming.total} characters`,
       );
       if (headerIfComplete !== undefined) return this.#install(incoming);
-      // Save the download once per window of chunks.
+      // Save the partial download after every `MAX_CHUNKS_IN_FLIGHT` chunks.
       if (this.#download.markForSaveIfDue(MAX_CHUNKS_IN_FLIGHT * text.length)) this.save();
       for (const nextOffset of incoming.takeOffsetsToRequest(MAX_CHUNKS_IN_FLIGHT)) {
         this.#requestChunk([from], instanceNumber, nextOffset);

@@ -2,8 +2,8 @@
  * Disaster recovery for an EPaxos cluster: extracts its keys from the saved states that survive.
  *
  * There is no log that new servers could continue, so the keys are exported as commands for a new
- * store. We load the server that has executed the most instances. It learns what the other disks
- * record as committed, and executes that, too.
+ * key-value cluster. We load the server that has executed the most instances. It then also executes
+ * the commands that the other servers' disks record as committed.
  *
  * An instance may be committed although no surviving disk says so: the commit message was lost, and
  * so was the disk of the server that proposed it. Later commands depend on such instances. So we
@@ -70,7 +70,10 @@ class RescuedServer extends LeaderlessReplica {
     return true;
   }
 
-  /** Learns the commits that these disks record, and decides all remaining instances. */
+  /**
+   * Learns the commits that the other servers have saved, and decides all remaining instances. Each
+   * element of `disks` is a server that was loaded from a surviving disk.
+   */
   learnFrom(disks: readonly RescuedServer[]): void {
     for (const { savedInstances, uid } of disks) {
       for (const [instanceNumber, { chosen: link }] of savedInstances) {

@@ -1,7 +1,8 @@
 /**
  * Reads the state of a server without changing anything.
  *
- * A journal (write-ahead log) has a *gap* if a line in its middle contains unwritten zeros.
+ * A journal (write-ahead log) has a *gap* if one of its lines contains zero bytes and more data
+ * follows. A gap comes from copying the file while the server appends to it, or from disk damage.
  */
 import * as nodeFs from 'node:fs';
 import { join } from 'node:path';

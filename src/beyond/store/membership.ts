@@ -1,10 +1,12 @@
 /**
  * The rules for membership changes, as pure functions.
  *
- * A change can `remove` servers, make them voters (`vote`), and add non-voters that will vote later
- * (`join`, with the role `joining`) or never (`follow`, with the role `passive`). `used` lists
- * every server name that the cluster has ever had, because a name may not be reused. A
- * `MembersLink` is the log entry that records a membership, and a `Roster` maps server names to
+ * A change has four parts. `remove` removes servers, and `vote` makes servers voters. `join` adds
+ * non-voters that will vote later (role `joining`). `follow` adds non-voters that will never vote
+ * (role `passive`).
+ *
+ * `used` lists every server name that the cluster has ever had, because a name may not be reused.
+ * A `MembersLink` is the log entry that records a membership, and a `Roster` maps server names to
  * members.
  */
 
@@ -56,8 +58,9 @@ export function applyMembershipChange(
 }
 
 /**
- * Returns whether a change is already in effect, perhaps followed by later ones. Always false for a
- * join or follow, which must be chosen even if the server is already a member.
+ * Returns whether the membership already reflects a change. Other changes may have been applied
+ * since. Always false for a change with `join` or `follow`: such a change must go through consensus
+ * even if its server is already a member.
  */
 export function isChangeInEffect(
   { members, used: usedNames }: MemberState,

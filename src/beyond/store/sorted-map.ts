@@ -5,8 +5,8 @@
  * for a hundred thousand keys, and shares the rest.
  *
  * It is a weight-balanced binary search tree (Nievergelt and Reingold, 1972): no subtree has more
- * than three times as many keys as its sibling. The keys are sorted, so a prefix scan skips all
- * other keys, and every node stores the size of its subtree.
+ * than three times as many keys as its sibling. Every node stores the size of its subtree. The keys
+ * are sorted, so a prefix scan skips all keys without the prefix.
  */
 export interface SortedMap<Value> {
   readonly size: number;
@@ -22,7 +22,8 @@ export type Tree<Value> = SortedMap<Value> | null;
 /** The maximum size ratio between two sibling subtrees. */
 const MAX_SIZE_RATIO = 3;
 /**
- * Rebalancing rotates twice if the inner grandchild is at least this many times the outer's size.
+ * Rebalancing needs a double rotation if the heavier child's inner subtree is at least this many
+ * times as large as its outer subtree.
  */
 const DOUBLE_ROTATION_RATIO = 2;
 
@@ -80,7 +81,7 @@ export function countWithPrefix(tree: Tree<unknown>, prefix: string): number {
   return countWhile(tree, (key) => key < prefix || key.startsWith(prefix)) - before;
 }
 
-/** Counts the keys that satisfy a predicate. They must sort before all other keys. */
+/** Counts the keys that satisfy `matches`. All such keys must sort before all other keys. */
 function countWhile(tree: Tree<unknown>, matches: (key: string) => boolean): number {
   let count = 0;
   let node = tree;

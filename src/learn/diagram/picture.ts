@@ -10,12 +10,12 @@ import { literalPalette, type Theme } from './palette.ts';
 import { drawLaneHeaders, drawPatterns, drawRows, drawText, px, type SvgPart } from './svg.ts';
 import { escapeXml, FONT_FAMILY } from './text.ts';
 
-/** More rows than this are drawn only on request. */
+/** The maximum number of rows to draw, unless the user asks for a larger range. */
 export const MAX_DIAGRAM_ROWS = 2_000;
 
 /**
- * Returns the rows to draw by default: all of them, up to `MAX_DIAGRAM_ROWS`. Of a longer run it
- * picks the rows around the first violation of an invariant, or else the first rows.
+ * Returns the range of rows to draw by default, at most `MAX_DIAGRAM_ROWS`. If the run is longer,
+ * the range surrounds the first violation of an invariant. Without a violation, it starts at row 1.
  */
 export function defaultWindow({ rows, violations }: Diagram): RowRange {
   const last = rows.length;

@@ -18,7 +18,7 @@
  */
 import type { ProposalId, Uid } from '../../composable-paxos.ts';
 
-/** A value that a server has accepted, and under which id. */
+/** A value that a server has accepted, and the id of that proposal. */
 export interface Accepted {
   readonly id: number;
   readonly value: string;
@@ -87,7 +87,7 @@ export const SERVERS: readonly Uid[] = ['A', 'B', 'C'];
 /** The value that each server wants to get chosen. */
 export const VALUE_BY_PROPOSER: Readonly<Record<Uid, string>> = { A: 'plum', B: 'pear', C: 'fig' };
 export const INITIAL_MEMORY: AcceptorMemory = { promised: 0, accepted: null };
-/** The real servers of this project reserve proposal number 1 for a master, and start at 2. */
+/** Ids start at 2, as in this project's real servers, which reserve 1 for a master. */
 const DEFAULT_FIRST_ID = 2;
 
 export interface ModelOptions {
@@ -218,7 +218,10 @@ export interface SearchResult {
 }
 
 export interface SearchOptions {
-  /** Serialises a state. The default covers A, B and C, and ignores a user's extra fields. */
+  /**
+   * Serialises a state, to detect states that were seen before. The default reads only the servers
+   * A, B and C, and ignores any fields that a user's protocol has added to their memory.
+   */
   readonly keyOf?: (state: State) => string;
   /** The search gives up when it has seen this many states. */
   readonly maxStates?: number;

@@ -78,16 +78,16 @@ export interface Walkthrough {
   readonly screens: readonly Screen[];
   /** The index of the current screen. */
   readonly index: number;
-  /** The position as written in URLs, after `#invent=`. A final `:3` is the index. */
+  /** The position as written in URLs, after `#invent=`. A suffix such as `:3` is `index`. */
   readonly urlPosition: string;
   readonly canGoBack: boolean;
   advance(): void;
   back(): void;
-  /** Takes the answer with this key to the question on the current screen. */
+  /** Answers the question on the current screen. `key` identifies the selected answer. */
   answer(key: string): void;
 }
 
-/** The texts around a playback. */
+/** The texts that the page shows with a playback. */
 export interface Captions {
   readonly title: string;
   /** The narration before the first click. */
@@ -117,7 +117,7 @@ export function playbackScreens(
   });
 }
 
-/** The texts around the replay of a failing schedule under a changed protocol. */
+/** The texts shown when a failing schedule is replayed under a changed protocol. */
 export interface ReplayCaptions {
   /** Introduces the changed rule. May be empty. */
   readonly opening: string;
@@ -170,7 +170,7 @@ export function replayScreens(
   return [paused, divergenceScreen, { ...ending, narration: describeAgreement(replay) }];
 }
 
-/** Returns a screen that asks a question, and keeps the picture of the failure that raised it. */
+/** Returns a screen that asks a question about a failure. It reuses the picture of `failure`. */
 export function questionScreen(
   failure: Screen,
   title: string,

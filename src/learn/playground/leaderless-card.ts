@@ -45,7 +45,8 @@ export function leaderlessChain(
 }
 
 /**
- * Counts the votes of a server: its own, and one per sender of a message that passes `isAnswer`.
+ * Counts the votes that server `uid` has collected: its own vote, and one for each peer from which
+ * it has received a message that satisfies `isAnswer`.
  */
 export function countVotes(
   uid: Uid,
@@ -65,8 +66,8 @@ export function countVotes(
 }
 
 /**
- * Returns the latest instance that the server has started and does not know to be chosen, with its
- * accept event once the second phase has begun. Returns null if there is no such instance.
+ * Returns the latest instance that the server has started and does not yet know to be chosen, or
+ * null if there is none. `acceptEvent` is undefined until the instance's second phase has begun.
  */
 function findOwnInstance(
   { uid, unfinished: unchosenInstances = [] }: ServerSnapshot,
@@ -98,8 +99,8 @@ export function leaderlessHeadline(
 }
 
 /**
- * Returns the votes for the server's latest unfinished command, or null if it has none. Its own
- * vote counts from the start, and the others count as their messages arrive.
+ * Returns the votes for the server's latest unfinished command, or null if it has none. The
+ * server's own vote counts from the start. A peer's vote counts once its message has arrived.
  */
 export function leaderlessVotes(
   server: ServerSnapshot,

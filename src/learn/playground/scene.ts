@@ -8,8 +8,6 @@
  *     const servers = [{ ...IDLE_SERVER, uid: 'A', headline: 'wants “plum”', chain }];
  *     const chosen = [{ number: 1, values: ['plum'] }];
  *     drawStage(element, { ...EMPTY_SCENE, servers, chosen, owners: new Map([['plum', 'A']]) });
- *
- * Some fields keep their names of version 1.2, which programs rely on.
  */
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Membership, ServerSnapshot } from './cluster-snapshot.ts';
@@ -94,7 +92,7 @@ export function formatMessageRoute({ from, to }: SceneMessage): string {
 export interface VoteGroup {
   readonly kind: 'promised' | 'accepted';
   readonly uids: readonly Uid[];
-  /** The server whose colour the group has. */
+  /** The group is drawn in this server's colour. */
   readonly owner: Uid;
   /** A caption, such as `accepted “plum”`. */
   readonly label: string;
@@ -131,7 +129,7 @@ export interface Scene {
   readonly cuts: readonly (readonly [Uid, Uid])[];
   /** A prominent sentence that reports a violation, or null. */
   readonly alarm: string | null;
-  /** Maps each value to the server it was submitted to. The value is shown in that colour. */
+  /** Maps each value to the server it was submitted to. The value gets that server's colour. */
   readonly owners: ReadonlyMap<string, Uid>;
 }
 

@@ -4,8 +4,8 @@
  *
  * Snapshots are taken at a *barrier*, a command that conflicts with all others. All snapshots taken
  * at one barrier must replace the same instances. And a server must never vote again in an instance
- * that its snapshot replaces. Such a vote is reported at once, although it takes further faults for
- * two values to be chosen.
+ * that its snapshot replaces. Such a vote is reported as a violation at once, although it would
+ * lead to two chosen values only after further faults.
  */
 import { ExecutedSet } from '../../beyond/leaderless/order.ts';
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -18,9 +18,9 @@ import { SmallLeaderlessReplica } from './replicas.ts';
 const PRE_ACCEPT_EVENT = 'seen';
 
 export class CompactionCheck {
-  /** By barrier: the instances that the first snapshot taken there replaces. */
+  /** Maps each barrier to the instances replaced by the first snapshot taken at that barrier. */
   readonly #replacedByBarrier = new Map<number, string>();
-  /** By server: the instances that its snapshot replaces, if it has had one since it started. */
+  /** Maps each server to the instances that its snapshot replaces. A restart clears the entry. */
   readonly #replacedByServer = new Map<Uid, ExecutedSet>();
 
   /** Returns the invariant that this event violates and an explanation, or null. */
@@ -28,7 +28,7 @@ export class CompactionCheck {
     event: TraceEvent,
     { replica, members }: Machine,
   ): readonly [invariant: number, why: string] | null {
-    // The simulator's EPaxos replica, whose limits are small, is the only one to check.
+    // Check only the simulator's EPaxos replica. ("Small" refers to its size limits.)
     if (!(replica instanceof SmallLeaderlessReplica)) return null;
     switch (event.event) {
       case 'start':

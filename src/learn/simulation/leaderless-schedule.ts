@@ -5,14 +5,15 @@
  *
  * A leaderless server must remember its votes in many instances, until a snapshot replaces them.
  * Bugs in that code show only if a server was away for so long that the others have compacted the
- * instances it lacks. Under a random mix of faults that is rare, so little else happens during an
- * absence.
+ * instances it lacks. That is rare under a random mix of faults. So a schedule with absences has
+ * few other faults.
  *
  * An absence has three phases:
  *
  *   1. One server is down while the others are busy.
- *   2. That server gets commands, and can send but not receive. So the others finish (recover) the
- *      instances that it starts, some of them as no-ops.
+ *   2. That server restarts and gets commands from clients. It can send to its peers, but receives
+ *      nothing from them. So the others finish (recover) the instances that it starts, some of them
+ *      as no-ops.
  *   3. The server installs a snapshot and is killed. In some absences it survives instead, and gets
  *      late replies about instances that the snapshot has replaced.
  */
@@ -30,14 +31,14 @@ import {
   type Schedule,
 } from './schedule.ts';
 
-/** Faults that do not apply: there are no masters, no leases, and no rejoin after disk loss. */
+/** Faults that do not apply: this mode has no master, no leases, and no recovery of a lost disk. */
 const EXCLUDED_FAULTS: readonly Fault[] = [
   FAULT.masterTransfers,
   FAULT.leaseToggling,
   FAULT.mismatchedLeaseFlags,
   FAULT.lostDisks,
 ];
-/** The minimum duration of an absence, including the recovery after it. */
+/** The minimum time allotted to an absence, including the time to catch up afterwards. */
 const ABSENCE_MS = 8_000;
 /** The share of absences after which replies arrive late. */
 const LATE_REPLIES_SHARE = 0.4;
@@ -58,8 +59,8 @@ export function generateLeaderlessSchedule(
   if (!hasAbsences) return generateSchedule(seed, servers, seconds, applicableFaults);
   const sampledFaults = applicableFaults.filter(() => random.chance(OTHER_FAULT_PROBABILITY));
   const schedule = generateSchedule(seed, servers, seconds, sampledFaults);
-  // Absences come with their own writes. Of the other actions, keep only the faults, and the
-  // probes: the writes at the end that check liveness. `do` is the kind of an action.
+  // Absences come with their own writes. Of the other actions, keep only the faults and the probes.
+  // A probe is a write at the end of the run that checks liveness. `do` is the kind of an action.
   const otherActions = schedule.actions.filter(
     (action) => !isClientOperation(action) && (action.do !== 'submit' || isProbeAction(action)),
   );
@@ -124,7 +125,7 @@ function generateAbsenceWithLateReplies(
 
 /**
  * Generates `minCount` to `2 * minCount` writes at random times, each to one of the servers `to`. A
- * simulated server takes a snapshot every few instances, so the larger counts cause compaction.
+ * simulated server takes a snapshot every few instances, so a large `minCount` causes compaction.
  */
 function generateSubmits(
   random: Random,
@@ -157,7 +158,7 @@ function generateAbsence(
   const endMs = fromMs + durationMs;
   const lossyForMs = (endMs - reconnectAtMs) / 2;
   const dropProbability = random.between(0, 0.6);
-  // A tenth of the datagrams is `late`, by up to `lateMs`.
+  // `late` is the share of datagrams that are delayed, by up to `lateMs`.
   const conditions = {
     drop: dropProbability,
     duplicate: 0.2,

@@ -5,7 +5,7 @@
  * find a *metastable failure*, in which retries keep a cluster overloaded after the cause is gone.
  * An outage run has four phases:
  *
- *   1. All clients are kept busy. The rate of their answers is the *capacity*.
+ *   1. All clients are kept busy. The rate at which the cluster answers them is its *capacity*.
  *   2. From now on, operations arrive at half that rate, whether or not they are answered.
  *   3. The outage begins, and ends some seconds later.
  *   4. The cluster must confirm a write in time, and then work off the backlog.
@@ -51,16 +51,20 @@ export interface Recovery {
   readonly drainedMs: number;
 }
 
-/** The first goal that a run has missed, or the first invariant that it has violated. */
+/** Describes why a run failed, such as a missed deadline or a violated invariant. */
 export interface Failure {
   readonly failure: string;
 }
 
-/** A write must be confirmed this soon after the outage, plus the lease if there is a master. */
+/**
+ * The time after the outage within which a write must be confirmed. If there is a master, one lease
+ * period is added.
+ */
 const RESUME_WITHIN_MS = 5_000;
 /**
- * At half load, an ideal cluster needs as long for its backlog as it was unavailable. A real one
- * may take this many times as long, because retries use some of its capacity.
+ * At half load, an ideal cluster that was unavailable for a time T clears its backlog in another T.
+ * A real cluster is allowed T times this factor, because retries use some of its capacity. Here T
+ * is the duration of the outage plus the time allowed for the first confirmed write.
  */
 const DRAIN_FACTOR = 2;
 /** The time for a cluster to elect a master, or to answer all clients, without any fault. */
@@ -68,7 +72,7 @@ const SETTLE_WITHIN_MS = 60_000;
 const WARM_UP_MS = 2_000;
 const MEASURE_MS = 8_000;
 const HALF_LOAD_MS = 5_000;
-/** As many clients as in the benchmarks, and few enough for the request deduplication table. */
+/** The same number as in the benchmarks. All clients fit in the request deduplication table. */
 const CLIENT_COUNT = 64;
 const MIN_SAVE_MS = 20;
 const MAX_SAVE_MS = 50;
@@ -146,7 +150,7 @@ class OutageRun {
         const violation = invariants.observe(event);
         if (violation !== null) onViolation(violation.invariant, violation.why);
       },
-      // The callback for violations that only the simulator can see, such as an unsynced disk.
+      // `wrong` reports the violations that only the simulator can see, such as an unsynced disk.
       wrong: onViolation,
     });
     this.#load = new Load(this.#world, workload, (why) => this.#fail(`a client failed: ${why}`));
@@ -186,7 +190,7 @@ class OutageRun {
     return { capacity, resumedMs, drainedMs: resumedMs + drainMs };
   }
 
-  /** Keeps all clients busy, and returns their answers per second. Leaves the cluster idle. */
+  /** Keeps all clients busy, and returns the answers per second. Leaves the cluster idle. */
   #measureCapacity(): number {
     const load = this.#load;
     const isIdle = () => load.backlog === 0;

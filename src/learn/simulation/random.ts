@@ -1,8 +1,8 @@
 /**
  * A seeded pseudorandom number generator. A seed and a name give the same stream on every machine.
  *
- * Streams with different names are independent. So if a simulation draws one number fewer for its
- * disks, its network behaves the same.
+ * Streams with different names are independent. For example, a change in how many numbers a
+ * simulation draws for its disks does not affect the numbers that it draws for its network.
  */
 
 /** How many numbers a new stream discards, so that similar seeds give unrelated streams. */
@@ -38,7 +38,7 @@ export class Random {
     return low + (high - low) * this.next();
   }
 
-  /** Returns 10 to a power between these exponents, so that all magnitudes are equally likely. */
+  /** Returns `10 ** x` for a random `x` in this range. All magnitudes are equally likely. */
   powerOfTen(minExponent: number, maxExponent: number): number {
     return 10 ** this.between(minExponent, maxExponent);
   }

@@ -33,11 +33,14 @@ export type RegisterOperation = Extract<SessionRequest, { type: 'request' | 'rea
 
 /** Keys that are only set and read. */
 const REGISTER_KEYS = ['r0', 'r1', 'r2'] as const;
-/** Keys that hold texts, and are also swapped and deleted. */
+/** Keys that hold texts. Clients set, read, compare-and-swap and delete them. */
 const TEXT_KEYS = ['s0', 's1'] as const;
-/** Keys that hold numbers, and are also incremented. */
+/** Keys that hold numbers. Clients increment, read, compare-and-swap and delete them. */
 const NUMBER_KEYS = ['n0', 'n1'] as const;
-/** Locks, held so briefly that many expire during a run. Only their holders set `FENCED_KEY`. */
+/**
+ * The locks. Their lifetimes are so short that many expire during a run. A write to `FENCED_KEY`
+ * must carry the fencing token of one of them.
+ */
 const LOCK_NAMES = ['l0', 'l1'] as const;
 const MIN_LOCK_MS = 300;
 const LOCK_RANGE_MS = 12_000;
@@ -77,10 +80,10 @@ export class StoreWorkload {
   #operationCount = 0;
 
   /**
-   * Translates a schedule's operation into a store command or query. `seed` picks the key and, if
-   * `hasQuorumReads`, whether a read is a quorum read. If `owner` names a lock owner, the result
-   * may be a lock operation; the caller must then also record the servers' lock expiry commands in
-   * the history.
+   * Translates a schedule's operation into a store command or query. `seed` determines the random
+   * choices, such as the key. If `hasQuorumReads` is true, some reads are quorum reads. If `owner`
+   * names a lock owner, the result may be a lock operation. The caller's history must then also
+   * include the commands with which the servers expire locks.
    */
   toStoreRequest(
     operation: RegisterOperation,
@@ -91,8 +94,9 @@ export class StoreWorkload {
     this.#operationCount += 1;
     const hash = hashText(seed) >>> 0;
     if (operation.type === 'request') {
-      // One write in five concerns a lock. The remainders 7 and 8 are taken from the `default` case
-      // of `#keyCommand`, so that each of its other commands stays as frequent.
+      // One write in five concerns a lock. Lock operations use the remainders 7 and 8, which would
+      // otherwise reach the `default` case of `#keyCommand`. So they do not make its other cases
+      // rarer.
       const isLockOperation = owner !== null && (hash % 10 === 7 || hash % 10 === 8);
       const { value } = operation;
       const command = isLockOperation

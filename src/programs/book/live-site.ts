@@ -1,6 +1,6 @@
 /**
  * The documentation site as the development server serves it: each file is rendered on request from
- * the project's current files, and cached until one of them changes. Problems in a page are
+ * the project's current files, and cached until any project file changes. Problems in a page are
  * reported, and the page is served anyway.
  *
  * A *site path* is the path of a file in the site's URLs. A *data script* is a script file that
@@ -28,9 +28,12 @@ export class LiveSite {
   readonly #files: ProjectFiles;
   readonly #onProblem: (problem: string) => void;
   readonly #cache = new Map<string, Promise<Content>>();
-  /** The version in which each file last changed. */
+  /** Maps each file's path to the value of `#version` at its last change. */
   readonly #changedIn = new Map<string, number>();
-  /** Versions are timestamps, so that an open page can keep polling after the server restarts. */
+  /**
+   * The site's version, which grows with every change. An open page polls `changesSince` with it.
+   * It is a timestamp, so that it keeps growing across restarts of the server.
+   */
   #version = Date.now();
   #site: Site;
 
@@ -71,7 +74,10 @@ export class LiveSite {
     this.#cache.clear();
   }
 
-  /** A requested path is only ever compared with the project's files, never opened itself. */
+  /**
+   * Returns the function that renders a site path, or null if the site has no such file. The
+   * requested path is only compared with known paths; it is never passed to the file system.
+   */
   #findRenderer(sitePath: string): (() => Promise<Content>) | null {
     const files = this.#files;
     if (sitePath === SCRIPT) return bundleScript;

@@ -77,9 +77,9 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
     traced: tracedUids,
     resumed: resumedStates, // the initial states of traces that begin in the middle of a run
     events: traces.events(),
-    // The event at which checking stops: the first *orphan*, a received message whose send is
-    // missing from a truncated trace. This is a getter, because the orphan is found only while the
-    // events are read.
+    // The event at which checking stops: the first *orphan*. An orphan is a `receive` event whose
+    // matching `send` is missing because the sender's trace was truncated. This is a getter,
+    // because the orphan is found only while the events are read.
     get cutAt() {
       return traces.firstOrphanEvent;
     },

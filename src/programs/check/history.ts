@@ -13,7 +13,7 @@ import { readHistory } from '../common/read-history.ts';
 
 /**
  * A history and its verdict. `History` has the operations on a register in `operations`, and those
- * on a store in `ofStore`. Some fields keep their names of version 1.2, which programs rely on.
+ * on a key-value store in `ofStore`.
  */
 export interface CheckedHistory extends History {
   /** Whether the history is linearizable. */

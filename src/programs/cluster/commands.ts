@@ -1,7 +1,7 @@
 /**
- * Parses and completes the commands of the cluster prompt, from a table with one row per command.
- * Commands for server and network faults accept the same syntax as in stories (the simulator's
- * scripts).
+ * Parsing and Tab completion for the interactive prompt of `npm run cluster`. A table with one row
+ * per command drives both. Commands for server and network faults accept the same syntax as in
+ * stories (the simulator's scripts).
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { normalizeUid } from '../../shell/config/cluster.ts';
@@ -13,7 +13,7 @@ import type { Direction } from '../common/udp-relay.ts';
 export type ServerAction = 'kill' | 'stop' | 'start' | 'restart' | 'pause' | 'resume';
 
 export type ClusterCommand =
-  /** A write. `fire` is fire and forget, and `set` waits for the reply. */
+  /** A write. `set` waits for the reply, and `fire` (fire-and-forget) does not. */
   | { readonly kind: 'fire' | 'set'; readonly server: Uid; readonly value: string }
   | { readonly kind: 'read'; readonly server: Uid; readonly isLocal: boolean }
   /** A null `server` means all servers. */

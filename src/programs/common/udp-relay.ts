@@ -4,8 +4,9 @@
  *
  * Servers identify their peers by source address, so the relay has one socket for each ordered pair
  * (X, Y), which X uses as the address of Y. A datagram that X sends there is forwarded to Y from
- * the socket (Y, X). A datagram from any other port comes from a client inside X's process. It is
- * forwarded from a socket dedicated to that client, and Y's replies go back to the client's port.
+ * the socket (Y, X). If a datagram arrives at (X, Y) from a port other than X's, it comes from a
+ * client inside X's process. Such a datagram is forwarded from a socket dedicated to that client,
+ * and Y's replies go back to the client's port.
  */
 import type { Socket } from 'node:dgram';
 import type { Uid } from '../../composable-paxos.ts';

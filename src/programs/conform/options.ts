@@ -61,7 +61,7 @@ export function readOptions(args: readonly string[]): Options {
     .option('--init [FILE]', `write a TypeScript starter (default: ${DEFAULT_STARTER_FILE})`)
     .addHelpText('after', HELP);
   const { ownArgs, serverArgv } = splitArguments(command, args);
-  // `rest` is appended to the corrected command line that an error message suggests.
+  // An error message may suggest a corrected command line. `rest` is appended to that suggestion.
   parseArguments(command, ownArgs, { rest: serverArgv });
   const { init, list, stage, timeout, json = false, verbose = false } = command.opts();
 
@@ -93,7 +93,7 @@ function splitArguments(
   allArgs: readonly string[],
 ): { ownArgs: readonly string[]; serverArgv: readonly string[] } {
   const findOption = (arg = '') => command.options.find(({ long }) => long === arg.split('=')[0]);
-  // pnpm passes on the `--` that npm removes.
+  // Skip a leading `--`: `npm run` removes it, but `pnpm run` passes it on.
   const args = allArgs[0] === '--' && allArgs[1]?.startsWith('-') ? allArgs.slice(1) : allArgs;
   let end = 0;
   while (args[end]?.startsWith('-') && args[end] !== '--') {

@@ -1,7 +1,7 @@
 /**
  * The environment for one test case of the conformance test: loopback sockets, a temporary
- * directory and the process of the server under test. The test plays that server's peers and its
- * client, each from its own socket.
+ * directory and the process of the server under test. The test acts as that server's peers and as
+ * its client, with one socket for each.
  */
 import type { Socket } from 'node:dgram';
 import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -20,10 +20,11 @@ import { type ServerCommand, ServerUnderTest } from './server-under-test.ts';
  * compile its code first.
  */
 export const START_TIMEOUT_FACTOR = 4;
-/** How long to wait before concluding that the server sends no reply, where silence is correct. */
+/** How long to wait for an optional reply before concluding that the server sends none. */
 const OPTIONAL_WAIT_MS = 1_000;
 /**
- * The initial interval between resends of a request, before and after the server's first datagram.
+ * The initial interval between resends of a request. `STARTING_RETRY_MS` applies until the server
+ * has sent its first datagram, and `RUNNING_RETRY_MS` afterwards.
  */
 const STARTING_RETRY_MS = 30;
 const RUNNING_RETRY_MS = 400;
@@ -52,7 +53,7 @@ export class UdpTestbed implements Testbed {
   #isDiskBroken = false;
   /** The number of datagrams that have arrived since the server was last started. */
   #datagramCount = 0;
-  /** Ends the current pause of `wait`. */
+  /** Ends the current `#pause` early, so that `wait` checks its condition again. */
   #wake = () => {};
 
   constructor(options: TestbedOptions) {
@@ -153,7 +154,7 @@ export class UdpTestbed implements Testbed {
       const waitedMs = performance.now() - startMs;
       const limitMs = isOptional ? OPTIONAL_WAIT_MS : this.#limitMs(isStarting);
       if (waitedMs >= limitMs) {
-        // This process may have been paused while the answer arrived.
+        // The answer may be waiting unread in a socket, if this process was suspended.
         await this.#readPendingDatagrams();
         return isSatisfied()
           ? null

@@ -26,7 +26,7 @@ export interface ProcessLimits {
   readonly systemBytes: number;
 }
 
-/** Returns the bytes that the old space can reach before V8 or the system ends the process. */
+/** Returns the size to which the old space can grow before V8 or the OS kills the process. */
 export function oldSpaceBytes({ flags, heapBytes, systemBytes } = readProcessLimits()): number {
   const flagValue = (name: string): number => {
     // Node accepts `-` or `_` in a flag's name, and `=` or a space before its value.

@@ -4,8 +4,9 @@ import type { Timer } from '../../environment.ts';
 const WINDOW_MS = 1_000;
 
 /**
- * Passes on at most `limit` reports a second. If there are more, the last one follows at the end of
- * the second, and its text (`why`) ends with the number of other reports that were suppressed.
+ * Passes on at most `limit` reports a second. Further reports are suppressed, except for the last
+ * one, which is passed on when the second ends. The number of suppressed reports is appended to its
+ * text (`why`), as in "(and 5 more)".
  */
 export class Throttle<Report extends { readonly why: string }> {
   readonly #limit: number;

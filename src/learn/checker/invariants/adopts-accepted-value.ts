@@ -54,7 +54,7 @@ export const ADOPTS_ACCEPTED_VALUE: Invariant = {
         const { instanceNumber, proposalId, proposalValue } = message;
         return proposerOf(server).checkProposal(server, instanceNumber, proposalId, proposalValue);
       },
-      /** A single server sends no accept message, so its own acceptance is its proposal. */
+      /** A cluster of one server sends no accept message, so check its acceptance instead. */
       accept: ({ from, instanceNumber, proposalId, value }, server) => {
         const { listeners: clusterSize } = run.votersIn(instanceNumber);
         if (from !== server.uid || clusterSize !== 1) return null;
@@ -79,7 +79,10 @@ interface Round {
 class ProposerChecker {
   readonly #run: ObservedRun;
   #round: Round | null = null;
-  /** The prefix of the link ids that the server has created since its start; null if none. */
+  /**
+   * The prefix shared by all link ids that the server has created since its last start. Null until
+   * the server proposes such a link.
+   */
   #linkIdPrefix: string | null = null;
 
   constructor(run: ObservedRun) {
@@ -170,7 +173,7 @@ class ProposerChecker {
 
     round.hasProposed = true;
     const { highestAcceptedLink, highestAcceptedId, promiserMask } = round;
-    // The server proposes a link that it has created itself.
+    // If the server proposes a link that it has just created, remember the prefix of its id.
     if (highestAcceptedLink === null && creatorOf(link) === server.uid)
       this.#linkIdPrefix = linkIdPrefix(link.id);
     if (id.number === RESERVED_NUMBER) return null;

@@ -29,12 +29,15 @@ import { drawStage, messageListView, type StageHandlers } from './stage-view.ts'
 const DELIVERY_ANIMATION_MS = 220;
 
 /**
- * With more servers, the simplified picture does not fit on a phone: its server boxes are too
- * large.
+ * The largest cluster for which a phone shows the simplified picture. That picture has large server
+ * boxes, so more servers do not fit.
  */
 const MAX_SERVERS_IF_SIMPLIFIED = 3;
 
-/** Returns the index of the lesson that leads to this goal, directly or not, or -1. */
+/**
+ * Returns the index of the lesson that this goal follows, possibly after other goals. Returns -1 if
+ * there is no such lesson.
+ */
 function lessonIndexForGoal(goal: string): number {
   const [previous] =
     Object.entries(NEXT_GOAL_BY_GOAL).find(([, nextGoal]) => nextGoal === goal) ?? [];
@@ -90,7 +93,10 @@ export class ExercisePage {
     this.#animator.animateSend();
   }
 
-  /** Draws the stage. Returns a list of all messages if the stage cannot show each of them. */
+  /**
+   * Draws the stage. If some messages do not fit on it, returns an element that lists all messages;
+   * otherwise null.
+   */
   #renderStage(scene: Scene): HTMLElement | null {
     const handlers = this.#stageHandlers;
     // On a phone, the simplified (`calm`) picture shows the text of only the next message.
@@ -112,8 +118,8 @@ export class ExercisePage {
     const { hintsShown, progress } = this.exercise;
     action(this.exercise);
     this.render();
-    // On a phone, a new hint, or the note of success or failure, may be below the visible part of
-    // the text.
+    // Scroll to a new hint, or to the note of success or failure. On a phone, it may be below the
+    // visible part of the text.
     const text = elementById('lesson-text');
     if (this.exercise.hintsShown > hintsShown) {
       text.querySelector('.hints p:last-of-type')?.scrollIntoView({ block: 'nearest' });
@@ -208,7 +214,7 @@ export class ExercisePage {
       clickProps(`message ${name}`, 'Select it, and then deliver or drop it', (exercise) =>
         exercise.selectMessage(name),
       );
-    // The counter that stands for the messages for which a connection has no room.
+    // Messages that do not fit on a connection's line are replaced by a clickable counter.
     const overflowCounter: StageHandlers['more'] = (messages, route, key) => ({
       ...clickProps(key, 'Select the next one', (exercise) =>
         exercise.selectMessage(messages[0]?.name ?? ''),

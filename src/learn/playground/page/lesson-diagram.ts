@@ -16,9 +16,12 @@ const ROW_HEIGHT_PX = 30;
 const HEADER_HEIGHT_PX = 44;
 /** The left margin. */
 const MARGIN_PX = 16;
-/** Beyond this fraction of the way to the last lane, a message's label goes on its left. */
+/**
+ * A message that is further right than this fraction of the last lane's x coordinate has its label
+ * on the left.
+ */
 const LABEL_FLIP_FRACTION = 0.6;
-/** The fraction of its path over which the next message is drawn. */
+/** The arrow of a message in flight ends at this fraction of the way to the receiver's lane. */
 const IN_FLIGHT_FRACTION = 0.7;
 /** The distance from the left margin to the first lane. */
 const FIRST_LANE_OFFSET_PX = 22;
@@ -141,7 +144,10 @@ function arrowView(
   ];
 }
 
-/** Estimates the width of a text. Replaces curly quotes, which the table of widths lacks. */
+/**
+ * Estimates the width of a text. `measureText` has no widths for curly quotes, so they are measured
+ * as straight ones.
+ */
 function estimateTextWidth(text: string, isBold: boolean): number {
   return measureText(text.replace(/[“”]/g, '"'), { sizePx: 11.5, isBold });
 }

@@ -2,8 +2,8 @@
 /**
  * The state of the lessons, and all actions that the user can take in them. A lesson is a story
  * (a scripted run of a simulated cluster) that advances by one step with each press of the page's
- * main button. A step may deliver several messages, which are animated one after another: a
- * *series*.
+ * main button. A step may deliver several messages, which are animated one after another. Such a
+ * sequence is called a *series*.
  */
 
 import type { InFlightMessage } from '../cluster-snapshot.ts';
@@ -19,7 +19,10 @@ import { readStorage, writeStorage } from './storage.ts';
 /** The `localStorage` keys for the completed lessons and for the open one. */
 const COMPLETED_STORAGE_KEY = 'paxos-lessons-done';
 const OPEN_LESSON_STORAGE_KEY = 'paxos-lesson-open';
-/** The target duration of all animations of one step. Each is clamped to the limits below. */
+/**
+ * The target duration of one step, which is divided among its messages. The duration for each
+ * message is clamped to the limits below.
+ */
 const STEP_MS = 2_400;
 const MAX_ANIMATION_MS = 260;
 const MIN_ANIMATION_MS = 70;
@@ -97,7 +100,7 @@ export class LessonsState {
   }
 
   /**
-   * Makes a lesson the current one, at its end, without rendering. Does nothing if that lesson is
+   * Selects a lesson and moves to its last step, without rendering. Does nothing if that lesson is
    * already open.
    */
   selectAtEnd(index: number): void {
@@ -116,7 +119,7 @@ export class LessonsState {
     this.goTo(0);
   }
 
-  /** Opens a lesson by its name in URLs. For an unknown name, opens the first with a notice. */
+  /** Opens the lesson with this URL name. If there is none, opens lesson 1 and shows a notice. */
   openNamed(name: string, stepIndex: number): void {
     const index = this.stories.findIndex((story) => lessonSlug(story.name) === name);
     if (index >= 0) return this.open(index, stepIndex);
@@ -205,8 +208,8 @@ export class LessonsState {
   }
 
   /**
-   * Whether a lesson was ever opened in this browser. Earlier releases stored only the completed
-   * lessons, so those count too.
+   * Whether a lesson was ever opened in this browser. A completed lesson also proves that, because
+   * earlier releases did not store the open lesson.
    */
   get hasBegun(): boolean {
     return (

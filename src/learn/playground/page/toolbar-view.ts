@@ -70,7 +70,7 @@ function rerenderingSelect(
   });
 }
 
-/** Renders the cluster settings: size, features, injected bug (`broken`) and seed. */
+/** Renders the cluster settings: size, features, injected bug (the field `broken`) and seed. */
 export function clusterSettingsView(app: ExpertState): HTMLElement[] {
   const { choice: settings } = app;
   const counts = Array.from(

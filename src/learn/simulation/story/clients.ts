@@ -1,7 +1,7 @@
 /**
- * The clients of a story (a scripted simulation run). Their operations form a history, which is
- * checked after every answer for linearizability as a single register. Compare `../clients.ts`,
- * whose clients run automatically.
+ * The clients of a story (a scripted simulation run). Their operations form the history of a single
+ * register. After every answer, that history is checked for linearizability. Compare
+ * `../clients.ts`, whose clients run automatically.
  *
  * No time passes between the commands of a story, so each event gets a tiny time offset that
  * preserves their order.
@@ -16,14 +16,14 @@ import {
 import { UndecidedError } from '../../checker/linearizability.ts';
 import { FIRE_AND_FORGET_CLIENT, firstInstanceRequestId } from '../clients.ts';
 
-/** The time offset that each further event gets. */
+/** The amount by which the time offset grows with each event. */
 const TICK_MS = 1e-6;
 /** A story's history is always checked as that of a register, not of a key-value store. */
 const IS_STORE_HISTORY = false;
 
 interface LastOperation {
   readonly requestId: RequestId;
-  /** The client's count of its operations, from 1. */
+  /** The sequence number of the operation among those of its client, from 1. */
   readonly number: number;
   readonly value: string | null;
 }

@@ -1,6 +1,7 @@
 /**
  * The verdict on a run of a story. A transcript has hundreds of lines, so the verdict repeats what
- * went wrong: the violated invariants, or else the output that differs from what the story records.
+ * went wrong. It lists the violated invariants. If there are none, it shows where the output
+ * differs from the output recorded in the story.
  *
  * A *story* is a script of simulator commands (*steps*), each followed by its recorded output.
  */
@@ -14,8 +15,9 @@ const MAX_OUTPUT_COLUMNS = 94;
 /** How many removed lines, and how many added ones, are shown for a step. */
 const MAX_CHANGED_LINES = 3;
 /**
- * A server is composed of mixin classes (*layers*), and prints their names at startup. This maps
- * the names in stories of version 1.2 to the current ones, so that those stories still match.
+ * A server is composed of mixin classes (*layers*), and prints their names at startup. Some layers
+ * had other names in version 1.2. This maps the old names to the current ones, so that stories
+ * recorded with that version still match.
  */
 const RENAMED_LAYERS = new Map([
   ['Pursuit', 'Recovery'],
@@ -68,7 +70,7 @@ function formatLocation(step: StoryStepResult, steps: readonly StoryStepResult[]
   return `step ${steps.indexOf(step) + 1} (line ${step.lineNumber}): ${command}`;
 }
 
-/** Lists the first lines that differ, without those that both outputs begin and end with. */
+/** Formats a short diff. Lines that both outputs share at their start or end are left out. */
 function formatDiff(recorded: readonly string[], printed: readonly string[]): readonly string[] {
   const shortest = Math.min(recorded.length, printed.length);
   let start = 0;

@@ -5,7 +5,7 @@ const CHARS_BEFORE_MATCH = 50;
 const SNIPPET_CHARS = 190;
 const TITLE_SCORE = 20;
 const PHRASE_SCORE = 10;
-/** Further occurrences of a word do not raise an entry's rank, so long sections do not win. */
+/** At most this many occurrences of a word count, so that long sections do not rank too high. */
 const MAX_COUNTED_MATCHES = 8;
 /** A documentation page ranks above a source file's header comment that matches equally well. */
 const SOURCE_WEIGHT = 0.4;

@@ -27,7 +27,7 @@ export function renderImage(block: Block, context: PageContext): string {
   return `<figure${figure}><div class="scrolls">${images}</div>${caption}</figure>`;
 }
 
-/** Reads an image's size in pixels, so that the text does not move when the image loads. */
+/** Reads an image's size in pixels, so that the page's layout does not shift when it loads. */
 function readSize(path: string, { files }: PageContext) {
   const bytes = files.readBytes(path);
   if (path.endsWith('.png')) {

@@ -23,24 +23,24 @@ export type Stack = readonly BundleLine[];
 
 /** An executed `return` statement. */
 export interface RecordedReturn {
-  /** Returns the stack, whose first line is the statement. */
+  /** Returns the call stack. Its innermost line is the `return` statement. */
   readonly stack: () => Stack;
   /**
    * What the statement returned:
    *
    * - `role`: a decision of a proposer, acceptor or learner.
    * - `reason`: a text that says why the server refuses something.
-   * - `void`: no value. Such a return is recorded only while the server handles a client's message,
-   *   which it may ignore without a trace event.
+   * - `void`: no value. This is recorded only while the server handles a client's message, because
+   *   the server may ignore such a message without a trace event.
    */
   readonly kind: 'role' | 'reason' | 'void';
-  /** The reason for a refusal, if the returned value is one or has one. */
+  /** The text that says why the server refuses, or null if the returned value has no such text. */
   readonly reason: string | null;
 }
 
 /** The circumstances of a trace event. */
 export interface Origin {
-  /** Returns the stack that traced the event, or for a `fail` event the one that threw. */
+  /** Returns the call stack that traced the event, or the thrown error's stack for `fail`. */
   readonly stack: () => Stack;
   /** The earlier returns of the same turn, oldest first. */
   readonly returns: readonly RecordedReturn[];
@@ -65,7 +65,7 @@ const MAX_ERROR_FRAMES = 3;
  */
 const LOOKS_LIKE_PROSE = /[a-z]{2} /;
 
-/** The lines of the bundle on the stack of each error, once its `stack` has been read. */
+/** Maps an error to the bundle lines on its call stack. Set when its `stack` is first read. */
 const capturedLines = new WeakMap<object, readonly BundleLine[]>();
 
 /** Returns how an event came about, or null if no simulated server traced it. */
@@ -142,7 +142,7 @@ function linesOf(error: Error): readonly BundleLine[] {
   return error.stack === undefined ? [] : (capturedLines.get(error) ?? []);
 }
 
-/** Makes the stacks of errors available to `linesOf`, and makes their text name the sources. */
+/** Makes the stacks of errors available to `linesOf`, and puts source locations in their text. */
 function mapErrorStacks(outline: BundleOutline): void {
   Error.stackTraceLimit = MAX_STACK_DEPTH;
   Error.prepareStackTrace = (error, callSites) => {
@@ -161,7 +161,8 @@ function mapErrorStacks(outline: BundleOutline): void {
 }
 
 /**
- * Returns the reason for a refusal if the value is one, or has one in its field `why`; else null.
+ * Returns `value` or `value.why` if it reads like a sentence, and otherwise null. Such a text is
+ * taken to be the reason for a refusal.
  */
 function reasonIn(value: unknown): string | null {
   const reason = typeof value === 'object' && value !== null && 'why' in value ? value.why : value;
