@@ -8,7 +8,7 @@
  *   - `Leases`      elects a master; by default `MasterLeases`
  *   - `Answers`     replies to clients; by default `ClientAnswers`
  *
- * Catching up needs no contract, because no other layer of the basic server calls it.
+ * The catch-up layer needs no contract, because none of these layers calls it.
  *
  * This file contains only types. The contracts are declared classes because an interface cannot
  * have protected members.
@@ -32,7 +32,7 @@ import type { ReplicatedValue } from './replicated-value.ts';
 export declare class Resolution extends ReplicatedValue {
   /** True while this server itself works on the open instance. */
   protected get isBusy(): boolean;
-  /** True if another server may have left a round unfinished, so this one may have to take over. */
+  /** True if another server may have abandoned a round that this server needs to finish. */
   protected get mayBeUnfinished(): boolean;
   /** An estimate of the time from a prepare or accept to a quorum's answer. */
   protected get roundTripMs(): number;
@@ -42,7 +42,7 @@ export declare class Resolution extends ReplicatedValue {
 export interface Refusal {
   readonly why: string;
   readonly master: Uid | null;
-  /** Neither another server nor a later attempt would succeed. */
+  /** True if a retry is pointless, whether later or at another server. */
   readonly isFinal?: boolean;
   /** The request was refused for lack of space, which may be temporary. */
   readonly isFull?: boolean;
@@ -56,7 +56,7 @@ export interface Refusal {
 export declare class Queue extends ReplicatedValue {
   /** Returns why the queue refuses new links at the moment, or null if it accepts them. */
   protected reasonToRefuse(): Refusal | null;
-  /** Called when a client's value is refused, to trace that. It sends the client no reply. */
+  /** Traces that a client's value was refused. Does not reply to the client. */
   protected turnAway(value: string, why: string): void;
   /** Adds a link. Call `reasonToRefuse` first. */
   protected enqueue(link: ClientLink): void;

@@ -7,8 +7,9 @@ export * from '../beyond/leaderless/replicas.ts';
 export * from '../beyond/store/replicas.ts';
 export * from '../learn/simulation/replicas.ts';
 
-// Insert the compatibility mixins as superclasses of `LeaderlessReplica`. The class object thus
-// stays the same, and its existing subclasses inherit the restored methods too.
+// `StoreSize` and `CallbackReads` restore removed methods, for backward compatibility. Insert these
+// mixins as superclasses of `LeaderlessReplica`, so that its existing subclasses inherit the
+// methods too.
 const Superclass: typeof LeaderlessReplica = Object.getPrototypeOf(LeaderlessReplica);
 const WithRemovedHooks = StoreSize(CallbackReads(Superclass));
 Object.setPrototypeOf(LeaderlessReplica, WithRemovedHooks);

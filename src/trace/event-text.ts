@@ -1,8 +1,8 @@
 /**
  * The terminal texts for trace events. `line.ts` lays them out.
  *
- * `wire/replica-events.ts` and `wire/events.ts` define the events. This file covers the basic
- * server. Extensions, such as the key-value store, register their own texts in
+ * `wire/replica-events.ts` and `wire/events.ts` define the events. This file covers the server that
+ * replicates a single value. Extensions, such as the key-value store, register their own texts in
  * `wire/text-providers.ts`.
  *
  * The server speaks in the first person. `instanceLineContent(label, event, text, tone)` builds a
@@ -36,7 +36,10 @@ import { lastAcceptedText, MESSAGE_LABELS, messageContent } from './message-text
 export type { LineText } from '../wire/text-providers.ts';
 export { formatId } from './line-content.ts';
 
-/** The cause of an event: a received message, or the server's answer to itself. */
+/**
+ * The cause of an event: a received message, the server's answer to its own prepare or accept, or
+ * null for any other cause.
+ */
 export type EventCause = Message | 'own answer' | null;
 
 type TextAndTone = readonly [text: LineText | string, tone?: LineTone];
@@ -206,7 +209,10 @@ const EVENT_FORMATTERS: { readonly [Name in TraceEvent['event']]?: EventFormatte
       };
       return instanceLineContent('rejoin', event, ...texts[step]);
     },
-    /** Adds the sender if it is an address. A peer's name is in the direction column already. */
+    /**
+     * A datagram was rejected. The text includes the sender only if `from` is a network address,
+     * because the line already shows a peer's name in another column.
+     */
     reject({ from, why }) {
       const isOneLetterName = from.length === 1;
       return textLineContent('reject', isOneLetterName ? why : `${from}: ${why}`, 'trouble');
@@ -222,14 +228,16 @@ const EVENT_FORMATTERS: { readonly [Name in TraceEvent['event']]?: EventFormatte
     },
     fail: ({ why }) => textLineContent('FAIL', why, 'trouble'),
     crash({ where: crashPoint, lost: diskLoss }) {
-      // Only a simulation names a point in the code. Any other crash happens `now`.
+      // A simulated crash may name the point in the code where it happened. `now` means no point.
       const prefix = crashPoint === 'now' ? '' : `at ${crashPoint}: `;
       return textLineContent('CRASH', prefix + CRASH_TEXTS[diskLoss ?? 'no power cut'], 'trouble');
     },
   };
 
 /**
- * The text for a crash, by what it destroyed on disk: nothing, the latest save, the file, or all.
+ * The text for each kind of crash. The key says what the disk lost: `nothing`, the latest `save`,
+ * the contents of the state `file`, or the whole `disk`. With `no power cut`, only the process
+ * died.
  */
 const CRASH_TEXTS = {
   'no power cut': 'memory is lost, the disk is kept',
@@ -295,7 +303,7 @@ function describeIgnore(event: EventOf<'ignore'>, cause: EventCause): LineConten
   if (!isCatchUpMessage(cause)) {
     return withText(messageLine, formatIgnoreReason(event, messageLine), 'dim');
   }
-  // A catch-up message with a range of log entries begins at the instance `first`.
+  // If a catch-up message carries log entries, `first` is the instance of its first entry.
   const isEarly = 'first' in cause && Number(cause.first) > event.instanceNumber;
   const text = `${isEarly ? 'early' : 'late'}: ${event.why}`;
   return alwaysShown(withText(messageLine, text, 'dim'));

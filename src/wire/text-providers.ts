@@ -19,7 +19,7 @@ export interface LineText {
 /** The style of a line. `quorum`: a quorum was reached. `dim`: the event was too late to matter. */
 export type LineTone = 'plain' | 'trouble' | 'quorum' | 'dim';
 
-/** The text and style of an event. Its fields keep their names of version 1.2. */
+/** The text and style of an event. */
 export interface StyledText {
   /** The explanation at the end of the line. */
   readonly words: LineText;
@@ -29,13 +29,16 @@ export interface StyledText {
   readonly isChatter?: boolean;
 }
 
-/** For each message type, the events that report its outcome, and so share its line. */
+/**
+ * For each message type, the events that report the outcome of receiving it. These events are
+ * printed on the same line as the message.
+ */
 export type OutcomeEvents = Partial<Record<Message['type'], readonly TraceEvent['event'][]>>;
 
 /**
  * The display texts that one extension provides for its own messages, events and links (log
- * entries). Each function returns null for those of other extensions. Some fields keep their names
- * of version 1.2, which programs rely on; `registered` below reads them under plainer ones.
+ * entries). Each function returns null if its argument belongs to another extension. To look up a
+ * text, use `registered` below.
  */
 export interface TextProvider {
   /** The verb that a line shows for each message type, if it differs from the type's name. */
@@ -48,7 +51,10 @@ export interface TextProvider {
   readonly tells?: readonly Message['type'][];
   /** The events that report the outcome of each message type. */
   readonly consequences?: OutcomeEvents;
-  /** The text that a server prints when it starts from a saved state. `layers` names its mixins. */
+  /**
+   * The text that a server prints when it starts from a saved state. `layers` lists the server's
+   * mixins.
+   */
   readonly ofStart?: (layers: readonly string[]) => LineText | null;
   /** The summary of a message, used on both the sender's and the receiver's line. */
   readonly ofMessage?: (message: Message) => LineText | null;

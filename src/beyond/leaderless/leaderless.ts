@@ -6,11 +6,11 @@
  * is a command that changes nothing, but is ordered against all others, so that all servers have
  * the same state when they execute it.
  *
- * Through `Instances`, this class extends the Multi-Paxos core `ReplicatedValue`, but leaves its
- * log empty. That core handles one undecided instance; this class does the same for each of many:
- * it answers messages, counts votes and saves its state before it sends. Mixins (*layers*) add the
- * rest: `Recovery`, for example, adds timeouts and retries. A committed command is executed as soon
- * as all its direct and indirect dependencies are committed.
+ * Through `Instances`, this class extends the Multi-Paxos core `ReplicatedValue`, but does not use
+ * that core's log. The core handles one undecided instance at a time, and this class handles many.
+ * In each instance it answers messages, counts votes and saves its state before it sends. Mixins
+ * (*layers*) add the rest: `Recovery`, for example, adds timeouts and retries. A committed command
+ * is executed as soon as all its direct and indirect dependencies are committed.
  *
  * Four rules are added to those of `replicated-value.ts`:
  *
@@ -19,9 +19,10 @@
  *   2. *An owner saves what a fast quorum has chosen before it tells anyone.* Only the owner knows
  *      that it is chosen; the others only know that it may be.
  *   3. *A server that knows the chosen value answers every request in that instance with it.*
- *   4. *An owner counts answers only until it restarts.* On the slow path it sends accept under a
- *      reserved proposal number, without a prepare. After a crash it does not know which value it
- *      sent under that number, so it asks for promises, as every other server does.
+ *   4. *After a restart, an owner ignores replies to its earlier pre-accepts.* On the slow path it
+ *      sends accept under a reserved proposal number, without a prepare. After a crash it does not
+ *      know which value it sent under that number, so it must start with a prepare, like any other
+ *      server.
  */
 
 import { type ProposalId, RESERVED_NUMBER, type Uid } from '../../composable-paxos.ts';
@@ -51,7 +52,7 @@ import {
 import { MAX_DEPENDENCIES, type PreAccept, type PreAccepted } from './messages.ts';
 import { ExecutionOrder, type GraphComponent, graphNode } from './order.ts';
 
-/** The most dependencies that an owner proposes. The other half is room for its peers to add to. */
+/** The most dependencies that an owner proposes: half the limit, so that its peers can add more. */
 const MAX_INITIAL_DEPENDENCIES = MAX_DEPENDENCIES / 2;
 
 const COMPACTED_REASON = 'compacted long ago';
@@ -207,8 +208,9 @@ export class Leaderless extends Instances {
     if (!isQuorum) return this.environment.trace({ event: 'count', of: 'promise', ...tally });
     // `lead` traces that phase 1 is won, and `bound` is the value that the proposer must adopt.
     this.environment.trace({ event: 'lead', ...tally, bound: highestAcceptedValue });
-    // The proposer is bound to an accepted value, if there is one. Otherwise it proposes the
-    // owner's command if the fast path may have committed it, or else a no-op.
+    // The proposer is bound to an accepted value, if there is one. If there is none, it proposes
+    // the owner's command if the fast path may have committed that command. Otherwise it proposes a
+    // no-op.
     this.#sendAccept(instanceNumber, instance.recoverValue(createNoOp(this.newLinkId())));
   }
 
@@ -323,8 +325,9 @@ export class Leaderless extends Instances {
   protected onInstanceCommitted(_instanceNumber: number, _link: EpaxosLink): void {}
 
   /**
-   * Executes a command. Called in execution order, once all its dependencies are committed. The
-   * version is the same at every server, and above those of all earlier interfering commands.
+   * Executes a command. Called in execution order, once all its dependencies are committed.
+   * `_version` is a number assigned to the command. It is the same at every server, and higher than
+   * the version of every earlier interfering command.
    */
   protected executeCommitted(_instanceNumber: number, _command: Command, _version: number): void {}
 
@@ -374,7 +377,8 @@ export class Leaderless extends Instances {
 
   /**
    * Records that an instance is committed, and executes the commands that are now ready. Rule 2: a
-   * fast-path commit is saved at once. Any other commit is already durable and is saved later.
+   * fast-path commit is saved at once. Any other commit is already durable in the cluster, so
+   * this server may save it later.
    */
   #commit(link: EpaxosLink, commitEvent: CommitEvent): void {
     const { instanceNumber: number } = commitEvent;

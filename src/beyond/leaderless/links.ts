@@ -61,7 +61,10 @@ export function sortedUnique(numbers: Iterable<number>): readonly number[] {
   return [...new Set(numbers)].sort((a, b) => a - b);
 }
 
-/** Whether a command is a barrier. EPaxos proposes no other reads. */
+/**
+ * Whether a command is a barrier. A barrier is encoded as a link with a `read` field. EPaxos
+ * servers propose such links only as barriers.
+ */
 export function isBarrier(command: Link | null): boolean {
   return command !== null && 'read' in command;
 }

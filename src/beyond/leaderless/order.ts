@@ -12,9 +12,9 @@
  * command that depends on all earlier commands: it comes last in its component.
  *
  * Components are found by Tarjan's algorithm (1972): search depth-first along the dependencies, and
- * number the instances as they are visited. If an instance reaches none that was visited earlier
- * and is still on the stack, it completes a component, usually of one instance. A component is
- * returned after all those that it depends on.
+ * number the instances as they are visited. Visited instances wait on a stack. If an instance has
+ * no path to an instance below it on the stack, then it and all instances above it form a
+ * component. A component is returned after all those that it depends on.
  */
 
 /** A strongly connected component, in execution order. Usually a single instance. */
@@ -45,7 +45,7 @@ export class ExecutedSet {
     return number <= this.contiguousPrefixEnd(number) || this.#beyondPrefix.has(number);
   }
 
-  /** Returns the number up to which all instances of this instance's owner are executed. */
+  /** Returns the end of the executed prefix of the server that owns instance `number`. */
   contiguousPrefixEnd(number: number): number {
     return this.#prefixEnds[(number - 1) % this.#prefixEnds.length] ?? 0;
   }
@@ -91,7 +91,7 @@ export class ExecutedSet {
   }
 }
 
-/** A committed instance in the graph. Programs written for version 1.2 use these field names. */
+/** A committed instance in the graph. */
 interface GraphNode {
   /** The dependencies: the instances that the command comes after. */
   readonly after: readonly number[];
@@ -125,7 +125,7 @@ export class ExecutionOrder {
   readonly #waiters = new Map<number, number[]>();
   readonly #isScheduled: (number: number) => boolean;
 
-  /** `isScheduled` tells whether `add` has returned an instance, now or before a restart. */
+  /** `isScheduled` tells whether an instance is already executed or queued for execution. */
   constructor(isScheduled: (number: number) => boolean) {
     this.#isScheduled = isScheduled;
   }

@@ -4,14 +4,15 @@
  * proposed in it) crashes.
  *
  * The owner retransmits until enough servers have answered. Another server that knows of the
- * instance but hears nothing more about it starts recovery after a timeout. So commands that depend
- * on those of a crashed owner do not wait long. A server whose round is refused backs off for a
- * random time. `recovery-window.ts` limits these rounds, so that they cannot overload a cluster.
+ * instance but hears nothing more about it starts recovery after a timeout. So a command that
+ * depends on a crashed owner's command does not wait long. A server whose round is refused backs
+ * off for a random time. `recovery-window.ts` limits the number of concurrent recoveries, so that
+ * they cannot overload a cluster.
  *
  * An owner first sends *pre-accept*. If a fast quorum agrees with the command's dependencies, the
- * command is committed at once (the fast path). The owner waits a few measured round-trip times for
- * that, and then runs Paxos's accept phase instead (the slow path). So the timeout is milliseconds
- * on a local network, and longer between continents.
+ * command is committed at once (the fast path). If that takes too long, the owner runs Paxos's
+ * accept phase instead (the slow path). This *fast-path timeout* is a multiple of the measured
+ * round-trip time, so it is short on a local network and longer between continents.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
@@ -30,7 +31,7 @@ const MIN_FAST_PATH_TIMEOUT_MS = 20;
 const MAX_FAST_PATH_TIMEOUT_MS = 500;
 /** An unanswered pre-accept, prepare or accept is retransmitted after this time. */
 const RETRANSMIT_MS = 1_000;
-/** Recovery starts after an instance has been silent for a random 1 to 2 times this long. */
+/** Recovery starts when an instance has been idle for this time, plus up to 100% random jitter. */
 const RECOVERY_TIMEOUT_MS = 1_000;
 /** How often a server announces its latest instances, for peers that have missed them. */
 const HEARTBEAT_INTERVAL_MS = 2_000;
@@ -39,7 +40,10 @@ const MAX_INSTANCES_PER_CHECK = 1_000;
 /** The weight of a new sample in the moving average of round-trip times. */
 const RTT_SAMPLE_WEIGHT = 0.2;
 
-/** The timeout of an instance. On expiry, `request` is retransmitted; if null, recovery starts. */
+/**
+ * The timeout of an instance. When it expires, the server retransmits `request`. If `request` is
+ * null, the server starts recovery instead.
+ */
 interface Timeout {
   readonly request: PrepareOrAccept | PreAccept | null;
   readonly deadlineMs: number;
@@ -200,8 +204,8 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
 
     /**
      * Starts recovery of these instances. Saves this server's own promises in one write (group
-     * commit), and then sends the prepares. With a save for each missed instance, a server whose
-     * disk is busy would never catch up.
+     * commit), and then sends the prepares. If each promise needed its own write, a server with a
+     * busy disk would never catch up.
      */
     #recoverAll(numbers: readonly number[]): void {
       const prepares: Prepare[] = [];
@@ -217,7 +221,8 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     #retransmit(number: number, request: PrepareOrAccept | PreAccept): void {
-      // Recovery has preempted the pre-accept. If that recovery stalls, this server starts its own.
+      // A promise means that a recovery has superseded the pre-accept. If that recovery stalls,
+      // this server starts a new one.
       const isPreempted =
         request.type === 'pre_accept' && this.getOrCreateInstance(number).hasPromised;
       if (isPreempted) return this.#setRecoveryTimeout(number);

@@ -3,8 +3,8 @@
  * first person and in everyday words, and the comments give the technical term.
  *
  * A `LineText` is printed as its text `before`, then its formatted `value`, then its text `after`.
- * In messages, events and links, `after` is something else: the dependencies of a command, which
- * are the instances that it comes after.
+ * Messages, events and links have an unrelated field named `after`, which lists the instances that
+ * a command depends on.
  */
 import type { Link } from '../../chain.ts';
 import type { Message } from '../../messages.ts';
@@ -12,7 +12,7 @@ import { type LineText, TEXT_PROVIDERS } from '../../wire/text-providers.ts';
 import { EPAXOS_EVENT, LEADERLESS_EVENT_SCHEMAS, type LeaderlessEvent } from './events.ts';
 import { type EpaxosLink, isBarrier, isEpaxosLink } from './links.ts';
 
-/** The printed word for a barrier: a command that is ordered against all others. */
+/** The text that is printed for a *barrier*, a command that is ordered against all others. */
 const BARRIER_TEXT = 'a moment';
 /** The printed result of a duplicate request, which is not executed again. */
 const DUPLICATE_TEXT = 'as before';

@@ -16,7 +16,7 @@ export const STORE_EVENT_SCHEMAS = {
   /**
    * The server has applied the command, or batch of commands, chosen in this Paxos instance. For
    * each command in order, `answers` has its result, and `requests` has its request id, or null if
-   * its client does not wait for the result. `digest` is that of the resulting state.
+   * its client does not wait for the result. `digest` is the hash of the resulting state.
    */
   apply: {
     ...inInstance,
@@ -25,7 +25,7 @@ export const STORE_EVENT_SCHEMAS = {
     digest: isDigest,
   },
   /**
-   * Something happened to the snapshot of the state before this instance.
+   * A step in the life of a snapshot. The snapshot covers all instances before `instanceNumber`.
    *
    * - `taken`: this server has written it.
    * - `restored`: this server has loaded it from its own disk.
@@ -41,8 +41,8 @@ export const STORE_EVENT_SCHEMAS = {
   /**
    * A step of a reconfiguration.
    *
-   * - `changed`: these are the members from this instance on.
-   * - `overtaken`: a client requested a change at this server, but another was chosen first.
+   * - `changed`: `voters` and `others` are the members from this instance on.
+   * - `overtaken`: a client requested a change at this server, but another change was chosen first.
    * - `past`: a quorum of the new members has saved the change.
    * - `removed`: this server is no longer a member.
    * - `left`: this server was removed, and may now shut down.

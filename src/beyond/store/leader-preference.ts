@@ -2,7 +2,7 @@
  * `LeaderPreference`: moves the master's lease to a preferred server whenever that is possible.
  *
  * Which server leads does not affect correctness, but one machine may be faster, or closer to the
- * clients. All servers know which one is preferred, and two of them act on it:
+ * clients. All servers know which one is preferred. A handover takes two steps:
  *
  * - A *master* that is not preferred resigns when it receives a message from the preferred server
  *   and that server is caught up. The message shows that the preferred server is up now. The master
@@ -38,12 +38,12 @@ export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: 
     override receive(from: Uid, message: PeerMessage): void {
       super.receive(from, message);
       if (from !== this.preferredMaster || from === this.uid) return;
-      // Allow a lag of one: the slowest acceptor answers for an instance that is already decided.
+      // Allow a lag of one instance: a quorum may have decided it before this reply arrived.
       const isCaughtUp = message.instanceNumber >= this.instanceNumber - 1;
       if (isCaughtUp) this.#handOver();
     }
 
-    /** Called when the log has advanced: by the entry `link`, or by a catch-up if that is null. */
+    /** Called when the log has grown. `link` is the new entry, or null after a catch-up. */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       const holder = this.chain.lease?.holder ?? null;

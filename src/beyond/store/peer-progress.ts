@@ -31,8 +31,8 @@ interface ProgressReport {
 export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>(Base: TBase) {
   return class PeerProgress extends Base {
     /**
-     * The id that matches answers to this server's polls. It is generated like a link id, because
-     * those are unique even across restarts.
+     * The id that this server's polls carry and its peers' answers echo. It comes from `newLinkId`,
+     * whose ids are unique even across restarts.
      */
     #pollId: LinkId | null = null;
     readonly #reports = new Map<Uid, ProgressReport>();
@@ -86,8 +86,8 @@ export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>
     }
 
     /**
-     * Marks all answers as stale, and ignores late answers to earlier polls. Those may have been
-     * queued for a long time if this process was paused.
+     * Marks all answers as stale, and ignores late answers to earlier polls. If this process was
+     * paused, such an answer may have been queued for a long time.
      */
     protected invalidateProgressReports(): void {
       this.#pollId = null;

@@ -26,7 +26,7 @@ export type {
 export type Carrier = Pick<UdpTransport, 'send' | 'answer' | 'open' | 'addressOf' | 'close'>;
 
 /**
- * A UDP transport for loopback addresses, without authentication, under its name of version 1.2.
+ * A UDP transport for loopback addresses, without authentication. Kept for backward compatibility.
  * @deprecated Use `UdpTransport` with `isLoopbackOnly`.
  */
 export class LocalPost extends UdpTransport {
@@ -43,7 +43,7 @@ export class LocalPost extends UdpTransport {
       isLoopbackOnly: true,
       // Sets a timer that does not keep the process alive.
       after: (delayMs, callback) => new Alarm(delayMs, callback).unref(),
-      // Receives the results of DNS lookups, which loopback addresses do not need.
+      // `tell` reports the results of DNS lookups. Loopback addresses need no lookup.
       tell: () => {},
       receive: (bytes, source) => listener.receive(bytes, source),
       // Reports socket errors. An error during binding is thrown below instead.

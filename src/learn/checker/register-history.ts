@@ -9,7 +9,7 @@
  * The check sweeps through the history in time order and linearizes as late as it can (after Lowe,
  * "Testing for linearizability", 2017). A read of the current value is linearized at its call,
  * which never rules out a valid order. Any other operation stays *pending* until it returns. Then
- * it can be linearized in two places:
+ * it can be linearized in one of two places:
  *
  *   - Now. The register is overwritten, and keeps the operation's value.
  *   - Just before the last overwrite, if the operation had been called by then. Its value was
@@ -20,8 +20,8 @@
  * These two places are enough. Take any valid linearization, and delay each write until one of two
  * things happens: an operation that needs the write returns (the first place), or the next write
  * takes effect (the second place). The result is still valid. For the second place, the last
- * overwrite is as good as any earlier one: every operation that is pending now was either pending
- * at the earlier overwrite, or had not been called yet.
+ * overwrite is as good as any earlier one: a pending operation that was called before an earlier
+ * overwrite was also called before the last one.
  *
  * A returning read needs a write of its value. It is matched with the pending write that returns
  * first, because the others remain usable for longer. If there is none, the read uses a write with
@@ -37,8 +37,8 @@
  *
  * If no value is written twice, one of these cases always applies, and the check is fast even with
  * dozens of operations in flight. Otherwise the search branches, and tracks a set of
- * *configurations*. It prunes each configuration B that another one, A, dominates. A dominates B if
- * all of the following hold:
+ * *configurations*, each one way to linearize the history so far. It prunes each configuration B
+ * that another one, A, dominates. A dominates B if all of the following hold:
  *
  *   - A holds the same value as B, and its last overwrite is no earlier. This is not required if no
  *     future read needs B's value.
@@ -47,9 +47,9 @@
  *     left for all remaining reads.
  *
  * The number of configurations can still explode: the problem is NP-complete if values may be
- * written twice (Gibbons and Korach, "Testing shared memories", 1997). So only a limited number is
- * tracked at once. One that reaches the end proves the history linearizable. If none does and some
- * were dropped, the check throws `UndecidedError`.
+ * written twice (Gibbons and Korach, "Testing shared memories", 1997). So the check tracks only a
+ * limited number at once. A configuration that reaches the end of the history proves it
+ * linearizable. If none does and some were dropped, the check throws `UndecidedError`.
  */
 import { isRecord } from '../../wire/shapes.ts';
 import {
@@ -80,7 +80,7 @@ export function validateRegisterOperation(value: unknown): string | null {
 
 /** The maximum number of configurations that are tracked at once. */
 const MAX_CONFIGURATIONS = 500;
-/** The lower limit that applies after `MAX_COMPARISONS` dominance tests (a few seconds). */
+/** Replaces `MAX_CONFIGURATIONS` after `MAX_COMPARISONS` dominance tests (a few seconds). */
 const REDUCED_MAX_CONFIGURATIONS = 20;
 const MAX_COMPARISONS = 10_000_000;
 
@@ -110,13 +110,13 @@ interface Configuration {
   readonly linearized: Set<Operation>;
   /** How many writes with unknown outcomes are used, for each value that is still to be read. */
   readonly unknownUsed: Map<string | null, number>;
-  /** The latest change of the register. It leads to the earlier ones, to explain a failure. */
+  /** The head of the linked list of the register's changes. Used to explain a failure. */
   readonly latest: RegisterChange;
   /** Whether a later read needs a value that no remaining write can provide. */
   readonly isDeadEnd: boolean;
 }
 
-/** Counts of the operations with one value that the sweep has not passed yet. */
+/** For one value: how many of its reads and writes are still ahead of the sweep. */
 interface ValueStats {
   readsNotYetCalled: number;
   readsNotYetReturned: number;
@@ -231,7 +231,7 @@ class Sweep {
     for (const { unknownUsed } of configurations) unknownUsed.delete(value);
   }
 
-  /** Returns the configurations after `returning`, which returns now, is linearized. */
+  /** Linearizes the operation that is returning now, and returns the resulting configurations. */
   #linearizeReturning(returning: Operation, from: Configuration): Configuration[] {
     const earlier = this.#linearizeBeforeLastOverwrite(returning, from);
     if (earlier !== null && !this.#isNeeded(returning.value, earlier)) return [earlier];

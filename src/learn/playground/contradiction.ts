@@ -1,6 +1,6 @@
 /**
- * Finds the two events that contradict each other when an invariant is violated, to show them side
- * by side.
+ * Finds the two trace events that contradict each other when an invariant is violated, so that the
+ * playground can show them side by side.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -44,7 +44,7 @@ const isSameProposal: EventPairTest = (earlier, later) =>
 
 const isSameServer: EventPairTest = (earlier, later) => earlier.server === later.server;
 
-/** The `what` of a lease event in which the server has won the lease. */
+/** The value of a lease event's `what` field when the server has won the master lease. */
 const LEASE_WON = 'ours';
 
 /** Tests whether another server won the lease in the earlier event. */
@@ -54,7 +54,10 @@ const isOtherServersLease: EventPairTest = (earlier, later) =>
 const hasAcceptedAnotherValue: EventPairTest = (earlier, later) =>
   earlier.event === 'accept' && hasConflictingLink(earlier, later);
 
-/** For each invariant: the test for the earlier event. The latest event that passes is used. */
+/**
+ * For each invariant, a test of whether an earlier event contradicts the violating event. If
+ * several events pass the test, the most recent one is shown.
+ */
 const EARLIER_EVENT_TESTS: Readonly<Record<number, EventPairTest>> = {
   [INVARIANT.agreement]: hasAcceptedAnotherValue,
   [INVARIANT.stability]: hasAcceptedAnotherValue,

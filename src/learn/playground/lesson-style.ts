@@ -1,7 +1,7 @@
 /**
- * The CSS of the lessons: an uncluttered layout with one text, one picture of the cluster (the
- * stage) and one main button. `pxToRem` converts each `px` length to `rem`; a length written with
- * an upper-case `PX` stays in pixels.
+ * The CSS of the lessons: an uncluttered layout with one column of text, one picture of the cluster
+ * (the stage) and one main button. `pxToRem` converts each `px` length to `rem`; a length written
+ * with an upper-case `PX` stays in pixels.
  */
 import { pxToRem } from './px-to-rem.ts';
 

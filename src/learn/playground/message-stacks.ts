@@ -14,12 +14,12 @@ import { formatSceneMessage, type Scene, type SceneMessage } from './scene.ts';
 export const STACK_ROW_PX = 28;
 /** The padding around the text of a message. */
 const PADDING_PX = 28;
-/** The width of the counter of hidden messages. */
+/** The width of a stack's counter, which shows how many of its messages are hidden. */
 const COUNTER_WIDTH_PX = 40;
 const MAX_WIDTH_PX = 230;
 /** A stack is at least this much narrower than the picture. */
 const PICTURE_MARGINS_PX = 16;
-/** The size of the counter of the messages whose stacks do not fit. */
+/** The size of the overflow counter, which counts the messages in all stacks that do not fit. */
 const OVERFLOW_COUNTER_SIZE = { width: 104, height: 26 };
 const CUT_LABEL_SIZE = { width: 62, height: 18 };
 /** The label of a cut connection is omitted unless it fits this close to the midpoint. */
@@ -54,13 +54,16 @@ interface SizedStack extends Size {
 /** The messages in flight from one sender to one receiver, with their position. */
 export type MessageStack = SizedStack & Box;
 
-/** The result. Some fields keep their names of version 1.2, which programs rely on. */
+/** The positions of the message stacks and the labels in the picture. */
 export interface StackLayout {
   /** The stacks that fit into the picture. */
   readonly piles: readonly MessageStack[];
   /** Whether payloads are omitted. */
   readonly isBrief: boolean;
-  /** The messages whose stacks did not fit, and the position of their counter, or null. */
+  /**
+   * The messages whose stacks did not fit, and the box of the overflow counter. Null if no such
+   * counter is shown.
+   */
   readonly others: { readonly messages: readonly SceneMessage[]; readonly at: Box } | null;
   /** The boxes of the labels on cut connections, keyed by the two uids in sorted order. */
   readonly cuts: ReadonlyMap<string, Box>;
@@ -95,7 +98,10 @@ export function layOutMessageStacks(
 /** Finds a free box beside a connection. Returns null if there is no room. */
 type PlaceLabel = (label: ConnectionLabel, occupied: readonly Box[]) => Box | null;
 
-/** The fallback if not all stacks fit: shows the oldest, and counts the rest near the centre. */
+/**
+ * Lays out a picture in which not all stacks fit. Shows the oldest stacks, and puts a counter of
+ * the remaining messages near the centre.
+ */
 function layOutCrowded(
   routes: readonly (readonly SceneMessage[])[],
   picture: Size,

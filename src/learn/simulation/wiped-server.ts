@@ -1,6 +1,7 @@
 /**
- * A server that was started with an empty disk and without `--rejoin`, as happens when someone
- * starts it from the wrong directory. It uses the address of the real server, which is down.
+ * Simulates a *wiped* server: one that starts with an empty disk, but without the flag `--rejoin`
+ * that declares its state lost. That happens when someone starts a server from the wrong directory.
+ * The wiped server uses the address of the original server, which is down.
  *
  * A *storage id* is a random id of a server's disk. Peers record it, and must not count the votes
  * of a server whose id has changed.
@@ -17,7 +18,7 @@ import type { World } from './world.ts';
 /**
  * Tests whether `uid` is an initial member whose storage id every other server has recorded. A
  * server that is still waiting to become a member is exempt: it has received no datagram yet, and
- * learns the id from the first one.
+ * will record the id when it first hears from `uid`.
  */
 export function isKnownToAll(world: World, uid: Uid): boolean {
   const { machines, founders: initialMembers } = world;

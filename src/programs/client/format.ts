@@ -34,7 +34,7 @@ export type ServerStatus = readonly [Uid, StatusReply | null];
 
 /** Formats the reply to a write, read, query, master transfer or membership change. */
 export function formatClientReply(server: Uid, reply: Reply): string {
-  // `chosen` and `value` are about the single value; `answered` and `found` are about the store.
+  // Single-value servers reply `chosen` or `value`. Key-value servers reply `answered` or `found`.
   if (reply.type === 'chosen') return formatChosen(server, reply);
   if (reply.type === 'value') return formatValueReply(server, reply);
   if (reply.type === 'answered') return formatCommandResult(server, reply);
@@ -172,7 +172,7 @@ function formatRejoin({ votesFrom, isStuck }: NonNullable<StatusReply['rejoin']>
   return `none yet: it is rejoining, and votes from instance ${votesFrom} on`;
 }
 
-/** Returns the status rows for a store's log, state and memory. */
+/** Returns the status rows for a key-value server's log, state and memory. */
 function formatLogRows(log: LogReport, instanceNumber: number): [string, string][] {
   const { firstKept: oldestInstance, snapshotAt: snapshotInstance, digest, size } = log;
   const state: [string, string][] = [['state', `${size}, digest ${digest}`]];

@@ -12,9 +12,10 @@ const BLOCK_COUNT = 440;
 const BLOCK_SIZE = 50;
 
 /**
- * Allocates ports from blocks that are reserved for this process, even while the ports are unbound.
- * So a stopped server keeps its port, and no server of another cluster answers in its place. A
- * block is reserved by a TCP socket that listens on its first port until the process exits.
+ * Allocates ports from blocks that this process has reserved. A port stays reserved even while no
+ * socket is bound to it. So a stopped server keeps its port, and no server of another cluster
+ * answers in its place. A block is reserved by a TCP socket that listens on its first port until
+ * the process exits.
  */
 export class PortBlocks {
   #nextPort = 0;
@@ -61,12 +62,15 @@ export async function freePorts(count: number): Promise<number[]> {
   return ports;
 }
 
-/** Returns an unused UDP port that no other process gets from this module. */
+/** Returns an unused UDP port. This module gives it to no other process until this one exits. */
 export function freePort(): Promise<number> {
   return processBlocks.freePort();
 }
 
-/** Listens on a TCP port until the process exits, without keeping it alive. False if that fails. */
+/**
+ * Listens on a TCP port until the process exits. The socket does not keep the process alive.
+ * Returns false if the port cannot be bound.
+ */
 function reserveTcpPort(port: number): Promise<boolean> {
   const server = createServer();
   return new Promise((resolve) => {

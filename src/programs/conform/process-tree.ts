@@ -1,4 +1,4 @@
-/** Kills a process with all that it has started, on systems that have process groups. */
+/** Kills a process and all its descendants, on systems that have process groups. */
 import { spawnSync } from 'node:child_process';
 
 /**
@@ -12,7 +12,7 @@ export function killProcessTree(leader: number): void {
   for (const group of groupsOfTree(leader)) signalGroup(group, 'SIGKILL');
 }
 
-/** Returns the group of `leader`, and every group that has a child of a member of such a group. */
+/** Returns the process group of `leader`, and the groups of all descendants of its members. */
 function groupsOfTree(leader: number): Set<number> {
   const { stdout } = spawnSync('ps', ['-A', '-o', 'pid=', '-o', 'ppid=', '-o', 'pgid=']);
   const processes = [...String(stdout).matchAll(/(\d+) +(\d+) +(\d+)/g)].map((match) => {
@@ -29,7 +29,7 @@ function groupsOfTree(leader: number): Set<number> {
   return groups;
 }
 
-/** Returns false if all processes of the group have ended already. */
+/** Sends `signal` to a process group. Returns false if all its processes have already ended. */
 function signalGroup(group: number, signal: NodeJS.Signals): boolean {
   try {
     return process.kill(-group, signal);

@@ -13,8 +13,8 @@ const MAX_KEY_FILE_BYTES = 4_096;
 /** The permission bits of all users except the owner. */
 const GROUP_AND_OTHER_BITS = 0o077;
 /**
- * Kubernetes mounts a secret so that a group may read it, and nobody may write. No editor gives a
- * file this mode by accident.
+ * The mode of a secret that Kubernetes mounts: readable by owner and group, and writable by nobody.
+ * This mode counts as private, because no editor sets it by accident.
  */
 const MOUNTED_SECRET_MODE = 0o440;
 const LINE_FEED = 0x0a;
@@ -39,8 +39,8 @@ export function loadSharedKey(file: string | undefined, env = process.env): KeyO
 
 /**
  * Describes any byte order mark or surrounding whitespace in a key, for a warning. Returns null if
- * there is none, or if the key is not text. These characters are not stripped: all versions treat
- * them as part of the key, and other servers may use the same file.
+ * there is none, or if the key is not text. These characters are not stripped: all releases of this
+ * program treat them as part of the key, and other servers may use the same file.
  */
 export function describeInvisibleCharacters(key: Uint8Array): string | null {
   let text: string;

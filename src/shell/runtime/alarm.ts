@@ -4,10 +4,11 @@ import type { Timer } from '../../environment.ts';
 
 /**
  * A timer that calls `callback` after `delayMs`, and never earlier. Node's timers can fire a
- * fraction of a millisecond early, when a lease would not have expired yet.
+ * fraction of a millisecond early. A timer for the end of a lease would then find the lease still
+ * valid.
  *
- * This is a class rather than a closure for speed: `tsx` sets the name of each named function when
- * it is created, which is slow, and a server sets several timers for each message.
+ * This is a class rather than a closure for speed: a server sets several timers per message, and
+ * under `tsx` each named closure makes a slow call to set its `name`.
  */
 export class Alarm implements Timer {
   readonly #dueAtMs: number;

@@ -35,7 +35,8 @@ export const ONE_MASTER: Invariant = {
       crash: (_, server) => masters.endTerm(server),
       lease: (event, server) => masters.checkLease(server, event),
       lead: (event, server) => masters.onPhase1Won(server, event),
-      // A proposal shows as a sent accept, or as the proposer's acceptance of its own value.
+      // A proposal appears in the trace as a sent accept message, or as the proposer's acceptance
+      // of its own value.
       send: ({ message }, server) =>
         message.type === 'accept'
           ? masters.checkProposal(server, message.proposalId, message.proposalValue)
@@ -128,7 +129,7 @@ class MasterTracker {
   /** Records whether a server that has won phase 1 may propose a client's value. */
   onPhase1Won(server: Server, { proposalId, bound: adoptedValue, at }: EventOf<'lead'>): null {
     const { overstayers: uidsWithBadClocks } = this.#run.clocks;
-    // In a mixed cluster, a server without leases may propose only while no server is master.
+    // If only some servers use leases, the others may propose only while no server is master.
     const hasOtherMaster = this.#findPeerWithLeases(server) !== null && this.#hasMaster(at);
     const term = this.#termOf(server);
     const mustBeMaster = server.hasLeases || hasOtherMaster;

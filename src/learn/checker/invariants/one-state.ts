@@ -32,7 +32,8 @@ export const SAME_STATE: Invariant = {
       // A new trace file begins while the server is running.
       resume: ({ state }) => check(state.instanceNumber, digestOf(state)),
       save: ({ instanceNumber, digest }) => check(instanceNumber, digest),
-      // The server moves to a later instance. `chain` is null unless it got there by a catch-up.
+      // The server moves to a later instance. After a catch-up, `chain` is the state that the
+      // server received. Otherwise it is null.
       advance: ({ instanceNumber, chain, digest }) => {
         const computed = chain === null ? digest : digestOf(chain);
         if (computed !== digest)

@@ -25,13 +25,13 @@ const FIRST_INSTANCE = 1;
 const MAX_PREPARES_BEFORE_SYNC = 2;
 
 // The next five constants describe the chain that `withManyClients` builds.
-/** The requests up to this instance have been evicted from the table of recent requests. */
+/** The requests chosen up to this instance have been evicted from the table of recent requests. */
 const FORGOTTEN_UP_TO = 100;
 /** The instance of the oldest request in that table. */
 const OLDEST_REMEMBERED_INSTANCE = 150;
 /** The first undecided instance. */
 const INSTANCE_AFTER_MANY_CLIENTS = 300;
-/** The counter in the id of the latest link that A submitted. */
+/** The sequence number in the id of the latest link that A submitted. */
 const LATEST_COUNTER_OF_A = 100;
 /** Clients with higher numbers are not in the table. */
 const NEW_CLIENT_BASE = 500;
@@ -78,12 +78,13 @@ export async function catchUpWhenBehind(peers: Peers): Promise<void> {
   await expectSyncRequest(peers, 'prepare', () => {
     attempts += 1;
     peers.sendPrepare(peers.nextId('A'));
-    // Real peers also poll. A server that waits for their poll is slow, but correct.
+    // Real peers also send periodic sync requests. A server that notices its lag only then is slow,
+    // but correct.
     if (attempts > MAX_PREPARES_BEFORE_SYNC) peers.sendSyncRequest('A');
   });
   await peers.expectInstance(pearInstance + 1);
   const proposal = await peers.proposeUntilAccepted('A', FIG_LINK);
-  // Late catch-ups must not erase that vote.
+  // Stale catch-up messages must not erase the server's vote for this proposal.
   await peers.sendAndWaitUntilRead(() => {
     peers.sendCatchUp('B', plumInstance + 1, olderChain);
     peers.sendCatchUp('B');
@@ -92,8 +93,8 @@ export async function catchUpWhenBehind(peers: Peers): Promise<void> {
 }
 
 /**
- * The server learns from a catch-up that its value is chosen, and must continue that chain. The
- * chain's table of recent client requests is almost full.
+ * The server learns from a catch-up that its value is chosen. It must then apply new links to the
+ * chain that it received. The chain's table of recent client requests is almost full.
  */
 export async function continueAfterCatchUp(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('A');
@@ -112,14 +113,14 @@ export async function continueAfterCatchUp(peers: Peers): Promise<void> {
   const newClientRequest = (offset: number, sinceInstance: number) =>
     requestId({ client: NEW_CLIENT_BASE + offset, sinceInstance, counter: 1 });
   const links: readonly Link[] = [
-    // This client may be one that the chain has evicted, so its request takes no effect.
+    // This request is old enough to be a duplicate of an evicted one, so it takes no effect.
     {
       update: 'plum',
       id: linkId('A', LATEST_COUNTER_OF_A + 1),
       request: newClientRequest(1, FORGOTTEN_UP_TO),
     },
-    // These requests are newer than `forgottenUpTo`, so they take effect. The second one evicts the
-    // oldest client.
+    // These requests were created after instance `FORGOTTEN_UP_TO`, so they take effect. The second
+    // one evicts the oldest client.
     { update: 'date', id: linkId('B', 1), request: newClientRequest(2, FORGOTTEN_UP_TO + 1) },
     { update: 'pear 🍐', id: linkId('B', 2), request: newClientRequest(3, FORGOTTEN_UP_TO + 1) },
   ];
@@ -177,8 +178,8 @@ export async function ignoreStrayDatagrams(peers: Peers): Promise<void> {
   );
   await peers.sendAndWaitUntilRead(() => {
     session.sendBytes('A', FRAGMENT_PROBE, 'the byte 2 and eight zeros, which are not JSON');
-    // Two message types that the server need not implement: a client's query for the instance that
-    // it has reached, and a request from a peer that has lost its disk.
+    // Two message types that the server need not implement: a client's query for the server's
+    // current instance, and a request from a peer that has lost its disk.
     session.send(CLIENT, {
       type: 'reach',
       requestId: requestId({ client: 1, sinceInstance: 1, counter: 1 }),
@@ -196,7 +197,10 @@ export async function ignoreStrayDatagrams(peers: Peers): Promise<void> {
   await peers.expectChosen(longest);
 }
 
-/** Peers reject a link with an invalid value, so a server that queues one is stuck for good. */
+/**
+ * The server must reject a client's invalid value. Its peers would never accept that value, so the
+ * value would block the server's queue forever.
+ */
 export async function rejectInvalidValues(peers: Peers): Promise<void> {
   const invalidValues = {
     'a number': 42,

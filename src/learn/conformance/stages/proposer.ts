@@ -88,8 +88,8 @@ export async function countPromises(peers: Peers): Promise<void> {
 }
 
 /**
- * The server must propose the reported link with the highest id. In each instance, A and then B
- * report a vote in their promises. D and E do not reply.
+ * The server must propose the reported link with the highest id. In each instance, A promises first
+ * and B second, and each may report an earlier vote. D and E do not reply.
  */
 export async function adoptHighest(peers: Peers): Promise<void> {
   let counter = 0;
@@ -176,15 +176,16 @@ export async function chooseEachValueOnce(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('A');
   peers.sendClientValue('kiwi');
   peers.sendClientValue('lime');
-  // Peer A preempts the server's round, gets its vote, and dies. Only then does B's promise arrive.
+  // Peer A preempts the server's round, gets the server's vote, and dies. Only then does B's
+  // promise arrive.
   const preemptedPrepare = await peers.expectPrepare('B');
   await peers.proposeUntilAccepted('A', PLUM_LINK);
   peers.replyAsAcceptor('B', preemptedPrepare);
   peers.autoReplyAs('B');
   await peers.expectChosen('kiwi');
   await peers.expectChosen('lime');
-  // The next prepare gets only a duplicate of B's last promise. That promise belongs to a decided
-  // instance, but it may have the same id.
+  // B answers the next prepare with a duplicate of its last promise. The server must not count it:
+  // it belongs to a decided instance, although its proposal id may match the new prepare's.
   const duplicate = receivedByServer(peers.session.transcript, 'promise').at(-1);
   peers.onRequest = (peer) => {
     if (peer !== 'B') return;

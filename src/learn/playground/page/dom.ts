@@ -28,8 +28,8 @@ export function h(tag: string, ...content: Content): HTMLElement {
 }
 
 /**
- * Creates a button with the attributes and listeners in `handlers`, or a plain `div` without
- * `handlers`.
+ * Creates a button with the attributes and listeners in `props` and `handlers`. If `handlers` is
+ * undefined, creates a plain `div` with `props`.
  */
 export function buttonOrDiv(
   handlers: Props | undefined,

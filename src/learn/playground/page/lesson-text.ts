@@ -15,12 +15,12 @@ import { button } from './controls.ts';
 import { h, type Props } from './dom.ts';
 import type { LessonsState } from './lessons.ts';
 
-/** Renders text with each value in its colour. */
+/** Renders text, and colours each proposed value that it mentions. */
 function coloured(lessons: LessonsState, text: string): HTMLElement {
   return colouredTextView(lessons.scene ?? EMPTY_SCENE, text);
 }
 
-/** Renders the current page of the open lesson, and the follow-up exercise if it is the last. */
+/** Renders the current page of the open lesson. The last page also shows the follow-up exercise. */
 export function lessonTextView(lessons: LessonsState): (Node | null)[] {
   const { lesson } = lessons;
   const { heading, paragraphs, asked: question } = lesson.page;

@@ -18,16 +18,19 @@ export type SearchProgress =
   | { readonly kind: 'seed'; readonly seed: number }
   /** This seed violates an invariant, and the worker is minimising its schedule. */
   | { readonly kind: typeof MINIMISING; readonly seed: number }
-  /** The search is over. `found` is null if none of the `seeds` violates an invariant. */
+  /** The search is over. `seeds` is a count of seeds. `found` is null if no run has failed. */
   | { readonly kind: 'found'; readonly found: FoundViolation | null; readonly seeds: number }
   /** An error has ended the search. */
   | { readonly kind: 'failed'; readonly why: string };
 
-/** The `kind` of the report that a failing run is being shortened. The string is only a tag. */
+/** The `kind` of the report that the worker sends when it starts to minimise a failing run. */
 export const MINIMISING = 'fell';
 
 const MAX_SEEDS = 5_000;
-/** The search skips violations that no story reproduces, but gives up after this many. */
+/**
+ * If a failing run cannot be replayed as a story, the search continues with the next seed. After
+ * this many such runs, it stops and reports the first one.
+ */
 const MAX_WITHOUT_STORY = 8;
 /** The number of seeds between two progress reports. */
 const SEEDS_PER_REPORT = 10;

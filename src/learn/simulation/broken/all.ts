@@ -27,7 +27,10 @@ export function findBug(name: string | undefined): Bug | null {
   return ALL_BUGS.find((candidate) => candidate.name === name) ?? null;
 }
 
-/** Describes the kind of cluster that a bug applies to, such as `stores with leases`. */
+/**
+ * Describes the kind of cluster that a bug applies to, such as `stores with leases` for key-value
+ * servers with master leases.
+ */
 export function describeClusterKind(kind: Kind): string {
   const isDatabase = kind.store === true || kind.leaderless === true;
   // The bugs of key-value stores occur with or without a journal, so the description omits it.

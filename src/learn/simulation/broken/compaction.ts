@@ -1,7 +1,7 @@
 /**
  * Broken on purpose: leaderless (EPaxos) servers with bugs in compaction, which replaces executed
- * instances by a snapshot. The *owner* of an instance is the server that proposed its command. The
- * names of the bugs are command-line arguments and cannot change, so each has a `description`.
+ * instances by a snapshot. The *owner* of an instance is the server that proposed its command. Each
+ * bug's key is its name on the command line, and its `description` says what it does.
  *
  * Each bug extends `SmallLeaderlessReplica`, the correct replica with small limits for simulation.
  * The `Thrifty` mixin (`--thrifty`) sends a message to only as many servers as a quorum needs.
@@ -21,7 +21,7 @@ class RecreatesOnSlowPath extends SmallLeaderlessReplica {
     return !this.#isEnteringSlowPath && super.isCompacted(instanceNumber);
   }
 
-  /** Falls back to the slow path, and recreates the instance on the way. */
+  /** Recreates the instance if it was compacted, and then falls back to the slow path. */
   protected override fallBackToSlowPath(instanceNumber: number): void {
     this.#isEnteringSlowPath = true;
     this.getOrCreateInstance(instanceNumber);
@@ -50,9 +50,9 @@ export const COMPACTION_BUGS = defineBugs(['leaderless'], {
     ],
     replicaClass: class ForgetsWhatOthersLack extends SmallLeaderlessReplica {
       /**
-       * The instances that a snapshot replaces. A correct server stops at a *barrier*, a command
-       * that is ordered against all others. The broken server includes everything that it has
-       * executed.
+       * The instances that a snapshot replaces. A correct server includes only the instances up to
+       * the latest *barrier*, a command that is ordered against all others. The broken server
+       * includes every instance that it has executed.
        */
       protected override get executedUpToBarrier(): ExecutedSet['serialized'] {
         return this.executedInstances.serialized;
@@ -81,7 +81,7 @@ export const COMPACTION_BUGS = defineBugs(['leaderless'], {
     description: 'after a snapshot, an owner reuses the number of an old instance',
     invariants: [INVARIANT.noServerFails, INVARIANT.oneValuePerId, INVARIANT.promisesOnlyGrow],
     replicaClass: class BeginsAgain extends SmallLeaderlessReplica {
-      /** Marks a snapshot's instances as executed, but does not reserve their numbers. */
+      /** Marks a snapshot's instances as executed, but does not prevent reuse of their numbers. */
       protected override markExecuted(instances: ExecutedSet['serialized']): void {
         this.executedInstances.merge(instances);
       }

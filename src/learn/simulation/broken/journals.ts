@@ -1,8 +1,8 @@
 /**
  * Broken on purpose: servers that write or read their journal (write-ahead log) incorrectly. Each
  * bug makes the simulated disk skip one step of saving or loading. The keys of the table are the
- * names by which the simulator's flag `--break` selects a bug. They are fixed, so read
- * `description` for what a bug does.
+ * names by which the simulator's flag `--break` selects a bug. `description` says what the bug
+ * does.
  *
  * The journal has one line per save. A line is *torn* if a crash interrupted its write.
  */

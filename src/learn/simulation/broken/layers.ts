@@ -5,8 +5,8 @@
  * A *link* is an entry of the chain (the replicated log). The *reserved number* is proposal number
  * 1, with which the master skips phase 1.
  *
- * Most bugs override one hook of the correct replica. The names of the hooks, the bugs and some
- * fields are those of version 1.2, which programs rely on.
+ * Most bugs override one hook of the correct replica. `PlainReplica` is the correct replica without
+ * master leases, and `MasterReplica` is the one with them.
  */
 
 import type { Kind } from '../../../beyond/kinds.ts';
@@ -48,7 +48,7 @@ import type { Variant } from '../run.ts';
 import type { Fault } from '../schedule.ts';
 import { BROKEN_RULES, type Rules } from './roles.ts';
 
-/** The simulator detects each bug in fewer seeds than this. */
+/** The simulator needs fewer runs than this, each with its own seed, to detect a bug. */
 export const MAX_SEEDS_PER_BUG = 3_000;
 
 /**
@@ -162,7 +162,8 @@ function withOriginalRequestIds(
 }
 
 /**
- * Returns a replica class that starts to vote `instancesEarly` instances before the first safe one.
+ * Returns a replica class that resumes voting too soon after a disk loss. `instancesEarly` is the
+ * number of instances by which it is early.
  */
 function votesTooSoon(instancesEarly: number) {
   return class VotesTooSoon extends PlainReplica {
@@ -183,7 +184,7 @@ function votesTooSoon(instancesEarly: number) {
  */
 type BugDefinition = Pick<Bug, 'invariants'> & Partial<Bug> & { readonly description?: string };
 
-/** The optional features (keys of `Kind`) of the cluster that replicates a single value: none. */
+/** An empty list of optional features. Such a cluster replicates a single value. */
 export const BASIC_CLUSTER: readonly (keyof Kind)[] = [];
 
 /**
@@ -279,7 +280,7 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
         super.stop();
       }
 
-      /** Called when the next instance opens: after `link` or, if null, after a catch-up. */
+      /** Called when the next instance opens. `link` is null after a catch-up. */
       protected override advanced(link: Link | null): void {
         super.advanced(link);
         if (link === null || !isLease(link)) return;
@@ -356,7 +357,7 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     invariants: [INVARIANT.sameState],
     leases: true,
     replicaClass: class JumpKeepsTheLease extends MasterReplica {
-      /** Catches up by adopting another server's chain, but keeps its own lease. */
+      /** Catches up by adopting another server's chain, but keeps this server's lease. */
       protected override jump(instanceNumber: number, chain: ChainState): void {
         const lease = this.isMaster ? this.chain.lease : chain.lease;
         super.jump(instanceNumber, { ...chain, lease });
@@ -672,8 +673,8 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
 });
 
 /**
- * The settings that expose some bugs of `roles.ts`. `first-value` needs two accepted values
- * reported in the wrong order, and therefore many acceptors.
+ * The settings that expose some bugs of `roles.ts`. The bug `first-value` shows only if two
+ * promises report different accepted values, the older one first. That needs many acceptors.
  */
 const EXPOSED_BY: Readonly<Record<string, Partial<Bug>>> = {
   'first-value': { servers: 7, faults: [FAULT.messageLoss, FAULT.highLatency, FAULT.duplication] },

@@ -42,8 +42,8 @@ class ForgetfulConflictIndex extends ConflictIndex {
   /** Records that a command was executed, and then forgets all instances. */
   override recordExecution(...args: Parameters<ConflictIndex['recordExecution']>): number {
     const version = super.recordExecution(...args);
-    // A barrier is a command on which all later ones depend, in place of the earlier ones. Instance
-    // number 0 means "no instance", so later commands get no dependency.
+    // `resetToBarrier` replaces all executed instances by a single one, on which later commands
+    // depend. Number 0 means "no instance", so later commands get no dependency.
     this.resetToBarrier({ number: 0, version });
     return version;
   }
@@ -52,7 +52,6 @@ class ForgetfulConflictIndex extends ConflictIndex {
 /**
  * A deliberate bug of leaderless servers, for both the simulator and the model checker. `breaks` is
  * its description. In the simulator, the bug must cause a violation of one of its `invariants`.
- * Some fields keep their names of version 1.2, which programs rely on.
  */
 export interface LeaderlessBug extends Pick<Bug, 'name' | 'breaks' | 'invariants'> {
   /** Adds the bug to a replica class. */
@@ -89,7 +88,7 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
     breaking: withInstances(
       (Base) =>
         class SmallFastQuorum extends Base {
-          /** How many servers a fast quorum may lack: here so many that only a majority remains. */
+          /** How many servers may be missing from a fast quorum. Here any majority suffices. */
           override get fastQuorumSlack(): number {
             return this.servers - this.proposer.quorum;
           }
@@ -141,7 +140,7 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
     breaking: withInstances(
       (Base) =>
         class IgnoresOwnPromise extends Base {
-          /** Overlooks a promise, unless a value was also accepted. */
+          /** Reports a promise only if this server has also accepted a value. */
           override get hasPromised(): boolean {
             return this.acceptor.state.acceptedId !== null;
           }

@@ -20,7 +20,7 @@ export function attributes(
 
 const NAMED_ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"' };
 
-/** Returns the text of the inline HTML that Asciidoctor makes of a title or a paragraph. */
+/** Converts Asciidoctor's HTML for a title or a paragraph to plain text. */
 export function textOf(html: string): string {
   return html.replaceAll(/<[^>]*>/g, '').replaceAll(/&(?:#(\d+)|(\w+));/g, (entity, code, name) => {
     return code ? String.fromCodePoint(Number(code)) : (NAMED_ENTITIES[name] ?? entity);

@@ -9,7 +9,7 @@ export interface RenderedPage {
   readonly title: string;
   readonly html: string;
   readonly document: Document;
-  /** What the page refers to, and its problems. */
+  /** The references in the page, and the problems found while rendering it. */
   readonly context: PageContext;
 }
 
