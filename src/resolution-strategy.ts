@@ -7,9 +7,9 @@
  *
  *   - A message is *lost*. The proposer sends its prepare or accept again.
  *   - Two proposers *duel*, each overtaking the other with a higher id. The refused one waits a
- *     round trip and a random time, up to twice as long each time, until the other has finished.
+ *     round trip plus a random time, so the other can finish. The random range grows each time.
  *   - A proposer *dies* or is cut off. After a silence another server starts a round, and Paxos
- *     makes it finish the value that it finds. Silence means that nothing *new* arrives.
+ *     makes it adopt any value that it finds. Silence means that nothing *new* arrives.
  *     Retransmissions do not count, because their sender may be unable to reach a quorum.
  *
  * A server that takes over may find no value to propose, and then sends no accept. To the others,
@@ -56,7 +56,7 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
     /** When the current prepare or accept was first sent. */
     #askedAtMs: number | null = null;
     #roundTripMs = 0;
-    /** True once a round of ours has found nothing to finish in the open instance. */
+    /** True once a round of ours has found no value to propose in the open instance. */
     #foundNothing = false;
 
     /** The measured time from a prepare or accept to a quorum's answer, or to a refusal. */
@@ -69,7 +69,7 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       return this.#retransmitTimer !== null || this.#backoffTimer !== null;
     }
 
-    /** True if another server may have left a round unfinished: then take over after a silence. */
+    /** Whether another server may have left a round unfinished. If so, we watch for silence. */
     protected get mayBeUnfinished(): boolean {
       return !this.#foundNothing || this.#hasAccepted;
     }
@@ -189,7 +189,7 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       this.#roundTripMs = Math.max(sampleMs, (sampleMs + this.#roundTripMs) / 2);
     }
 
-    /** If the timer fires, this server takes over the open instance. */
+    /** Restarts the silence timer. If the timer fires, this server takes over the open instance. */
     #restartSilenceTimer(): void {
       this.#silenceTimer?.cancel();
       const silenceMs = Math.max(SILENCE_MS, 2 * this.roundTripMs);

@@ -1,6 +1,6 @@
 /**
- * The HTTP server of a store. It manages connections, enforces size and time limits (also against
- * slow clients), and passes each request to a route of `routes.ts`.
+ * The HTTP server of the replicated key-value store. It manages connections, enforces size and time
+ * limits (also against slow clients), and passes each request to a route of `routes.ts`.
  *
  * With pipelining, a client may send a request before it has the response to the previous one.
  * Requests must take effect in order, so those of one connection are handled one at a time. If a
@@ -52,7 +52,7 @@ export interface HttpOptions {
   readonly origins?: readonly string[];
 }
 
-/** Size limits and timeouts. Some fields keep their version 1.2 names, which programs rely on. */
+/** Size limits and timeouts. */
 export interface HttpLimits {
   readonly bodyBytes: number;
   /** The size limit for the headers, including the request line. */
@@ -120,14 +120,15 @@ const PARSE_ERROR_RESPONSES: ReadonlyMap<string | null, readonly [status: number
 const CHECKS_PER_IDLE_TIMEOUT = 12;
 
 /**
- * File descriptors that clients never get: for the journal, its replacement and its directory, the
- * trace, UDP sockets, name lookups, and modules that are loaded later.
+ * The number of file descriptors that HTTP connections may not use. The server needs them for its
+ * storage files, its trace, UDP sockets, DNS lookups, and modules that it loads later.
  */
 const RESERVED_DESCRIPTORS = 24;
 
 /**
  * Node keeps about 2 kB for every pipelined request until its connection closes, even if we ignore
- * the request. Above this total, a connection that adds another one is closed at once.
+ * the request. Once all connections together hold this many ignored requests, a connection that
+ * sends another one is closed at once.
  */
 const MAX_IGNORED_REQUESTS = 5_000;
 
@@ -183,9 +184,10 @@ export class HttpServer {
       mayFailOver ? (this.#replica?.master ?? uid) : uid;
     const configuredUids = [...cluster.keys()];
     const getVoters = () => this.#replica?.uids ?? configuredUids;
-    // A request id contains the log position at which it was created. This returns that position:
-    // the master's current instance, or in leaderless mode the store's version (`reached`). Any
-    // other server may lag behind, so there the position is unknown (null).
+    // A request id contains the log position at which it was created. This returns the current
+    // position: on the master, its instance number; in leaderless mode, the store's version
+    // (`reached`). A server that is neither master nor leaderless may lag behind, so it returns
+    // null (unknown).
     const getCurrentInstance = () => {
       const replica = this.#replica;
       return replica?.reached ?? (replica?.master === uid ? replica.instanceNumber : null);
@@ -247,7 +249,10 @@ export class HttpServer {
     };
   }
 
-  /** Starts serving requests from this replica. Throws unless it is a store that can be watched. */
+  /**
+   * Starts serving requests from this replica. Throws unless the replica is a key-value store that
+   * supports `/watch`.
+   */
   serve(replica: ReplicatedValue): void {
     if (!isServable(replica)) {
       throw new Error('cannot serve this replica over HTTP: expected a store that can be watched');
@@ -415,7 +420,8 @@ export class HttpServer {
         this.#reportRejection(formatPeerAddress(request.socket), httpError.message);
       }
     }
-    // Node discards the data that it has read after a request with `Upgrade`.
+    // Node discards any data that follows a request with `Upgrade`, so that request must be the
+    // last.
     const isLastRequest = body.isUnread || request.headers.upgrade !== undefined;
     const closesConnection =
       isLastRequest || (result instanceof HttpError && result.closesConnection);
@@ -513,7 +519,10 @@ export class HttpServer {
     this.#watchers.delete(response);
   }
 
-  /** Closes the connections of vanished watchers, which our heartbeats keep from becoming idle. */
+  /**
+   * Closes the connections of watchers that have vanished. The idle timeout never closes them,
+   * because our own heartbeats count as traffic.
+   */
   #closeDeadWatchers(): void {
     const sockets = [...this.#watchers].flatMap(({ socket }) => socket ?? []);
     const deadSockets = this.#deadConnections.findDead(
@@ -575,7 +584,7 @@ export class HttpServer {
   }
 }
 
-/** Only the replicas that can serve HTTP have `changesFrom`, and they have all other members. */
+/** Tests for a `ServedReplica`. A replica that has `changesFrom` also has the rest of that type. */
 function isServable(replica: ReplicatedValue): replica is ReplicatedValue & ServedReplica {
   return 'changesFrom' in replica;
 }

@@ -24,7 +24,7 @@ const REFUSAL_MESSAGES: { readonly [Type in ClientMessage['type']]?: string } = 
   change: FIXED_MEMBERS_MESSAGE,
 };
 
-/** What a request did. Its fields keep their names of version 1.2, which programs rely on. */
+/** What a request did. */
 export interface Effect {
   /** The FNV-1a hash of the request's command. */
   readonly command: number;
@@ -51,7 +51,7 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
     /** The first instance whose changes a client can watch. */
     readonly watchableFrom = 1;
 
-    /** Returns the log entries from some instance on: here, none. */
+    /** Returns null, because there are no log entries to list. */
     override linksFrom(): null {
       return null;
     }
@@ -65,8 +65,8 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
     }
 
     /**
-     * The version that this server has reached: the first one at which a new request can take
-     * effect. It stands in for the log position in replies and request ids.
+     * The lowest version at which a new request can take effect. It stands in for the log position
+     * in replies and request ids.
      */
     get reached(): number {
       // A barrier is a command that conflicts with all others, so every new command is ordered
@@ -82,7 +82,10 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
       this.refuseClient(client, message.requestId, { why, master: null, isFinal: true });
     }
 
-    /** Replaces the log position in a reply by a version, or by the latest instance. */
+    /**
+     * Sends a reply, with its log position replaced. A status report gets the highest instance
+     * number instead, and the reply to a ping, a read or a query gets the version `reached`.
+     */
     protected override reply(client: ClientAddress, message: Reply): void {
       switch (message.type) {
         case 'reached': // the reply to a ping

@@ -2,7 +2,7 @@
  * The line format of the journal (the write-ahead log), and the detection of damaged lines.
  *
  * A journal begins with a *checkpoint*: the whole state, in one or more lines. Each further line
- * holds the changes of one save.
+ * holds the changes of one save. The file may end in zero bytes, which are preallocated space.
  *
  * The checksum of a line covers the line *and all lines before it*. So a reader detects a missing
  * line, and a line from another journal. A bad line is one of three kinds:
@@ -11,8 +11,8 @@
  *      server has sent nothing that depends on this line, so the line is discarded. A torn line
  *      lacks its newline or contains zero bytes, which a complete line never does.
  *   2. *A gap:* the line contains zero bytes, and more data follows. A copy of a running server's
- *      journal looks like this if the server appended between two reads. But so does a disk that
- *      has lost a sector, so a server must not start from it.
+ *      journal looks like this if the server wrote to the file while it was being copied. But a
+ *      lost disk sector looks the same, so a server must not start from such a journal.
  *   3. *Corruption:* the line is complete, but its checksum is wrong. The server may have sent
  *      messages that depend on the line, so it must not start.
  *
@@ -21,7 +21,7 @@
 
 import { checkVersion } from '../../wire/version.ts';
 
-/** The changes of a record. A field that is not named here is unchanged. */
+/** The changes to a record (a JSON object). A field that is not named here is unchanged. */
 export interface RecordChange {
   /** Values that moved between fields: maps the new field name to the old one. */
   readonly move?: Record<string, string>;
@@ -45,10 +45,7 @@ export interface ListChange {
 
 export type StateChange = RecordChange | ListChange;
 
-/**
- * A parsed line whose checksum is valid. Some fields keep their names of version 1.2, which
- * programs rely on.
- */
+/** A parsed line whose checksum is valid. */
 export interface JournalEntry {
   /** The line number, from 1. The first line contains a state; the others contain changes. */
   readonly entry: number;
@@ -235,7 +232,7 @@ function isTorn(
 ): boolean {
   for (const bytes of laterLines) if (lengthWithoutPadding(bytes) > 0) return false;
   if (line.at(-1) === NEWLINE) return hasUnwrittenBytes(line);
-  // No interrupted write leaves a complete line followed by a byte other than a newline.
+  // If the line is valid except that another byte replaces its newline, it is corrupt, not torn.
   const withoutLastByte = line.subarray(0, lengthWithoutPadding(line)).subarray(0, -1);
   return parseLine(withoutLastByte, lineNumber, checksum) === null;
 }

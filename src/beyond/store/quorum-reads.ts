@@ -2,17 +2,17 @@
  * `QuorumReads`: linearizable reads that need neither a master nor a new *link*, an entry in the
  * *chain* (the replicated log).
  *
- * The basic server has two kinds of linearizable read. A master reads from memory while its clock
- * says that its lease is valid. Or the read is a link of the chain, which costs as much as a write:
- * two phases, and a save at every server. This third kind needs no clock and no save: a server asks
- * a quorum for its progress, and answers the read once it has caught up to that point. (See
- * "Linearizable Quorum Reads in Paxos", Charapko, Ailijiang and Demirbas, 2019. Compare ReadIndex
- * in Raft, which needs a leader.)
+ * Without this mixin there are two kinds of linearizable read. A master reads from memory while its
+ * clock says that its lease is valid. Or the read is a link of the chain, which costs as much as a
+ * write: two phases, and a disk write at every server. This third kind needs no clock and no disk
+ * write. A server asks a quorum how far their logs reach, catches up to that point, and answers the
+ * read. (See "Linearizable Quorum Reads in Paxos", Charapko, Ailijiang and Demirbas, 2019. Compare
+ * ReadIndex in Raft, which needs a leader.)
  *
- * **Why is nothing missed?** Take a change that any client was told of before the read began.
+ * **Why is the read never stale?** Take a write that was acknowledged before the read began.
  *
- *   1. It was chosen, in some instance `i`: a quorum had accepted it, each on its disk.
- *   2. Any two quorums share a server, so one of the polled servers had accepted in `i`. It
+ *   1. It was chosen, in some instance `i`: a quorum had accepted it and saved it to disk.
+ *   2. Any two quorums share a server, so some polled server had accepted a value in `i`. It
  *      reports the first instance in which it has accepted *nothing*: `i + 1` or a later one.
  *   3. The reading server waits until it has reached the highest report. By then it has applied all
  *      earlier instances, including `i`. The same holds for any value that an earlier read
@@ -27,7 +27,7 @@
  * memory, and get the older value. So servers with leases do not use this mixin.
  *
  * **With reconfiguration** (`members.ts`), the server asks the voters of its current instance, and
- * starts over if the voters change before the read completes. Suppose the members changed before
+ * starts over if the voters change before the read completes. Suppose the voters changed before
  * the read began, and this server does not know it yet. Then a quorum of the servers that it asks
  * had accepted the change, so their reports make it catch up past the change.
  *

@@ -3,8 +3,8 @@
  * reconfiguration.
  *
  * Servers speak in the first person. In a line about a message, "it" is the other server or the
- * value, and "here" is the instance that the line shows. A `LineText` consists of the text
- * `before`, optionally followed by a quoted `value`.
+ * value, and "here" is the instance that the line shows. A `LineText` is printed as its field
+ * `before`, followed by its field `value`. Either field may be absent.
  */
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
@@ -28,7 +28,7 @@ export const STORE_MESSAGE_LABELS: Partial<Record<Message['type'], string>> = {
   level_request: 'level?', // asks which instance a server has reached; `level` answers
   members_report: 'answer',
   changed: 'answer',
-  extent_request: 'how far', // a quorum read asks for the first instance without a vote
+  extent_request: 'how far', // a quorum read asks how far a peer has voted
   extent: 'so far', // the answer to `extent_request`
   accepted_id: 'accepted',
   chosen_id: 'chosen',
@@ -37,7 +37,9 @@ export const STORE_MESSAGE_LABELS: Partial<Record<Message['type'], string>> = {
   found: 'answer',
 };
 
-/** Marks a change that adds a voter whether or not it has caught up (is "level"). */
+/**
+ * Marks a forced change, which adds a voter even if that server is behind. "Level" means caught up.
+ */
 const FORCED_CHANGE_LABEL = 'level or not';
 
 /** Messages that are frequent or not interesting, and therefore shown only on demand. */
@@ -48,7 +50,9 @@ export const STORE_VERBOSE_MESSAGES: readonly Message['type'][] = [
   'members_report',
 ];
 
-/** Describes a message neutrally, for sender and receiver; null if it has no text here. */
+/**
+ * Describes a message neutrally, for sender and receiver; null if this file does not describe it.
+ */
 export function describeStoreMessage(message: Message): LineText | null {
   switch (message.type) {
     case 'query':
@@ -69,7 +73,7 @@ export function describeStoreMessage(message: Message): LineText | null {
   }
 }
 
-/** Describes a message in the sender's voice; null if it has no text here. */
+/** Describes a message in the sender's voice; null if this file does not describe it. */
 export function describeSentStoreMessage(message: PeerMessage): LineText | null {
   switch (message.type) {
     case 'links':
@@ -95,7 +99,7 @@ export function describeSentStoreMessage(message: PeerMessage): LineText | null 
   }
 }
 
-/** Describes a reply to a client; null if it has no text here. */
+/** Describes a reply to a client; null if this file does not describe it. */
 export function describeStoreReply(message: Reply): LineText | null {
   switch (message.type) {
     case 'answered': // the result of a command
@@ -185,8 +189,8 @@ function verboseEventText(text: string): StyledText {
 }
 
 /**
- * Formats a batch or a membership link; null for other links. A batch shows its size and its first
- * link, unless `format` returns an empty string for that.
+ * Formats a batch or a membership link; null for other links. A batch shows its size, and its first
+ * link as `format` renders it. If that text is empty, only the size is shown.
  */
 export function formatLink(link: Link, format: (link: Link) => string): string | null {
   if (isBatch(link)) return formatBatch(link, format);
@@ -213,7 +217,7 @@ function formatMemberList(voters: readonly Uid[], nonVoters: readonly Uid[]): st
   return nonVoters.length === 0 ? voters.join(' ') : `${voters.join(' ')} (${nonVoters.join(' ')})`;
 }
 
-/** Formats a requested membership change, in the terms of `client.ts`. */
+/** Formats a requested membership change, such as "remove B, vote D". */
 function formatChange({ remove, vote, join, follow, isForced }: ChangeMessage): string {
   const actions: [string, readonly Uid[]][] = [
     ['remove', remove],
@@ -246,7 +250,6 @@ const EVENTS_ON_SAME_LINE: OutcomeEvents = {
 };
 
 // Registers these texts with the terminal output.
-// Some fields keep their names of version 1.2, which programs rely on.
 TEXT_PROVIDERS.push({
   verbs: STORE_MESSAGE_LABELS,
   chatter: STORE_VERBOSE_MESSAGES,

@@ -35,8 +35,8 @@ export function upgradePreviewEvent(line: Line, uids: readonly Uid[]): Line {
     const chainFields = { instanceNumber: line['instanceNumber'], ...chain };
     if (validateFields(chainFields, CHAIN_SCHEMA, ANY_UID) !== null) return line;
     const digest = digestOf(chainOf(chainFields as unknown as ServerState));
-    // The current format has the state of the chain (the replicated log) only after a catch-up. The
-    // event then names no chosen log entry: its `link` is null.
+    // In the current format, `advance` includes the state of the chain (the replicated log) only if
+    // the server has caught up from a peer. Such an event has a null `link` (chosen log entry).
     return { ...fields, event, chain: line['link'] === null ? chain : null, digest };
   }
   // `lost` is what a power cut destroyed on disk. The preview did not record that.

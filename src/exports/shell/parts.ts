@@ -48,8 +48,8 @@ export class Throttle<Report extends { readonly why: string }> extends CurrentTh
 const VOTE_TYPES: readonly string[] = ['promise', 'nack', 'accepted', 'pre_accepted'];
 const QUERY_INTERVAL_MS = 100;
 /**
- * The stand-in for a missing `network` argument: no peer has a known address, and `isSought`, which
- * tests whether a peer's DNS lookup is in flight, is always false.
+ * The stand-in for a missing `network` argument: no peer has a known address (`addressOf`), and no
+ * DNS lookup is in flight (`isSought`).
  */
 const UNKNOWN_ADDRESSES = { addressOf: () => null, isSought: () => false };
 
@@ -60,9 +60,9 @@ export class Witness extends CurrentWitness {
   }
 
   /**
-   * Asks the peers whether they have seen this server vote. Resolves to one that has, or to null.
-   * `network` looks up the peers' addresses. Without it, the witness cannot tell whether a peer is
-   * running, and waits only briefly.
+   * Asks the peers whether they have seen this server vote. Resolves to a peer that has, or to null
+   * if no peer says so. `network` looks up the peers' addresses. Without it, the witness cannot
+   * tell whether a peer is running, and waits only briefly.
    */
   override async ask(
     peers: readonly Uid[],

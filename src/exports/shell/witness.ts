@@ -3,8 +3,7 @@
  * Each server records in its marker file (`A.mark` for server A, next to its state file) which
  * peers have saved state. Before a server without a state file starts, it asks its peers whether
  * they have such a record of it. A server that has saved state is said to have *voted*, and a peer
- * with a record of that is a *witness*. The exports and methods keep the names that they had in
- * those versions.
+ * with a record of that is a *witness*.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +11,7 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { ReassemblyResult } from '../../shell/net/fragmentation.ts';
 import { Inquiry as BootstrapPoll, type Reach as PollNetwork } from './inquiry.ts';
 
-/** The first byte of the question "have you seen me vote?". Fragmentation uses 1 to 3. */
+/** The first byte of the question "have you seen me vote?". Datagram fragmentation uses 1 to 3. */
 export const QUESTION = 4;
 /** The first byte of the answer. The second byte is 1 for yes and 0 for no. */
 const ANSWER = 5;
@@ -71,9 +70,10 @@ export class Witness {
     const [kind, hasVoted] = datagram;
     // `hear` passes a peer's answer to the running poll.
     if (kind === ANSWER) this.#poll?.hear(from, hasVoted === 1);
-    // These datagrams hold no `whole` message for the replica. The caller sends `answer` back.
+    // `whole` is null, because neither datagram holds a Paxos message. The caller sends `answer` to
+    // the peer unless it is null.
     if (kind !== QUESTION) return kind === ANSWER ? { whole: null, answer: null } : null;
-    // The peer has asked its own question, so it is running, and is worth asking again.
+    // A question shows that the peer is running. Tell the poll, so that it asks that peer again.
     this.#poll?.hear(from, null);
     return { whole: null, answer: Uint8Array.of(ANSWER, Number(this.#voters.has(from))) };
   }

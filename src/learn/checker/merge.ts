@@ -71,8 +71,8 @@ class Source {
 
 /**
  * An incremental merge that also handles growing traces, whose iterators may continue after `done`.
- * An event that another trace could still precede is held until `isSafeToEmit` returns true for
- * it. Pass null as `isSafeToEmit` if the traces are complete.
+ * If an earlier event may still appear in another trace, the next event is held until
+ * `isSafeToEmit` returns true for it. Pass null as `isSafeToEmit` if the traces are complete.
  */
 export class Merge {
   /**
@@ -148,9 +148,9 @@ export class Merge {
   }
 
   /**
-   * Returns whether this is a receive that must wait for its send. A key can repeat, because
-   * sequence numbers restart with the server. A receive then waits only for the first send with its
-   * key.
+   * Returns whether this is a receive that must wait for its send. A send and its receive have the
+   * same `datagramKey`. A key can repeat, because sequence numbers restart with the server. A
+   * receive then waits only for the first send with its key.
    */
   #mustWaitForSend(event: TraceEvent): boolean {
     if (event.event !== 'receive' || event.from === null) return false;
@@ -175,9 +175,9 @@ export class Merge {
     const source = this.#sourceByServer.get(event.from);
     if (source?.isAtEnd !== true) return null;
     if (event.seq > source.latestSeq) return source;
-    // A lower sequence number proves nothing, because the sender may have restarted after its trace
-    // ends. The send is then certainly missing only if all of the sender's events are emitted and
-    // no remembered send was evicted.
+    // A lower sequence number proves nothing, because the sender may have restarted after the end
+    // of its trace. In that case we know that the send is missing only if all of the sender's
+    // events were emitted, and `#emittedSends` has never evicted an entry.
     const isSendMissing = source.next === undefined && !this.#emittedSends.hasEvicted;
     return isSendMissing ? source : null;
   }

@@ -10,7 +10,8 @@
  * one open. So once a second tab has been opened, a hidden tab disconnects, and reconnects when it
  * becomes visible again.
  *
- * Like `DiagramPage`, the class is embedded in the page as source text.
+ * `LivePage` is embedded in the page as source text. So is `DiagramPage`, the script that every
+ * diagram has.
  */
 import type { DiagramPage } from './page-script.ts';
 

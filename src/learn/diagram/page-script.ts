@@ -10,10 +10,7 @@
  * and to browser globals.
  */
 
-/**
- * The data that the page embeds as JSON for this script. Some fields of these types keep their
- * names of version 1.2, which programs rely on.
- */
+/** The data that the page embeds as JSON for this script. */
 export interface PageData {
   readonly rows: RowData[];
   /** Every change of a server's state, in row order. */
@@ -82,8 +79,8 @@ export class DiagramPage {
   /** Whether the cursor is pinned to its row, and so does not follow the mouse. */
   #isPinned = false;
   /**
-   * False for a *live* page, which follows a running cluster and never pins the cursor. Only a live
-   * page has the hyperlink to the newest row.
+   * False for a *live* page, which follows a running cluster. There, selecting a row does not pin
+   * the cursor. Only a live page has the element `newest`, a hyperlink to the newest row.
    */
   readonly #isStatic = document.getElementById('newest') === null;
   #mouseY: number | null = null;
@@ -259,7 +256,7 @@ export class DiagramPage {
     });
   }
 
-  /** Jumps to the next row with this tag, or for `instance` to the start of the next instance. */
+  /** Jumps to the next row tagged `mark`. If `mark` is `instance`, jumps to the next instance. */
   #jumpToMark(mark: string): void {
     const rows =
       mark === 'instance'

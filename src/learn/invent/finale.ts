@@ -110,7 +110,7 @@ export const INVENTED_RULES: readonly PaxosRule[] = [
   },
 ];
 
-/** The rules that the model takes for granted, and that real servers must implement. */
+/** The rules that the tutorial's simulation takes for granted. Real servers must implement them. */
 export const ASSUMED_RULES: readonly PaxosRule[] = [
   {
     name: 'Ids are unique',

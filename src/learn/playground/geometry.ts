@@ -164,8 +164,8 @@ export function placeMenu(menu: Size, anchor: Box, cards: readonly Box[], stage:
 }
 
 /**
- * Clamps the centre of a span so that it fits into `availableLength`. A longer span aligns at the
- * start.
+ * Moves the centre of a span so that the span fits into `availableLength`. A span that is too long
+ * to fit starts at the left or top edge.
  */
 function clampCentre(middle: number, length: number, availableLength: number): number {
   return Math.max(length / 2 + EDGE_PX, Math.min(availableLength - length / 2 - EDGE_PX, middle));
@@ -185,7 +185,10 @@ interface Connection {
   readonly anchor: Point;
 }
 
-/** Returns the line that a label belongs to. A client has no card: its end is the centre. */
+/**
+ * Returns the line that a label belongs to. A client has no card, so its end of the line is the
+ * centre of the stage.
+ */
 function connectionFor(
   { from, to }: ConnectionLabel,
   cards: ReadonlyMap<Uid, Point>,
@@ -204,7 +207,9 @@ function connectionFor(
   return { from: a, to: b, anchor: { x: x + LABEL_OFFSET_PX * nx, y: y + LABEL_OFFSET_PX * ny } };
 }
 
-/** Returns the distance without the much slower `Math.hypot`: a layout needs thousands. */
+/**
+ * Returns the distance. Avoids the slow `Math.hypot`, because a layout makes thousands of calls.
+ */
 function distance(a: Point, b: Point): number {
   return Math.sqrt((a.x - b.x) ** 2 + (a.y - b.y) ** 2);
 }

@@ -4,8 +4,8 @@
  *
  * A server *outlasts* its lease if it still considers the lease valid after the others have waited
  * for it to expire. To elect a successor, a quorum of the *others* must have waited for the full
- * lease duration, each by its own clock. So one fast clock does no harm if every quorum has another
- * clock that is not fast, and a slow clock harms only its own server's lease.
+ * lease duration, each by its own clock. So a fast clock does no harm if every such quorum includes
+ * a clock that is not fast. A slow clock can make only its own server outlast a lease.
  *
  * A server may also outlast its own lease if its wall clock is set back right before its machine
  * sleeps. Then neither the wall clock nor the monotonic clock shows how long the machine slept.
@@ -68,7 +68,10 @@ function mayPreventVoting(action: Action, uid: Uid): boolean {
   return (damagesDisk || isPermanentFault(action)) && action.uid === uid;
 }
 
-/** Tests whether a quorum of voters has roughly accurate clocks, so the cluster must recover. */
+/**
+ * Tests whether a quorum of voters has roughly accurate clocks. Only then does the simulator expect
+ * the cluster to recover from faults in time.
+ */
 export function hasQuorumOfAccurateClocks({ uids, clockRates, actions }: Schedule): boolean {
   const isVoter = (uid: Uid) => !actions.some((action) => mayPreventVoting(action, uid));
   const isAccurate = (uid: Uid) => Math.abs((clockRates[uid] ?? 1) - 1) <= MAX_DRIFT;

@@ -17,7 +17,7 @@ export const FAULT = {
   processPauses: 'pauses',
   machineSleeps: 'sleeps',
   wallClockJumps: 'clocks',
-  /** Clock rates are off by at most `MAX_DRIFT`. */
+  /** Clocks run slightly too fast or too slow: by at most `MAX_DRIFT` of `schedule.ts`. */
   clockDrift: 'drift',
   /** Some clocks run up to four times too fast or too slow. */
   extremeClockDrift: 'wild clocks',
@@ -31,12 +31,14 @@ export const FAULT = {
   faultyMinority: 'bad minority',
   slowDisks: 'slow disks',
   slowNetwork: 'slow network',
-  /** A server loses its state for ever, and restarts with `--rejoin`. */
+  /** A server loses its disk for ever. It restarts with `--rejoin`, which declares the loss. */
   lostDisks: 'lost disks',
   bitFlips: 'bit flips',
   forgedMessages: 'forgeries',
   /** Some servers run with master leases, and some without. */
   mismatchedLeaseFlags: 'mixed flags',
-  /** A server runs with an empty disk and without `--rejoin`, and later with its own disk. */
+  /**
+   * A server restarts on an empty disk without `--rejoin`. Later it gets its original disk back.
+   */
   temporarilyEmptyDisks: 'wiped disks',
 } as const;

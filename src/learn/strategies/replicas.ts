@@ -2,7 +2,7 @@
  * The replica classes of `server.ts`, for each combination of two strategies: how a server catches
  * up, and how competing proposers retry (`Resolution`). Each strategy is a mixin. By default, a
  * server polls its peers (`CatchUp`) and retries with backoff (`BackoffResolution`). `Gossip`
- * replaces the first, and `TakingTurns` the second.
+ * replaces `CatchUp`, and `TakingTurns` replaces `BackoffResolution`.
  */
 import { ClientAnswers } from '../../client/answers.ts';
 import type { Resolution } from '../../contracts.ts';
@@ -16,7 +16,10 @@ import type { ReplicaClass } from '../simulation/machine.ts';
 import { Gossip } from './gossip.ts';
 import { TakingTurns } from './taking-turns.ts';
 
-/** Each combination of strategies, by name. Any of them can be `ActiveReplica` in `server.ts`. */
+/**
+ * Each combination of strategies, by name. To run one on real servers, use it as `ActiveReplica` in
+ * `server.ts`.
+ */
 export const STRATEGIES: Readonly<Record<string, Constructor<Resolution>>> = {
   default: BackoffResolution(CatchUp(ReplicatedValue)),
   TakingTurns: TakingTurns(CatchUp(ReplicatedValue)),

@@ -6,7 +6,10 @@ export interface DiffLine {
   readonly newIndex: number | null;
 }
 
-/** Above this table size, the whole region between the first and last change counts as replaced. */
+/**
+ * The size limit of the dynamic programming table. If a comparison needs more cells, all lines from
+ * the first change to the last count as replaced.
+ */
 const MAX_TABLE_CELLS = 4_000_000;
 
 /** Returns the lines of both versions in order. Removed lines come before their replacements. */

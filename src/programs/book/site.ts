@@ -12,8 +12,8 @@ import { renderSourceList, SOURCE_PAGE_TITLE } from './render/source-page.ts';
 import { DATA_CALLBACK, type SearchEntry, SOURCE_PAGE } from './site-data.ts';
 
 /**
- * The sources that the site has even if no page mentions them: all TypeScript files except the
- * tests and the compatibility exports.
+ * Matches the source files that the site lists even if no page mentions them: all TypeScript files
+ * except the tests and `src/exports/`.
  */
 const ALWAYS_LISTED = /^(?!test\/|src\/exports\/).*\.ts$/;
 
@@ -28,7 +28,10 @@ export class Site {
   readonly #version: number | null;
   readonly #pages = new Map<string, Promise<RenderedPage>>();
 
-  /** `version` is null for a static site, whose pages do not poll for changes. */
+  /**
+   * `version` identifies the state of the files. Served pages poll it to detect changes. It is null
+   * for a static site, whose pages do not poll.
+   */
   constructor(files: ProjectFiles, version: number | null) {
     this.#files = files;
     this.#version = version;

@@ -1,6 +1,6 @@
 /**
- * `npm run conform`: tests a Paxos server in any language against the wire protocol. The test cases
- * are called *stages*, and run in order until the server fails one.
+ * `npm run conform`: tests whether a Paxos server, written in any language, follows the wire
+ * protocol. The test cases are called *stages*, and run in order until the server fails one.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
@@ -17,14 +17,15 @@ import { formatResult, formatStage, formatSuccess, toJson } from './report.ts';
 import { runStage, type StageOptions, type StageResult } from './run-stage.ts';
 
 const SIGNAL_EXIT_CODE_BASE = 128;
-/** Where the user typed the command. `npm run` itself changes to the root of the package. */
+/** The directory in which the user typed the command. `npm run` changes the working directory. */
 const USER_DIRECTORY = (npmScript() === null ? null : process.env['INIT_CWD']) ?? process.cwd();
 
 await runProgram(async (args) => {
   const options = readOptions(args);
   if (options.action === 'init') return writeStarter(options.file);
   if (options.action === 'list') return listStages();
-  // The server has its own process group, so Ctrl-C does not reach it. An exit handler kills it.
+  // The server has its own process group, so Ctrl-C does not reach it. Exiting on each signal runs
+  // the exit handler that kills the server.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const) {
     process.on(signal, () => process.exit(SIGNAL_EXIT_CODE_BASE + constants.signals[signal]));
   }

@@ -116,7 +116,7 @@ export class DemoCluster {
 
   /**
    * Waits until `condition` returns a result, and returns it. Throws after a timeout, with `hint`
-   * in the message, and immediately if a server has exited unexpectedly.
+   * in the message. Throws immediately if a server has exited unexpectedly.
    */
   waitFor<T>(
     description: string,

@@ -33,7 +33,7 @@ export class SourceWatcher {
     const { paths, isComplete } = await listSources(this.#path);
     if (this.#isStopped) return;
     for (const path of paths) if (!this.#watched.has(path)) this.#watch(path);
-    // A syntax error or a missing file hides imports, so keep watching the earlier ones.
+    // A syntax error or a missing file can hide imports, so keep watching all known files.
     if (!isComplete) return;
     for (const [path, unwatch] of this.#watched) {
       if (paths.has(path)) continue;

@@ -27,8 +27,8 @@ const MAX_PORT = 65_535;
 /** An error message quotes at most this many characters of invalid input. */
 const MAX_QUOTED_LENGTH = 60;
 /**
- * Captures an IPv6 address in brackets or another host, and the port. An IPv6 address may include a
- * zone, which names its network interface: `fe80::1%eth0`.
+ * Captures the host and the port. The host is a name, an IPv4 address or an IPv6 address in
+ * brackets. An IPv6 address may include a zone, which names its network interface: `fe80::1%eth0`.
  */
 const ADDRESS = /^(?:\[([0-9a-fA-F:.]+(?:%[A-Za-z0-9_.-]+)?)\]|([A-Za-z0-9_.-]+)):([0-9]{1,5})$/;
 const WILDCARD_HOSTS = ['0.0.0.0', '::'];
@@ -47,7 +47,7 @@ export function originOf(cluster: Cluster): string {
   return [...cluster.values()].find(({ origin }) => origin !== undefined)?.origin ?? 'this cluster';
 }
 
-/** Notes in each address where it was written. */
+/** Returns a copy of the cluster in which every address has this `origin`. */
 export function withOrigin(cluster: Cluster, origin: string): Cluster {
   return new Map([...cluster].map(([uid, address]) => [uid, { ...address, origin }]));
 }
@@ -112,12 +112,14 @@ function parseEntry(key: string, text: unknown, parsedSoFar: Cluster): readonly 
   throw new Error(`${owner} and ${uid} have the same address: give ${uid} another port`);
 }
 
-/** Converts a server's name as it was typed to its usual form: `a` is A. Does not validate it. */
+/** Trims a server name and converts it to upper case. Does not validate it. */
 export function normalizeUid(text: string): string {
   return text.trim().toUpperCase();
 }
 
-/** Parses a server name that a user typed: `a` is A. Throws a `UsageError` if it is invalid. */
+/**
+ * Parses a server name that a user typed, in either case. Throws a `UsageError` if it is invalid.
+ */
 export function parseServerName(text: string): Uid {
   const uid = normalizeUid(text);
   if (UID.test(uid)) return uid;

@@ -7,10 +7,10 @@
  * There are also two short control datagrams, which are not JSON:
  *
  *   - A *query* (the byte 4) asks "have you recorded a state for me?". A server without a state
- *     sends it when it starts. If it has lost its disk, it then finds out at once, and not only
- *     when it first votes.
- *   - A *reply* (the byte 5, then 1 for yes or 0 for no, then the claim if yes) answers a query, or
- *     a message whose sender has the wrong id.
+ *     sends it when it starts. A server that has lost its disk therefore finds out at once, rather
+ *     than at its first vote.
+ *   - A *reply* (the byte 5, then 1 for yes or 0 for no, then the claim if yes) answers a query. It
+ *     is also sent to a server whose message carries the wrong storage id.
  *
  * Releases 1.1 and 1.2 send and understand both datagrams, but without the claim.
  */
@@ -87,7 +87,8 @@ export class StorageIdExchange implements PeerCheck {
     if (this.#options.storage.hasState || peers.length === 0) return;
     for (const peer of peers) this.#unanswered.add(peer);
     const error = await new Promise<WrongStorageError | null>((resolve) => {
-      // If the process was held up, `setImmediate` lets it read the replies that have arrived.
+      // If the process has stalled, `setImmediate` lets it read waiting replies before it times
+      // out.
       const timeout = setTimeout(() => setImmediate(resolve, null), MAX_START_DELAY_MS);
       this.#endDelay = (result) => {
         clearTimeout(timeout);
@@ -138,7 +139,8 @@ export class StorageIdExchange implements PeerCheck {
   #receiveReply(from: Uid, datagram: Uint8Array): void {
     const { check, storage } = this.#options;
     const claim = decodeClaim(claimBytesOf(datagram));
-    // Without a claim, a "yes" may be about the state that this server has saved since it asked.
+    // A "yes" without a claim proves a loss only while this server has no state. Otherwise the peer
+    // may mean the state that this server has saved since it sent the query.
     const hasLostState = datagram[1] === YES && this.#unanswered.has(from) && !storage.hasState;
     this.#unanswered.delete(from);
     try {

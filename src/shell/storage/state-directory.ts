@@ -6,9 +6,9 @@
  * promise. Windows cannot fsync a directory. There a power cut (but not a process crash) may undo
  * the last save, and with it a promise or an acceptance that other servers have counted.
  *
- * A *marker file* is created next to the state before the first save returns, so before any message
- * depends on the state. If the state file is ever missing, the marker shows that it was lost, and
- * that the server is not new.
+ * The first save also creates a *marker file* next to the state file. The marker therefore exists
+ * before any message depends on the state. If the state file is ever missing, the marker shows that
+ * it was lost, and that the server is not new.
  */
 import type * as nodeFs from 'node:fs';
 import { constants } from 'node:fs';
@@ -55,14 +55,13 @@ const DIRECTORY_MODE = 0o700;
 const FILE_MODE = 0o600;
 
 /**
- * A server's state on disk, in one of two formats: a JSON file or a journal. Some members keep
- * their names of version 1.2, which programs rely on.
+ * A server's state on disk, in one of two formats: a JSON file or an append-only journal.
  */
 export interface StateFile extends Storage {
   readonly path: string;
   /** During a migration from a JSON file to a journal, the path of the JSON file; else null. */
   readonly takesOver: string | null;
-  /** Whether a checksum has verified the loaded state. False also if the file has none. */
+  /** Whether a checksum has verified the loaded state. False if the file has no checksum. */
   readonly isIntact: boolean;
   /** Reads a journal's state without changing anything, for an error message. May throw. */
   peek?(): unknown;
@@ -73,8 +72,9 @@ export interface StateFile extends Storage {
    */
   settle(): void;
   /**
-   * Saves an initial state which records that the previous state was lost, for `--rejoin`. Throws a
-   * `Failure`, and changes nothing, if a state exists.
+   * Saves an initial state which records that the previous state was lost. The flag `--rejoin` uses
+   * it to restart a server that has lost its disk. Throws a `Failure`, and changes nothing, if a
+   * state exists.
    */
   saveAsLost(members: readonly Uid[]): void;
 }
@@ -93,8 +93,8 @@ export function readRegularFile(
 }
 
 /**
- * Opens a file as `readRegularFile` does, and returns the result of `read`, or null if it is
- * missing.
+ * Opens a file as `readRegularFile` does, and returns the result of `read`. Returns null if the
+ * file is missing.
  */
 export function withOpenFile<Result>(
   path: string,

@@ -1,8 +1,8 @@
 /// <reference lib="dom" />
 /**
- * Renders a server's card, which is its box in the picture of the cluster: its status, the latest
- * Paxos instances of its chain (the replicated log), and the votes it has collected. `h` creates an
- * HTML element.
+ * Renders a server's *card*: its box in the picture of the cluster. A card shows the server's
+ * status, the latest Paxos instances of its chain (the replicated log), and the votes it has
+ * collected. `h` creates an HTML element.
  */
 import type { Instance, Scene, SceneServer, Votes } from '../scene.ts';
 import type { SceneLayout } from '../scene-layout.ts';
@@ -20,8 +20,8 @@ const MAX_INSTANCES_BY_SIZE = { wide: 2, large: 2, medium: 2, small: 2, narrow: 
 const MIN_HEIGHT_FOR_NOTES_PX = 64;
 
 /**
- * Renders a card. `isInBothQuorums` highlights a server in the intersection of the two groups of
- * voters that the picture (`scene`) outlines. With `handlers`, the card is a button.
+ * Renders a card. The picture (`scene`) may outline two groups of voters. `isInBothQuorums`
+ * highlights a server that belongs to both. With `handlers`, the card is a button.
  */
 export function cardView(
   scene: Scene,
@@ -103,7 +103,7 @@ function instanceView(scene: Scene, { number, isChosen, value, id }: Instance): 
   );
 }
 
-/** Renders one slot per server, filled with the servers that have voted. */
+/** Renders as many slots as there are servers. Each vote fills one slot with the voter's name. */
 function votesView(
   { servers, enough: quorumLabel }: Scene,
   { label, by: voters, servers: serverCount, missing }: Votes,

@@ -1,9 +1,9 @@
 /// <reference lib="dom" />
 /**
  * Renders the SVG layer of the playground's picture of the cluster (the `Scene`). It lies behind
- * the servers' boxes (*cards*), and holds the shapes around the servers that promised or accepted
- * one proposal, the network connections, and the messages on them. The next message to arrive gets
- * an arrow, and each other message a small triangle (a marker).
+ * the servers' boxes (*cards*). It holds the network connections and the messages on them. It also
+ * draws a shape around each *group*: the servers that promised or accepted the same proposal. The
+ * next message to arrive gets an arrow, and each other message a small triangle (a marker).
  */
 import type { Uid } from '../../../composable-paxos.ts';
 import type { Box, Point, Size } from '../geometry.ts';
@@ -34,7 +34,6 @@ export function connectionsView(
 ) {
   // Each cut direction of a connection is a pair of sender and receiver.
   const { servers, cuts: cutDirections } = scene;
-  // Some fields of the layout keep their names of version 1.2, which programs rely on.
   const { cuts: cutLabelPositions, marks: markers, letter: nextMessageBox } = layout;
   const uids = servers.map(({ uid }) => uid);
   const pairs = uids.flatMap((a, index) => uids.slice(index + 1).map((b) => [a, b] as const));
@@ -126,7 +125,7 @@ export function proposerHueStyle({ servers }: Scene, { owner: proposer }: SceneM
   return `--hue:${proposer === null ? 'var(--quiet)' : hueOf(servers, proposer)}`;
 }
 
-/** Renders an arrow from the sender, behind the message, to the edge of the receiver's card. */
+/** Renders an arrow from the sender to the receiver's card. It passes behind the message's box. */
 function arrowView(
   scene: Scene,
   messageBox: Box & { readonly message: SceneMessage },

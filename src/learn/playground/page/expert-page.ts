@@ -1,10 +1,10 @@
 /// <reference lib="dom" />
 /**
- * The page of the expert view, which is the playground with all controls: composes its views and
+ * The expert page: the playground with all its controls. This file lays out the page's parts and
  * handles its keyboard shortcuts. `app` is the page's state, and `app.changed` requests a render.
  *
- * The *stage* is the picture of the cluster. Note that `app.stage` is the cluster that it shows.
- * `h` creates an HTML element.
+ * The *stage* (`#stage`) is the picture of the cluster. `app.stage` is not that element: it is the
+ * state of the cluster that the picture shows. `h` creates an HTML element.
  */
 
 import { formatServerStatus } from '../labels.ts';
@@ -42,7 +42,7 @@ export function createExpertPage(stories: readonly NamedStory[]): ExpertPage {
   let needsRender = false;
   let isPointerDown = false;
   const render = () => {
-    // Do not render while the pointer is down: a button that is replaced then gets no click.
+    // Do not render while the pointer is down: replacing the pressed button would lose the click.
     if (!needsRender || isPointerDown) return;
     needsRender = false;
     page.render();
@@ -258,7 +258,8 @@ export class ExpertPage {
       () => diagramView(app, widthPx),
       () => scrollToCurrentRow(this.#diagram),
     );
-    // The playback position: how many script items have run, and the point within the last one.
+    // The playback position: `item` counts the story's commands and paragraphs that have run, and
+    // `moment` is the point reached within the last of them.
     const { place: position } = app.session;
     const terminalDependencies = [
       position.item,

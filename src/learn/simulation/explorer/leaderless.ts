@@ -18,16 +18,13 @@ import {
   PairCache,
 } from './leaderless-servers.ts';
 
-/**
- * The commands and the faults to explore. Some fields keep their names of version 1.2, which
- * programs rely on.
- */
+/** The commands and the faults to explore. */
 export interface LeaderlessScenario {
   /** The key that each server writes, once; null if it proposes nothing. */
   readonly keys: readonly (string | null)[];
   /** A server that proposes only after it has executed the commands of all others. */
   readonly late?: Uid;
-  /** The servers of which one may crash, once. */
+  /** The servers that may crash. A schedule contains at most one crash. */
   readonly mortal?: readonly Uid[];
   /** One of these servers may recover one of these instances, once. */
   readonly recovered?: { readonly by: readonly Uid[]; readonly instances: readonly number[] };
@@ -52,7 +49,7 @@ export interface LeaderlessExploration {
   readonly violation: { readonly why: string; readonly steps: readonly string[] } | null;
 }
 
-/** What any server has chosen or executed so far, and the violation in it, if any. */
+/** The choices and executions of all servers so far, and any violation that they show. */
 interface Facts {
   /**
    * Maps `#1 chosen` to the value chosen in instance 1, and `#1 version` to the version of the
@@ -83,7 +80,9 @@ type BudgetChange = Partial<Pick<Node, 'proposedMask' | 'crashes' | 'recoveries'
 /** One server's handling of one input, such as a message. */
 interface Turn {
   readonly input: Input;
-  /** The index of the save before which the server crashes, or `NO_CRASH`. */
+  /**
+   * The server crashes before this write to its disk, counted from 0. `NO_CRASH` if it does not.
+   */
   readonly crashBeforeSave: number;
   readonly effect: Effect;
 }
@@ -112,8 +111,9 @@ class Exploration {
   readonly #servers: LeaderlessServers;
   readonly #inboxes = new KeyedInternTable<readonly number[]>();
   readonly #facts = new KeyedInternTable<Facts>();
-  /** Caches: the inbox after adding a message, and the turns for a state and an inbox. */
+  /** Caches the inbox that results from adding a message to an inbox. */
   readonly #extendedInboxes = new PairCache<number>();
+  /** Caches the turns that a server in a given state can take with the messages in its inbox. */
   readonly #receiveTurns = new PairCache<readonly Turn[]>();
 
   constructor(scenario: LeaderlessScenario) {
@@ -307,7 +307,10 @@ interface Chosen {
   readonly dependencies: readonly number[];
 }
 
-/** Checks that of two chosen commands on the same key, one depends (transitively) on the other. */
+/**
+ * Looks for two chosen commands that write the same key although neither depends on the other, even
+ * transitively. Returns a description of that violation, or null.
+ */
 function findMissingDependency(facts: ReadonlyMap<string, string>): string | null {
   const chosen = new Map<number, Chosen>();
   for (const [subject, value] of facts) {
@@ -335,7 +338,11 @@ function findMissingDependency(facts: ReadonlyMap<string, string>): string | nul
   return null;
 }
 
-/** Tests for a dependency path. Reaching an unchosen instance counts, since it may lead to `to`. */
+/**
+ * Returns whether instance `from` depends on `to`, directly or transitively. Also returns true if
+ * the search reaches an instance that is not chosen yet, because that instance may come to depend
+ * on `to`.
+ */
 function hasDependencyPath(chosen: ReadonlyMap<number, Chosen>, from: number, to: number): boolean {
   const visited = new Set([from]);
   for (const number of visited) {

@@ -14,7 +14,10 @@ import { StoryView } from './story-view.ts';
 
 /** Selects the *targets*: the listings and headings that name a file or a story for the pane. */
 const TARGETS = 'article [data-file], article [data-story]';
-/** The pane shows the last target above the *reading line*, at this fraction of the window. */
+/**
+ * The position of the *reading line*, as a fraction of the window's height from the top. The pane
+ * shows the last target above that line.
+ */
 const READING_LINE = 0.55;
 /** After the reader has selected something, the pane keeps it until the page scrolls this far. */
 const PIN_DISTANCE_PX = 200;
@@ -30,7 +33,9 @@ export class Pane {
   readonly #story = new StoryView(this.#code);
   readonly #targets = selectAll(TARGETS);
   readonly #toggle = elementById('book-toggle-pane');
-  /** The target that was at the reading line at the last scroll update or selection. */
+  /**
+   * The target that was at the reading line when the reader last scrolled or selected something.
+   */
   #followed: HTMLElement | null = null;
   /** The scroll position at the reader's last selection; null once the page has scrolled away. */
   #pinnedAtY: number | null = null;
@@ -59,7 +64,10 @@ export class Pane {
     void this.#code.show(path, line ? { kind: 'line', line: Number(line) } : { kind: 'top' });
   }
 
-  /** Shows an edited source file, and reruns the story that tests it or else the current story. */
+  /**
+   * Shows a source file that the reader has edited. If the page has an exercise on that file,
+   * reruns the exercise's story. Otherwise reruns the open story, or the one nearest to the reader.
+   */
   showEdit(path: string): void {
     const visible = this.#visibleTargets();
     const exercises = visible.filter(({ dataset }) => dataset['file'] === path && dataset['story']);
@@ -81,7 +89,7 @@ export class Pane {
     return document.documentElement.classList.contains('pane-open');
   }
 
-  /** Opening the pane may reflow the text, so this keeps what the reader is looking at in place. */
+  /** Opens or closes the pane. That may reflow the text, so it also restores the reader's place. */
   #setOpen(isOpen: boolean): void {
     if (isOpen === this.#isOpen) return;
     const blocks = selectAll('article :is(h1, h2, h3, p, figure, dt)');
@@ -138,7 +146,7 @@ export class Pane {
     void this.#code.show(first?.dataset['file'] ?? DEFAULT_FILE, { kind: 'top' });
   }
 
-  /** Leaves out the targets in the collapsed answers to exercises. */
+  /** Returns all targets except those inside a collapsed answer to an exercise. */
   #visibleTargets(): HTMLElement[] {
     return this.#targets.filter((target) => target.closest('details:not([open])') === null);
   }
@@ -157,7 +165,7 @@ export class Pane {
     const { file, story, text = '', name = '' } = target.dataset;
     this.#markActive(target);
     if (file !== undefined && story !== undefined) {
-      // An exercise: the reader edits the line with `text` in the declaration `name`.
+      // An exercise: the reader must edit the line that contains `text` in the declaration `name`.
       void this.#story.show(story, EXERCISE_HINT);
       void this.#code.show(file, { kind: 'exercise', text, name });
     } else if (story !== undefined) {

@@ -70,7 +70,10 @@ export class PageContext {
     return this.#siteUrlOf(sitePathOf(path));
   }
 
-  /** Returns the source file that a name refers to, from the page's folder or the root, or null. */
+  /**
+   * Returns the path of the source file `name`, or null if there is none. Looks in the page's
+   * folder first, and then in the project's root.
+   */
   findSource(name: string): string | null {
     if (!FILE_NAME.test(name)) return null;
     const path = [this.resolve(name), name].find((candidate) => this.files.isSource(candidate));
