@@ -67,6 +67,8 @@ test('refreshListingPart finds the new text of a listing after its source has ch
   assert.equal(refreshListingPart('old {\n  c\n  d\n}', text), 'b {\n  c\n  d\n}');
   assert.equal(refreshListingPart('b {\n  c\n}', text), 'b {\n  c\n  d\n}');
   assert.equal(refreshListingPart('b {\n}\n\nold {\n}', text), 'b {\n  c\n  d\n}\n\nx {\n}');
+  const documented = '/**\n * New.\n */\nf() {\n}';
+  assert.equal(refreshListingPart('/** Old. */\nf() {\n}', documented), documented);
   assert.equal(refreshListingPart('was\nhere\nonce\n}', text), null);
 });
 

@@ -109,7 +109,10 @@ export function refreshListingPart(part: string, text: string): string | null {
   const last = matches.at(-1) ?? 0;
   const before = old.indexOf(lines[first] ?? '');
   const after = old.length - 1 - old.lastIndexOf(lines[last] ?? '');
-  return lines.slice(first - before, last + after + 1).join('\n');
+  let start = first - before;
+  // A doc comment at the top of the part may have grown.
+  while (old[0]?.includes('/**') && /^ *\*/.test(lines[start] ?? '')) start -= 1;
+  return lines.slice(start, last + after + 1).join('\n');
 }
 
 /**
