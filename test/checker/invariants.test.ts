@@ -430,7 +430,7 @@ suite('Checking masters:', () => {
 });
 
 suite('Checking answers to clients:', () => {
-  testViolation(9, 'an update that is answered as chosen twice', /not that often/, () =>
+  testViolation(9, 'an update that is answered as chosen twice', /more often than/, () =>
     runWithXChosen()
       .request('A', X)
       .recordUpdate('A', 'chosen', X, -1)

@@ -5,7 +5,7 @@ import { isMemory, ownProtocol } from '../../src/learn/invent/own-protocol.ts';
 import { memoryToSave, rolesOf } from '../../src/learn/invent/roles.ts';
 import type { Constructor, ReplicatedValue } from '../../src/replicated-value.ts';
 
-/** Lets servers vote by a protocol of your own, such as `my-paxos.ts`. Expects only the base. */
+/** Lets servers vote by a protocol of your own, such as `my-paxos.ts`. Needs no other layer. */
 export function ByMyRules<TBase extends Constructor<ReplicatedValue>>(
   Base: TBase,
   protocol: Protocol,

@@ -8,7 +8,7 @@ import {
 } from '../../src/composable-paxos.ts';
 import type { Constructor, ReplicatedValue } from '../../src/replicated-value.ts';
 
-/** Half of the servers may accept; for that, more than half must promise. Expects the base. */
+/** Flexible Paxos: phase 2 needs only half of the servers, because phase 1 needs more than half. */
 export function Flexible<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class Flexible extends Base {
     protected override createInstance(restored: AcceptorState<Link>): PaxosInstance<Link> {

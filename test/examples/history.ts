@@ -3,7 +3,7 @@ import type { Constructor, ReplicatedValue } from '../../src/replicated-value.ts
 
 const MOST_LINKS = 100;
 
-/** Remembers the latest links; null where some were jumped over. Expects only the base. */
+/** Remembers the latest links, with null where a catch-up skipped some. Needs no other layer. */
 export function History<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class History extends Base {
     #links: (Link | null)[] = [];

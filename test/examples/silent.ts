@@ -4,7 +4,7 @@ import type { Constructor, ReplicatedValue } from '../../src/replicated-value.ts
 
 const SILENT: readonly Uid[] = ['C'];
 
-/** Lets some servers vote for themselves only. Expects only the base below it. */
+/** Makes some servers answer only their own proposals. Needs no other layer. */
 export function Silent<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class Silent extends Base {
     protected override receivePrepare(from: Uid, message: Prepare): void {

@@ -5,7 +5,7 @@ import type { Constructor, ReplicatedValue } from '../../src/replicated-value.ts
 
 const TELL_INTERVAL_MS = 5_000;
 
-/** Counts the updates of each server, and tells. Expects only the base below it. */
+/** Counts and reports the updates of each server. Needs no other layer. */
 export function Tally<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class Tally extends Base {
     #updates = new Map<Uid, number>();

@@ -1,6 +1,6 @@
-/** Watching the keys of a store with `fetch`, where the `EventSource` of browsers does not do. */
+/** Watches the keys of a store with `fetch`, for cases where `EventSource` is not suitable. */
 
-/** Hears of every change after `id`, at one server after the other, until changes are gone. */
+/** Reports every change after `id`, failing over between servers. Ends if changes were compacted. */
 export async function watch(
   servers: readonly string[],
   token: string,

@@ -51,9 +51,9 @@ suite('The client', () => {
     assertFails(
       await run('client.ts', 'X', 'hello'),
       1,
-      /no server X .* none of the servers A, B, C has reported/,
+      /no server X .* none of the servers A, B, C has an address/,
     );
-    assertFails(await run('client.ts', 'A'), 2, /there is no value/);
+    assertFails(await run('client.ts', 'A'), 2, /no value was given/);
   });
 });
 

@@ -140,7 +140,7 @@ function checkInChain(
     requestCounts.countsOfValue(value) ?? {};
   return wasChosen && timesReported <= timesChosen
     ? null
-    : 'the answered value is not in the chain, or not that often';
+    : 'the server has reported a value as chosen more often than it occurs in the chain';
 }
 
 /** How each kind of `update` event changes the length of the server's queue. */

@@ -183,7 +183,8 @@ export class StoryView {
     const [cause, ...callers] = buttons;
     if (cause === undefined) {
       this.#code.unmark();
-      this.#callStack.replaceChildren(h('p', 'No line of code is known for this event.'));
+      const reason = 'Simulated faults have none, and neither do most events of parts II and III.';
+      this.#callStack.replaceChildren(h('p', `No line of code is known for this event. ${reason}`));
       return;
     }
     const through = callers.length === 0 ? [] : [h('span', 'called through'), ...callers];
