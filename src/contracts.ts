@@ -32,7 +32,10 @@ import type { ReplicatedValue } from './replicated-value.ts';
 export declare class Resolution extends ReplicatedValue {
   /** True while this server itself works on the open instance. */
   protected get isBusy(): boolean;
-  /** True if another server may have abandoned a round that this server needs to finish. */
+  /**
+   * True if another server may have left a round unfinished. If so, an implementation must take
+   * over after a timeout.
+   */
   protected get mayBeUnfinished(): boolean;
   /** An estimate of the time from a prepare or accept to a quorum's answer. */
   protected get roundTripMs(): number;

@@ -85,8 +85,8 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
     }
 
     /**
-     * Called when there may be something to propose. Starts a round (`drive`) if the server is not
-     * busy and has a log entry to propose (`nextLink`).
+     * Called when there may be something to propose. Starts a round (`drive`) if the server has a
+     * log entry to propose (`nextLink`), and is neither busy nor catching up.
      */
     protected override pursue(): void {
       super.pursue();

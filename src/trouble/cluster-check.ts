@@ -1,7 +1,6 @@
 /**
  * Checks at startup that a server's saved state belongs to the cluster in its configuration. The
- * caller prints an error message after the name of the server or of its state file. The word "its"
- * in a message refers to that name.
+ * caller prefixes each error message with the server's name or the path of the state file.
  */
 import type { Uid } from '../composable-paxos.ts';
 import { ANY_UID, isListOf, isUid } from '../wire/shapes.ts';

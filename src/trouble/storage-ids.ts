@@ -34,24 +34,22 @@
  * can *rejoin* (`--rejoin`, see `rejoin-strategy.ts`): it then votes only in instances that are
  * later than all its earlier votes. Its new id is the number of the first instance in which it may
  * vote. That number grows with each rejoin, so every server can tell that this id replaces the
- * earlier ones. Rule 3 therefore lets a newer id pass. One risk remains if B's earlier id `x`
- * itself came from a rejoin. A server that has missed that rejoin may count B's vote under `y`
- * before it learns of `x`.
+ * earlier ones. Rule 3 therefore lets a newer id pass. One risk remains. Suppose that B rejoins
+ * under `x`, loses its disk again, and restarts under `y`. A server that has missed the rejoin may
+ * count B's vote under `y` before it learns of `x`, although B has forgotten its votes under `x`.
  *
  * **Legacy peers** run an earlier release, and send no claim. Their messages are counted unchecked,
- * so the argument does not cover them. The receiver records only that such a peer has a state.
- * After an upgrade the peer sends claims, and the receiver accepts its id in two cases:
+ * so the argument does not cover them. If B is a legacy peer, A records only that B has a state.
+ * After an upgrade B sends claims, and A accepts B's id in two cases:
  *
- *   - The peer saved its state before it had an id (`predatesId`).
- *   - The peer has received a message from the receiver while the receiver was a legacy peer itself
- *     (`olderPeers`).
+ *   - B saved its state before it had an id (`predatesId`).
+ *   - B received a message from A while A was itself a legacy peer (`olderPeers`).
  *
  * This has two consequences:
  *
- *   - A peer with an empty disk is refused, unless it exchanged messages with the receiver before
- *     the receiver was upgraded.
- *   - A healthy new peer is refused too if, before that upgrade, the receiver got a message from
- *     the peer but the peer got none from the receiver.
+ *   - If B's disk is empty, A refuses B, unless they exchanged messages before A was upgraded.
+ *   - A also refuses a healthy new server B if, before A was upgraded, messages went from B to A
+ *     but never from A to B.
  */
 import type { Uid } from '../composable-paxos.ts';
 import { FatalStateError } from './cluster-check.ts';
@@ -228,15 +226,15 @@ export class StorageIdCheck {
     }
     const { uid, quorum } = this.#voter;
     const ownClaim = { ...this.#record, uid, id: this.#ownId, hasState: this.#storage.hasState };
-    const isRefused = !matches(ownClaim, from, claim.peers[uid]);
+    const peerRefusesUs = !matches(ownClaim, from, claim.peers[uid]);
     if (matches(claim, uid, this.#record.peers[from])) {
-      if (isRefused) throw new WrongStorageError(from);
+      if (peerRefusesUs) throw new WrongStorageError(from);
       this.#mutuallyRefusing.delete(from);
       return null;
     }
     // Two servers that refuse each other come from different clusters with the same server names.
-    // One stray server must not stop the others, so a server stops only if a quorum refuses it.
-    if (isRefused) this.#mutuallyRefusing.add(from);
+    // One stray server must not stop the others, so in this case it takes a quorum to stop one.
+    if (peerRefusesUs) this.#mutuallyRefusing.add(from);
     if (this.#mutuallyRefusing.size >= quorum) throw new WrongStorageError(from);
     return {
       uid: from,
@@ -272,14 +270,13 @@ export class StorageIdCheck {
   }
 
   /** Applies rule 3. Returns null if the claim agrees with the ids recorded for third servers. */
-  #conflictAboutOthers({ uid: sender, peers }: Claim): Conflict | null {
+  #conflictAboutOthers({ peers }: Claim): Conflict | null {
     for (const [uid, claimedId] of Object.entries(peers)) {
       const recordedId = this.#record.peers[uid] ?? claimedId;
       if (recordedId === claimedId || recordedId === UNKNOWN_ID || claimedId === UNKNOWN_ID)
         continue;
       if (generationOf(recordedId) !== generationOf(claimedId)) continue;
-      const mismatch = `${sender} and I have recorded different storage ids for ${uid}`;
-      return { uid, why: `${mismatch}, so I ignore ${sender}` };
+      return { uid, why: `it knows ${uid} with a different state than I do, so I ignore it` };
     }
     return null;
   }

@@ -1,6 +1,6 @@
 /** Watches the keys of a store with `fetch`, for cases where `EventSource` is not suitable. */
 
-/** Reports every change after `id`, failing over between servers. Ends if changes were compacted. */
+/** Reports every change after `id`, and fails over between servers. Ends on 410 Gone. */
 export async function watch(
   servers: readonly string[],
   token: string,
@@ -8,11 +8,11 @@ export async function watch(
   hear: (event: string) => void,
 ): Promise<void> {
   for (let [latest, turn] = [id, 0]; ; turn += 1) {
-    const accept = 'text/event-stream'; // then each sign of life has an id, too
+    const accept = 'text/event-stream'; // so that heartbeats have ids too
     const headers = { accept, authorization: `Bearer ${token}`, 'last-event-id': latest };
     const url = `${servers[turn % servers.length]}/watch`;
     const answer = await fetch(url, { headers }).catch(() => null);
-    if (answer?.status === 410) return; // read the keys again, and go on from there
+    if (answer?.status === 410) return; // the caller must read the keys again
     const reader = answer?.body?.pipeThrough(new TextDecoderStream()).getReader();
     const read = () => reader?.read().catch(() => null); // null: the connection is lost
     for (let rest = '', part = await read(); part?.value; part = await read()) {

@@ -206,7 +206,7 @@ const INVALID_REQUESTS: readonly HttpExchange[] = [
   ['GET /kv?limit=0', '400 limit must be a whole number from 1 to 1000'],
   ['GET /kv?limit=1001', 400],
   ['GET /kv?limit=1e2', 400],
-  ['GET /log?from=0', '400 from must be an instance number, 1 or higher'],
+  ['GET /log?from=0', '400 "from" must be an instance number, 1 or higher'],
   ['GET /log?from=999999999999999999', 400],
   ['GET /watch?from=-1', /^400 .*"from must be an instance number/],
   ['GET /watch', { 'last-event-id': 'x' }, /^400 .*"Last-Event-ID must be an instance number/],

@@ -45,7 +45,7 @@ test('an EPaxos server ignores a dependency on an implausibly high instance', ()
   const cluster = new Cluster();
   cluster.run(100);
   cluster.forge('C', 'A', forgedPreAccept([9_000_000]));
-  assert.match(cluster.ignored.at(-1) ?? '', /no server can have reached yet$/);
+  assert.match(cluster.ignored.at(-1) ?? '', /too far ahead of this server$/);
   cluster.ask('A', 'request', 'set a 2');
   cluster.run(100);
   assert.deepEqual(cluster.answers, ['ok']);

@@ -468,9 +468,9 @@ suite('The playground in a browser', { skip }, () => {
     assert.match(panel, /✗ 1\. Agreement[\s\S]*at most one value is ever chosen[\s\S]*Here /);
     assert.equal(await count(page, '.row.violated'), 2);
     await page.click(key('violated 0'));
-    assert.doesNotMatch(await page.innerText('#told'), /✗ 1\. Agreement: violated/);
+    assert.doesNotMatch(await page.innerText('#narration-panel'), /✗ 1\. Agreement: violated/);
     await page.keyboard.press('v');
-    assert.match(await page.innerText('#told'), /✗ 1\. Agreement: violated/);
+    assert.match(await page.innerText('#narration-panel'), /✗ 1\. Agreement: violated/);
   });
 
   test('searches for a violation, and the search can be stopped', async (t) => {

@@ -242,7 +242,7 @@ suite('Server shutdown', () => {
     const file = join(cluster.directory, 'leaving.mjs');
     const source = readFileSync('server.ts', 'utf8').replace(
       'new PlainServer(options).run(replicaFor(options))',
-      `new (class extends PlainServer { started() { this.leave(); } })(options)
+      `new (class extends PlainServer { onStarted() { this.leave(); } })(options)
         .run(class extends PlainReplica { retire() {} })`,
     );
     await transpileText(source, file);

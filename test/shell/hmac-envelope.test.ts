@@ -357,7 +357,7 @@ suite('A shared key', () => {
     const { clientFlags } = await openServer(t);
     const { code, stderr } = await run('client.ts', 'A', 'fired', ...clientFlags);
     assert.equal(code, 1);
-    assert.match(stderr, /^error: server A has not answered .* was not delivered: .*same key\?\n$/);
+    assert.match(stderr, /^error: server A has not answered .* not delivered: .*same shared key/);
   });
 
   const NEEDS_ICMP = skipOnWindows('Node on Windows does not report a closed UDP port');

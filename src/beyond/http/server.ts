@@ -52,7 +52,7 @@ export interface HttpOptions {
   readonly origins?: readonly string[];
 }
 
-/** Size limits and timeouts. */
+/** Size limits and timeouts. Programs written for version 1.2 pass these field names. */
 export interface HttpLimits {
   readonly bodyBytes: number;
   /** The size limit for the headers, including the request line. */

@@ -203,7 +203,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
     #receiveChunk(from: Uid, chunk: SnapshotChunk): void {
       const { instanceNumber, offset, text } = chunk;
       if (this.executedInstances.has(instanceNumber))
-        return this.traceIgnored(instanceNumber, 'I have already executed that instance');
+        return this.traceIgnored(instanceNumber, 'I am past that');
       if (!this.isReceivingSnapshot && offset === 0) this.#startDownload(from, chunk);
       const { incoming } = this.#download;
       const result = this.#download.addChunk(from, chunk);

@@ -42,8 +42,8 @@ export const LEADERLESS_EVENT_SCHEMAS = {
     /** The request id of each command that took effect, or null if no client waits for it. */
     requests: isListOf(orNull(isRequestId)),
     /**
-     * The results of those commands. A barrier (a no-op that is ordered against all commands) has
-     * the hash of the state as its result.
+     * The results of those commands. A barrier (a command that changes nothing and is ordered
+     * against all others) has the hash of the state as its result.
      */
     answers: isListOf<string>(isText),
   },

@@ -56,7 +56,7 @@ interface LastExecuted {
   readonly number: number;
   /**
    * Its *version*, a logical timestamp that is equal on all servers: one more than the highest
-   * version of the earlier commands that interfere with it.
+   * earlier version of its conflict keys. A barrier raises all keys to the highest version so far.
    */
   readonly version: number;
 }

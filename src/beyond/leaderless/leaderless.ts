@@ -116,7 +116,7 @@ export class Leaderless extends Instances {
   override receive(from: Uid, message: PeerMessage): void {
     const { type, instanceNumber } = message;
     if (this.namesInstanceTooFarAhead(message)) {
-      const reason = 'the message names an instance that no server can have reached yet';
+      const reason = 'the message names an instance too far ahead of this server';
       return this.traceIgnored(instanceNumber, `${IMPLAUSIBLE_PREFIX}: ${reason}`);
     }
     const isRequest = type === 'pre_accept' || type === 'prepare' || type === 'accept';
@@ -327,7 +327,7 @@ export class Leaderless extends Instances {
   /**
    * Executes a command. Called in execution order, once all its dependencies are committed.
    * `_version` is a number assigned to the command. It is the same at every server, and higher than
-   * the version of every earlier interfering command.
+   * the version of every earlier interfering command that is not a barrier.
    */
   protected executeCommitted(_instanceNumber: number, _command: Command, _version: number): void {}
 

@@ -91,7 +91,7 @@ export class ExecutedSet {
   }
 }
 
-/** A committed instance in the graph. */
+/** A committed instance in the graph. Programs written for version 1.2 use these field names. */
 interface GraphNode {
   /** The dependencies: the instances that the command comes after. */
   readonly after: readonly number[];

@@ -29,8 +29,8 @@ export type Roster = Readonly<Record<Uid, Member>>;
 
 /**
  * A reconfiguration: "from the next instance on, these are all the members." The link names the
- * previous change, and takes effect only if no other change was chosen since. So of two concurrent
- * changes, only one takes effect. See `members.ts`.
+ * previous change, and takes effect only if no other change has taken effect since. So of two
+ * concurrent changes, only one takes effect. See `members.ts`.
  */
 export interface MembersLink {
   readonly members: Roster;

@@ -94,9 +94,9 @@ const EXPERT_CONTAINERS = [
   '<header id="top">',
   '<h1>Paxos playground</h1>',
   // The buttons that step and play, the timeline slider, and the buttons for the whole page.
-  '<div id="time" class="buttons" role="toolbar" aria-label="time"></div>',
-  '<div id="tape" class="tape"></div>',
-  '<div id="whole" class="buttons"></div>',
+  '<div id="playback-buttons" class="buttons" role="toolbar" aria-label="time"></div>',
+  '<div id="expert-timeline" class="tape"></div>',
+  '<div id="page-buttons" class="buttons"></div>',
   // The cluster's settings.
   '<details><summary>Cluster</summary>',
   '<div id="choices" class="buttons"></div></details>',
@@ -106,13 +106,13 @@ const EXPERT_CONTAINERS = [
   '</header>',
   '<main>',
   // The sidebar: the menu of stories, and below it the narration.
-  '<div id="side"><div id="pick"></div><div id="told"></div></div>',
+  '<div id="side"><div id="pick"></div><div id="narration-panel"></div></div>',
   '<div id="middle">',
   '<div id="stage" role="group" aria-label="stage" tabindex="-1"></div>',
   // The input for a value, and one button per server to submit that value.
   '<div id="ask">',
   '<input id="value" data-key="value" aria-label="value" maxlength="200" value="hello">',
-  '<span id="askers" class="buttons"></span>',
+  '<span id="submit-targets" class="buttons"></span>',
   '<p id="notice" class="notice" role="status"></p>',
   '</div></div>',
   // The space-time diagram of the run.
@@ -225,7 +225,7 @@ button.strong { background: var(--strong); color: var(--onStrong); border-color:
 #stage { position: relative; overflow: hidden; min-height: 340px; }
 #ask { display: flex; flex-wrap: wrap; gap: 5px; align-items: center; padding: 8px 12px; }
 #ask input { flex: 1 1 90px; min-width: 80px; max-width: 150px; }
-#askers { flex: 0 1 auto; }
+#submit-targets { flex: 0 1 auto; }
 .seed { width: 4.5em; }
 #ask .asker { min-width: 32px; }
 .notice { margin: 0; color: var(--trouble); font-weight: bold; }
@@ -288,8 +288,8 @@ th { text-align: left; padding-right: 16px; white-space: nowrap; vertical-align:
 }
 @media (max-width: 700px) {
   #free main { display: flex; flex-direction: column; }
-  #side, #told { display: contents; }
-  #side > *, #told > * { margin: 6px 12px; }
+  #side, #narration-panel { display: contents; }
+  #side > *, #narration-panel > * { margin: 6px 12px; }
   #pick { order: -3; }
   .narration, .goal, .violation { order: -2; }
   #middle { order: -1; }

@@ -102,7 +102,8 @@ function applyAnswered(state: LockState, operation: LockOperation): LockState | 
   const answer = operation.answer ?? '';
   const instance = operation.instanceNumber ?? null;
   const holder = parseLockHolder(answer);
-  // An answer that names a holder must name the current one, who cannot be the caller.
+  // An answer that names a holder must name the current one. Only a query can give that answer to
+  // the holder itself.
   if (holder !== null)
     return isHeldBy(state, holder) && !isFromHolder(state, operation) ? state : null;
   // The answer names no holder, so the lock must be free. A `lock` command would have taken it.

@@ -103,5 +103,6 @@ async function waitForHandshake(
     if (!signal.aborted) throw error;
   }
   const reason = `server ${uid} has not answered within ${HANDSHAKE_TIMEOUT_MS} ms`;
-  throw new Failure(`${reason}, so the value was not delivered: is it running, with the same key?`);
+  const advice = 'check that the server is running, and has the same shared key as this client';
+  throw new Failure(`${reason}, so the value was not delivered: ${advice}`);
 }

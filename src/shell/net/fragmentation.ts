@@ -8,8 +8,8 @@
  * a datagram as long as the message. Once the peer acknowledges the probe, messages up to that
  * length are sent whole. Probes are repeated periodically.
  *
- * Release 1.0 supports neither fragments nor probes. A peer that never acknowledges a probe
- * therefore gets whole messages.
+ * Release 1.0 supports neither fragments nor probes. A peer therefore gets whole messages unless it
+ * has recently sent a fragment, a probe or an acknowledgement.
  *
  * Clients that wait for replies use the same protocol. A server sends fragments to a client only if
  * that client has sent it a fragment or a probe.

@@ -164,7 +164,7 @@ export class UdpMessenger implements Messenger {
       envelope: createEnvelope(options.protection?.key ?? null, uid),
       isLoopbackOnly: this.#isLoopbackOnly,
       after: turns.after.bind(turns), // starts a timer
-      tell: onLookupResult, // called with the result of each DNS lookup
+      tell: onLookupResult, // called when a DNS lookup fails or finds a new address
       heardParts: onFragmentOrProbe, // called when a peer sends a fragment or a probe
     });
   }

@@ -140,9 +140,9 @@ export class UdpTransport {
   }
 
   /**
-   * Seals one datagram (adds a counter and an authentication code), and sends it. Sealing happens
-   * right before sending, because replay protection accepts each counter only once, and only while
-   * it is recent.
+   * Seals one datagram and sends it. If the cluster has a key, sealing adds a counter and an
+   * authentication code. It happens right before sending, because replay protection accepts each
+   * counter only once, and only while it is recent.
    */
   #sealAndSend(to: Uid, body: Uint8Array, onError: OnSendError = () => {}): void {
     const address = this.addressOf(to);

@@ -36,7 +36,7 @@ const TAIL_BYTES = 256 * 1_024;
 
 /** The `where` field of a real crash. Only a simulation knows where in the code a server died. */
 const NO_CRASH_POINT = 'now';
-/** The `lost` field of a crash event if the disk lost nothing, as when a process is killed. */
+/** The `lost` field of a crash event without a power cut: a kill loses nothing on disk. */
 const NO_DISK_LOSS = null;
 
 /**

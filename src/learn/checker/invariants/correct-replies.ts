@@ -87,8 +87,8 @@ export const CORRECT_REPLIES: Invariant = {
         if (message.type !== 'changed') return effects.checkReply(message);
         return changes.checkSuccessReply(message.requestId, message.instanceNumber);
       },
-      // The step `left` means that a removed server has shut down. It may do so only after a quorum
-      // of the new members has saved the membership change.
+      // With the step `left`, a removed server reports that it may shut down. That is true only
+      // after a quorum of the new members has saved the membership change.
       members: ({ what: step }, { chain }) => {
         const { since: changeInstance = 0 } = chain.membership ?? {};
         return step === 'left' ? changes.checkSavedByNewQuorum(changeInstance) : null;

@@ -82,14 +82,14 @@ function isKeyHandledBy(target: EventTarget | null, key: string): boolean {
 export class ExpertPage {
   readonly app: ExpertState;
   readonly #stage = elementById('stage');
-  readonly #playbackButtons = elementById('time');
+  readonly #playbackButtons = elementById('playback-buttons');
   readonly #speedControls = elementById('pace');
-  readonly #pageButtons = elementById('whole');
+  readonly #pageButtons = elementById('page-buttons');
   readonly #clusterSettings = elementById('choices');
   readonly #stopConditions = elementById('stops');
   readonly #scenarioPicker = elementById('pick');
-  readonly #sidebar = elementById('told');
-  readonly #submitButtons = elementById('askers');
+  readonly #sidebar = elementById('narration-panel');
+  readonly #submitButtons = elementById('submit-targets');
   readonly #diagramOptions = elementById('options');
   readonly #terminalTabs = elementById('tabs');
   readonly #diagram = elementById('diagram');
@@ -102,7 +102,7 @@ export class ExpertPage {
 
   constructor(app: ExpertState) {
     this.app = app;
-    const timelineContainer = elementById('tape');
+    const timelineContainer = elementById('expert-timeline');
     this.#timeline = new TimelineView(app, timelineContainer);
   }
 

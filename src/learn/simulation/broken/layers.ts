@@ -482,15 +482,15 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     invariants: [INVARIANT.correctReplies],
     replicaClass: class DuplicatesTakeEffect extends RenamesRequests(PlainReplica) {
       protected override replacementId(): RequestId {
-        // Build a request id, `SESSION-INSTANCE-NUMBER`, from a new link id, `UID-RUN-NUMBER`. So
-        // every copy of a request gets a different id.
+        // Build a request id (`<client>-<instance>-<counter>`) from a new link id, whose middle
+        // part is random for each start of the server. So every copy gets a different id.
         const [, run = '', number] = this.newLinkId().split('-');
         return `${run.padStart(16, '0')}-1-${number}`;
       }
     },
   },
   'stamped-on-arrival': {
-    description: 'a request is dated by its arrival at a server, not by when its client sent it',
+    description: 'a server puts its own current instance into the id of an arriving request',
     invariants: [INVARIANT.correctReplies],
     faults: [FAULT.lateDatagrams, FAULT.manyClients],
     replicaClass: class StampsOnArrival extends RenamesRequests(PlainReplica) {
@@ -564,7 +564,7 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     },
   },
   'asks-too-few': {
-    description: 'a server that has lost its disk asks one server fewer than a quorum',
+    description: 'a server that has lost its disk polls too few peers before it votes again',
     invariants: [INVARIANT.promisesOnlyGrow],
     faults: [FAULT.lostDisks, FAULT.partitions, FAULT.messageLoss],
     replicaClass: class AsksTooFew extends PlainReplica {
@@ -574,7 +574,7 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     },
   },
   'asks-itself': {
-    description: 'a server that has lost its disk counts itself in the quorum that it asks',
+    description: 'a server that has lost its disk counts itself among the peers that it polls',
     invariants: [INVARIANT.promisesOnlyGrow],
     faults: [FAULT.lostDisks, FAULT.partitions, FAULT.messageLoss],
     replicaClass: class AsksItself extends PlainReplica {
