@@ -28,7 +28,7 @@ suite('runStories', () => {
     );
   });
 
-  test("traces a refusal to the acceptor's guard, then to each layer on the call stack", () => {
+  test("gives a refusal a stack trace from the acceptor's check through each mixin", () => {
     const { frames } = outputLine(duel, 'no: older than my promise');
     assert.match(describeFrame(frames[0]), /^Acceptor\.receiveAccept: if \(this\.isBelowPromise/);
     assert.equal(frames[0]?.file, 'src/composable-paxos.ts');
@@ -52,7 +52,7 @@ suite('runStories', () => {
     assert.match(describeFrame(frames[0]), /^MasterLeases\.drive: if \(this\.isMaster && /);
   });
 
-  test('attaches no stack frames to a crash, a note, a comment or a command', () => {
+  test("attaches no stack frames to a story's crash, note, comment or command lines", () => {
     assert.deepEqual(outputLine(master, 'CRASH').frames, []);
     assert.deepEqual(outputLine(duel, 'A #3 "apple"').frames, []);
     assert.ok(duel.lines.every(({ kind, frames }) => kind === 'output' || frames.length === 0));

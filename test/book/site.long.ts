@@ -104,7 +104,7 @@ suite('The static site, opened from file://', { skip }, () => {
     }
   });
 
-  test('the Next link visits every chapter in order, and each fits a phone', async (t) => {
+  test('the Next link visits every chapter in order, and each fits a phone screen', async (t) => {
     const page = await open(t, fileUrl('index.html'), PHONE);
     const chapters: string[] = await page.evaluate(
       `[...document.querySelectorAll('#book-navigation > ul > li > a')].map(({ href }) => href)`,
@@ -123,7 +123,7 @@ suite('The static site, opened from file://', { skip }, () => {
     await page.waitForURL(fileUrl(SAMPLE_PAGE));
   });
 
-  test('search opens a page, or a source file in the pane', async (t) => {
+  test('a search result opens its page, or its source file in the code pane', async (t) => {
     const page = await open(t, fileUrl('index.html'));
     await assertAccessibleInBothThemes(page);
     await page.keyboard.press('/');
@@ -140,7 +140,7 @@ suite('The static site, opened from file://', { skip }, () => {
     assert.equal(page.url(), fileUrl(SAMPLE_PAGE));
   });
 
-  test('the code pane follows the text, and opens the files that it names', async (t) => {
+  test('the code pane follows scrolling, and opens files linked from the text', async (t) => {
     const page = await open(t, fileUrl(`${SAMPLE_PAGE}#accept`));
     await waitForMarkedLine(page, RECEIVE_ACCEPT);
     await page.evaluate(`document.getElementById('learner').scrollIntoView()`);
@@ -150,7 +150,7 @@ suite('The static site, opened from file://', { skip }, () => {
     await page.waitForSelector('#book-file:text-is("src/chain.ts")');
   });
 
-  test('answers are collapsed, commands can be copied, and the theme is kept', async (t) => {
+  test('answers start collapsed, Copy copies a command, and the theme persists', async (t) => {
     const page = await open(t, fileUrl(SAMPLE_PAGE));
     assert.equal(await page.getByText('Nobody.').isVisible(), false);
     await page.getByText('Who knows?').click();
@@ -164,7 +164,7 @@ suite('The static site, opened from file://', { skip }, () => {
   });
 
   for (const [device, viewport] of Object.entries({ desktop: DESKTOP, phone: PHONE })) {
-    test(`on a ${device}, a line of story output shows the code that caused it`, async (t) => {
+    test(`on a ${device}, clicking a story line shows the code that caused it`, async (t) => {
       const page = await open(t, fileUrl(SAMPLE_PAGE), viewport);
       assert.equal(await page.isVisible('#book-pane'), viewport === DESKTOP);
       await page.getByRole('button', { name: 'older than my promise' }).click();
@@ -182,7 +182,7 @@ suite('The static site, opened from file://', { skip }, () => {
     });
   }
 
-  test('index.html redirects playground URLs, and the playground links back', async (t) => {
+  test('index.html redirects playground URLs, and the playground links to it', async (t) => {
     const page = await open(t, fileUrl('index.html#chapters'));
     assert.equal(page.url(), fileUrl('index.html#chapters'));
     await page.route('**/playground.html', (route) => route.fulfill({ body: '' }));
@@ -225,7 +225,7 @@ suite('The served book', () => {
     await book.end();
   });
 
-  test('shows the diff and story result of an edit without scrolling', { skip }, async (t) => {
+  test('updates the diff and story result on an edit, without scrolling', { skip }, async (t) => {
     t.after(() => writeCore(CORE_LINES));
     const page = await open(t, `${url}${SAMPLE_PAGE}#exercise`);
     await waitForMarkedLine(page, GUARD);
@@ -259,7 +259,7 @@ suite('The served book', () => {
     assert.doesNotMatch(syntaxError, /^ +at /m);
   });
 
-  test('the server refuses other Host headers, other methods and other files', async () => {
+  test('refuses an unknown Host header, a POST, and a path outside the book', async () => {
     const [response] = await once(get(url, { headers: { host: 'other.test' } }), 'response');
     assert.equal(response.resume().statusCode, 403);
     assert.equal((await fetch(url, { method: 'POST' })).status, 405);

@@ -36,7 +36,7 @@ function simulatedTraces(): TraceEvent[][] {
   return splitByServer(events);
 }
 
-test('a correct run passes the check wherever one of its traces is cut off', () => {
+test('a correct run passes the trace checker even if a trace is truncated anywhere', () => {
   const traces = simulatedTraces();
   let cuts = 0;
   for (const [index, trace] of traces.entries()) {
@@ -79,7 +79,7 @@ suite('npm run check', () => {
     await assertOutput(['--healed', ...writeFiles(t, ...simulatedTraces())], 0, pattern);
   });
 
-  test('names the invariant, the location and the event that violates it', async (t) => {
+  test('reports a violation with its invariant, location and offending event', async (t) => {
     const builder = runWithXChosen().request('B', update('y\u202e', 'B'));
     builder.recordUpdate('B', 'chosen', update('y\u202e', 'B'), -1);
     const traces = splitByServer(builder.events);
@@ -91,7 +91,7 @@ suite('npm run check', () => {
     await assertOutput(writeFiles(t, ...traces), 1, pattern);
   });
 
-  test('reports running servers that have not caught up by the end of a healed run', async (t) => {
+  test('with --healed, fails if a running server still lags at the end of the run', async (t) => {
     const builder = new TraceBuilder().startAll().request('A', X).round(id(2, 'A'), X, ['A', 'B']);
     const paths = writeFiles(t, ...splitByServer(builder.events));
     await assertOutput(paths, 0, `.*: ${SAFETY_HOLDS}`);
@@ -106,7 +106,7 @@ suite('npm run check', () => {
     await assertOutput(paths, 0, `${empty}\n${note}\n[0-9]+ events of A, C: ${SAFETY_HOLDS}`);
   });
 
-  test('skips events that depend on the lost end of a trace, and says so', async (t) => {
+  test("skips events that depend on a trace's missing tail, and reports that", async (t) => {
     const [a = [], b = [], c = []] = simulatedTraces();
     const paths = writeFiles(t, a, b.slice(0, b.length / 2), c);
     const note =
@@ -243,7 +243,7 @@ suite('readTraces', () => {
     assert.throws(() => readTraces([missing]), /the trace .*none\.ndjson cannot be read: no such/);
   });
 
-  test('warns if the times of a trace match no other trace: it may be of another run', (t) => {
+  test('warns if a trace does not overlap any other trace in time', (t) => {
     const [a = [], b = [], c = []] = simulatedTraces();
     const remarksOn = (...traces: readonly TraceEvent[][]) =>
       readTraces(writeFiles(t, ...traces)).remarks.map((remark) =>
@@ -259,7 +259,7 @@ suite('readTraces', () => {
     assert.deepEqual(remarksOn(a, []), []);
   });
 
-  test('skips a truncated line if the next line is a start event', (t) => {
+  test('skips a truncated line if the server restarts right after it', (t) => {
     const { events, remarks } = readTraces(writeFiles(t, `${start}{"at":\n${start}`));
     assert.equal(events.length, 2);
     assert.equal(remarks.length, 1);
@@ -282,7 +282,7 @@ function earlierReleaseFiles(version: string, ...names: readonly string[]): stri
   return names.map((name) => join(PROJECT, 'test', 'earlier', version, `${name}.ndjson`));
 }
 
-suite('Traces and histories of other versions', () => {
+suite('Traces and histories written by other releases:', () => {
   for (const [version, what] of [
     ['627b37e', 'the preview release'],
     ['b0a1f58', 'version 1.0'],
@@ -325,7 +325,7 @@ suite('Traces and histories of other versions', () => {
     assert.equal(checkTraces(traces, false).violation, null);
   });
 
-  test('a trace in a newer format is reported as newer', (t) => {
+  test('a trace or history in a newer format is rejected with an error that says so', (t) => {
     const [event] = new TraceBuilder(['A']).startAll().events;
     const trace = [{ ...event, version: 4, more: 1 }];
     const history = [{ client: 'c1', op: 'append', version: 2 }];

@@ -26,27 +26,29 @@ function parseHistory(text: string): Operation[] {
 const LINEARIZABLE: Readonly<Record<string, string>> = {
   'no operations': '',
   'a read before any write': 'c1 1..2 read -; c1 3..4 write x',
-  'a read of what was written': 'c1 1..2 write x; c2 3..4 read x',
+  'a read of a completed write': 'c1 1..2 write x; c2 3..4 read x',
   'a read of a value that is being written': 'c1 1..9 write x; c2 3..4 read x',
-  'a read of what is not yet written': 'c1 1..9 write x; c2 3..4 read -',
-  'two writes at once, in either order': 'c1 1..5 write x; c2 1..5 write y; c1 6..7 read x',
-  'reads that see a write between two others':
+  'a read that does not see a concurrent write': 'c1 1..9 write x; c2 3..4 read -',
+  'two concurrent writes, of which a later read sees one':
+    'c1 1..5 write x; c2 1..5 write y; c1 6..7 read x',
+  'reads that see the old and then the new value during a write':
     'c1 1..2 write x; c2 3..8 write y; c1 4..5 read x; c3 6..7 read y',
-  'an unknown write that never happened': 'c1 1..? write x; c2 5..6 read -',
-  'an unknown write that happens late': 'c1 1..? write x; c2 2..3 write y; c2 8..9 read x',
+  'an unanswered write that never takes effect': 'c1 1..? write x; c2 5..6 read -',
+  'an unanswered write that takes effect after a later write':
+    'c1 1..? write x; c2 2..3 write y; c2 8..9 read x',
   'a read without an answer': 'c1 1..2 write x; c2 3..? read -',
-  'a write between two others that no read sees':
-    'c1 1..2 write x; c2 1..9 write y; c1 3..4 read x',
+  'a concurrent write that no read sees': 'c1 1..2 write x; c2 1..9 write y; c1 3..4 read x',
   'a value that is written twice':
     'c1 1..2 write x; c2 3..4 write y; c3 5..6 read y; c1 7..8 write x; c3 9..10 read x',
-  'a rewritten value, after a write that is overwritten at once':
+  'a value that is written again right after a concurrent write is read':
     'c1 1..2 write x; c2 3..9 write y; c3 3..9 read y; c1 4..5 write x; c4 6..7 read x',
-  'a value that is written twice with unknown outcome, and must have existed twice':
+  'two unanswered writes of one value that must both take effect':
     'c1 1..? write x; c2 1..? write x; c3 2..3 read x; c4 4..5 write y; c3 6..7 read x',
-  'a repeated unknown write that must be overwritten at once':
+  'two unanswered writes of one value, each read and then overwritten':
     'c1 1..? write x; c2 1..4 write y; c3 3..5 read x; c4 7..7 read y; ' +
     'c1 8..? write x; c5 8..13 read x; c2 7..10 write y; c4 14..18 read y',
-  'a return at the same time as the next call': 'c1 1..2 write x; c2 2..3 read -',
+  'a read that misses a write that returns just as the read is called':
+    'c1 1..2 write x; c2 2..3 read -',
 };
 
 const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, explanation: string])[] =
@@ -74,13 +76,13 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
       'the read of "x" by c2 [1..2] returned before the write of "x" by c1 [3..4] began',
     ],
     [
-      'two reads in opposite order',
+      'reads that see two concurrent writes in opposite orders',
       'c1 1..9 write x; c2 1..9 write y; c3 2..3 read x; c3 4..5 read y; c4 6..7 read x',
       'the read of "x" by c4 [6..7] cannot come after the read of "y" by c3 [4..5]: ' +
         'the register held "x" by the time the read of "x" by c3 [2..3] returned',
     ],
     [
-      'an unknown write that one read sees, and a later one does not',
+      'an unanswered write that one read sees, and a later read does not',
       'c1 1..? write x; c2 2..3 read x; c2 4..5 read -',
       'the read of nothing by c2 [4..5] cannot come after the read of "x" by c2 [2..3]: ' +
         'the register held nothing at first',
@@ -94,7 +96,7 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
         'and "y" during the read of "y" by c4 [6..7]',
     ],
     [
-      'a write with unknown outcome that must have happened twice',
+      'an unanswered write that would have to take effect twice',
       'c1 1..? write x; c3 2..3 read x; c4 4..5 write y; c3 6..7 read x',
       'the read of "x" by c3 [6..7] cannot come after the write of "y" by c4 [4..5]: ' +
         'the register held "x" by the time the read of "x" by c3 [2..3] returned',
@@ -108,7 +110,7 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
 
 const RANDOM_CASES: readonly [string, number, (random: Random) => Operation[]][] = [
   [
-    'different values',
+    'distinct values',
     5_000,
     (random) => generateSmall(random, { maxOperations: 6, unknown: 0.15 }),
   ],
@@ -118,7 +120,7 @@ const RANDOM_CASES: readonly [string, number, (random: Random) => Operation[]][]
     (random) => generateSmall(random, { maxOperations: 6, values: 2, unknown: 0.15 }),
   ],
   [
-    'three values, and outcomes mostly unknown',
+    'three values and mostly unknown outcomes',
     5_000,
     (random) => generateSmall(random, { maxOperations: 8, values: 3, unknown: 0.7 }),
   ],
@@ -155,7 +157,7 @@ suite('A register history', () => {
 
 suite('The linearizability checker for registers', () => {
   for (const [title, count, draw] of RANDOM_CASES) {
-    test(`agrees with a brute-force search: ${title}`, () => {
+    test(`agrees with brute force on random histories with ${title}`, () => {
       const random = new Random('small histories', title);
       const verdicts = { accepted: 0, rejected: 0 };
       for (let n = 0; n < count; n += 1) {
@@ -232,7 +234,7 @@ suite('The linearizability checker for registers', () => {
     assert.match(findContradiction(buildHardHistory(4, 4)) ?? '', /^the read of "[ab]\d" by r /);
   });
 
-  test('throws Undecided promptly if the search space is too large', () => {
+  test('throws UndecidedError promptly if the search space is too large', () => {
     assertFast(() =>
       assert.throws(() => findContradiction(buildHardHistory(8, 4)), UndecidedError),
     );

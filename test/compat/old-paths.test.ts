@@ -33,7 +33,7 @@ for (const release of ['627b37e', '80536e9', '3fe5297']) {
   });
 }
 
-test('each alias in old-names.json names an export of the right kind', () => {
+test('each alias in old-names.json points to an existing type or value export', () => {
   const brokenAliases = [...readAliases().values()].flat().filter(({ name, file, isType }) => {
     const kind = isType
       ? '(?:type|interface)'

@@ -21,14 +21,14 @@ function starterThat(t: TestContext, code: string): string[] {
   return buildServer(temporaryDirectory(t), STARTER, [ON_LISTENING, code]);
 }
 
-suite('conform with a program that misbehaves', { concurrency: 3 }, () => {
+suite('When npm run conform tests a misbehaving program,', { concurrency: 3 }, () => {
   test('a missing program gets one error line and exit code 2', async (t) => {
     const { code, stdout, stderr } = await run(CONFORM, join(temporaryDirectory(t), 'missing'));
     assert.deepEqual([code, stdout], [2, '']);
     assert.match(stderr, /^error: cannot start ".*missing": .*ENOENT.*check its name.*\n$/);
   });
 
-  test('a crash is reported with the end of stderr, made printable', async (t) => {
+  test('a crash is reported with the tail of stderr, control characters escaped', async (t) => {
     const code = "console.error('line\\n'.repeat(99) + 'out of \\x1b[31mluck'); process.exit(3);";
     const { code: exitCode, stdout } = await run(CONFORM, ...PATIENT, ...starterThat(t, code));
     assert.equal(exitCode, 1);
@@ -63,12 +63,16 @@ suite('conform with a program that misbehaves', { concurrency: 3 }, () => {
   });
 
   const BAD_DATAGRAMS: readonly (readonly [string, string, RegExp])[] = [
-    ['bad JSON', `socket.send("{'type': 1}", ...endpointOf('A'));`, /not JSON.*\n {2}\{'type': 1}/],
+    [
+      'invalid JSON',
+      `socket.send("{'type': 1}", ...endpointOf('A'));`,
+      /not JSON.*\n {2}\{'type': 1}/,
+    ],
     ['a missing field', "send(['A'], { type: 'prepare', instanceNumber: 1 });", /proposalId/],
-    ['a second socket', "createSocket('udp4').send('{}', ...endpointOf('A'));", /another port/],
+    ['a wrong source port', "createSocket('udp4').send('{}', ...endpointOf('A'));", /another port/],
   ];
   for (const [name, code, pattern] of BAD_DATAGRAMS) {
-    test(`${name} is explained, with a link to the wire protocol`, async (t) => {
+    test(`${name} fails the run, with the reason and a link to the docs`, async (t) => {
       const { code: exitCode, stdout } = await run(CONFORM, ...PATIENT, ...starterThat(t, code));
       assert.equal(exitCode, 1);
       assert.match(stdout, pattern);
@@ -76,7 +80,7 @@ suite('conform with a program that misbehaves', { concurrency: 3 }, () => {
     });
   }
 
-  test('a server that starts slowly passes, also after its restarts', async (t) => {
+  test('a slow-starting server still passes the stage that restarts it', async (t) => {
     const pause = 'await new Promise((resolve) => setTimeout(resolve, 1500));';
     const edit: Edit = ['socket.bind(', `${pause} socket.bind(`];
     const words = buildServer(temporaryDirectory(t), ONE_FILE_SERVER, edit);
@@ -87,7 +91,7 @@ suite('conform with a program that misbehaves', { concurrency: 3 }, () => {
     );
   });
 
-  test('Ctrl-C kills even a wrapped server and deletes its state', NEEDS_SH, async (t) => {
+  test('Ctrl-C kills a server run via sh and deletes its state', NEEDS_SH, async (t) => {
     // The server holds a TCP connection, which closes only when its process ends.
     const witness = createServer().listen(0, '127.0.0.1');
     t.after(() => witness.close());
@@ -108,7 +112,7 @@ suite('conform with a program that misbehaves', { concurrency: 3 }, () => {
   });
 });
 
-suite('the command line of conform', { concurrency: 3 }, () => {
+suite('The command line of npm run conform', { concurrency: 3 }, () => {
   test('--json reports passed, failed and remaining stages, and the failure', async (t) => {
     const edit: Edit = ['promisedId: proposalId, vote:', 'vote:'];
     const words = buildServer(temporaryDirectory(t), ONE_FILE_SERVER, edit);

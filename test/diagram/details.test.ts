@@ -76,7 +76,7 @@ suite('A diagram', () => {
     assert.equal(masters.length, 2);
   });
 
-  test('routes no arrow through the labels at its ends, even in narrow lanes', () => {
+  test('routes no arrow through its send or receive label, even in narrow lanes', () => {
     let bentArrows = 0;
     for (const events of [eventsOfStory('02-duel'), simulatedEvents(5, 4), simulatedEvents(9, 3)]) {
       const { arrows, rows, sizePx } = layOutAll(buildDiagram(events));
@@ -100,7 +100,7 @@ suite('A diagram', () => {
     assert.ok(bentArrows > 50);
   });
 
-  test('has an overview strip that spans exactly the time of the part shown', () => {
+  test('has an overview strip whose time axis covers exactly the displayed events', () => {
     const events = simulatedEvents(3, 8);
     const middle = events.slice(events.length / 2);
     const past = { startMs: events[0]?.at ?? 0, standings: new Map(), chosenUpTo: 0 };
@@ -187,7 +187,7 @@ suite('A diagram', () => {
     }
   });
 
-  test('has light-theme colours that differ visibly from the text and grey colours', () => {
+  test('uses light-theme colours that are distinguishable from text and from grey', () => {
     const { hues, ink, quiet, down, paleDown, background } = THEMES.light;
     const [, , plum = '', brown = ''] = hues;
     assert.ok(minColourDistance(plum, ink) >= 29);

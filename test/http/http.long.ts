@@ -101,7 +101,7 @@ test('a request with a corrupt byte in its head gets 4xx and has no effect', asy
   }
 });
 
-test('--http reports a port in use, and enforces its token on 0.0.0.0', async (t) => {
+test('--http fails if its port is in use, and requires the bearer token on 0.0.0.0', async (t) => {
   const blocker = createServer();
   const port = await freeTcpPort();
   await new Promise<void>((resolve) => blocker.listen(port, LOOPBACK, resolve));

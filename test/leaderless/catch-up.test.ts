@@ -143,7 +143,7 @@ suite('A lagging EPaxos server', () => {
     assert.ok(cluster.instancesAt('A') < MAX_NORMAL_INSTANCES);
   });
 
-  test('stops delaying compaction on its peers once they retain too many instances', () => {
+  test("stops delaying its peers' compaction once they retain too many instances", () => {
     const cluster = new Cluster(LowRetention);
     cluster.runLoad(3);
     assert.equal(cluster.countEvents('C reading'), 1);

@@ -89,7 +89,7 @@ suite('The "Invent it" tutorial in a browser', { skip }, () => {
     await page.waitForSelector('#lesson-text h2');
   });
 
-  test('is skipped for a reader who did lessons in an earlier release', async (t) => {
+  test('is skipped for a reader who completed lessons in an earlier release', async (t) => {
     const initScript =
       "localStorage.setItem('paxos-lessons-done', 'first-round a-quorum-is-enough')";
     const prepare = (page: Page) => void page.addInitScript(initScript);
@@ -98,7 +98,7 @@ suite('The "Invent it" tutorial in a browser', { skip }, () => {
     assert.match(await readHash(page), /^#lesson=two-at-once/);
   });
 
-  test('keeps the position across a reload, a shared URL and the browser history', async (t) => {
+  test('keeps the current step across a reload, a shared URL, and Back and Forward', async (t) => {
     const { page } = await openPlayground(t, { ...REDUCED_MOTION, hash: '#invent=tour/ask:5' });
     await page.keyboard.press('1');
     await page.keyboard.press('PageDown');
@@ -118,7 +118,7 @@ suite('The "Invent it" tutorial in a browser', { skip }, () => {
     assert.equal(await readTitle(page), 'Two customers, one seat');
   });
 
-  test('handles every forward and back key while a message is animated', async (t) => {
+  test('loses no PageDown or PageUp keypress during a message animation', async (t) => {
     const { page } = await openPlayground(t, { hash: '#invent=tour/promise' });
     const pressAtOnce = (...keys: string[]) =>
       page.evaluate(`for (const key of ${JSON.stringify(keys)}) {
@@ -130,7 +130,7 @@ suite('The "Invent it" tutorial in a browser', { skip }, () => {
     await page.waitForURL(/tour\/promise:3$/);
   });
 
-  test('opens a shared protocol, and "Change an answer" reopens the faulty choice', async (t) => {
+  test('opens a shared protocol, and "Change an answer" goes to its faulty choice', async (t) => {
     const hash = '#invent=promise,unless,majority,highest';
     const { page } = await openPlayground(t, { ...PHONE, ...REDUCED_MOTION, hash });
     await page.waitForSelector('#invent-stage .server');
@@ -153,7 +153,7 @@ suite('The "Invent it" tutorial in a browser', { skip }, () => {
     assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);
   });
 
-  test('answers each choice within 300 ms of CPU time', async (t) => {
+  test("responds to each of the reader's choices within 300 ms of CPU time", async (t) => {
     const hash = '#invent=yes,always,one,own';
     const { page } = await openPlayground(t, { ...REDUCED_MOTION, hash });
     const client = await page.context().newCDPSession(page);
@@ -174,7 +174,7 @@ suite('The "Invent it" tutorial in a browser', { skip }, () => {
     }
   });
 
-  test('shows a striped result for every faulty protocol, but not for Paxos', async (t) => {
+  test('marks the outcome with stripes for every faulty protocol, but not for Paxos', async (t) => {
     const { page } = await openPlayground(t, { ...PHONE, ...REDUCED_MOTION, hash: '#invent' });
     const readPicture = () =>
       page.evaluate<string>(`(() => {
@@ -208,7 +208,7 @@ suite('The "Invent it" tutorial in a browser', { skip }, () => {
     [667, 375],
     [667, 331], // with the browser's own bar
   ] as const) {
-    test(`shows servers and message unclipped on ${width}×${height} pixels`, async (t) => {
+    test(`shows the servers and the message unclipped at ${width}×${height} pixels`, async (t) => {
       const viewport = { width, height };
       const hash = '#invent=yes,always,majority,accepted';
       const { page } = await openPlayground(t, { ...PHONE, ...REDUCED_MOTION, viewport, hash });

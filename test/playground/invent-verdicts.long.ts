@@ -5,7 +5,7 @@ import { checkText, paxosWith, type VerdictCase } from '../support/learner-proto
 
 const CASES: readonly VerdictCase[] = [
   [
-    'recognises Paxos that keeps its promise in a custom field and mutates its arguments',
+    'recognises Paxos even if the code renames the promised-id field and mutates its arguments',
     {
       prepare: 'if (id < (memory.newest ?? 0)) return null; memory.newest = id; return memory;',
       accept: `console.log(new Date());
@@ -20,7 +20,7 @@ const CASES: readonly VerdictCase[] = [
     /✓ two rounds with every message order and loss/,
   ],
   [
-    'finds that the most frequent value is unsafe with five servers',
+    'finds that proposing the most frequent accepted value is unsafe with five servers',
     {
       propose: `const count = (a) => accepted.filter((b) => b.value === a.value).length;
         return accepted.toSorted((a, b) => count(b) - count(a) || b.id - a.id)[0]?.value ?? own;`,
@@ -29,7 +29,7 @@ const CASES: readonly VerdictCase[] = [
     /A →BCDE accept/,
   ],
   [
-    'finds that comparing only two promises is unsafe, if the third arrives between them',
+    'finds that comparing only the first and the last promise is unsafe',
     {
       propose: `const first = accepted[0], last = accepted.at(-1);
         return first === undefined ? own : (last.id > first.id ? last : first).value;`,
@@ -44,13 +44,13 @@ const CASES: readonly VerdictCase[] = [
     /phase 1 {2}1 {2}1 {2}2 {2}3 {2}4 {2}5 {2}6 {2}7 {2}8\n {2}phase 2 {2}1( {2}2){8}$/,
   ],
   [
-    'does not call a safe variant Paxos, and shows how it differs',
+    'reports that a safe variant is not Paxos, and shows how the two differ',
     { accept: 'return id === memory.promised ? { promised: id, accepted: { id, value } } : null;' },
     /✓ five servers.*no violation found.*A larger cluster or a longer run may still fail/s,
     /A server receives accept 2 "plum"\.\n {2}Your rules: no\n {2}Paxos: +yes$/,
   ],
   [
-    'finds a failure that needs a duplicate message, and shows its console output',
+    'finds a bug that only a duplicate message triggers, and shows console.log output',
     {
       prepare: `if (id < memory.promised) return null;
         if (id > memory.promised || memory.accepted === null) return { ...memory, promised: id };

@@ -10,7 +10,7 @@ function startHold(t: TestContext, cluster: Cluster, forMs: number, script: stri
   return program;
 }
 
-test('--hold acquires and keeps a short lock while the named server is down', async (t) => {
+test('--hold keeps a short-lived lock even if the server to contact is down', async (t) => {
   const cluster = await startCluster(t, { flags: ['--store'] });
   await cluster.server('A').kill();
   const program = startHold(t, cluster, 1_500, 'sleep 3; echo ran');
@@ -19,7 +19,7 @@ test('--hold acquires and keeps a short lock while the named server is down', as
   assert.deepEqual([code, stdout], [0, 'ran\n']);
 });
 
-test('--hold kills its command immediately after a pause that outlasts the lock', async (t) => {
+test('--hold kills its command at once if the lock expired during a client pause', async (t) => {
   const cluster = await startCluster(t, { flags: ['--store'] });
   const longScript = 'trap "" TERM; echo began; sleep 60; sleep 60';
   const first = startHold(t, cluster, 5_000, longScript);

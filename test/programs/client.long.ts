@@ -25,7 +25,7 @@ import {
   temporaryDirectory,
 } from '../support/processes.ts';
 
-test('A client of servers with a master', async (t) => {
+test('A client that talks to a cluster with a master', async (t) => {
   const cluster = await startCluster(t, { master: true });
   const master = await cluster.waitFor('a master', () => cluster.servers.find(isMaster));
   const other = cluster.servers.find((server) => server !== master)?.uid ?? '';
@@ -62,7 +62,7 @@ test('A client of servers with a master', async (t) => {
   });
 });
 
-suite('A client of an earlier release', () => {
+suite('A client from an earlier release', () => {
   for (const [release, name] of [
     ['627b37e', 'the preview release'],
     ['b0a1f58', 'version 1.0'],
@@ -109,7 +109,7 @@ suite('A client that times out', () => {
   });
 });
 
-suite('A client of fake servers', () => {
+suite('A client that talks to mock servers', () => {
   const answers: ReplyBuilders = {
     reach: (header) => ({ type: 'reached', ...header }),
     request: (header) => ({ type: 'chosen', ...header }),
@@ -171,7 +171,7 @@ suite('A client of fake servers', () => {
 suite("At the client's prompt,", () => {
   const unknown = 'the outcome is unknown: "two" may have been chosen, or may be chosen later';
 
-  test('Ctrl-D ends the client when every line has its answer', async (t) => {
+  test('Ctrl-D exits once every line that was typed has been answered', async (t) => {
     const cluster = await startCluster(t, { uids: ['A'] });
     // In the second run, the input has more lines than the client reads ahead.
     for (const empty of ['', '\r'.repeat(1_500)]) {

@@ -62,7 +62,7 @@ test('A client writes and reads a long value although large datagrams are droppe
   assertPrints(read, /^"x{20000}", answered by A\n$/);
 });
 
-test('A client of servers without a master', async (t) => {
+test('A client that talks to a cluster without a master', async (t) => {
   const cluster = await startCluster(t);
   const client = (...args: string[]) => runClient(cluster, ...args);
 
@@ -143,7 +143,7 @@ test('The client escapes special characters of a value in both text and JSON out
   );
 });
 
-test('On a terminal the client shows which server it waits for, and then removes that line', () => {
+test('On a terminal, the client shows which server it awaits, then erases the notice', () => {
   const screen = Object.assign(new PassThrough({ encoding: 'utf8' }), { isTTY: true });
   const line = new WaitIndicator(screen);
   line.clear();
@@ -221,7 +221,7 @@ suite('The command line of the client', () => {
     assert.equal(readClientOptions([...withTimeout, '--wait'], 'lines').timeoutMs, 5);
   });
 
-  test('selects the task, and accepts --any or a lower-case server name', () => {
+  test('is parsed into the right action, also with --any or a lower-case server name', () => {
     const lines = { kind: 'lines', waits: false };
     for (const [args, input, task] of [
       [['A'], 'keys', { kind: 'prompt' }],
@@ -265,7 +265,7 @@ test("At the client's prompt, help prints help, and exit and quit end the sessio
   }
 });
 
-test('The prompt shows the outcome of each value until its input ends', async () => {
+test("The client's prompt prints the outcome of each value until end of input", async () => {
   const input = new PassThrough();
   const output = new PassThrough();
   input.end(`hello\n\n${'x'.repeat(MAX_VALUE_BYTES)}\ntwo words\n`);

@@ -31,7 +31,7 @@ async function serve(t: TestContext, defaultPort: number, ...args: string[]) {
 }
 
 suite('startHttpServer', () => {
-  test('uses the default port, and the next one if that is taken', async (t: TestContext) => {
+  test('uses the default port, or the next port if the default is busy', async (t: TestContext) => {
     const [port = 0] = await freePorts(2);
     assert.equal((await serve(t, port)).port, port);
     assert.equal((await serve(t, port)).port, port + 1);
@@ -58,7 +58,7 @@ suite('openBrowser', () => {
   const commandOn = (desktop: Partial<Desktop>) =>
     browserCommand(URL_WITH_SHELL_SYNTAX, { ...LINUX, ...desktop });
 
-  test('passes the URL unchanged, unless --no-open is given', { skip }, async (t: TestContext) => {
+  test('passes the URL on unchanged; --no-open opens nothing', { skip }, async (t: TestContext) => {
     const { server, url } = await serve(t, 0);
     const fakeBrowser = join(temporaryDirectory(t), 'browser');
     const report = `fetch('${url}', { method: 'POST', body: process.argv.slice(2).join('\\n') });`;
@@ -87,7 +87,7 @@ suite('openBrowser', () => {
     }
   });
 
-  test('uses the opener of each platform', () => {
+  test("uses each platform's own command for opening URLs", () => {
     assert.deepEqual(commandOn({}), ['xdg-open', URL_WITH_SHELL_SYNTAX]);
     assert.deepEqual(commandOn({ platform: 'darwin' }), ['open', URL_WITH_SHELL_SYNTAX]);
     assert.equal(commandOn({ platform: 'win32' })?.[0], 'rundll32');

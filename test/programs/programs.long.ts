@@ -42,12 +42,12 @@ suite('The client', () => {
     assert.match((await run('client.ts', '--help', 'all')).stdout, /32768 bytes/);
   });
 
-  test('reports that no server listens', async (t) => {
+  test('reports an error if no server is listening', async (t) => {
     const cluster = await prepareCluster(t);
     assertFails(await client(cluster, 'A', 'hello'), 1, /no server listens on 127\.0\.0\.1:/);
   });
 
-  test('names the known servers if one is unknown', async () => {
+  test('lists the valid server names if it is given an unknown one', async () => {
     assertFails(
       await run('client.ts', 'X', 'hello'),
       1,
@@ -73,7 +73,7 @@ suite('A server', () => {
     assertFails(await run('server.ts', 'A', '--nonsense'), 2, /unknown option '--nonsense'/);
   });
 
-  test('refuses to start twice, and does not touch the state of the running one', async (t) => {
+  test('refuses to start if already running, and leaves the state untouched', async (t) => {
     const cluster = await startCluster(t, { uids: ['A'] });
     const second = await run('server.ts', ...cluster.server('A').commandLine());
     assertFails(second, 1, /127\.0\.0\.1:[0-9]+ is in use: is this server running already\?/);
@@ -107,10 +107,10 @@ suite('A server exits and leaves its state file unchanged if the file is:', () =
     ['empty', '', /it is empty/],
     ['truncated', JSON.stringify(validState).slice(0, -20), /it is not JSON/],
     ['not JSON', 'hello', /it is not JSON/],
-    ['null', 'null', /does not hold a JSON object/],
+    ['the JSON value null', 'null', /does not hold a JSON object/],
     ['from another server', JSON.stringify({ ...validState, uid: 'B' }), /belongs to server "B"/],
     [
-      'inconsistent: promise below accepted id',
+      'inconsistent: the promised id is below the accepted id',
       JSON.stringify({ ...validState, promisedId: { number: 6, uid: 'C' } }),
       /its promised id is lower than its accepted id/,
     ],
@@ -152,7 +152,7 @@ suite('A server exits and leaves its state file unchanged if the file is:', () =
     assert.equal(readFileSync(target, 'utf8'), JSON.stringify(validState));
   });
 
-  test('(control: the valid file that these cases are derived from is accepted)', async (t) => {
+  test('(control case: with a valid file, the server starts normally)', async (t) => {
     const cluster = await prepareCluster(t);
     mkdirSync(cluster.stateDirectory);
     writeFileSync(cluster.server('A').stateFile, JSON.stringify(validState));
@@ -191,8 +191,8 @@ suite('Servers that were started with different cluster files', () => {
   });
 });
 
-suite('A server exits with an error on a disk failure:', () => {
-  test('a state directory that cannot be created', async (t) => {
+suite('A server exits with an error if', () => {
+  test('the state directory cannot be created', async (t) => {
     const cluster = await prepareCluster(t);
     writeFileSync(cluster.stateDirectory, 'a file, not a directory');
     const exit = await run('server.ts', ...cluster.server('A').commandLine());
@@ -205,20 +205,20 @@ suite('A server exits with an error on a disk failure:', () => {
     assertFails(inside, 1, /not a directory/);
   });
 
-  test('a trace file that cannot be opened', async (t) => {
+  test('the trace file cannot be opened', async (t) => {
     const cluster = await prepareCluster(t);
     const exit = await run('server.ts', ...cluster.server('A').commandLine('--trace', '/no/such'));
     assertFails(exit, 1, /trace file \/no\/such cannot be written: no such file or directory/);
   });
 
-  test('a trace file that cannot grow', async (t) => {
+  test('the trace file cannot grow', async (t) => {
     const cluster = await prepareCluster(t);
     const exit = await startOnFullDisk(cluster.server('A').commandLine()).end();
     assertFails(exit, 1, /trace file .*A\.ndjson cannot be written: file too large \(EFBIG\)/);
     assert.equal(cluster.server('A').state, null);
   });
 
-  test('a state file that cannot grow; the server sends nothing that is not saved', async (t) => {
+  test('the state file cannot grow (and the server sends no unsaved proposal)', async (t) => {
     const cluster = await prepareCluster(t);
     await cluster.server('A').start(); // this writes its storage id, but no state
     await cluster.server('A').interrupt();
@@ -288,7 +288,7 @@ suite('Server shutdown', () => {
     assert.ok(links.some((link) => isLease(link) && link.lease === null));
   });
 
-  test('is not triggered when the reader of stdout goes away', async (t) => {
+  test('is not triggered when the stdout pipe is closed', async (t) => {
     const cluster = await startCluster(t, { uids: ['A'] });
     const server = cluster.server('A');
     server.program.closeStdout();
@@ -342,7 +342,7 @@ test('simulate refuses to start if its trace would overwrite an unrelated file',
   assert.equal(exit.stdout, '');
 });
 
-test('a program exits by SIGINT when the reader of its stdout goes away', async () => {
+test('a program terminates with SIGINT when its stdout pipe is closed', async () => {
   const program = new Program('src/programs/simulate.ts', ['--seeds', '1-5']);
   program.closeStdout();
   const { signal, stderr } = await program.end();

@@ -56,7 +56,7 @@ const MODES: readonly (readonly [what: string, flags: string, lines: readonly Re
     ],
   ],
   [
-    'saves in isolation, to state files and to journals',
+    'the cost of saves alone, for state files and for journals',
     '--saves --updates 10 --no-memory',
     [/^a store with 10,000 links +[0-9]+ +[0-9]+ +[0-9]+\.[0-9]$/m],
   ],
@@ -85,7 +85,7 @@ test('the benchmark measures how long a small store blocks the event loop', asyn
   assert.equal(stdout.match(/( +[0-9]+\.[0-9]{2}){3}$/gm)?.length, 13);
 });
 
-test('the benchmark reports latency and throughput for every subject', async (t) => {
+test('the benchmark reports latency and throughput for each configuration it runs', async (t) => {
   const { stdout, report } = await runBenchmark(t, '--rounds 1 --updates 2 --no-memory');
   assert.equal(stdout.match(/ \/ (?:floor|echo) +[0-9.]+$/gm)?.length, 3);
   const { subjects, ratios } = report() as Report;

@@ -8,7 +8,7 @@ import { LONG_TEST_TIMEOUT_MS, Program } from '../support/processes.ts';
 
 const SAMPLE = ['--sample', '12', '--seed', '1'];
 
-test('every sampled mutant is killed, or listed with a reason', async (t) => {
+test('mutation testing: every sampled mutant is killed, or exempted with a reason', async (t) => {
   const mutate = 'test/lab/mutate/mutate.ts';
   const program = new Program(mutate, SAMPLE);
   const { code, stdout, stderr } = await program.end(LONG_TEST_TIMEOUT_MS);

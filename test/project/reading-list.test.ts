@@ -36,7 +36,7 @@ suite('A server with only the files that server.ts loads at startup', () => {
     await server.exited;
   });
 
-  test('gives a store query a final refusal that names the missing flag', async (t) => {
+  test('refuses a key-value query permanently, and says that --store is needed', async (t) => {
     const { port, start } = await copy(t);
     const server = start();
     t.after(async () => {

@@ -30,7 +30,7 @@ test('a request has no effect if a later request of the same client is already c
   assert.equal(applyRequest(chain, 2, requestId(1, 2, 3)).currentValue, 'value 2');
 });
 
-test('a request has no second effect after its client is evicted from the chain state', () => {
+test("a duplicate request has no effect even after its client's entry is evicted", () => {
   let chain = EMPTY_CHAIN;
   for (let instance = 1; instance <= MAX_REMEMBERED_CLIENTS + 1; instance += 1) {
     chain = applyRequest(chain, instance, requestId(instance, instance));

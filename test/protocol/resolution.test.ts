@@ -116,7 +116,7 @@ test("a refusal by a server's own acceptor does not change its round-trip estima
   assert.equal(backoff?.delayMs, 400);
 });
 
-test('a server whose retry is held back by another layer can still propose later', () => {
+test('a server can still propose after another mixin has suppressed its retry', () => {
   class Held extends UpdateQueue(BackoffResolution(ReplicatedValue)) {
     isHeld = false;
     protected override drive(): void {
@@ -162,7 +162,7 @@ const HIGHER_ACCEPT = {
   proposalValue: LINK,
 } as const;
 
-test('a server does not take over an instance again after its phase 1 found no value', () => {
+test('a server does not retry a stalled instance if its phase 1 found no value', () => {
   const server = startServer();
   assert.ok(takeOver(server));
   promiseNothing(server);
@@ -189,7 +189,7 @@ for (const when of ['during', 'after']) {
   });
 }
 
-test('a stopped replica has no timers left, even if its disk is full at the end', () => {
+test('stopping a replica cancels all its timers, even if the final save fails', () => {
   for (const replicaClass of [PlainReplica, MasterReplica]) {
     const server = startServer(replicaClass);
     advance(server); // gives it something to save
@@ -216,7 +216,7 @@ function slowCluster(servers: number, oneWayMs: number, seed: number, replicaCla
 }
 
 for (const oneWayMs of [0.5, 100, 400]) {
-  test(`five proposers, ${oneWayMs} ms one way: few rounds are wasted per value`, (t) => {
+  test(`five proposers waste at most 3 rounds per value at ${oneWayMs} ms delay`, (t) => {
     let wasted = 0;
     for (let seed = 1; seed <= 10; seed += 1) {
       const { world, uids, events } = slowCluster(5, oneWayMs, seed, PlainReplica);
@@ -231,7 +231,7 @@ for (const oneWayMs of [0.5, 100, 400]) {
 }
 
 for (const oneWayMs of [1, 400, 1_000, 2_000]) {
-  test(`nine servers, ${oneWayMs} ms one way: there is a master after a few round trips`, () => {
+  test(`nine servers elect a master in a few round trips at ${oneWayMs} ms delay`, () => {
     for (let seed = 1; seed <= 10; seed += 1) {
       const { world, events } = slowCluster(9, oneWayMs, seed, MasterReplica);
       world.runUntil(1_000 + 6 * 2 * oneWayMs);

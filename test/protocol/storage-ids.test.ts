@@ -91,7 +91,7 @@ suite('StorageIdCheck', () => {
     assert.equal(new Server('B').receive(a), 'stops');
   });
 
-  test('learns from its peers the ids of servers that have never contacted it', () => {
+  test('learns from its peers the storage ids of servers it has never heard from', () => {
     const a = new Server('A');
     const c = new Server('C');
     a.receive(new Server('B'));
@@ -99,7 +99,7 @@ suite('StorageIdCheck', () => {
     assert.equal(c.receive(new Server('B')), 'drops');
   });
 
-  test('drops messages between two servers that have recorded different ids for a third', () => {
+  test("drops messages between two servers that disagree on a third's storage id", () => {
     const a = new Server('A');
     const c = new Server('C');
     a.receive(new Server('B'));
@@ -131,7 +131,7 @@ suite('StorageIdCheck', () => {
     assert.equal(a.check.claim(), a.check.claim());
   });
 
-  test('records the id of a peer with no saved state, except on sync_request or progress', () => {
+  test("records a stateless peer's id, unless the message is sync_request or progress", () => {
     const a = new Server('A');
     const b = new Server('B', { hasState: false });
     a.receive(new Server('B', { hasState: false }), 'sync_request');
@@ -186,7 +186,7 @@ suite('StorageIdCheck', () => {
     assert.equal(b.receive(a, 'promise', claim), 'stops');
   });
 
-  test("stops a server with another cluster's disk only once a quorum has refused it", () => {
+  test("stops a server that uses another cluster's disk only after a quorum refuses it", () => {
     const connectedCluster = () => {
       const servers = ['A', 'B', 'C'].map((uid) => new Server(uid));
       for (const receiver of servers)
@@ -202,7 +202,7 @@ suite('StorageIdCheck', () => {
     );
   });
 
-  test("accepts a peer's first storage id after an upgrade, but not after a disk wipe", () => {
+  test('accepts the first storage id of an upgraded peer, but not of a wiped one', () => {
     const a = new Server('A');
     const c = new Server('C');
     a.check.admitWithoutClaim('B', true);
@@ -220,7 +220,7 @@ suite('StorageIdCheck', () => {
     assert.equal(a.receive(new Server('B', { isUpgraded: true })), 'drops');
   });
 
-  test('accepts a new server that voted before its peer was upgraded to storage ids', () => {
+  test("accepts a server that voted while its peer's release had no storage ids", () => {
     const b = new Server('B');
     b.check.admitWithoutClaim('A', false);
     const upgraded = new Server('A', { isUpgraded: true });
@@ -274,7 +274,7 @@ suite('The storage id data in a datagram', () => {
     proposalId: { number: 2, uid: 'A' },
   } as const;
 
-  test('is decoded as it was encoded, and does not affect decoding of the JSON message', () => {
+  test('survives encoding and decoding, and leaves the JSON message readable', () => {
     const longest = Object.fromEntries([...'ABCDEFGHI'].map((uid) => [`${uid}9999`, 'ffffffff']));
     for (const peers of [{}, { B: 'r7', C2: UNKNOWN_ID }, longest]) {
       for (const [id, hasState] of [
@@ -296,7 +296,7 @@ suite('The storage id data in a datagram', () => {
     }
   });
 
-  test('is decoded as absent if the JSON is followed only by ordinary whitespace', () => {
+  test('is treated as absent if only ordinary whitespace follows the JSON message', () => {
     for (const end of ['', '\n', ' \n', '\r\n', ' '.repeat(7), '\t'.repeat(13)]) {
       assert.equal(decodeClaim(claimBytesOf(Buffer.from(`{}${end}`))), null);
     }
@@ -311,7 +311,7 @@ suite('StorageIdExchange', () => {
     return { exchange: new StorageIdExchange(options), sent };
   }
 
-  test('tells a peer of an older release, on request, whether it has a record of it', () => {
+  test('answers an older-release peer that asks whether this server knows it', () => {
     const a = new Server('A');
     a.receive(new Server('B'));
     const { exchange, sent } = exchangeOf(a);
@@ -333,7 +333,7 @@ suite('StorageIdExchange', () => {
     assert.doesNotThrow(() => exchange.receiveControl('C', Uint8Array.of(5, 1)));
   });
 
-  test('lets a server with a saved state start even if a legacy peer has recorded it', async () => {
+  test('lets a server with saved state start even if an older-release peer knows it', async () => {
     const b = new Server('B', { hasState: false });
     const { exchange } = exchangeOf(b);
     const started = exchange.queryPeers(['A']);

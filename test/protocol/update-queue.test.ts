@@ -132,7 +132,7 @@ suite('During shutdown, UpdateQueue', () => {
 });
 
 suite('UpdateQueue drops', () => {
-  test('a request that is too long to send, and tells the client that it may retry', () => {
+  test('a request too long for a datagram, and tells the client that it may retry', () => {
     const server = new Harness();
     server.canCarry = () => false;
     server.request(1);
@@ -143,7 +143,7 @@ suite('UpdateQueue drops', () => {
     ]);
   });
 
-  test('a read once it is answered, so the read does not count as waiting', () => {
+  test('an answered read, which then no longer counts towards the queue length', () => {
     const server = new Harness(['A']).read(1).submit('x');
     assert.equal(server.updateEvents('queued')[0]?.[1], 1);
   });

@@ -81,7 +81,7 @@ suite('A mistyped flag', () => {
     [['-output', 'x.svg'], '--output x.svg'],
     [['--', 'a.txt', '--master'], 'a.txt --master'],
   ] as const) {
-    test(`in ${JSON.stringify(typed)} is refused with the corrected command`, () => {
+    test(`is refused with the corrected command: ${JSON.stringify(typed)}`, () => {
       const [, advice] = catchUsageError(() => parse(...typed)).split('; try: ');
       assert.equal(advice, `npm run draw -- ${corrected}`);
     });
@@ -98,14 +98,14 @@ suite('A mistyped flag', () => {
     );
   });
 
-  test('is not taken for the value of the flag before it', () => {
+  test('is not parsed as the value of the preceding flag', () => {
     assert.match(
       catchUsageError(() => parse('--state-dir', '--master')),
       /^--state-dir needs a value/,
     );
   });
 
-  test('gets a suggestion from the basic server, even for --store', async () => {
+  test("gets a suggestion from the basic server, even for an extension's flag", async () => {
     await assert.rejects(readPlainOptions(['A', 'store']), /try: .* A --store$/);
     const known = [...Object.values(PLAIN_FLAGS).flat(), ...EXTENSION_FLAGS].map(
       ([flags]) => flags,
@@ -116,7 +116,7 @@ suite('A mistyped flag', () => {
 });
 
 suite('A value on the command line', () => {
-  test('has surrounding whitespace removed, and so does a flag name', () => {
+  test('is trimmed of surrounding whitespace, as are flag names', () => {
     const { operands, flags } = parse(' a.txt ', '--seed', ' 5\r', '--master\r');
     assert.deepEqual([operands, flags['seed'], flags['master']], [['a.txt'], '5', true]);
   });
@@ -163,7 +163,7 @@ suite('A flag that npm consumed because -- was missing', () => {
     [{ o: 'true' }, ['a.txt', 'x.svg'], '… --output FILE'],
     [{ master: 'true', loglevel: 'verbose' }, [], '--master --verbose'],
   ] as const) {
-    test(`as npm config ${JSON.stringify(settings)} is refused with the corrected command`, (t) => {
+    test(`is refused with the corrected command (npm config ${JSON.stringify(settings)})`, (t) => {
       startByNpm(t, settings);
       const [, advice] = catchUsageError(() => parse(...args)).split(', as in: ');
       assert.equal(advice, `npm run x -- ${corrected}`);
@@ -184,7 +184,7 @@ suite('A flag that npm consumed because -- was missing', () => {
     });
   }
 
-  test('makes the basic server print the corrected command, even for --store', async (t) => {
+  test('makes the basic server print the corrected command for an extension flag', async (t) => {
     startByNpm(t, { store: 'true' });
     await assert.rejects(readPlainOptions(['A']), /npm run x -- A --store$/);
   });

@@ -38,7 +38,7 @@ class Pair {
   }
 }
 
-test('with a small MTU, Fragmenter loses the first long message and fragments the rest', () => {
+test('Fragmenter starts fragmenting after a small MTU drops the first long message', () => {
   const pair = new Pair();
   pair.mtuBytes = 1_232;
   assert.equal(pair.send(message(40_000)), null);
@@ -50,7 +50,7 @@ test('with a small MTU, Fragmenter loses the first long message and fragments th
   assert.deepEqual(pair.send(message(40_000)), message(40_000));
 });
 
-test('Fragmenter sends long messages whole while its probes show that they arrive', () => {
+test('Fragmenter does not fragment while its probes show that large datagrams arrive', () => {
   const pair = new Pair();
   const datagramCounts = [1, 2, 3, 4].map(() => {
     pair.nowMs += 1_000;

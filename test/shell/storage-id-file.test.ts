@@ -29,7 +29,7 @@ suite('StorageIdFile', () => {
     assert.throws(() => file.load(), /newer version/);
   });
 
-  test('reads the peers that an earlier release has recorded in the marker file', (t) => {
+  test('reads which peers have voted from the .mark file of an earlier release', (t) => {
     const directory = temporaryDirectory(t);
     const file = new StorageIdFile(directory, 'A');
     assert.equal(file.hasState, false);

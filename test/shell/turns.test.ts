@@ -67,7 +67,7 @@ suite('Turns (the event handlers of a server, run one at a time)', () => {
     assert.deepEqual(errors.map(String), ['Error: the disk is full']);
   });
 
-  test('run before all timers if scheduled without a delay and not cancelled', async () => {
+  test('run before any timer if scheduled with zero delay, unless cancelled', async () => {
     const { turns } = createRecordedTurns();
     const calls: string[] = [];
     const done = new Promise<void>((resolve) => turns.after(1, resolve));

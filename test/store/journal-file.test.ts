@@ -246,7 +246,7 @@ suite('A state directory in the other file format (JSON or journal)', () => {
     assert.deepEqual(open(directory).load(), stateAt(7));
   });
 
-  test('is refused if the file is damaged', (t) => {
+  test('is not migrated to a journal if its JSON file is corrupt', (t) => {
     const directory = withJson(t);
     const path = join(directory, 'A.json');
     writeFileSync(path, readFileSync(path, 'utf8').replace(':7', ':8'));

@@ -60,7 +60,7 @@ suite('npm run journal', () => {
     return { path: file.path, bytes: bytes.subarray(0, bytes.indexOf(0)) };
   }
 
-  test('prints each line, and the resulting state', async (t) => {
+  test('prints each line of a journal, and the resulting state', async (t) => {
     const { path } = writeJournal(t);
     const { code, stdout, stderr } = await run(PRINTER, path);
     assert.deepEqual([code, stderr], [0, '']);

@@ -89,7 +89,7 @@ suite('A journal copy that was made while the server appended', () => {
     assert.throws(() => readUpToGap(zeroed(30, 40)), /line 1 is corrupt/);
   });
 
-  test('is used by rescue with a warning, and by no other reader', async (t) => {
+  test('is read with a warning by npm run rescue, but refused by readStateOnDisk', async (t) => {
     const directory = temporaryDirectory(t);
     const file = new JournalFile(directory, 'A');
     for (const state of generateStoreStates(9)) file.save(state);
@@ -109,7 +109,7 @@ suite('The lines of a journal stay short', () => {
   const longestLineIn = (bytes: Uint8Array = new Uint8Array()): number =>
     Math.max(...[...readJournalEntries(bytes)].map((entry) => entry.bytes.length));
 
-  test('for a state with large records, as in leaderless mode, or a few long entries', () => {
+  test('even if the state has large nested records (leaderless mode) or long entries', () => {
     const record = (count: number, value: unknown) =>
       Object.fromEntries(Array.from({ length: count }, (_, n) => [n, value]));
     const instances = record(3, record(10, { seen: { update: TEXT }, chosen: { update: TEXT } }));
@@ -119,7 +119,7 @@ suite('The lines of a journal stay short', () => {
     assert.deepEqual(new Journal().load(piece?.bytes ?? INTACT).state, state);
   });
 
-  test('if one save replaces a large snapshot', () => {
+  test('even if a single save replaces a large snapshot', () => {
     const stateWith = (text: string) => stateAt(1, { kept: { parts: Array(520).fill(text) } });
     const large = new Journal(100_000_000);
     large.save(stateWith('old'));

@@ -64,7 +64,7 @@ test('--replace swaps a lost server C for a new server C2 in one step', async (t
   assert.match(stdout, /server C is no longer a member, and exits\n/);
 });
 
-test('a passive server follows the chain, and cannot be given a vote', async (t) => {
+test('a passive server learns chosen values, but cannot be made a voting member', async (t) => {
   const cluster = await startCluster(t, { uids: ['A'], flags: ['--members'] });
   const passive = await startJoiningServer(t, cluster, 'P', '--passive');
   await waitUntilJoined(cluster, passive);

@@ -41,17 +41,18 @@ function machineAfter(makeCommand: (n: number) => string): KeyValue {
 }
 
 const COMMANDS: Record<string, (n: number) => string> = {
-  'values with one character beyond Latin-1': (n) => `set k${n} ${TEXT}€`,
-  'ASCII values under a key beyond Latin-1': (n) => `set €${n} ${TEXT}`,
-  'short values in long commands': (n) =>
+  'values with one non-Latin-1 character': (n) => `set k${n} ${TEXT}€`,
+  'ASCII values under non-Latin-1 keys': (n) => `set €${n} ${TEXT}`,
+  'short values parsed from long commands': (n) =>
     `set the-key-of-number-${n} ${PADDING} a-rather-short-value`,
   'keys that outlive their long values': (n) =>
     `all "set the-key-of-number-${n} 1${PADDING}" "set long ${TEXT}"`,
-  'locks from long commands': (n) => `lock the-lock-of-number-${n} the-owner-of-it ${PADDING} 500`,
+  'locks parsed from long commands': (n) =>
+    `lock the-lock-of-number-${n} the-owner-of-it ${PADDING} 500`,
 };
 
 for (const [name, makeCommand] of Object.entries(COMMANDS)) {
-  test(`KeyValue.bytes covers what V8 retains for ${name}`, () => {
+  test(`KeyValue.bytes does not underestimate heap use for ${name}`, () => {
     assertEstimated(
       () => machineAfter(makeCommand),
       ({ bytes }) => bytes,
@@ -70,7 +71,7 @@ test('an entry of the client table does not keep its command in memory', () => {
   assertEstimated(build, (table) => [...table.snapshot()].length * 500);
 });
 
-test('LinkList.bytes covers commands with one character beyond Latin-1', () => {
+test('LinkList.bytes does not underestimate heap use for non-Latin-1 commands', () => {
   const build = () => {
     const links = new LinkList(10);
     for (let n = 1; n <= COUNT; n += 1) {

@@ -137,7 +137,7 @@ suite('Rescue from surviving disks', () => {
     assert.throws(buildState, /^Error: the old cluster had a server B, .* a new name, like B2$/);
   });
 
-  test("recovers the value of a non-store server, and rejects a wiped server's state", () => {
+  test('recovers the value of a server without --store, and rejects a wiped state', () => {
     const server = new ReplicaHarness(PlainReplica, UIDS);
     server.replica.start();
     server.replica.receive('B', {
