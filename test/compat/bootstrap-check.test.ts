@@ -43,7 +43,7 @@ suite('The bootstrap check (Witness)', () => {
     return { directory, witnesses, ask, mark };
   }
 
-  test('detects that a server lost its state, even after the witness restarts', async (t) => {
+  test('detects a server’s lost state even if the peer that saw it vote restarts', async (t) => {
     const { directory, witnesses, ask, mark } = await createCluster(t, ['A', 'B', 'C']);
     assert.equal(witnesses.get('A')?.hasState, false);
     assert.equal(await ask('B'), null);
@@ -74,7 +74,7 @@ suite('The bootstrap check (Witness)', () => {
     assert.equal(await ask('B'), 'A');
   });
 
-  test('records voters in the marker file, and tolerates a torn last line', (t) => {
+  test('remembers on disk which peers have voted, and ignores a torn last line', (t) => {
     const directory = temporaryDirectory(t);
     const hasRecordOf = (witness: Witness, uid: Uid) =>
       witness.take(uid, Uint8Array.of(4))?.answer?.[1] === 1;

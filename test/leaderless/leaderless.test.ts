@@ -55,11 +55,11 @@ suite('The EPaxos execution order', () => {
   });
 
   for (const [description, dependencyOf] of [
-    ['for one dependency', () => 1],
-    ['in a chain', (number: number) => number - 1],
+    ['all commands depend on the first one', () => 1],
+    ['each command depends on the previous one', (number: number) => number - 1],
   ] as const) {
     const options = skipOnWindows('Windows counts CPU time in steps of about 16 ms');
-    test(`takes linear time if commands wait ${description}`, options, () => {
+    test(`is computed in linear time if ${description}`, options, () => {
       const measureCpuTime = (commands: number) => {
         const order = new ExecutionOrder(() => false);
         const startUsage = process.cpuUsage(); // CPU time, so that other processes do not matter
@@ -103,7 +103,7 @@ suite('The EPaxos conflict index', () => {
   const set = (key: string, id = 'A-00000000-1') => ({ update: `set ${key} 1`, id });
   const barrier = { read: null, id: 'A-00000000-2' };
 
-  test('makes a command depend on its key’s unexecuted commands and last executed one', () => {
+  test('returns a key’s unexecuted commands and its last executed one as dependencies', () => {
     const index = new ConflictIndex();
     assert.equal(index.recordExecution(1, set('a')), 1);
     assert.equal(index.recordExecution(2, set('a')), 2);
@@ -114,7 +114,7 @@ suite('The EPaxos conflict index', () => {
     assert.deepEqual(index.dependenciesFor(['key a', 'key b', 'key c']), [2, 3]);
   });
 
-  test('makes every command after a barrier depend on it, and does not reset key versions', () => {
+  test('makes a barrier a dependency of all later commands, and keeps key versions', () => {
     const index = new ConflictIndex();
     index.recordExecution(1, set('a'));
     index.addUnexecuted(2, barrier);
@@ -141,7 +141,7 @@ test('an EPaxos server reports its status even before its first snapshot', () =>
   assert.doesNotMatch(statusText, /nothing yet|log/);
 });
 
-test('--leaderless rejects options that need a leader or another kind of state', () => {
+test('--leaderless cannot be combined with --master, --store, --members and the like', () => {
   const flags = ['--master', '--store', '--members', '--rejoin', '--keep-links=5', '--prefer=B'];
   for (const flag of flags) {
     const [name = ''] = flag.split('=');

@@ -5,7 +5,7 @@ import { LeaderlessReplica, ThriftyReplica } from '../../src/beyond/leaderless/r
 import { readServerOptions } from '../../src/beyond/shell/server-options.ts';
 import { Cluster } from '../support/leaderless-cluster.ts';
 
-test('thrifty EPaxos sends one pre_accept instead of two, and commits to all servers', () => {
+test('thrifty EPaxos sends pre_accept to one of two peers, but commit to both', () => {
   const datagrams = [LeaderlessReplica, ThriftyReplica].map((replicaClass) => {
     const cluster = new Cluster(replicaClass);
     cluster.ask('A', 'request', 'set a 1');

@@ -165,7 +165,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.equal(executeStory(story).text, story);
   });
 
-  test('delivers a message that is dragged to its server, and only there', async (t) => {
+  test('delivers a dragged message only if it is dropped on its recipient', async (t) => {
     const { page } = await openPlayground(t);
     await page.click(key('submit A'));
     const centreOf = async (name: string) => {
@@ -232,7 +232,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.equal(await count(page, '.row.lit'), 1);
   });
 
-  test('handles single-key shortcuts with any focus, except in a text field', async (t) => {
+  test('handles single-key shortcuts unless a text field has the focus', async (t) => {
     const { page } = await openPlayground(t, { hash: '#at=02-duel:30' });
     const names =
       (await page.evaluate(`[...document.querySelectorAll('input, select, .line, button')]
@@ -337,7 +337,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.deepEqual(await findAccessibilityViolations(page), []);
   });
 
-  test('seeks with the timeline slider, and filters the diagram', async (t) => {
+  test('jumps to a step with the timeline slider, and filters the diagram', async (t) => {
     const { page } = await openPlayground(t, { hash: '#at=02-duel:30' });
     const tape = page.locator(key('timeline'));
     await tape.fill('4');
@@ -520,7 +520,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.notEqual(await background(), 'rgb(255, 255, 255)');
   });
 
-  test('autoplays, and stops at the selected events', async (t) => {
+  test('stops autoplay at an event of a type that the user has selected', async (t) => {
     const { page } = await openPlayground(t);
     await page.selectOption(key('speed'), '5');
     await page.check(key('stop chosen'));
@@ -530,7 +530,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.match(await page.innerText(key('play')), /Play/);
   });
 
-  test('stops autoplay at the selected event even in the middle of a command', async (t) => {
+  test('stops autoplay at a selected event type even partway through a command', async (t) => {
     const { page } = await openPlayground(t);
     const commands = ['cluster A B C', 'start A B C', 'submit A v', 'deliver all', 'submit B w'];
     await pasteAndPlayStory(page, commands.join('\n\n'));
@@ -543,7 +543,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.match(await page.innerText('.line >> nth=-1'), /CHOSEN$/);
   });
 
-  test('refuses to copy a story in the middle of a command, and says why', async (t) => {
+  test('refuses to copy the story while a command is half played, and says why', async (t) => {
     const { page } = await openPlayground(t);
     const setup = 'cluster A B C\n\nstart A B C\n\npause A\n\nsubmit B v\n\nsubmit C w\n\n';
     await pasteAndPlayStory(page, `${setup}deliver all\n\nwait 3000\n\nresume A\n`);
@@ -555,7 +555,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.match(await copyStoryFromPage(page), /^resume A$/m);
   });
 
-  test('shows the bug that a command injected, and rejects a non-numeric seed', async (t) => {
+  test('selects an injected bug in the rules menu, and rejects a non-numeric seed', async (t) => {
     const { page } = await openPlayground(t);
     await page.fill('#value', 'break quorum-of-one');
     await page.click(key('command'));

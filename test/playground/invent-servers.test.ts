@@ -59,7 +59,7 @@ test('ByMyRules persists custom acceptor fields only if the protocol defines som
   assert.deepEqual(extraMemoryAcrossCrash(paxos), [undefined, undefined]);
 });
 
-test('ByMyRules stays safe under loss and crashes if a custom field holds the promise', () => {
+test('a ByMyRules server that stores promises in a custom field is safe under faults', () => {
   const broken = (Base: ReplicaClass) => ByMyRules(Base, WITH_OWN_FIELD);
   for (let seed = 1; seed <= 3; seed += 1) {
     const schedule = generateSchedule(seed, 3, 30, ['loss', 'crashes']);
@@ -67,7 +67,7 @@ test('ByMyRules stays safe under loss and crashes if a custom field holds the pr
   }
 });
 
-test('ByMyRules uses the quorum of each phase', () => {
+test('a ByMyRules server uses the protocol’s separate quorum sizes for phases 1 and 2', () => {
   const flexible: Protocol = { ...paxos, quorum: (_servers, phase) => (phase === 1 ? 4 : 2) };
   const world = startCluster(flexible, 5);
   assert.equal(replicaOf(world, 'A').quorum, 4, 'a server that rejoins must ask four others');

@@ -209,7 +209,7 @@ test('every counterexample yields the same chosen values when replayed on the re
   }
 });
 
-test('unmodified Paxos refuses a step of every schedule in which a design chose two values', () => {
+test('real Paxos cannot complete any schedule in which a flawed design chose two values', () => {
   for (const { choice, fault } of FAULTS.filter(({ fault }) => fault.down === null)) {
     const create: CreateInstance = (uid) => PaxosInstance.restore(uid, 2, UNTOUCHED);
     const { steps, announced } = playWithRoles(create, fault);
@@ -236,7 +236,7 @@ test('every counterexample can be shown in the cluster view, one message at a ti
   }
 });
 
-test('the chapter shows the shortest schedule of each protocol on the way to Paxos', () => {
+test('the chapter’s listings match the counterexamples of the designs that lead to Paxos', () => {
   const listings = LISTINGS.filter(({ title }) => title.startsWith('`#invent='));
   assert.deepEqual(
     listings.map(({ title }) => title.slice('`#invent='.length, title.indexOf('`', 1))),

@@ -109,7 +109,7 @@ suite('npm run play', { concurrency: true }, () => {
     assert.match(failed.stderr, /^error: the playground .* cannot be written: /);
   });
 
-  test('overwrites no file except an earlier playground', async (t: TestContext) => {
+  test('refuses to overwrite a file that is not a generated playground', async (t: TestContext) => {
     const file = join(temporaryDirectory(t), 'index.html');
     writeFileSync(file, '<!doctype html>\n<title>My own page</title>\n');
     const { code, stderr } = await run(PLAY, '--output', file);

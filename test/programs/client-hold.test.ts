@@ -90,7 +90,7 @@ function captureStderr(t: TestContext): string[] {
 
 const sh = (script: string) => ['sh', '-c', script];
 
-test('--hold passes on the token and the exit code, and renews the lock', NEEDS_SH, async (t) => {
+test('--hold sets LOCK_TOKEN, renews the lock, and relays the exit code', NEEDS_SH, async (t) => {
   const stderrLines = captureStderr(t);
   const directory = mkdtempSync(join(tmpdir(), 'hold-'));
   t.after(() => rmSync(directory, { recursive: true }));
@@ -150,7 +150,7 @@ test('--hold acquires its lock although the first reply is lost', NEEDS_SH, asyn
   assert.equal(store.machine.query('lock job'), null);
 });
 
-test('--hold requests the lock again if the grant arrives too late', NEEDS_SH, async (t) => {
+test('--hold requests the lock again if the grant was slow to arrive', NEEDS_SH, async (t) => {
   captureStderr(t);
   const store = new FakeStore();
   store.shouldTimeOut = (line) => {
@@ -235,7 +235,7 @@ test('--hold warns if --for is too short to survive a master failover', NEEDS_SH
   }
 });
 
-test('the recommended --for outlasts a worst-case master failover', () => {
+test('the recommended lock duration (--for) outlasts a worst-case master failover', () => {
   const renewedAfterMs = FAILOVER_SAFE_LOCK_MS / 3;
   const graceMs = 2_000;
   const remainingMs = FAILOVER_SAFE_LOCK_MS - renewedAfterMs - graceMs;

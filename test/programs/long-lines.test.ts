@@ -48,7 +48,7 @@ test('readStreamLines stops reading an endless line at the limit', async () => {
   assert.equal(chunks, 2);
 });
 
-test('readStreamLines counts UTF-8 bytes without the line end, in any encoding', async () => {
+test('readStreamLines limits a line by its UTF-8 size, even if the input is UTF-16', async () => {
   for (const encoding of ['utf8', 'utf16le'] as const) {
     const read = (text: string) =>
       collectLines(readStreamLines(Readable.from([Buffer.from(`\ufeff${text}`, encoding)]), 6));
@@ -57,7 +57,7 @@ test('readStreamLines counts UTF-8 bytes without the line end, in any encoding',
   }
 });
 
-test('createLineReader truncates a long line and continues, in any chunking', async () => {
+test('createLineReader truncates a long line and reads on, however input is chunked', async () => {
   const bytes = Buffer.from(`€€\r\nseven77\n${'€'.repeat(99)}\nlast`);
   for (const chunks of [[bytes], [...bytes].map((byte) => Buffer.of(byte))]) {
     const lines = await collectLines(createLineReader({ input: Readable.from(chunks) }, 6));
@@ -67,7 +67,7 @@ test('createLineReader truncates a long line and continues, in any chunking', as
   }
 });
 
-test('createLineReader obeys Ctrl-U after a long paste, and restores raw mode', async () => {
+test('createLineReader erases a long paste on Ctrl-U, and leaves raw mode at the end', async () => {
   const modes: boolean[] = [];
   const input = Object.assign(Readable.from([`${LONG_LINE}\x15short\r`]), {
     setRawMode: (isRaw: boolean) => modes.push(isRaw),
@@ -77,7 +77,7 @@ test('createLineReader obeys Ctrl-U after a long paste, and restores raw mode', 
   assert.deepEqual(modes, [true, false]);
 });
 
-test('the prompts reject an over-long line, and accept the next one', async () => {
+test('every interactive prompt rejects an over-long line, and accepts the next line', async () => {
   const accepted: string[] = [];
   const accept = async (line: string) => `${accepted.push(line)}`;
   const outputs = [
@@ -111,13 +111,13 @@ test('a long line in a trace, history or story is reported with its line number'
   assert.match(stderr, /line 2 is longer than the limit of 1048576 bytes; [ a-z]+\n$/);
 });
 
-test('an error in a story quotes only the ends of a long command', () => {
+test('a story’s error message stays short even if the invalid command is very long', () => {
   for (const command of ['', 'deliver !', 'break ', 'crash A at ']) {
     const story = `cluster A\n${command}${'x'.repeat(9_999)}`;
     assert.throws(() => executeStory(story), /^Error: line 2: .{1,300}$/);
   }
 });
 
-test('a story refuses a long list of servers before it creates them', () => {
+test('a story that declares more than 100 servers is rejected', () => {
   assert.throws(() => executeStory(`cluster${' A'.repeat(101)}`), /at most 100 servers, not 101$/);
 });

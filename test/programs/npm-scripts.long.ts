@@ -62,7 +62,7 @@ function npm(t: TestContext, cwd: string, ...args: string[]) {
   };
 }
 
-test('npm run client reaches the cluster of npm start, which Ctrl-C stops', { skip }, async (t) => {
+test('`npm start` runs a cluster that serves the client until Ctrl-C', { skip }, async (t) => {
   const project = await copyProject(t);
   const cluster = npm(t, project, 'start');
   await cluster.prints(/try: npm run client A hello\n(?:[\s\S]*?listens on){3}/);
@@ -87,7 +87,7 @@ test('one Ctrl-C stops npm run server cleanly', { skip }, async (t) => {
   assert.equal(code, 0);
 });
 
-test('npm run client fails if a flag is given without --', { skip }, async (t) => {
+test('`npm run client` fails if a flag comes before npm’s -- separator', { skip }, async (t) => {
   // Only this package's own scripts get the hint, so it runs in the project itself.
   const { clusterFile } = await prepareCluster(t);
   const args = ['A', 'hello', '--wait', '--', '--cluster', clusterFile];

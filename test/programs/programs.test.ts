@@ -116,7 +116,7 @@ suite('A message that a server rejects', () => {
 
 const NEEDS_ASYNC_PIPES = skipOnWindows('on Windows a write to a full pipe blocks the program');
 
-test('a failing program flushes its output to a slow reader', NEEDS_ASYNC_PIPES, async () => {
+test('a failing program writes all its output even to a slow pipe', NEEDS_ASYNC_PIPES, async () => {
   const code = `
     import { Failure } from "./src/shell/runtime/failure.ts";
     import { runProgram } from "./src/shell/program.ts";

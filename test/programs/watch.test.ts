@@ -121,7 +121,7 @@ suite('Followed trace files', () => {
     assert.deepEqual([reader.beginCount, reader.notes], [1, []]);
   });
 
-  test('get a single "waiting" note if they still have no event after one second', (t) => {
+  test('are each reported once if they still contain no event after one second', (t) => {
     const [a, b] = tracePaths(t);
     let nowMs = 0;
     const reader = new RecordingFollower(t, [a, b], () => nowMs);
@@ -199,7 +199,7 @@ suite('Followed trace files', () => {
       /a\.ndjson:1 is not an event of a trace: .+: this whole trace is/,
     ],
     [
-      'repeats the server of another',
+      'traces the same server as another file',
       allStarts,
       allStarts,
       /b\.ndjson:1: server A already has events in another file/,
@@ -211,14 +211,14 @@ suite('Followed trace files', () => {
       /a\.ndjson:1: the start of server A is missing/,
     ],
   ] as const) {
-    test(`are skipped with a reason if one ${title}`, (t) => {
+    test(`exclude, with a reason, a file that ${title}`, (t) => {
       const { leftOut } = new RecordingFollower(t, writeFiles(t, traceOfA, traceOfB)).readOn();
       assert.equal(leftOut.length, 1);
       assert.match(leftOut[0] ?? '', reason);
     });
   }
 
-  test('are skipped with a reason if one is a directory', (t) => {
+  test('exclude, with a reason, a path that is a directory', (t) => {
     const { leftOut } = new RecordingFollower(t, [
       temporaryDirectory(t),
       ...writeFiles(t, ''),
@@ -285,7 +285,7 @@ suite('LiveRun', () => {
     }
   });
 
-  test('keeps only the latest events, and reports earlier violations', () => {
+  test('keeps only the latest events, but still reports violations in dropped ones', () => {
     const { events, last } = runWithTwoValues();
     const live = new LiveRun(UIDS, UIDS, [], 100);
     const violated = events.flatMap((event) => live.observe(event)?.invariant ?? []);
@@ -361,7 +361,7 @@ suite('The HTTP server of the live page', () => {
     assert.ok(!isOwnHost('fuzzy-disco-7-8080.app.github.dev', { port: 0 }, {}));
   });
 
-  test('pushes the page at first, and again whenever it changes', async (t) => {
+  test('pushes the page when a browser connects, and again on every change', async (t) => {
     const server = await startServer(t);
     server.show(renderLivePage(NO_RUN, 'one'));
     const events = readSentEvents(server.url);
@@ -471,9 +471,9 @@ suite('A live diagram', { concurrency: true }, () => {
     'no events from B, C for 25 s: ' +
     'such a server was killed or paused, or no longer writes its trace.';
   for (const [title, { events: tracedEvents }, agoMs, statusLine] of [
-    ['names servers that have been silent for long', threeServers, 60_000, silenceNote],
-    ['does not name servers after a short silence', threeServers, 10_000, ''],
-    ['does not name the silent server of a one-server cluster', oneServer, 60_000, ''],
+    ['warns about servers that have long been silent', threeServers, 60_000, silenceNote],
+    ['does not warn about servers after a short silence', threeServers, 10_000, ''],
+    ['does not warn about silence in a one-server cluster', oneServer, 60_000, ''],
   ] as const) {
     test(title, async (t) => {
       const startMs = Date.now() - agoMs;
@@ -484,7 +484,7 @@ suite('A live diagram', { concurrency: true }, () => {
     });
   }
 
-  test('says why a trace is skipped, and when it is read again', async (t) => {
+  test('reports why a trace file is skipped, and reports rereading a replaced file', async (t) => {
     const { paths, said, events } = await follow(t, toNdjson(EVENTS_OF_A), 'hello\n');
     const [, badPath = ''] = paths;
     const { data } = await nextEvent(events, (event) => event.data.includes('data-uid="A"'));

@@ -106,7 +106,7 @@ suite('Datagrams', () => {
     });
   });
 
-  test('decodeDatagram never throws, and gives a short, printable reason', () => {
+  test('decodeDatagram never throws, and explains a rejection in short, printable text', () => {
     const messages = samples();
     const texts = fc.oneof(
       withDamagedField(messages).map((message) => JSON.stringify(message)),
@@ -180,7 +180,7 @@ suite('Journals', () => {
     });
   });
 
-  test('a journal with a flipped bit is refused, or gives the latest state', () =>
+  test('a journal with a flipped bit is refused, or still loads the latest state', () =>
     assertFailsCleanly(150, fc.tuple(histories, fc.nat(), fc.nat(7)), ([states, pick, bit]) => {
       const file = filesAfter(states).at(-1) as Buffer;
       const offset = pick % file.length;
@@ -188,7 +188,7 @@ suite('Journals', () => {
       assert.deepEqual(load(file), states.at(-1));
     }));
 
-  test('a truncated journal is refused, or gives a state that was saved', () =>
+  test('a truncated journal is refused, or loads its last completely saved state', () =>
     assertFailsCleanly(150, fc.tuple(histories, fc.nat()), ([states, pick]) => {
       const files = filesAfter(states);
       const file = files.at(-1) as Buffer;

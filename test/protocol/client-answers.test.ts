@@ -105,14 +105,14 @@ suite('After a server has skipped instances by catching up,', () => {
     assert.deepEqual(server.dropReasons, ['it was chosen in instance 4']);
   });
 
-  test('a request whose client may have been evicted is refused as outcome unknown', () => {
+  test('a request gets "outcome unknown" if its client’s record may have been evicted', () => {
     const server = restoredServer().ask('c1', request).jump(200, { forgottenUpTo: 99 });
     assert.equal(server.replies.length, 1);
     assert.match(JSON.stringify(server.replies), /"refused".*is no longer known/);
     assert.deepEqual(server.dropReasons, ['the request is too old: nobody knows if it was chosen']);
   });
 
-  test('a request that is newer than all evicted clients keeps waiting', () => {
+  test('a request stays queued if it is too recent for its record to have been evicted', () => {
     const server = restoredServer().ask('c1', request).jump(9, { forgottenUpTo: 2 });
     assert.deepEqual([server.replies, server.waiting], [[], 1]);
   });
@@ -156,7 +156,7 @@ suite('A queued client request', () => {
 });
 
 suite('A read', () => {
-  test('that is repeated is answered once, at the address of its latest copy', () => {
+  test('that is retried is answered once, at the address of the latest retry', () => {
     const server = new Harness().read('1').read('1').promise().read('1').accept();
     assert.deepEqual(server.repliesByClient, [valueReplyTo('1', 2, null)]);
     assert.equal(server.waiting, 0);
@@ -199,7 +199,7 @@ suite('A read', () => {
     );
   });
 
-  test('is refused when too many reads are already batched into one link', () => {
+  test('is refused if the maximum number of reads is already waiting', () => {
     const server = new Harness();
     for (let n = 1; n <= MAX_WAITING; n += 1) server.read(n.toString(16));
     assert.deepEqual([server.waiting, server.repliesByClient], [1, []]);
@@ -266,7 +266,7 @@ suite('A master', () => {
     assert.ok(retrying.replica.isMaster);
   });
 
-  test('refuses a pending request instead of confirming it once its lease has expired', () => {
+  test('whose lease has expired refuses a pending request, even if it is then chosen', () => {
     const server = startAsMaster().ask('c1', newRequest).advance(9_500);
     assert.equal(server.replica.isMaster, false);
     const proposalValue = { update: 'x', id: 'A-00000000-1', request: newRequest.requestId };
@@ -280,7 +280,7 @@ suite('A master', () => {
   });
 });
 
-test('A server answers a `reach` query immediately with its instance number', () => {
+test('A server answers a request for its current instance number immediately', () => {
   const requestId = `${CLIENT}-1-1`;
   const server = restoredServer().ask('c1', { type: 'reach', requestId });
   assert.deepEqual(server.replies, [{ type: 'reached', requestId, instanceNumber: 3 }]);
@@ -311,7 +311,7 @@ test('A request for a feature that the server lacks gets a final refusal', () =>
   }
 });
 
-test('A refusal with an unknown outcome is not final, since the request may be chosen', () => {
+test('An "outcome unknown" refusal is not final, since the request may have been chosen', () => {
   const server = restoredServer({ forgottenUpTo: 99 }).ask('c1', request);
   assert.match(JSON.stringify(server.replies), /is no longer known.*"isFinal":false/);
 });

@@ -52,23 +52,23 @@ suite('A cluster configuration', () => {
     ['is null', null, /must be an object/],
     ['is empty', {}, /names no server/],
     ['has ten servers', servers(10), /10 servers, but the maximum is 9/],
-    ['has a uid of two letters', { AB: 'a:1' }, /invalid server name "AB"/],
+    ['has a two-letter server name', { AB: 'a:1' }, /invalid server name "AB"/],
     ['names a server twice', { A: 'a:1', a: 'a:2' }, /names server A twice/],
-    ['has a version that is text', { version: '1.0', A: 'a:1' }, /must be a whole number/],
+    ['has a string as its version', { version: '1.0', A: 'a:1' }, /must be a whole number/],
     [
-      'has a uid called __proto__',
+      'has a server named __proto__',
       JSON.parse('{"__proto__": "a:1"}'),
       /invalid server name "__proto__"/,
     ],
     ['has a number for an address', { A: 1234 }, /address of A must be .* not 1234/],
-    ['has no port', { A: '10.0.0.1' }, /address of A/],
+    ['has an address without a port', { A: '10.0.0.1' }, /address of A/],
     ['has port 0', { A: '10.0.0.1:0' }, /address of A/],
-    ['has a port too high', { A: '10.0.0.1:65536' }, /address of A/],
-    ['has a bare IPv6 address', { A: '::1:1234' }, /address of A/],
-    ['has a bad IPv6 address', { A: '[1::2::3]:1234' }, /address of A/],
-    ['has a zone without a name', { A: '[fe80::1%]:1234' }, /address of A/],
+    ['has a port above 65535', { A: '10.0.0.1:65536' }, /address of A/],
+    ['has an IPv6 address without brackets', { A: '::1:1234' }, /address of A/],
+    ['has a malformed IPv6 address', { A: '[1::2::3]:1234' }, /address of A/],
+    ['has an empty IPv6 zone id', { A: '[fe80::1%]:1234' }, /address of A/],
     ['has a wildcard address', { A: '0.0.0.0:1234' }, /others can send to/],
-    ['has one address twice', { A: '[::1]:1', B: '[0:0::1]:1' }, /A and B have the same address/],
+    ['repeats an address', { A: '[::1]:1', B: '[0:0::1]:1' }, /A and B have the same address/],
   ];
   for (const [description, config, expected] of invalidCases) {
     test(`that ${description} is refused`, () => {
@@ -86,8 +86,8 @@ suite('A cluster file', () => {
   const invalidFiles: [string, string, RegExp][] = [
     ['is not JSON', '{"A": ', /cannot be used: line 1 is not JSON/],
     ['has a bad address', '{\n// "B": "b:1",\n"A": "a:1",\n"B": "b"}', /line 4: the address of B/],
-    ['has an address twice', '{"B": "a:1",\n"A": "a:1"}', /line 2: B and A have the same address/],
-    ['is not a cluster', '[]', /cannot be used: the cluster must be an object/],
+    ['repeats an address', '{"B": "a:1",\n"A": "a:1"}', /line 2: B and A have the same address/],
+    ['is not a JSON object', '[]', /cannot be used: the cluster must be an object/],
   ];
   for (const [description, text, expected] of invalidFiles) {
     test(`that ${description} is rejected with an error that names the file`, (t) => {
@@ -114,7 +114,7 @@ suite('The options of a server', () => {
     assert.deepEqual(options.faults, { drop: 0, duplicate: 0, minDelayMs: 0, maxDelayMs: 0 });
   });
 
-  test('may name any address to listen on', () => {
+  test('accept a wildcard address for --listen', () => {
     assert.equal(readServerOptions(['A']).listen, null);
     const { listen } = readServerOptions(['A', '--listen', '[::]:1234']);
     assert.deepEqual(listen, { host: '::', port: 1_234, origin: '--listen' });
@@ -232,7 +232,7 @@ test('EACCES is blamed on a privileged port only if the port is below 1024', () 
   assert.match(advice(1_024), /reserves or blocks 127\.0\.0\.1:1024 .*: choose another port$/);
 });
 
-test('--prefer names a server of the cluster, and needs --master', () => {
+test('--prefer is rejected without --master, or if its server is not in the cluster', () => {
   const options = (...args: string[]) => readServerOptions(['A', ...args]);
   assert.equal(options('--master', '--prefer', 'B').preferred, 'B');
   assert.equal(options('--master').preferred, null);
@@ -262,7 +262,7 @@ test('an unknown name in an option is rejected, with similar names as suggestion
   }
 });
 
-test('findTraitConflict rejects conflicting traits, and describeKind names valid ones', () => {
+test('findTraitConflict rejects incompatible features; describeKind names valid sets', () => {
   const kinds: readonly (readonly [Kind, says: string])[] = [
     [{}, 'servers without leases'],
     [{ leases: true, store: true, members: true }, 'stores with leases, whose members change'],

@@ -112,7 +112,7 @@ const refusedUpdate: EventBody = {
 /** Lines that no story prints. The stories in `stories/` cover all other lines. */
 const LINE_CASES: readonly (readonly [string, readonly EventBody[], readonly string[]])[] = [
   [
-    'a refusal by its own acceptor',
+    'a proposal that its own acceptor refuses',
     [{ event: 'refuse', to: 'A', ...round, promisedId: id(3, 'C') }, refusedBy('A')],
     ['·   nack     2.A  #3   my own promise 3.C forbids it'],
   ],
@@ -135,7 +135,7 @@ const LINE_CASES: readonly (readonly [string, readonly EventBody[], readonly str
     ['←B  prepare  2.B  #3   no answer: C holds the lease'],
   ],
   [
-    'the end of a lease, of another server and its own',
+    'the expiry of a peer’s lease and of its own lease',
     ['B', 'A'].map((holder): EventBody => {
       return { event: 'lease', what: 'over', holder, instanceNumber: 12, lastsMs: 0 };
     }),
@@ -145,7 +145,7 @@ const LINE_CASES: readonly (readonly [string, readonly EventBody[], readonly str
     ],
   ],
   [
-    'a lost datagram, traced between a send and the count of the own vote',
+    'a datagram that is lost before the server counts its own vote',
     [
       { event: 'accept', from: 'A', ...round, value: hello },
       send(['B', 'C'], accepted),
@@ -158,7 +158,7 @@ const LINE_CASES: readonly (readonly [string, readonly EventBody[], readonly str
     ],
   ],
   [
-    'a datagram lost at its receiver, whose sequence number matches an unrelated send',
+    'a lost incoming datagram with the same sequence number as an outgoing one',
     [
       send(['B'], { type: 'prepare', ...round }),
       { event: 'lost', to: ['A'], seq: 6, why: 'nobody listens' },
@@ -274,7 +274,7 @@ const VERBOSE_ONLY_CASES: readonly (readonly [string, readonly EventBody[], read
   ];
 
 for (const [description, events, lines] of VERBOSE_ONLY_CASES) {
-  test(`the server prints a line only with --verbose for ${description}`, () => {
+  test(`the server prints nothing without --verbose for ${description}`, () => {
     assert.deepEqual(renderLines(events), []);
     assert.deepEqual(
       renderLines(events, { verbose: true }).map((line) => line.slice(12)),
@@ -283,7 +283,7 @@ for (const [description, events, lines] of VERBOSE_ONLY_CASES) {
   });
 }
 
-test('the terminal shows the restored state at startup, and then the list of layers', () => {
+test('at startup a server prints its restored state, and then its mixins', () => {
   const layers = ['PlainReplica', 'UpdateQueue', 'CatchUp', 'ReplicatedValue'];
   const restored = { ...state, promisedId: id(3, 'A') };
   const accepted = { ...restored, acceptedId: id(2, 'B'), acceptedValue: hello };
@@ -306,7 +306,7 @@ test('the terminal shows the restored state at startup, and then the list of lay
   }
 });
 
-test('ConsoleLines flushes a buffered line before it prints an event of another handler', () => {
+test('ConsoleLines flushes one server’s buffered line before it prints another’s event', () => {
   const lines: string[] = [];
   const write = (line: string) => lines.push(line);
   const console = new ConsoleLines({ uids: ['A', 'B'], verbose: false, paint: NO_COLOURS, write });
@@ -538,7 +538,7 @@ test('every server has its own colour', (t) => {
   assert.equal(new Set(uids.map((uid) => paint.tag(uid, 'x'))).size, uids.length);
 });
 
-test('printable text contains nothing that controls a terminal', () => {
+test('printable() escapes every character that could control a terminal', () => {
   const table: readonly (readonly [string, string])[] = [
     ['plain text, äöü, 漢字, ★', 'plain text, äöü, 漢字, ★'],
     ['\u0000\u0007\t\r\n\u001b[2J', '\\x00\\x07\\x09\\x0d\\x0a\\x1b[2J'],
@@ -554,7 +554,7 @@ test('printable text contains nothing that controls a terminal', () => {
   for (const [text, expected] of table) assert.equal(printable(text), expected);
 });
 
-test('text is shortened by columns, never in the middle of a character', () => {
+test('shorten() truncates text to a column width without splitting a character', () => {
   const table: readonly (readonly [string, number, string])[] = [
     ['hello', 5, 'hello'],
     ['hello', 4, 'hel…'],

@@ -6,13 +6,13 @@ import '../../src/beyond/register-all.ts';
 import { UNSUPPORTED_REQUEST_MESSAGES } from '../../src/client/messages.ts';
 import { EXTENSION_REQUEST_REFUSALS, SHORT_HELP } from '../../src/shell/config/extensions.ts';
 
-test('the short help and the full help describe each layer flag in the same words', () => {
+test('the short and the full help describe each mixin’s flag in the same words', () => {
   const shortHelp = new Map(SHORT_HELP);
   for (const { flag, help, layer, needs } of TRAITS) {
     if (layer !== undefined && needs === undefined) assert.equal(shortHelp.get(`--${flag}`), help);
   }
 });
 
-test('the basic server refuses requests for optional features as the full server does', () => {
+test('the basic and full servers word their refusals of unsupported requests identically', () => {
   assert.deepEqual(Object.fromEntries(EXTENSION_REQUEST_REFUSALS), UNSUPPORTED_REQUEST_MESSAGES);
 });

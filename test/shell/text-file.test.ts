@@ -105,7 +105,7 @@ test('readHistory accepts a JSON list with comments, and reports a truncated lin
   assert.throws(() => readHistory([file]), /history.json:2 is not JSON$/);
 });
 
-test('JSON may have comments and trailing commas, and an error names the line', () => {
+test('parseJson accepts comments and trailing commas, and its errors name the line', () => {
   assert.deepEqual(
     { ...(parseJson('{"A": 1, // one\n/* two */ "B": [2,],\n}') as object) },
     {
@@ -138,7 +138,7 @@ test('parseJson names the line in which a quote, colon or comma is missing', () 
   }
 });
 
-test('a relative path is resolved from where `npm run` was typed, then from the root', (t) => {
+test('a path argument is relative to where npm was run, or else to the project root', (t) => {
   const before = { ...process.env };
   t.after(() => {
     process.env = before;
@@ -166,7 +166,7 @@ test('a relative path is resolved from where `npm run` was typed, then from the 
   );
 });
 
-test('invisible characters are part of a shared key, and cause a warning', (t) => {
+test('a byte order mark or outer white space in a shared key causes a warning', (t) => {
   const warnings: string[] = [];
   t.mock.method(console, 'error', (line: string) => warnings.push(line));
   const key = '0123456789abcdef';

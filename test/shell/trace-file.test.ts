@@ -68,7 +68,7 @@ test('appendCrashEvent appends one crash event to the trace of a killed server',
   }
 });
 
-test('all trace readers agree even if the writer is killed twice, at any byte', (t) => {
+test('all trace readers return the same events after two writer crashes at any byte', (t) => {
   const path = temporaryTracePath(t);
   const state = stateAfterDiskLoss('A', ['A']);
   const startFields = { uids: ['A'], layers: ['Base'], restored: false, state };
@@ -167,7 +167,7 @@ function traceStory(directory: string, disturb: (path: string, turn: number) => 
   return { paths, warnings };
 }
 
-test('TraceFile begins again, with a warning, if its file is deleted, moved or emptied', (t) => {
+test('TraceFile warns and starts a new trace if its file is deleted, moved or emptied', (t) => {
   const move = (path: string) => renameSync(path, `${path}.old`);
   for (const disturb of [rmSync, move, truncateSync]) {
     const { paths, warnings } = traceStory(temporaryDirectory(t), (path, turn) => {

@@ -6,7 +6,7 @@ import { explore } from '../support/explore.ts';
 
 const OPTIONS = { servers: 3, proposers: 2, proposals: 1, crashes: 1 };
 
-test('pruning does not change the number of histories (3 servers, 1 crash)', () => {
+test('the explorer finds as many histories with pruning as without (3 servers, 1 crash)', () => {
   const pruned = explore(OPTIONS);
   const unpruned = explore({ ...OPTIONS, isTidy: false });
   assert.ok(unpruned.states > 10 * pruned.states);

@@ -17,7 +17,7 @@ const KINDS: readonly (readonly [Kind, Outage['cause']])[] = [
 ];
 
 for (const [kind, cause] of KINDS) {
-  test(`a cluster at half load recovers from 10 s with ${cause}: ${describeKind(kind)}`, (t) => {
+  test(`a loaded cluster recovers from a 10 s outage (${cause}): ${describeKind(kind)}`, (t) => {
     const keys = kind.store === true || kind.leaderless === true ? 10 : null;
     const workload = { clients: 64, keys, isMixed: true };
     const outage = { seed: 1, uids: [...'ABCDE'], saveMs: 50, workload, cause, lastsMs: 10_000 };

@@ -38,7 +38,7 @@ const VARIANTS: readonly Variant[] = [
 ];
 
 for (const variant of VARIANTS) {
-  test(`the simulator reports needless disk writes when idle: ${describeKind(variant)}`, () => {
+  test(`the simulator detects disk writes in an idle cluster: ${describeKind(variant)}`, () => {
     const schedule = { ...generateScheduleFor(variant, 1, 3, 20, []), actions: [] };
     const { violation } = run(schedule, { ...variant, broken: withPeriodicSaves });
     assert.match(violation?.why ?? '', NOT_QUIET);

@@ -72,7 +72,7 @@ for (const leases of [false, true]) {
       assertReached(required, new Set([...reached, ...rare]));
     });
 
-    test(`store runs reach every coverage point: ${servers} servers, leases: ${leases}`, () => {
+    test(`--store runs reach all coverage points: ${servers} servers, leases: ${leases}`, () => {
       const reached = new Set<string>([RARE_IN_STORES]);
       for (const seeds of [{ seeds: 40 }, { seeds: 15, faults: CROWDED }]) {
         const situations = collectSituations(

@@ -108,7 +108,7 @@ function storeWithBatchLimit(bytes: number): ReplicaClass {
 }
 
 suite('A proposed batch', () => {
-  test('contains all waiting commands in order, and is not used for a single command', () => {
+  test('contains all waiting commands in order; a lone command is proposed unbatched', () => {
     const server = new TestServer().submit('add n 1', 'add n 2', 'add n 3');
     assert.deepEqual(commandsIn(server.deliverPromise()), ['add n 1', 'add n 2', 'add n 3']);
     server.deliverAccepted();
@@ -361,7 +361,7 @@ suite('A batch in the chain', () => {
     assert.deepEqual(requestLinksFrom(2), [[batch, secondBatch]]);
   });
 
-  test('is applied by a replica without a store, but rejected in a datagram from a store', () => {
+  test('is applied by a server without --store, which rejects datagrams from --store peers', () => {
     const server = new ReplicaHarness(PlainReplica, UIDS);
     server.replica.start();
     for (const from of ['A', 'B']) {
@@ -384,7 +384,7 @@ suite('A batch in the chain', () => {
   });
 });
 
-test('proposing a request that is already in the chain does no harm, even in a batch', () => {
+test('proposing an already chosen request again violates no invariant, even in a batch', () => {
   const withoutDeduplication = (Base: ReplicaClass): ReplicaClass =>
     class Careless extends (Base as typeof SmallStoreReplica) {
       protected override reasonToDrop(): string | null {

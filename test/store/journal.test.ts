@@ -104,7 +104,7 @@ suite('A journal line', () => {
     });
   });
 
-  test('contains the new end of a list, and the positions of removed entries', () => {
+  test('records a list change as the appended entries and the positions of removed ones', () => {
     const middleRemoved = lineForChange(
       { list: [one, two, three, four] },
       { list: [one, four, { n: 5 }] },
@@ -139,7 +139,7 @@ suite('A journal line', () => {
     assert.deepEqual(lineForChange({ a: one }, undefined), { entry: 2, unset: ['kept'] });
   });
 
-  test('can change fields named like Object.prototype members', () => {
+  test('can record changes to fields named __proto__, constructor or toString', () => {
     const list = [one];
     const before = JSON.parse('{"__proto__":1,"constructor":2}');
     const after = JSON.parse('{"__proto__":3,"toString":4}');
@@ -176,7 +176,7 @@ suite('A journal', () => {
     }
   });
 
-  test('is compacted when its size or a single line exceeds the limit', () => {
+  test('is compacted when the file or a single line exceeds the size limit', () => {
     const states = Array.from({ length: 100 }, (_, n) => ({ ...STATE, instanceNumber: n + 1 }));
     const countCheckpoints = (limitBytes: number) =>
       saveAll(states, limitBytes).filter(({ piece }) => piece?.isLast).length;
@@ -290,7 +290,7 @@ suite('The journal of a long log', () => {
     assert.ok((file.pieces[1] ?? 0) > BLOCKS, `${file.pieces}`);
   });
 
-  test('appends only changed fields after a restart, and only the new block of links', () => {
+  test('grows only by changed fields and new blocks of links after a restart', () => {
     const journal = new Journal();
     const [first] = saveAll([stateWithLog(log)]) as [JournalWrite];
     const loaded = journal.load(bytesIn(first)).state as ServerState;
@@ -340,7 +340,7 @@ suite('A loaded journal', () => {
     return damaged;
   };
 
-  test('that is truncated has the state of its last complete line, or fails without one', () => {
+  test('yields the state at its last complete line if truncated, or fails if it has none', () => {
     for (let length = 0; length < bytes.length; length += 1) {
       const lines = ends.filter((end) => end <= length).length;
       const cut = bytes.subarray(0, length);
@@ -383,7 +383,7 @@ suite('A loaded journal', () => {
     }
   });
 
-  test('ignores its last line if a sector is missing, or if zeros precede it', () => {
+  test('ignores its last line if that line has zeroed sectors or is preceded by zeros', () => {
     const from = ends.at(-2) ?? 0;
     for (const size of [8, 16, 64]) {
       const sectors = Math.ceil((bytes.length - from) / size);
@@ -406,7 +406,7 @@ suite('A loaded journal', () => {
     assert.throws(() => loadJournal(two), { message: `line ${ends.length} is corrupt` });
   });
 
-  test('ignores its last line if that has a hole, but refuses a hole in an earlier line', () => {
+  test('is accepted with zeroed bytes in its last line, but not in an earlier line', () => {
     const [from = 0, to = 0] = ends.slice(-2);
     for (const size of [2, 16, 64]) {
       for (let at = from; at + size < to; at += 7) {
@@ -486,7 +486,7 @@ suite('A large snapshot in a journal', () => {
     Array.from({ length: count }, (_, n) => `${label} ${n} ${'x'.repeat(1_000)}`);
   const jsonLength = (state: ServerState) => JSON.stringify(state).length;
 
-  test('is not written again when it replaces the old one after being saved in parts', () => {
+  test('is not written a second time when it is complete and replaces the old snapshot', () => {
     const journal = new Journal();
     const old = { instanceNumber: 1, parts: makeParts(1_000, 'old') };
     const parts = makeParts(1_000, 'new');
@@ -508,7 +508,7 @@ suite('A large snapshot in a journal', () => {
     assert.deepEqual(state, { ...STATE, instanceNumber: 2, kept: { snapshot: whole } });
   });
 
-  test('is restored correctly when it moves between fields or shares data', () => {
+  test('is restored correctly if it moves to another field or shares data with one', () => {
     const [one, two, three] = ['one', 'two', 'three'].map((name) => ({ name, list: [name] }));
     const kept = [
       { a: one, b: two },

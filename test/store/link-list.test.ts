@@ -32,7 +32,7 @@ for (const blockLength of [1, 3, 1_000]) {
   });
 }
 
-test('LinkList tracks its size in bytes, and how many recent links fit a budget', () => {
+test('LinkList tracks its size in bytes, and counts the newest links within a byte limit', () => {
   const list = new LinkList(2);
   for (let number = 1; number <= 5; number += 1) list.push(link(number));
   const linkBytes = JSON.stringify(link(1)).length;
@@ -62,7 +62,7 @@ test('a saved LinkList is immutable, and later saves share its full blocks', () 
   assert.equal(new LinkList(5, later).length, 12);
 });
 
-test('LinkList reuses loaded blocks if their length matches its block length', () => {
+test('LinkList reuses saved blocks on load if the block length is unchanged', () => {
   const list = new LinkList(3);
   for (let number = 1; number <= 8; number += 1) list.push(link(number));
   const { savedForm: kept } = list;

@@ -83,7 +83,7 @@ suite('A master that counts the votes', () => {
     return server;
   }
 
-  test('sends chosen_id, plus the full link to a peer that may not understand chosen_id', () => {
+  test('sends chosen_id, and also the link itself to peers that may not support chosen_id', () => {
     const server = startMaster();
     const answer = () => {
       const { instanceNumber, proposalId } = server.lastSent('accept');

@@ -86,7 +86,7 @@ suite('A quorum read', () => {
     assert.equal(server.replies.length, 1);
   });
 
-  test('waits for a value that this server itself had accepted', () => {
+  test('is not answered while a value accepted by this server is still undecided', () => {
     const server = startServer();
     server.replica.receive('B', {
       type: 'accept',
@@ -112,7 +112,7 @@ suite('A quorum read', () => {
     assert.equal(lastReply(server)?.type, 'refused');
   });
 
-  test('is refused if too many are pending, and pending ones expire', () => {
+  test('is refused while too many reads are pending, and admitted after those expire', () => {
     const server = startServer();
     for (let number = 1; number <= MAX_WAITING; number += 1) read(server, number);
     assert.deepEqual(server.replies, []);
@@ -147,7 +147,7 @@ suite('A server that receives an extent_request', () => {
   const requestExtent = (server: ReplicaHarness) =>
     server.replica.receive('B', { type: 'extent_request', instanceNumber: 1, question });
 
-  test('replies with its instance number, plus one if it has accepted a value there', () => {
+  test('replies with its instance number, plus one if it has an undecided accepted value', () => {
     const server = startServer();
     requestExtent(server);
     assert.equal(server.lastSent('extent').instanceNumber, 1);
