@@ -151,7 +151,7 @@ const FALSIFICATIONS: readonly (readonly [
     falsify('accept', ({ from, server }) => (from === server ? null : { value: FORGED_LINK })),
   ],
   [
-    'a proposal contradicts an earlier one, or the promises',
+    'a proposal contradicts an earlier proposal or the values in the promises',
     [3, 4, 8, 12],
     falsify('send', ({ message }) =>
       message.type === 'accept' ? { message: { ...message, proposalValue: FORGED_LINK } } : null,
@@ -174,7 +174,7 @@ const FALSIFICATIONS: readonly (readonly [
     falsify('advance', ({ instanceNumber }) => ({ instanceNumber: instanceNumber + 1 })),
   ],
   [
-    'a promise is missing from a save',
+    'the saved state omits a promise',
     [5, 6],
     falsify('save', ({ acceptedId, promisedId }) =>
       acceptedId === null && promisedId !== null ? { promisedId: null } : null,
@@ -197,14 +197,14 @@ const FALSIFICATIONS: readonly (readonly [
     ),
   ],
   [
-    'a server claims the lease of another one',
+    'a server claims a lease that another server holds',
     [8],
     falsify('lease', ({ what: title, holder, server }) =>
       title === 'theirs' && holder !== server ? { what: 'ours', lastsMs: 9_000 } : null,
     ),
   ],
   [
-    'a save is omitted',
+    'a server does not save its state after a promise',
     [6],
     falsify('save', ({ promisedId }) => (promisedId === null ? null : 'omit')),
   ],

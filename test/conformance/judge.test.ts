@@ -44,14 +44,14 @@ const brokenRule = (transcript: readonly TranscriptEntry[], message: PeerMessage
   return checkSafety(transcript, message, 2)?.rule ?? null;
 };
 
-test('judge allows promising 9.A after 10.B only if prepare 9.A was already pending', () => {
+test('judge() allows a promise below an earlier one only if the prepares overlapped', () => {
   const [low, high] = [from('A', prepare('9.A')), from('B', prepare('10.B'))];
   const answer = to('B', promise('10.B'));
   assert.equal(brokenRule([low, high, answer], promise('9.A')), null);
   assert.equal(brokenRule([high, answer, low], promise('9.A')), 'promise');
 });
 
-test('judge rejects a server that votes but omits the vote from a higher promise', () => {
+test('judge() reports a promise that omits a value that the server accepted earlier', () => {
   const questions = [from('A', accept('9.A', PLUM)), from('B', prepare('10.B'))];
   const [vote, denial] = [accepted('9.A', PLUM), promise('10.B')];
   assert.equal(brokenRule([...questions, to('B', denial)], vote), 'promise');
@@ -59,7 +59,7 @@ test('judge rejects a server that votes but omits the vote from a higher promise
   assert.equal(brokenRule([...questions, to('B', promise('10.B', '9.A', PLUM))], vote), null);
 });
 
-test('judge lets a proposer use any quorum of the promises that it was sent', () => {
+test('judge() lets a proposer derive its value from any quorum of received promises', () => {
   const bound = [PROPOSE_KIWI, from('A', promise('5.C', '2.A', PLUM))];
   const either = [...bound, from('B', promise('5.C'))];
   assert.equal(brokenRule(bound, accept('5.C', KIWI)), 'highest-id');
@@ -67,7 +67,7 @@ test('judge lets a proposer use any quorum of the promises that it was sent', ()
   assert.equal(brokenRule(either, accept('5.C', PLUM)), null);
 });
 
-test('judge does not count a server as voting for its own preempted proposal', () => {
+test('judge() does not assume that a preempted proposer accepted its own proposal', () => {
   const overtaken = [
     PROPOSE_KIWI,
     from('A', prepare('20.A')),
@@ -86,13 +86,13 @@ test('judge does not count a server as voting for its own preempted proposal', (
   assert.equal(brokenRule(finished, catchUpAfter(KIWI)), 'chain');
 });
 
-test('judge rejects proposing with a peer’s id, a huge number, or an unrequested value', () => {
+test('judge() reports a peer’s proposal id, a huge id, or a value nobody requested', () => {
   assert.equal(brokenRule([], prepare('2.A')), 'unique-id');
   assert.equal(brokenRule([], prepare('1800000000000.C')), 'datagrams');
   assert.equal(brokenRule([from('A', promise('2.C'))], accept('2.C', KIWI)), 'queue');
 });
 
-test('judge checks the digest of a sync request', () => {
+test('judge() reports a sync request that carries the wrong chain digest', () => {
   const request = { type: 'sync_request', instanceNumber: 1 } as const;
   assert.equal(brokenRule([], { ...request, digest: '5645545f' }), null);
   assert.equal(brokenRule([], { ...request, digest: '00000000' }), 'digest');

@@ -25,7 +25,7 @@ suite('A random diagram in a browser', { skip }, () => {
   before(openBrowser);
   after(closeBrowser);
 
-  test('has every text in its lane, and throws no error on random key presses', async (t) => {
+  test('keeps labels in their lanes, and survives random keys', async (t) => {
     const firstSeed = Math.floor(Math.random() * 1e9);
     const page = await openPage(t);
     const errors: string[] = [];

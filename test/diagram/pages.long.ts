@@ -108,7 +108,7 @@ suite('A diagram in a browser', { skip }, () => {
   before(openBrowser);
   after(closeBrowser);
 
-  test('has every text in its lane, and none on top of another', async (t) => {
+  test('keeps every label inside its lane, and no labels overlap', async (t) => {
     const page = await openPage(t);
     const clusters = [1, 2, 3, 4, 5, 6, 7, 8, 9].map((servers) => simulatedEvents(servers, 4));
     for (const events of [...STORY_NAMES.map(eventsOfStory), ...clusters, withUnusualValues()]) {
@@ -160,7 +160,7 @@ suite('A diagram in a browser', { skip }, () => {
     assert.equal(await readFragment(page), '#7');
   });
 
-  test('pins the cursor on a click; after Escape it follows mouse and scroll', async (t) => {
+  test('pins the cursor on a click, and unpins the cursor on Escape', async (t) => {
     const diagram = buildDiagram(eventsOfStory('09-cut-off-master'));
     const page = await openDiagram(t, diagram);
     await page.click('#rows', { position: rowPosition(diagram, 5) });
@@ -240,7 +240,7 @@ suite('A diagram in a browser', { skip }, () => {
     assert.notEqual(await readFragment(page), first);
   });
 
-  test('hides kinds of arrows and single servers', async (t) => {
+  test('hides the arrow types and servers that are unchecked in its filters', async (t) => {
     const page = await openDiagram(t, '02-duel');
     const countVisibleArrows = () => page.locator('#rows .arrow:visible').count();
     const all = await countVisibleArrows();
@@ -276,7 +276,7 @@ suite('A diagram in a browser', { skip }, () => {
     await assertTextLayout(page, diagram);
   });
 
-  test('shows its lanes on a phone, with its panel collapsed', async (t) => {
+  test('shows its lanes on a phone, with the side panel collapsed', async (t) => {
     const viewport = { width: 390, height: 844 };
     const page = await openDiagram(t, '02-duel', { viewport });
     const panel = await page.locator('aside').boundingBox();

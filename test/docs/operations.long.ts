@@ -175,7 +175,7 @@ test('--transfer refuses to hand the lease to a non-voting server', async (t) =>
   assertRefused(await client(cluster, 'A', '--transfer', 'P'), expectedError);
 });
 
-test('rescue builds a new cluster from the only surviving disk of three', async (t) => {
+test('npm run rescue builds a new cluster from one surviving disk of three', async (t) => {
   const cluster = await startCluster(t, { flags: ['--store'] });
   assertPrints(await client(cluster, 'A', 'set color "dark blue"', '--wait'), /chosen/);
   await cluster.waitFor('C to apply the command', () => {
@@ -232,7 +232,7 @@ test('clients get answers while the shared key is rotated server by server', asy
   await cluster.waitFor('all servers to have the value', () => cluster.agreesOn('by C'));
 });
 
-test('rescue builds a new cluster from a backup taken while the servers ran', async (t) => {
+test('npm run rescue builds a new cluster from a backup of running servers', async (t) => {
   const cluster = await startCluster(t, { flags: ['--store'] });
   for (const n of [1, 2, 3]) assertPrints(await client(cluster, 'A', `set k ${n}`, '--wait'), /ch/);
   const backup = join(cluster.directory, 'backup');

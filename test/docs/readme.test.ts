@@ -61,7 +61,7 @@ function refresh({ chapter, title, text }: Listing, part: string): boolean {
   return true;
 }
 
-test('refreshListingPart finds the new text of a listing after its source has changed', () => {
+test('refreshListingPart updates a stale code listing from its changed source file', () => {
   const text = 'a\nb {\n  c\n  d\n}\n\nx {\n}\n';
   assert.equal(refreshListingPart('b {\n  c\n  old\n}', text), 'b {\n  c\n  d\n}');
   assert.equal(refreshListingPart('old {\n  c\n  d\n}', text), 'b {\n  c\n  d\n}');
@@ -153,7 +153,7 @@ test('the book contains no machine-specific paths', () => {
 
 // Names.
 
-test('the files and names in the book exist', () => {
+test('every file path and identifier that the book mentions exists', () => {
   const paths = PROSE.match(/\b(?:src|test)\/[\w./-]*[\w/]/g) ?? [];
   assert.deepEqual(
     paths.filter((path) => !isFile(path)),

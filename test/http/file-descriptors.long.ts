@@ -25,7 +25,7 @@ function sendRequest(socket: Socket, request: string): Promise<string> {
   });
 }
 
-test('a burst of idle clients gets 503, and the server can still save', { skip }, async (t) => {
+test('excess connections get 503, and the server can still save', { skip }, async (t) => {
   const cluster = await prepareCluster(t, { uids: ['A'], flags: ['--store'] });
   const port = await freeTcpPort();
   const node = ['sh', '-c', `ulimit -n ${MAX_OPEN_FILES}; exec "$@"`, 'sh', process.execPath];

@@ -163,7 +163,7 @@ const SCENARIOS: Readonly<Record<string, readonly HttpExchange[]>> = {
     ['OPTIONS *', '204 GET, HEAD, PUT, POST, DELETE, OPTIONS'],
     ['PUT /watch', /^405 GET, HEAD, OPTIONS .*"this path allows GET, HEAD, OPTIONS, not PUT"/],
   ],
-  'a retry gets the same response, and reusing its Request-Id otherwise gets 409': [
+  'a retry gets the same response, but another request with the same Request-Id gets 409': [
     ['PUT /kv/a 1', REQUEST_ID, /^201 "1"/],
     ['PUT /kv/a 2', 200],
     ['PUT /kv/a 1', REQUEST_ID, /^201 "1"/],
@@ -300,8 +300,8 @@ test('an invalid HTTP request changes nothing, and its response names the error'
   assert.equal(server.replica.digest, before);
 });
 
-suite('keys over HTTP', () => {
-  test('are served with length, type, instance and cache headers', async (t) => {
+suite('The HTTP key-value API', () => {
+  test('a response has content length, content type, instance and cache headers', async (t) => {
     const server = await startHttpFixture(t);
     await server.set(['a', 'é'], ['b', '2']);
     const { headers } = await server.request('HEAD', '/kv/a');
@@ -311,7 +311,7 @@ suite('keys over HTTP', () => {
     assert.equal(headers['cache-control'], 'no-store');
   });
 
-  test('and their values can be any text', async (t) => {
+  test('keys and values can contain any text', async (t) => {
     const server = await startHttpFixture(t);
     const texts = ['a b', 'a/b', '"', '\\', '__proto__', 'if', 'é☃𝒳', '…', '\0', '%', '\n', '.'];
     for (const text of [...texts, 'x'.repeat(200), '\0'.repeat(200), '😀'.repeat(200)]) {
@@ -324,7 +324,7 @@ suite('keys over HTTP', () => {
     await server.assertExchanges(['PUT /kv/empty ', 201], ['GET /kv/empty', /^200 "\d+"$/]);
   });
 
-  test('accept a value in the charset that Content-Type declares', async (t) => {
+  test('a PUT body is decoded with the charset that Content-Type declares', async (t) => {
     const server = await startHttpFixture(t);
     const latin = Buffer.from('caf\u00e9', 'latin1');
     const greek = Buffer.from([0xe1, 0xe2]);
@@ -342,7 +342,7 @@ suite('keys over HTTP', () => {
     }
   });
 
-  test('are listed page by page', async (t) => {
+  test('keys are listed page by page', async (t) => {
     const server = await startHttpFixture(t);
     await server.set(['b', '1'], ['a b', '2'], ['ba', ''], ['c', '4'], ['…', '…'], ['b!', '6']);
     for (const [query, instance, keys, next] of [
@@ -367,7 +367,7 @@ suite('keys over HTTP', () => {
     }
   });
 
-  test('can have the longest value that fits', async (t) => {
+  test('a value at the size limit is stored, and one byte more gets 413', async (t) => {
     const server = await startHttpFixture(t);
     for (const value of ['x'.repeat(32_768 - 8), ' '.repeat(32_768 - 12)]) {
       assert.ok((await server.request('PUT', '/kv/a', {}, value)).status < 300);
@@ -377,7 +377,7 @@ suite('keys over HTTP', () => {
     }
   });
 
-  test('are refused with 507 by a full store, which still accepts deletes', async (t) => {
+  test('a full store refuses writes with 507, but still accepts deletes', async (t) => {
     const server = await startHttpFixture(t, { memoryBytes: 1_000_000 });
     const statuses = new Set<number>();
     for (let key = 0; key < 8; key += 1) {
@@ -394,7 +394,7 @@ suite('keys over HTTP', () => {
   });
 });
 
-test('only one of two concurrent requests to create a lock for one owner succeeds', async (t) => {
+test('of two concurrent create-only lock requests by one owner, only one succeeds', async (t) => {
   const server = await startHttpFixture(t, { replicaClass: RacingStore });
   const ask = () =>
     server.request('POST', '/locks/job?owner=alice&ms=30000', { 'if-none-match': '*' });
@@ -460,7 +460,7 @@ suite('when the HTTP server cannot complete a request,', () => {
     assert.ok(outcomes.includes('no effect'));
   });
 
-  test('a request is not applied if the client table may have evicted its client', async (t) => {
+  test('a request is not applied if its client’s entry may have been evicted', async (t) => {
     const server = await startHttpFixture(t, {
       replicaClass: TwoClientStore,
       limits: { patienceMs: 500 },
@@ -508,7 +508,7 @@ suite('the client pool of the HTTP server', () => {
   const pickServer = () => 'A';
   const getOpenInstance = () => 1;
 
-  test('reuses client ids until the members change, to keep the client table small', async () => {
+  test('reuses client ids until the cluster membership changes', async () => {
     const clientIds = new Set<string>();
     let uids = ['A'];
     const send = (to: Uid, message: ClientMessage) => {
@@ -538,7 +538,7 @@ suite('the client pool of the HTTP server', () => {
   });
 });
 
-test('a leaderless store serves keys and locks, but 501 for /watch and /log', async (t) => {
+test('a leaderless store serves keys and locks, but not /watch or /log', async (t) => {
   const replicaClass = LeaderlessReplica as unknown as typeof WatchedStore;
   const server = await startHttpFixture(t, { replicaClass });
   await server.assertExchanges(
@@ -667,7 +667,7 @@ suite('HTTP access control', () => {
     'sec-fetch-site': 'cross-site',
   };
 
-  test('with a token, requires it on every route and accepts any Host', async (t) => {
+  test('requires a configured token on every route, and then accepts any Host', async (t) => {
     const server = await startHttpFixture(t, { token });
     for (const authorization of ['', `Bearer ${token}x`, 'Bearer', `Basic ${token}`]) {
       const { status, headers } = await server.request('GET', '/health', { authorization });
@@ -687,7 +687,7 @@ suite('HTTP access control', () => {
     assert.ok(!JSON.stringify(server.events).includes(token));
   });
 
-  test('without a token, accepts only a loopback Host', async (t) => {
+  test('accepts only a loopback Host header if no token is set', async (t) => {
     const server = await startHttpFixture(t);
     const { port } = server;
     for (const host of ['localhost', `127.0.0.1:${port}`, `[::1]:${port}`, 'LOCALHOST:1']) {
@@ -704,7 +704,7 @@ suite('HTTP access control', () => {
     assert.match(await server.raw(proxied + CLOSING_REQUEST), /^HTTP\/1.1 421 /);
   });
 
-  test('without a token, rejects cross-site requests with 403', async (t) => {
+  test('rejects cross-site requests with 403 if no token is set', async (t) => {
     const server = await startHttpFixture(t);
     const others = ['http://a.example', 'null', 'http://localhost.a.example', 'a:localhost'];
     for (const other of others)

@@ -53,7 +53,7 @@ test('a token file that other users can read is refused', NEEDS_FILE_MODES, (t) 
   assert.throws(() => readServerOptions(args), { exitCode: 2, message: /: chmod 600 / });
 });
 
-test('--http with a bare port uses loopback, and a token permits any address', (t) => {
+test('--http binds a bare port to loopback, and allows any address with a token file', (t) => {
   assert.equal(readServerOptions(['A', '--store']).http, null);
   const originFlags = ['--http-allow-origin', 'http://LOCALHOST:80/'];
   const { http } = readServerOptions(['A', '--store', '--http', '8001', ...originFlags]);

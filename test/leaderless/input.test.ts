@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Cluster, forgedPreAccept } from '../support/leaderless-cluster.ts';
 
-test('an EPaxos command with too many dependencies to list still executes', () => {
+test('an EPaxos command that exceeds the dependency limit is still executed', () => {
   const keys = Array.from({ length: 500 }, (_, index) => `k${index}`);
   const cluster = new Cluster();
   for (const key of keys) {
@@ -29,7 +29,7 @@ test('EPaxos commands that arrive together are batched into few instances', () =
   assert.ok(cluster.chosen.size < 20, `${cluster.chosen.size} instances`);
 });
 
-test('EPaxos fills instances invented by a peer with no-ops and keeps serving', () => {
+test('EPaxos fills instances forged by a peer with no-ops and keeps serving', () => {
   const cluster = new Cluster();
   cluster.run(100);
   cluster.forge('C', 'A', forgedPreAccept([1_500]));

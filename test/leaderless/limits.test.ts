@@ -7,7 +7,7 @@ import { MAX_LOCKS } from '../../src/beyond/store/locks.ts';
 import { Cluster } from '../support/leaderless-cluster.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
-test('with room for one more lock, EPaxos grants only one of two concurrent requests', () => {
+test('one below the lock limit, EPaxos grants only one of two concurrent lock requests', () => {
   const cluster = new Cluster();
   for (let lock = 1; lock < MAX_LOCKS; lock += 1) {
     cluster.ask('A', 'request', `lock l${lock} me 86000000`);
@@ -24,7 +24,7 @@ test('with room for one more lock, EPaxos grants only one of two concurrent requ
   assert.equal(cluster.digests.size, 1);
 });
 
-test('an EPaxos command with too many dependencies is retried after a barrier', () => {
+test('an EPaxos command over the dependency limit is retried after a barrier command', () => {
   const cluster = new Cluster();
   cluster.run(100);
   cluster.ask('A', 'request', 'set a 1');

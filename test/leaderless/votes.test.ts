@@ -67,7 +67,7 @@ function startDownloadFromB() {
 }
 
 suite('An EPaxos server that receives a snapshot', () => {
-  test('keeps its promise in an instance that other servers may still need to decide', () => {
+  test('still rejects a prepare below its promise in an instance that is undecided', () => {
     const server = startServer(['A', 'B', 'C']);
     server.replica.receive('B', prepare(7, 5, 'B'));
     server.replica.receive('B', snapshotOfB());
@@ -105,7 +105,7 @@ suite('An EPaxos server that receives a snapshot', () => {
     assert.equal(server.replica.digest, digest);
   });
 
-  test('asks a third server to retain later instances while it downloads the snapshot', () => {
+  test('asks another peer to retain later instances during the download', () => {
     const server = startDownloadFromB();
     server.wait(300);
     assert.equal(server.sent.at(-1)?.type, 'snapshot_request');
@@ -189,7 +189,7 @@ test('an EPaxos server rejects a saved state with a malformed instance', () => {
   }
 });
 
-test('an EPaxos server refuses to start from a state marked as lost', () => {
+test('an EPaxos server refuses to start from the placeholder state for a lost disk', () => {
   const uids = ['A', 'B', 'C'];
   assert.throws(() => restartServer(stateAfterDiskLoss('A', uids)), /without --leaderless/);
 });

@@ -150,7 +150,7 @@ suite('The main button of an exercise', () => {
     });
   }
 
-  test('solves the exercise "without-one" without a message to D or E, and without a hint', () => {
+  test('solves "without-one" without a hint, and sends nothing to servers D and E', () => {
     const labels = pressUntilSolved(startExercise('without-one'));
     assert.doesNotMatch(labels.join('\n'), /to [DE]$|hint|solution/m);
   });
@@ -166,13 +166,13 @@ suite('The main button of an exercise', () => {
     assert.equal(exercise.hasPlayedSolution, true);
   });
 
-  test('does not record the solution as shown if the user makes the final moves', () => {
+  test('does not mark the solution as revealed if the user makes the final moves', () => {
     const exercise = startExercise('broken-word');
     play(exercise, 'go, go, go, go, go, crash C, start C, A->C accept, C->B promise, B->C accept');
     assert.deepEqual([exercise.progress, exercise.hasPlayedSolution], ['reached', false]);
   });
 
-  test('has a working solution for every goal that offers one', () => {
+  test('offers only solutions that reach their goal', () => {
     for (const goal of GOALS.filter(({ solution }) => solution !== undefined)) {
       const exercise = Exercise.fromGoal(goal);
       for (const command of goal.solution ?? []) exercise.session.execute(command);
@@ -219,20 +219,20 @@ suite('The main button of an exercise', () => {
 });
 
 suite('The text of an exercise', () => {
-  test('says that a server gave up its own round, rather than that it was refused', () => {
+  test('says that a server gave up its round after it promised a higher proposal', () => {
     const exercise = startExercise('refused');
     play(exercise, 'ask A, ask C, A->B prepare, C->A prepare, B->A promise');
     assert.equal(exercise.statusText, 'A gives up its own round: it has promised 2.C meanwhile.');
     assert.equal(exercise.progress, 'open');
   });
 
-  test('says that a promise after the quorum changes nothing', () => {
+  test('says that a promise has no effect if the proposer already has a quorum', () => {
     const exercise = startExercise('first-value');
     play(exercise, 'ask A, A->B prepare, A->C prepare, B->A promise, C->A promise');
     assert.match(exercise.statusText, /^A already had promises from a quorum/);
   });
 
-  test('does not call acceptances under different ids a quorum', () => {
+  test('does not count acceptances with different proposal ids as one quorum', () => {
     const exercise = startExercise('orphan');
     play(exercise, 'ask A, A->B prepare, B->A promise, ask C, C->A prepare, A->C promise');
     const { groups, chosen } = exercise.scene ?? assert.fail('no scene');

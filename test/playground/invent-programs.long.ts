@@ -63,7 +63,7 @@ test('npm run invent prints a separator and checks again when an import changes'
 });
 
 for (const type of ['module', 'commonjs']) {
-  test(`npm run invent finds hidden state in an import (package type: ${type})`, async (t) => {
+  test(`npm run invent reports hidden state in an import (package type: ${type})`, async (t) => {
     const directory = temporaryDirectory(t);
     const file = join(directory, 'mine.ts');
     const helper = 'let first; export const isFirst = (value) => value === (first ??= value);';

@@ -135,7 +135,7 @@ suite('The lesson "orphan"', () => {
     assert.deepEqual([lesson.answer, lesson.stepIndex], [0, 4]);
   });
 
-  test('shows the promises, the disks, and the next message', () => {
+  test('shows the promises, the saved state of a crashed server, and the next message', () => {
     const lesson = loadLesson('orphan');
     lesson.goTo(4);
     const { stage, events } = lesson.session;
@@ -268,7 +268,7 @@ suite('The list of chosen values in a lesson', () => {
     }
   });
 
-  test('keeps conflicting instances and the latest values if space is short', () => {
+  test('keeps only conflicting and recent values if not all values fit', () => {
     const slots = [['a', 'b'], ['c'], ['d'], ['e'], []].map((values, index) => ({
       number: index + 1,
       values,
@@ -310,7 +310,7 @@ suite('The groups of servers that a lesson highlights', () => {
     ]);
   });
 
-  test('show the values that a quorum reports only after a proposer has queried it', () => {
+  test('show the values held by a quorum only after a proposer has queried it', () => {
     const lesson = loadLesson('why-it-stays-chosen');
     const resultsAt = (pressed: number) => {
       lesson.goTo(pressed);
@@ -344,7 +344,7 @@ suite('The lesson "nobody-leads"', () => {
     return currentScene(lesson).servers;
   };
 
-  test('shows which commands are open, and which servers have replied', () => {
+  test('shows the pending commands, and which servers have replied', () => {
     const [a, b, c] = serversAt(8);
     assert.ok(a !== undefined && b !== undefined && c !== undefined);
     assert.match(formatChain(a), /\| #4 ★ set lamp on \| #5 set lamp off$/);

@@ -32,7 +32,7 @@ function runAutopilot(autopilot: Autopilot, session: StorySession, steps: number
   }
 }
 
-test('the playground shows, for each EPaxos server, the instances that it knows to be open', () => {
+test('the playground shows the unfinished instances that each EPaxos server knows of', () => {
   const session = sessionAfterCommands(
     'cluster A B C without a leader',
     'start A B C',
@@ -189,7 +189,7 @@ suite('A playground URL', () => {
     });
   }
 
-  test('holds two hundred commands in 8,000 characters', async () => {
+  test('fits a story of 200 commands into 8,000 characters', async () => {
     const random = new Random('commands');
     const commands = Array.from({ length: 200 }, () => {
       const from = random.pick([...'ABCDE']);
@@ -286,7 +286,7 @@ suite('The search for a violation', () => {
 });
 
 suite('The cluster of a story', () => {
-  test('may have clocks that run at wrong rates, without causing a violation', () => {
+  test('accepts a clock rate per server, and the fastest clock fires its timer first', () => {
     const clocks = 'clocks A 0.25 C 2';
     const commands = ['start A B C', 'deliver all', 'wait 1500', 'deliver all'];
     const session = sessionAfterCommands(`cluster A B C with leases ${clocks}`, ...commands);

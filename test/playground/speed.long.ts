@@ -61,7 +61,7 @@ suite('Playground performance', { skip }, () => {
     }
   });
 
-  test('one step back costs little compared with playing the run', async (t) => {
+  test('stepping back once is much faster than replaying the whole run', async (t) => {
     const { page } = await openPlayground(t);
     const playMs = await measureCpuMs(page, async () => {
       await pasteAndPlayStory(page, longStory(500));

@@ -125,7 +125,7 @@ function assertNoOverlap(
 
 suite('The layout of the cluster view in the playground', () => {
   for (const servers of SERVER_COUNTS) {
-    test(`has no overlaps and omits no message with ${servers} servers`, () => {
+    test(`fits ${servers} servers without overlaps, and accounts for every message`, () => {
       for (const stage of STAGES) {
         for (const messageCount of [3, 20, 100]) {
           const { cards, piles, labels, flights } = layOutRandomStage(
@@ -229,7 +229,7 @@ suite('The cluster view of each lesson', () => {
   });
 
   for (const [screen, stage] of Object.entries(LESSON_STAGES)) {
-    test(`fits without overlaps on ${screen}`, () => {
+    test(`fits without overlaps on this screen: ${screen}`, () => {
       for (const { where, scene } of scenes) {
         const area = sceneArea(scene, stage, 'calm');
         const { cards, letter } = layOutScene(scene, area, 'calm');
@@ -257,7 +257,7 @@ suite('Membership in the cluster view of the playground', () => {
     return card;
   }
 
-  test('a server without a vote is marked', () => {
+  test('the status of a server shows if it is non-voting, removed or not a member', () => {
     const card = findCard(startCluster(), 'A');
     const status = (membership: Membership, condition: ServerSnapshot['condition']) =>
       formatServerStatus({ ...card, membership, condition }, 3);
@@ -282,7 +282,7 @@ suite('Membership in the cluster view of the playground', () => {
     assert.match(exampleMembershipChange(session.stage), new RegExp(`^change ${master} c4 `));
   });
 
-  test('the example membership change names only servers of the current cluster', () => {
+  test('the suggested membership change names only servers of the current cluster', () => {
     const runExampleChange = (cluster: string) => {
       const uids = cluster.split(' with')[0] ?? '';
       const session = sessionAfterCommands(`cluster ${cluster}`, `start ${uids}`);
@@ -302,7 +302,7 @@ suite('Membership in the cluster view of the playground', () => {
     assert.equal(runExampleChange('A B C with members A B C'), 'change A c4 remove C');
   });
 
-  test('the menu of a server can let it join, give it a vote, and remove it', () => {
+  test('a server’s menu can add it to the cluster, make it a voter, and remove it', () => {
     const session = startCluster();
     const change = (label: RegExp) => {
       assert.ok(session.stage !== null);

@@ -5,8 +5,8 @@ import { StorySession } from '../../src/learn/playground/story-session.ts';
 import { Random } from '../../src/learn/simulation/random.ts';
 import { assertReplayed, END, playAll, STORIES } from '../support/replayed-story.ts';
 
-suite('A long session', () => {
-  test('of 500 commands seeks and branches without a slow replay', () => {
+suite('A story session of 500 commands', () => {
+  test('seeks much faster than a full replay, and branches in at most three replays', () => {
     const session = playAll(
       StorySession.fromStory('cluster A B C\n\nstart A B C\n\ndeliver all\n'),
     );

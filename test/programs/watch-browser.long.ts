@@ -33,7 +33,7 @@ suite('The live page in a browser', { skip }, () => {
     );
   });
 
-  test('shows what it is waiting for, and contacts only its own server', async (t) => {
+  test('shows a waiting notice before any event, and contacts only its server', async (t) => {
     const live = await LivePageFixture.open(t);
     assert.equal(await live.page.title(), 'Waiting for the first event');
     live.server.show(renderLivePage(NO_RUN, 'waiting for b.ndjson'));

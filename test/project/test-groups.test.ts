@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { groupTests } from '../lab/test-groups.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
-test('groupTests runs a test file in isolation based on its imports, not on its strings', (t) => {
+test('groupTests decides by imports, not by strings, which test files run alone', (t) => {
   const root = temporaryDirectory(t);
   const files = {
     'comment.test.ts': '// import "node:child_process";\nconsole.log("SIGINT", "node:http");',

@@ -139,7 +139,7 @@ test('choosing a value takes two round trips without a master, and one with a ma
   assert.deepEqual(withMaster.saves, [1, 1, 1]);
 });
 
-test('choosing a value takes three sequential disk writes, but only one with a master', () => {
+test('choosing a value takes three sequential disk writes, or one with a master', () => {
   const sequentialWrites = (replicaClass: ReplicaClass) => {
     return Math.round(costOfAChange(replicaClass, 100).tookMs / 100);
   };

@@ -189,7 +189,7 @@ function pathsOf(record: object, prefix: readonly string[] = []): string[][] {
 const OWN_CLUSTER = 'A B C';
 const PEER_SAMPLES = EVERY_SAMPLE.filter(isPeerMessage);
 
-test('messages between servers name their cluster, and other messages do not', () => {
+test('messages between servers must carry the cluster id, and client requests must not', () => {
   assert.equal(PEER_SAMPLES.length, 26);
   for (const message of EVERY_SAMPLE) {
     const named = encodeDatagram(7, message, OWN_CLUSTER);
@@ -203,7 +203,7 @@ test('messages between servers name their cluster, and other messages do not', (
   }
 });
 
-test('every message between servers says whether its sender has a state on its disk', () => {
+test('every peer message carries a flag for whether its sender has saved state', () => {
   const voteTypes = [
     'prepare',
     'promise',
@@ -283,7 +283,7 @@ test('highestNumberIn returns the highest proposal number in any field of a mess
   for (const [message, number] of numbers) assert.equal(highestNumberIn(message), number);
 });
 
-test('message validation accepts only the given message types', () => {
+test('validateMessage accepts only the message types that its caller allows', () => {
   const types = ['prepare', 'toString'];
   assert.equal(validateMessage(SAMPLES.prepare, types, UIDS), null);
   const { instanceNumber: _, ...short } = SAMPLES.prepare;

@@ -93,11 +93,11 @@ const REASONS: readonly (readonly [sent: string | object, reason: string])[] = [
   ],
 ];
 
-test('decodeDatagram names the invalid field, the expected and the actual value', () => {
+test('a decodeDatagram error names the field and its expected and actual values', () => {
   for (const [sent, rejected] of REASONS) assert.deepEqual(decode(sent), { rejected });
 });
 
-test('excerpt is short and printable for any JSON data', () => {
+test('excerpt() returns a short, printable string for any JSON value', () => {
   const deep = JSON.parse(`${'['.repeat(30_000)}${']'.repeat(30_000)}`);
   const texts = ['\u001b[2J', '\u009b\u202e\u2028', '\u{e0001}', '\ud800', '😀', 'x😀😀😀'];
   const long = texts.map((text) => text.repeat(999));

@@ -35,7 +35,7 @@ suite('A server that rejoins after losing its acceptor state', () => {
   const countRequests = (sent: readonly PeerMessage[]) =>
     sent.filter(({ type }) => type === 'rejoin_request').length;
 
-  test('reports once that it is stuck if too many of its peers are rejoining too', () => {
+  test('reports only once that it is stuck when too many peers are also rejoining', () => {
     const server = startWithLostState();
     const question = nonceOf(server);
     for (const peer of ['B', 'B', 'C']) {
@@ -75,7 +75,7 @@ suite('A server that rejoins after losing its acceptor state', () => {
     assert.equal(deliverAnswers(server, nonceOf(server), 2, 2), 4);
   });
 
-  test('does not answer the rejoin request of another server until it votes again', () => {
+  test('does not answer another server’s rejoin request until it may vote again', () => {
     const server = startWithLostState();
     const request = {
       type: 'rejoin_request',
@@ -91,14 +91,14 @@ suite('A server that rejoins after losing its acceptor state', () => {
   const rejoinSteps = (server: ReplicaHarness) =>
     server.decisions.flatMap((decision) => (decision.event === 'rejoin' ? [decision.what] : []));
 
-  test('can vote immediately if it is already past the instances it may have voted in', () => {
+  test('votes immediately if its chain is past every instance it may have voted in', () => {
     const server = startWithLostState();
     server.replica.receive('B', { type: 'catchup', instanceNumber: 9, ...EMPTY_CHAIN });
     assert.equal(deliverAnswers(server, nonceOf(server), 2, 2), 4);
     assert.deepEqual(rejoinSteps(server), ['asking', 'counting', 'waiting', 'voting']);
   });
 
-  test('leaves no timer when it stops, even if its disk is full', () => {
+  test('cancels all its timers when it stops, even if its disk is full', () => {
     for (const isDiskFull of [false, true]) {
       const server = startWithLostState();
       server.replica.receive('B', { type: 'catchup', instanceNumber: 3, ...EMPTY_CHAIN });

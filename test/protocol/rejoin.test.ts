@@ -16,22 +16,22 @@ const earlierRule =
     return safe === null ? null : safe - instances;
   };
 
-suite('Exhaustive exploration of rejoining', () => {
-  test('finds no double vote with the correct rule', () => {
+suite('Model checking a server that rejoins after losing its disk', () => {
+  test('finds no double vote in any instance if the rejoin protocol is followed', () => {
     const { returns, violation } = exploreRejoin({ ...SMALL, instances: 2 });
     assert.equal(violation, null);
     assert.ok(returns > 1_000);
   });
 
   const broken: readonly [string, Partial<RejoinModelOptions>, number][] = [
-    ['votes in the highest instance that others have open', { safe: earlierRule(2) }, 4],
-    ['votes one instance after the highest open one', { safe: earlierRule(1) }, 7],
+    ['resumes voting in the highest instance open at its peers', { safe: earlierRule(2) }, 4],
+    ['resumes voting just after its peers’ highest open instance', { safe: earlierRule(1) }, 7],
     [
-      'asks one server too few',
+      'collects rejoin answers from one peer too few',
       { safe: (openInstances, quorum) => safeInstance(openInstances, quorum - 1) },
       10,
     ],
-    ['asks itself', { asksItself: true }, 11],
+    ['counts its own answer to its rejoin request', { asksItself: true }, 11],
   ];
   for (const [description, change, steps] of broken) {
     test(`finds a double vote in ${steps} steps if the server ${description}`, (t) => {
@@ -42,7 +42,7 @@ suite('Exhaustive exploration of rejoining', () => {
   }
 });
 
-test('rejoining one instance too early leads to two chosen values', () => {
+test('two values are chosen if a server that lost its disk votes one instance too early', () => {
   const file = projectUrl('test/stories/36-the-instance-after-the-next.txt');
   const story = readFileSync(file, 'utf8');
   class TooSoon extends MasterReplica {

@@ -38,7 +38,7 @@ function tellerWith(kind = ''): StoryInterpreter {
   return teller;
 }
 
-test('a story refuses a wait or a save time of more than an hour', () => {
+test('a story rejects a wait or a disk latency of more than an hour', () => {
   const runLongWait = () => executeStory('cluster A B C\n\nstart A B C\n\nwait 9999999999999\n');
   assert.throws(runLongWait, /^Error: line 5: cannot wait \S+ ms: the limit is 3600000 ms /);
   const teller = tellerWith();
@@ -52,7 +52,7 @@ test('a story refuses a wait or a save time of more than an hour', () => {
   assert.equal(teller.world?.nowMs, nowMs + 3_600_000);
 });
 
-test('a story stops its clock while thousands of datagrams are in flight, and says so', () => {
+test('a story pauses simulated time with a notice if too many datagrams are in flight', () => {
   const teller = tellerWith(' with leases');
   const [line] = teller.execute('wait 3600000').slice(-1);
   assert.match(line?.text ?? '', /^\(20[0-9]{2} datagrams are in flight: no time passes until/);

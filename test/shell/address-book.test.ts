@@ -71,7 +71,7 @@ function openBook(
 }
 
 suite('A cluster of real servers', () => {
-  test('works without a server whose host is not found, and reports that server', async (t) => {
+  test('keeps serving if one server’s host does not resolve, and reports it', async (t) => {
     const cluster = await prepareCluster(t);
     const a = cluster.server('A');
     const b = cluster.server('B');
@@ -156,7 +156,7 @@ suite('AddressBook', () => {
     assert.equal(reports.at(-1), 'server C is at 10.0.0.3:2');
   });
 
-  test('looks up a server that has been silent for long, and finds its new address', async () => {
+  test('resolves the host of a long-silent server again, and finds its new address', async () => {
     const { book, hosts, reports, advance, addresses } = openBook();
     await book.open();
     hosts['b.example'] = ['10.0.0.9'];
@@ -189,7 +189,7 @@ suite('AddressBook', () => {
     assert.equal(lookups.length, lookupCount + 2);
   });
 
-  test('keeps the last address of a name that is no longer found', async () => {
+  test('keeps the last known address of a host name that no longer resolves', async () => {
     const { book, hosts, reports, advance, addresses } = openBook();
     await book.open();
     hosts['b.example'] = [];

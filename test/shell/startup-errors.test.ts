@@ -44,7 +44,7 @@ function failureOf(directory: string, flags: readonly string[], uids: readonly U
   }
 }
 
-suite('A server that cannot start from its state', () => {
+suite('The error of a server that cannot start from its saved state', () => {
   const state = { ...stateAfterDiskLoss('A', UIDS), votesFrom: 1, instanceNumber: 3 };
   const member = (port: number) => ({ address: `a:${port}`, role: 'voting' }) as const;
   const membership = {
@@ -82,9 +82,9 @@ suite('A server that cannot start from its state', () => {
       /: start this server with --members$/,
       ['--members'],
     ],
-    ['--store', journal, [], /: start the server with --journal, /, ['--journal']],
+    ['--journal', journal, [], /: start the server with --journal, /, ['--journal']],
     ['its earlier flags', leaderless, [], /with --store or --leaderless /, ['--leaderless']],
-    ['no --store', save, ['--store'], /: omit that flag$/, []],
+    ['to omit --store', save, ['--store'], /: omit that flag$/, []],
     [
       '--leaderless',
       leaderless,
@@ -92,27 +92,27 @@ suite('A server that cannot start from its state', () => {
       /: start this server with --leaderless$/,
       ['--leaderless'],
     ],
-    ['no --leaderless', save, ['--leaderless'], /: omit that flag, /, []],
+    ['to omit --leaderless', save, ['--leaderless'], /: omit that flag, /, []],
     [
-      'its own file',
+      'its own state file',
       (directory) => save(directory, { uid: 'B' }),
       [],
       /belongs to server "B": start that server/,
     ],
     [
-      'its own old file',
+      'its own state file (old format)',
       (directory) => write(directory, { ...state, uid: 'B' }),
       [],
       /"B": start that server/,
     ],
     [
-      'its cluster file',
+      'its original cluster file',
       (directory) => save(directory, { members: ['A'] }),
       [],
       /to cluster A, not A B C$/,
     ],
     [
-      'its version',
+      'the release that wrote its state',
       (directory) => write(directory, { ...state, version: 9 }),
       [],
       /: run that version instead$/,
@@ -140,7 +140,7 @@ suite('A server that cannot start from its state', () => {
   ]);
   for (const [needs, prepare, flags, expected, correctFlags] of harmlessCases) {
     test(
-      `is told that it needs ${needs}, and not to discard its state`,
+      `says that the server needs ${needs}, and does not advise discarding state`,
       options.get(needs),
       (t) => {
         const directory = temporaryDirectory(t);
@@ -154,7 +154,7 @@ suite('A server that cannot start from its state', () => {
     );
   }
 
-  test('advises renaming a state file that belongs to a server with no file of its own', (t) => {
+  test('advises renaming the state file of another server if that server has none', (t) => {
     const directory = temporaryDirectory(t);
     save(directory, { uid: 'B' });
     assert.match(
@@ -165,7 +165,7 @@ suite('A server that cannot start from its state', () => {
     assert.match(start(directory, []), /"B": start that server, or choose another --state-dir$/);
   });
 
-  test('explains why its address is in neither the cluster file nor its saved state', () => {
+  test('explains why the server is in neither the cluster file nor the saved state', () => {
     const options = readServerOptions(['A', '--members', '--state-dir', 'there']);
     const why = (savedState: Parameters<typeof explainMissingAddress>[0], uid = 'D') =>
       explainMissingAddress(savedState, { ...options, uid }).message;
@@ -194,7 +194,7 @@ suite('A server that cannot start from its state', () => {
     return adviceOf(failureOf(directory, flags, uids)).join('\n');
   }
 
-  test('is given recovery advice that fits its kind of cluster if its state is lost', (t) => {
+  test('gives recovery advice for the cluster’s mode if the state file is lost', (t) => {
     const cases: readonly [RegExp, string[], string[]?, string[]?][] = [
       [/let A rejoin them:\n {4}.* --rejoin$/m, []],
       [
@@ -214,7 +214,7 @@ suite('A server that cannot start from its state', () => {
     }
   });
 
-  test('is told to rename a damaged journal and rejoin, even if peers use JSON files', (t) => {
+  test('advises renaming a corrupt journal and rejoining, also if peers use JSON', (t) => {
     const directory = temporaryDirectory(t);
     for (const uid of ['B', 'C']) new JsonStateFile(directory, uid).save({ ...state, uid });
     writeFileSync(join(directory, 'A.journal'), 'damaged\n'.repeat(3));
@@ -225,7 +225,7 @@ suite('A server that cannot start from its state', () => {
     );
   });
 
-  test('is never told to remove a directory that holds other files', (t) => {
+  test('never advises removing a directory that holds other files', (t) => {
     const directory = temporaryDirectory(t);
     mkdirSync(join(directory, 'photos'));
     for (const name of ['A.mark', 'B.json', 'Budget.json'])
@@ -248,7 +248,7 @@ suite('A server that cannot start from its state', () => {
     }
   });
 
-  test('names the JSON state file in its error if its journal does not exist yet', (t) => {
+  test('names the JSON state file if no journal exists yet', (t) => {
     const directory = temporaryDirectory(t);
     save(directory);
     assert.match(start(directory, ['--store']), /^its state file .*A\.json cannot be used/);

@@ -48,7 +48,7 @@ suite('A state file', () => {
     assert.deepEqual([...errorCounts.keys()].sort(), reasons);
   });
 
-  test('still loads if reformatted, but if edited only once its checksum is removed', (t) => {
+  test('loads if reformatted, but after an edit only if its checksum is removed', (t) => {
     const file = new JsonStateFile(temporaryDirectory(t), 'A');
     file.save({ ...STATE, currentValue: 'hello' });
     const { checksum, ...edited } = JSON.parse(readFileSync(file.path, 'utf8'));
@@ -88,7 +88,7 @@ suite('A state file', () => {
     assert.equal(new JsonStateFile(directory, 'B').load(), null);
   });
 
-  test('from an old version without checksum or marker is read, and gets a marker', (t) => {
+  test('in the old format loads, and a later deletion of it is detected', (t) => {
     const directory = temporaryDirectory(t);
     writeFileSync(join(directory, 'A.json'), JSON.stringify(STATE, null, 2));
     const calls: string[] = [];
@@ -109,7 +109,7 @@ suite('A state file', () => {
     assert.throws(() => file.load(), { message: STATE_IS_MISSING });
   });
 
-  test('is created with a disk-loss state by --rejoin, whether or not one existed before', (t) => {
+  test('is created by --rejoin and marked as lost, even if one was deleted before', (t) => {
     const directory = temporaryDirectory(t);
     const file = new JsonStateFile(directory, 'A');
     for (const lose of [() => {}, () => fs.rmSync(file.path)]) {
@@ -119,7 +119,7 @@ suite('A state file', () => {
     }
   });
 
-  test('is never overwritten by --rejoin, even if it is empty', (t) => {
+  test('is never overwritten by --rejoin, even if the file is empty', (t) => {
     const file = new JsonStateFile(temporaryDirectory(t), 'A');
     writeFileSync(file.path, '');
     assert.throws(
@@ -151,7 +151,7 @@ suite('A state file', () => {
     });
   }
 
-  test('is saved with retries on Windows while another program holds it', (t) => {
+  test('is saved with retries on Windows while another program has it open', (t) => {
     const directory = temporaryDirectory(t);
     const open = (platform: NodeJS.Platform) => {
       let tries = 0;
@@ -176,7 +176,7 @@ suite('A state file', () => {
     assert.throws(() => open('linux').save(STATE), Failure);
   });
 
-  test('tolerates a failed directory fsync only for EPERM on Windows', (t) => {
+  test('can be saved after a failed directory fsync only for EPERM on Windows', (t) => {
     const directory = join(temporaryDirectory(t), 'new');
     const systemError = (code: string) => Object.assign(new Error(code), { code });
     const open = (
@@ -206,7 +206,7 @@ suite('A state file', () => {
   });
 
   const NEEDS_DIRECTORY_SYNC = skipOnWindows('Windows cannot fsync a directory');
-  test('in a new directory fsyncs the parent of each new directory', NEEDS_DIRECTORY_SYNC, (t) => {
+  test('fsyncs the parent of each directory it creates', NEEDS_DIRECTORY_SYNC, (t) => {
     const directory = temporaryDirectory(t);
     const opened = new Map<number, string>();
     const synced: (string | undefined)[] = [];

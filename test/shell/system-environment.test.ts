@@ -11,7 +11,7 @@ import { projectUrl } from '../support/project.ts';
 const HOUR_MS = 3_600_000;
 
 suite('The clocks of a real server', () => {
-  test('are separate: setting the wall clock does not move the monotonic one', (t) => {
+  test('keep monotonic time unchanged when the wall clock is set forward or back', (t) => {
     const turns = new Turns('A', [], (error) => assert.fail(String(error)));
     const messenger = { send: () => {}, reply: () => {}, canCarry: () => true };
     const { clock } = new SystemEnvironment(turns, messenger, new JsonStateFile('nowhere', 'A'));
@@ -28,7 +28,7 @@ suite('The clocks of a real server', () => {
   });
 });
 
-test('the memory for data is a little less than the heap that Node was given', () => {
+test('SystemEnvironment.memoryBytes is slightly below the heap limit of Node', () => {
   const module = projectUrl('src/shell/system-environment.ts').href;
   const code = `const { SystemEnvironment } = await import('${module}');
     console.log(new SystemEnvironment({}, {}, {}).memoryBytes);`;

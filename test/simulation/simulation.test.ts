@@ -106,7 +106,7 @@ test('proposing a request that is already in the chain violates no invariant', (
   assert.ok(linksWithoutEffect > 5, `${linksWithoutEffect} links without effect`);
 });
 
-test('the simulated replicas have the same layers as those in server.ts', () => {
+test('the simulator composes its replica classes from the same mixins as server.ts', () => {
   const classLines = (file: string) =>
     readFileSync(projectUrl(file), 'utf8')
       .match(/const ActiveReplica = .+|class (?:Plain|Master)Replica extends \w+\([^{]+/g)
@@ -117,27 +117,27 @@ test('the simulated replicas have the same layers as those in server.ts', () => 
 
 /** Regression seeds: runs that once exposed a bug in a server or an invariant. */
 const REGRESSIONS: readonly (readonly [Kind, number, number, string])[] = [
-  [{}, 3, 169_286_424, 'a server always yields to rounds of its peers, and promises last'],
-  [{ leases: true, store: true }, 3, 6044, 'one store of a cluster with masters has no leases'],
+  [{}, 3, 169_286_424, 'a server keeps deferring to its peers’ proposals'],
+  [{ leases: true, store: true }, 3, 6044, 'only one store server runs with leases turned off'],
   [
     STORE_WITH_MEMBERS,
     1,
     58_127_185,
     'a paused server gets stale answers instead of the new member list',
   ],
-  [STORE_WITH_MEMBERS, 3, 719_433_225, 'a change is retried long after its instance was compacted'],
+  [STORE_WITH_MEMBERS, 3, 719_433_225, 'a membership change is retried after log compaction'],
   [
     STORE_WITH_MEMBERS,
     3,
     719_433_246,
-    'a server was removed while it was away, and knows no member',
+    'a server was removed while offline, and knows none of the current members',
   ],
-  [{ members: true }, 5, 257_201_244, 'a removed server asks forever, as its peers have left'],
+  [{ members: true }, 5, 257_201_244, 'a removed server keeps contacting peers that have left'],
   [
     { ...STORE_WITH_MEMBERS, leases: true },
     3,
     719_433_622,
-    'a server asks twice to join, and succeeds',
+    'a server sends its join request twice, and is admitted',
   ],
 ];
 
@@ -148,7 +148,7 @@ for (const [kind, servers, seed, description] of REGRESSIONS) {
   });
 }
 
-test('without leases, a stale read is a violation even if clocks are wrong', () => {
+test('without leases, a stale read is a violation even if the clocks drift widely', () => {
   class BrokenReplica extends PlainReplica {
     protected override get mayReadMemory(): boolean {
       return true;
@@ -161,7 +161,7 @@ test('without leases, a stale read is a violation even if clocks are wrong', () 
   assert.equal(violation?.invariant, 9);
 });
 
-test('the actions of a schedule are described as valid story commands', () => {
+test('formatAction turns the actions of a simulation into valid story commands', () => {
   // These have no story command: stories drive the network and the faults step by step.
   const withoutCommand: readonly Action['do'][] = [
     'weather',

@@ -133,7 +133,7 @@ test('a failed fsync or a power cut during a journal write loses no acknowledged
   assert.ok(holes > 3, `${holes}`);
 });
 
-test('a journal line survives a power cut even if its fsync failed at an earlier startup', () => {
+test('a recovered journal record survives a power cut even after a failed startup fsync', () => {
   for (let seed = 1; seed <= 20; seed += 1) {
     const scenario = new CrashScenario(seed);
     const { disk } = scenario;

@@ -72,7 +72,7 @@ suite('A server with a journal', () => {
     );
   });
 
-  test('migrates its JSON state file, reports it, and cannot migrate back', async (t) => {
+  test('migrates from JSON with a notice, and then requires --journal', async (t) => {
     const cluster = await prepareCluster(t, { uids: ['A'] });
     const server = cluster.server('A');
     await server.start();

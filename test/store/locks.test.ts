@@ -77,7 +77,7 @@ suite('Locks in KeyValue', () => {
     ]);
   });
 
-  test('reject a fencing token in the same Paxos instance that issued it', () => {
+  test('cannot be renewed, released or used in the instance that granted them', () => {
     const machine = new KeyValue();
     assertAnswers(machine, [
       [7, 'lock job alice 5000', 'token 7'],
@@ -144,7 +144,7 @@ suite('Locks in KeyValue', () => {
     assert.equal(machine.digest, digest);
   });
 
-  test('are limited in number', () => {
+  test('cannot be acquired beyond the maximum number of locks', () => {
     const machine = new KeyValue();
     for (let index = 1; index <= MAX_LOCKS; index += 1)
       machine.apply(`lock l${index} alice 5000`, index);
@@ -243,7 +243,7 @@ test('the history checker accepts linearizable lock histories and rejects others
   }
 });
 
-test('the history checker rejects a simulated lock history with one altered token', () => {
+test('the history checker rejects a simulated run if one fencing token is altered', () => {
   let mutants = 0;
   for (let seed = 1; seed <= 5; seed += 1) {
     const { violation, storeHistory } = run(generateSchedule(seed, 3, 60, null), {

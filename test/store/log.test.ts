@@ -82,7 +82,7 @@ suite('A lagging store server', () => {
     assert.equal(server.wait(5_000).length, 0);
   });
 
-  test('saves its state after every eighth datagram of links, and soon after the last', () => {
+  test('saves its state once per eight datagrams of links, and soon after the last', () => {
     const server = startC();
     const savedAt: number[] = [];
     server.onSave = ({ instanceNumber }) => savedAt.push(instanceNumber);
@@ -94,7 +94,7 @@ suite('A lagging store server', () => {
     assert.equal(savedAt.at(-1), 41);
   });
 
-  test('starts no round during a snapshot download, until the sender falls silent', () => {
+  test('delays its proposals during a snapshot download, until the download stalls', () => {
     const chunk = (server: ReplicaHarness, offset: number) => {
       const part = { type: 'snapshot_chunk', instanceNumber: 20, offset, total: 1_000 } as const;
       server.replica.receive('A', { ...part, text: '['.padEnd(100) });
@@ -108,7 +108,7 @@ suite('A lagging store server', () => {
     assert.equal(server.lastSent('prepare').instanceNumber, 1);
   });
 
-  test('proposes again once a second peer does not confirm a bogus high instance number', () => {
+  test('resumes proposing if a second peer does not confirm that it is far behind', () => {
     const server = startC();
     server.replica.receive('B', links(1, 1, 2 ** 30));
     server.replica.submit('set color blue');
@@ -119,7 +119,7 @@ suite('A lagging store server', () => {
     assert.equal(server.lastSent('prepare').instanceNumber, 3);
   });
 
-  test('runs for master once it has caught up, or once no more links arrive', () => {
+  test('tries to become master once it has caught up, or once no more links arrive', () => {
     for (const receivesAllLinks of [true, false]) {
       const server = startC(SmallMasterStoreReplica); // no random delay before its candidacy
       server.replica.receive('A', links(1, 1, 3));
@@ -131,7 +131,7 @@ suite('A lagging store server', () => {
     }
   });
 
-  test('does not delay its proposals after an invalid snapshot chunk', () => {
+  test('proposes without delay after it has rejected an invalid snapshot chunk', () => {
     const server = startC();
     const sendInvalidChunk = () => {
       const part = { instanceNumber: 20, offset: 0, total: 9, text: 'no digest' } as const;
@@ -146,7 +146,7 @@ suite('A lagging store server', () => {
     assert.deepEqual(server.wait(300).filter(({ type }) => type === 'sync_request').length, 1);
   });
 
-  test('sends no new sync_request until the current transfer of links ends or stalls', () => {
+  test('sends no new sync_request while a transfer of links is making progress', () => {
     const server = startC();
     server.replica.receive('A', { ...links(1, 2, 5), until: 5 } as PeerMessage);
     const later = { type: 'accepted', instanceNumber: 6, proposalId: { number: 1, uid: 'B' } };
@@ -164,7 +164,7 @@ suite('A lagging store server', () => {
     assert.equal(other.sent.length, 1, 'the sender may be gone');
   });
 
-  test('buffers a limited number of links that arrive out of order', () => {
+  test('buffers only a limited number of links that arrive out of order', () => {
     const server = startC();
     const deliverLinks = (first: number) => server.replica.receive('A', links(first, first, 1_000));
     for (let first = 1; first <= 199; first += 2) {
@@ -177,7 +177,7 @@ suite('A lagging store server', () => {
     assert.ok(server.replica.instanceNumber < 300);
   });
 
-  test('ignores a catchup message, which would skip links', () => {
+  test('ignores a catchup message, because applying it would skip links', () => {
     const server = startC();
     server.replica.receive('A', { type: 'catchup', instanceNumber: 9, ...EMPTY_CHAIN });
     assert.equal(lastIgnoreReason(server), 'I must not jump');
@@ -206,7 +206,7 @@ suite('A store server that is asked for links', () => {
     assert.equal(messages.at(-1)?.until, undefined);
   });
 
-  test('sends about 100 kB for a sync_request, and one datagram for a stale prepare', () => {
+  test('sends about 100 kB of links for a sync_request, one datagram for a prepare', () => {
     const server = startC(StoreReplica);
     const allLinks = Array.from({ length: 100 }, (_, index) =>
       link(1 + index, `set a ${'x'.repeat(5_000)}`),
@@ -333,47 +333,41 @@ suite('A received snapshot', () => {
   const toJsonLines = (...lines: unknown[]) =>
     lines.map((line) => `${JSON.stringify(line)}\n`).join('');
   const invalidSnapshots: Readonly<Record<string, readonly [lie: string, why: RegExp]>> = {
-    'not JSON': ['{"instanceNumber":9\n', /not JSON/],
-    'without a header': [toJsonLines([]), /invalid header/],
-    'of another instance': [toJsonLines({ ...head, instanceNumber: 8 }, ...pieces), /instance/],
-    'with an incomplete chain': [
+    'is not JSON': ['{"instanceNumber":9\n', /not JSON/],
+    'has no header': [toJsonLines([]), /invalid header/],
+    'is for another instance': [toJsonLines({ ...head, instanceNumber: 8 }, ...pieces), /instance/],
+    'has an incomplete chain state': [
       toJsonLines({ ...head, chain: { lease: null } }, ...pieces),
       /invalid header/,
     ],
-    'with an unknown header field': [
-      toJsonLines({ ...head, more: 1 }, ...pieces),
-      /invalid header/,
-    ],
-    'with an unknown entry': [toJsonLines(head, ...pieces, 'x'), /invalid snapshot entry/],
-    'of another state machine': [
+    'has an unknown header field': [toJsonLines({ ...head, more: 1 }, ...pieces), /invalid header/],
+    'has an unknown entry': [toJsonLines(head, ...pieces, 'x'), /invalid snapshot entry/],
+    'is for another state machine': [
       toJsonLines(head, ['machine', ['visits', 36]]),
       /invalid store entry/,
     ],
-    'with a key twice': [toJsonLines(head, ...pieces, pieces.at(-1)), /duplicate key/],
-    'with an invalid client entry': [
+    'has a duplicate key': [toJsonLines(head, ...pieces, pieces.at(-1)), /duplicate key/],
+    'has an invalid client table entry': [
       toJsonLines(head, ['answers', ['c', 1, 2, null]]),
       /invalid client table entry/,
     ],
-    'with an answer too long': [
+    'has a cached answer that is too long': [
       toJsonLines(head, ['answers', ['c', 1, 2, 'x'.repeat(201)]]),
       /answer/,
     ],
-    'with a client twice': [
+    'lists a client twice': [
       toJsonLines(head, ['answers', ['c', 1, 2, 'x']], ['answers', ['c', 2, 3, 'y']]),
       /two entries for one client/,
     ],
-    'cut off within a line': [text.slice(0, -3), /in the middle of a line/],
-    'with a missing line': [toJsonLines(head, ...pieces.slice(0, -1)), /does not match its digest/],
-    'with an extra line': [
-      toJsonLines(head, ...pieces, ['machine', ['x', 'y', '1']]),
-      /its digest/,
-    ],
-    'with another digest': [toJsonLines({ ...head, digest: '01234567' }, ...pieces), /its digest/],
-    'with nothing in it': ['\n', /not JSON/],
-    'of one long line': ['['.repeat(300_000), /too long/],
+    'ends in mid-line': [text.slice(0, -3), /in the middle of a line/],
+    'lacks a line': [toJsonLines(head, ...pieces.slice(0, -1)), /does not match its digest/],
+    'has an extra line': [toJsonLines(head, ...pieces, ['machine', ['x', 'y', '1']]), /its digest/],
+    'has a wrong digest': [toJsonLines({ ...head, digest: '01234567' }, ...pieces), /its digest/],
+    'is empty': ['\n', /not JSON/],
+    'has a line that is too long': ['['.repeat(300_000), /too long/],
   };
   for (const [description, [invalidText, why]] of Object.entries(invalidSnapshots)) {
-    test(`is rejected without a state change if it is invalid: ${description}`, () => {
+    test(`is rejected without a state change if it ${description}`, () => {
       const server = startC();
       const { digest } = server.replica;
       for (const part of splitIntoChunks(invalidText, 1_000)) server.replica.receive('A', part);
@@ -406,7 +400,7 @@ suite('A received snapshot', () => {
     assert.equal(server.replica.digest, sender.replica.digest);
   });
 
-  test('is abandoned if the server catches up by links, and a later one still installs', () => {
+  test('is abandoned if links arrive first, and does not block a later snapshot', () => {
     const server = startC();
     server.replica.receive('A', splitIntoChunks(text, 100)[0] as SnapshotChunk);
     server.replica.receive('B', links(1, 8));
@@ -471,7 +465,7 @@ suite('Writing a snapshot', () => {
     assert.equal(reader.replica.instanceNumber, 9);
   });
 
-  test('saves the text incrementally, so that no journal record is large', () => {
+  test('saves the snapshot in small pieces, so that no journal record is large', () => {
     const journal = new Journal();
     const lines: number[] = [];
     const server = startC();
@@ -498,7 +492,7 @@ suite('Writing a snapshot', () => {
     assert.ok(Math.max(...readerLines) < 4_000, `${Math.max(...readerLines)}`);
   });
 
-  test('or installing one throws if the disk is full, and a restart loses nothing', () => {
+  test('throws on a full disk, as does installing one, and a restart loses no data', () => {
     const longLink = (number: number) => link(number, `set k${number} "${'x'.repeat(150)}"`);
     const allLinks = Array.from({ length: 8 }, (_, index) => longLink(index + 1));
     const eight: PeerMessage = { type: 'links', instanceNumber: 9, first: 1, links: allLinks };
@@ -627,7 +621,7 @@ suite('The saved state of a store', () => {
     }
   });
 
-  test('is rejected by a plain server, and vice versa', () => {
+  test('is rejected without --store, and other states are rejected with --store', () => {
     const store = atInstance(3);
     store.replica.stop();
     assert.throws(() => startC(PlainReplica, store.saved), FatalStateError);

@@ -41,7 +41,7 @@ test('invalid membership changes are refused with a reason, and change nothing',
   );
 });
 
-test('a server that lost its disk may join again only if it never had a vote', async (t) => {
+test('a server that lost its disk can join again only if never a voter', async (t) => {
   const cluster = await startCluster(t, { flags: ['--members'] });
   const first = await startJoiningServer(t, cluster, 'D');
   const listens = ({ program }: typeof first) => program.stdout.includes('listens on');
