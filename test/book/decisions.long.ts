@@ -63,7 +63,7 @@ suite('runStories on all stories', () => {
     assert.deepEqual([...unused], [], 'no story reaches these lines');
   });
 
-  test('attributes a retransmission to BackoffResolution, a first send to Proposer', () => {
+  test('attributes retransmissions to BackoffResolution, and first sends to Proposer', () => {
     for (const { path, lines } of runs.filter(isOfPartOne)) {
       const outputs = lines.filter(({ text }) => kindOfOutput(text) !== null);
       for (const [index, { text, frames }] of outputs.entries()) {
@@ -75,7 +75,7 @@ suite('runStories on all stories', () => {
     }
   });
 
-  test('gives no stack frames to the lines that a store layer prints through a helper', () => {
+  test('omits the stack trace of output that a store mixin prints via basic-server code', () => {
     const lines = runs.filter((run) => !isOfPartOne(run)).flatMap(({ lines }) => lines);
     const decisionsOf = (pattern: RegExp) => {
       const matching = lines.filter(({ text }) => pattern.test(kindOfOutput(text) ?? ''));
@@ -89,7 +89,7 @@ suite('runStories on all stories', () => {
   });
 });
 
-suite('runStories on edited sources, in a path with spaces', () => {
+suite('runStories on an edited copy of the sources', () => {
   let root: string;
   const editedFiles = new Set<string>();
   before(() => {
@@ -121,7 +121,7 @@ suite('runStories on edited sources, in a path with spaces', () => {
     return results.error;
   }
 
-  test('still attributes output to a guard after it is moved and reformatted', async () => {
+  test('traces output to the right `if` statement after that is reformatted', async () => {
     replaceAcceptGuard(`
 const note = \`
 return (not code)\`; /* return false; */
@@ -136,7 +136,7 @@ if (this.isBelowPromise(proposalId) && note !== ') return ')
     }
   });
 
-  test('reports the violated invariant and the new output when a guard is removed', async () => {
+  test("reports the violated invariant if the acceptor's promise check is removed", async () => {
     replaceAcceptGuard('');
     const run = await runOf(DUEL, root);
     assert.match(run.verdict ?? '', /^✗ invariant 5 is violated.*\n {2}at step \d+ \(line \d+\)/);
@@ -152,7 +152,7 @@ if (this.isBelowPromise(proposalId) && note !== ') return ')
     assert.equal(matchesFile, false);
   });
 
-  test("reports a server's exception with its place in the sources", async () => {
+  test("reports a server's exception with its source file and line", async () => {
     replaceAcceptGuard("if (proposalId.uid === 'B') throw new Error('my mistake');");
     const run = await runOf(DUEL, root);
     assert.match(run.verdict ?? '', /server B failed: Error: my mistake/);
@@ -160,7 +160,7 @@ if (this.isBelowPromise(proposalId) && note !== ') return ')
     assert.match(describeFrame(outputLine(run, 'FAIL').frames[0], root), /my mistake/);
   });
 
-  test('shows an accidental error at its own line, and not at the guard above it', async () => {
+  test('traces a TypeError to the line that threw, not to the preceding `if`', async () => {
     replaceAcceptGuard(`${GUARD}\n message.missing.field;`);
     const { frames } = outputLine(await runOf(DUEL, root), 'FAIL');
     assert.equal(describeFrame(frames[0], root), 'Acceptor.receiveAccept: message.missing.field;');
@@ -187,7 +187,7 @@ if (this.isBelowPromise(proposalId) && note !== ') return ')
     assert.match(await errorOfDuel(), /^Loading the sources failed: ReferenceError: one is not/);
   });
 
-  test('stops an endless loop, and names the command that reached it', async () => {
+  test('stops an infinite loop, and names the story command that triggered it', async () => {
     replaceAcceptGuard('while (true);');
     const expected = `The command "deliver C->A promise" in ${DUEL} does not finish.`;
     assert.ok((await errorOfDuel(1_000)).startsWith(expected));

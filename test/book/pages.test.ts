@@ -50,7 +50,7 @@ function createProject(t: TestContext, overrides: Record<string, string> = {}): 
 
 const siteOf = (root: string) => new Site(new ProjectFiles(root), null);
 
-test("the navigation follows the README's tables, and ends with unlisted pages", async (t) => {
+test("the book's navigation lists pages in README order, then unlisted pages", async (t) => {
   const files = new ProjectFiles(createProject(t, { 'src/docs/extra.adoc': '= Extra\n' }));
   const groups = readNavigation(await new Site(files, null).page('README.adoc'), files);
   assert.deepEqual(groups, [
@@ -64,7 +64,7 @@ test("the navigation follows the README's tables, and ends with unlisted pages",
   ]);
 });
 
-test('links are rewritten to site paths, in which no folder name starts with a dot', async (t) => {
+test('Site rewrites hyperlinks for the website, so .github/ becomes github/', async (t) => {
   const site = siteOf(createProject(t));
   assert.match((await site.page('README.adoc')).html, /href="github\/CONTRIBUTING.html#tests"/);
   assert.match((await site.page('src/README.adoc')).html, /href="..\/source.html#src\/lease.ts"/);
@@ -142,7 +142,7 @@ test('the book server decodes URL paths, and answers 404 to invalid escapes', as
   assert.equal((await fetch(`${url}data/source/test/stories/my größe.txt.js`)).status, 200);
 });
 
-test('LiveSite reports a deleted README, which every page needs', async (t) => {
+test('LiveSite fails to serve a page, and names the README, if that is deleted', async (t) => {
   const root = createProject(t);
   const site = new LiveSite(root, assert.fail);
   rmSync(join(root, 'README.adoc'));
@@ -161,7 +161,7 @@ test('writeOutputDirectory replaces the files of an earlier build, and no others
   assert.equal(readFileSync(join(directory, 'index.html'), 'utf8'), 'new');
 });
 
-test('writeOutputDirectory refuses a file, and a directory that it did not build', (t) => {
+test('writeOutputDirectory refuses to overwrite a file, or a directory it did not create', (t) => {
   const directory = temporaryDirectory(t);
   const file = join(directory, 'index.html');
   writeFileSync(file, 'mine');
@@ -171,7 +171,7 @@ test('writeOutputDirectory refuses a file, and a directory that it did not build
   assert.deepEqual([readdirSync(directory), readFileSync(file, 'utf8')], [['index.html'], 'mine']);
 });
 
-test('locateQuotation finds the parts between elisions, in order', () => {
+test('locateQuotation matches the quoted lines in order, skipping the source at each "…"', () => {
   const lines = ['b', 'a', '', 'c', 'b'];
   assert.deepEqual(locateQuotation(['a', '', 'c'], lines), [1, 2, 3]);
   assert.deepEqual(locateQuotation(['a', '', '  …', 'b'], lines), [1, null, null, 4]);

@@ -33,7 +33,7 @@ const NoShouting = (Base) => class extends Base {
 };
 `;
 
-test('server.ts runs layers with old hook names, and leaves their own members alone', async (t) => {
+test('server.ts treats an old name as a hook only if a mixin overrides that hook', async (t) => {
   const cluster = await prepareCluster(t, { uids: ['A'] });
   const source = readSourceFile('server.ts')
     .replace('UpdateQueue(ActiveReplica)', 'NoShouting(Old(Own($&)))')

@@ -87,8 +87,8 @@ suite('aliasMembers', () => {
   });
 });
 
-suite('A mixin layer that uses the member names of version 1.2', () => {
-  test('overrides a method without calling super, and reads a field', () => {
+suite('A mixin that uses the member names of version 1.2', () => {
+  test('can override a method and read a field by their old names', () => {
     class Picky extends untyped(PlainReplica) {
       whyNot() {
         return { why: `not at ${this['servers'].join(' or ')}`, master: null };
@@ -100,7 +100,7 @@ suite('A mixin layer that uses the member names of version 1.2', () => {
     assert.match(JSON.stringify(decisions.at(-1)), /not at A or B/);
   });
 
-  test('is called between layers that use the current names', () => {
+  test('has its override called via super by a mixin that uses the current names', () => {
     const calls: string[] = [];
     class Old extends untyped(LeaderlessReplica) {
       carryOut(...args: unknown[]) {
@@ -121,7 +121,7 @@ suite('A mixin layer that uses the member names of version 1.2', () => {
     assert.match(JSON.stringify(decisions), /"answers":\["ok"\]/);
   });
 
-  test('replaces a method of one replica by assigning to its old name', () => {
+  test('can replace a method on a single replica by assigning to the old method name', () => {
     const { replica, decisions } = new ReplicaHarness(PlainReplica, ['A', 'B']);
     Object.assign(replica, { whyNot: () => ({ why: 'closed today', master: null }) });
     replica.start();
@@ -129,7 +129,7 @@ suite('A mixin layer that uses the member names of version 1.2', () => {
     assert.match(JSON.stringify(decisions.at(-1)), /closed today/);
   });
 
-  test('is refused if one of its methods has the current name of a getter', () => {
+  test('causes an error if one of its methods hides a getter of the current version', () => {
     class Voters extends untyped(PlainReplica) {
       isAllowedToVote(uid: string) {
         return uid === 'A';
@@ -139,7 +139,7 @@ suite('A mixin layer that uses the member names of version 1.2', () => {
     assert.throws(create, /the method isAllowedToVote of layer Voters hides a getter/);
   });
 
-  test('can have a field whose name is an alias only in another replica class', () => {
+  test('can have its own field with a name that only another replica class has deprecated', () => {
     const { replica } = new ReplicaHarness(PlainReplica, ['A']);
     Object.assign(replica, { finished: true });
     assert.equal(Reflect.get(replica, 'finished'), true);
@@ -177,7 +177,7 @@ test('every renamed member has a deprecated type declaration under its old name'
   assert.deepEqual(missing, []);
 });
 
-test('the simulator counts a coverage point under its old label too', () => {
+test("the simulator's coverage counter returns the same count for an old and a new label", () => {
   const counter = new SituationCounter<string>([], ['A']);
   counter['reached']('a lease released');
   assert.deepEqual(

@@ -25,8 +25,8 @@ const TSX = join(PROJECT, 'node_modules', '.bin', 'tsx');
 const PACKAGE_NAME = 'multi-paxos-example';
 /** TypeScript compiler options that consuming projects might use. */
 const SETTINGS = {
-  'no settings': {},
-  'strict settings': { strict: true, module: 'nodenext' },
+  'default compiler options': {},
+  'strict compiler options': { strict: true, module: 'nodenext' },
   'a bundler': { strict: true, module: 'esnext', moduleResolution: 'bundler', skipLibCheck: true },
 };
 
@@ -91,7 +91,7 @@ new Logging('A', ['A', 'B'], environment).start();
 for (const run of timers.splice(0)) run();
 `;
 
-suite('The package', () => {
+suite('The installed npm package', () => {
   before(async () => {
     appDirectory = mkdtempSync(join(tmpdir(), 'paxos-app-'));
     writeFileSync(join(appDirectory, 'package.json'), '{"type": "module"}');
@@ -113,7 +113,7 @@ suite('The package', () => {
   after(() => rmSync(appDirectory, { recursive: true, force: true }));
 
   for (const [description, compilerOptions] of Object.entries(SETTINGS)) {
-    test(`has types for a project with ${description}`, async () => {
+    test(`provides type declarations that work in a project with ${description}`, async () => {
       copyFileSync(join(PROJECT, 'test/support/three-replicas.ts'), join(appDirectory, 'three.ts'));
       const config = { compilerOptions: { ...compilerOptions, noEmit: true }, files: ['three.ts'] };
       writeFileSync(join(appDirectory, 'tsconfig.json'), JSON.stringify(config));
@@ -130,7 +130,7 @@ suite('The package', () => {
     });
   }
 
-  test('runs three replicas in another program', async () => {
+  test('can be imported by another program to run three replicas', async () => {
     copyFileSync(join(PROJECT, 'test/support/three-replicas.ts'), join(appDirectory, 'three.ts'));
     assert.deepEqual((await run(TSX, 'three.ts')).trim().split('\n'), [
       'write: chosen',
@@ -158,7 +158,7 @@ suite('The package', () => {
   });
 
   for (const release of ['627b37e', '80536e9']) {
-    test(`still exports the values of ${release} from their source paths`, async () => {
+    test(`keeps every runtime export of commit ${release} at its old import path`, async () => {
       const imports = join(PROJECT, 'test', 'earlier', release, 'imports.txt');
       const lines = readFileSync(imports, 'utf8').trim().split('\n');
       writeFileSync(
@@ -169,7 +169,7 @@ suite('The package', () => {
     });
   }
 
-  test('has a command that runs the programs, with state in the current directory', async (t) => {
+  test('provides a multi-paxos command, which keeps state in the current directory', async (t) => {
     const [port] = await freePorts(1);
     writeFileSync(join(appDirectory, 'one.json'), JSON.stringify({ A: `${LOOPBACK}:${port}` }));
     const command = join(appDirectory, 'node_modules', '.bin', 'multi-paxos');

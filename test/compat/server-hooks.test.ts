@@ -9,7 +9,7 @@ import type { Address } from '../../src/shell/config/cluster.ts';
 for (const Server of [PlainServer, WholeServer]) {
   const name = Server === PlainServer ? 'PlainServer' : 'WholeServer';
 
-  test(`${name} calls a method and a getter that are overridden under old names`, async () => {
+  test(`${name} calls a subclass's overrides that still use the old member names`, async () => {
     const calls: string[] = [];
     class OldServer extends (Server as typeof WholeServer) {
       protected override get place(): Address {

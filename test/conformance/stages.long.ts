@@ -31,12 +31,17 @@ const LOAD = "state = JSON.parse(fs.readFileSync(stateFile, 'utf8'))";
 /** Each bug, the stage that finds it, the rule that the stage names, and the edit that seeds it. */
 const BUGS: readonly (readonly [string, number, Rule, Edit])[] = [
   [
-    'an accept ignores the promise',
+    'the acceptor accepts a proposal below its promise',
     2,
     'promise',
     [IS_BELOW_PROMISE, `!link && ${IS_BELOW_PROMISE}`],
   ],
-  ['ids are compared by number only', 2, 'promise', [/ \|\| servers.indexOf\(a.uid\).*/, ';']],
+  [
+    'proposal ids are compared by number only',
+    2,
+    'promise',
+    [/ \|\| servers.indexOf\(a.uid\).*/, ';'],
+  ],
   [
     'accepting a value does not raise the promise',
     3,
@@ -44,13 +49,13 @@ const BUGS: readonly (readonly [string, number, Rule, Edit])[] = [
     ['promisedId: proposalId, vote:', 'vote:'],
   ],
   [
-    'a promise erases the vote',
+    'making a promise erases the accepted value',
     4,
     'highest-id',
     ['save({ promisedId: proposalId })', 'save({ promisedId: proposalId, vote: NO_VOTE })'],
   ],
-  ['the promise is not restored', 5, 'save', [LOAD, `{ ${LOAD}; state.promisedId = null; }`]],
-  ['the vote is not restored', 5, 'save', [LOAD, `{ ${LOAD}; state.vote = NO_VOTE; }`]],
+  ['a restart loses the promise', 5, 'save', [LOAD, `{ ${LOAD}; state.promisedId = null; }`]],
+  ['a restart loses the vote', 5, 'save', [LOAD, `{ ${LOAD}; state.vote = NO_VOTE; }`]],
   [
     'votes are counted by link instead of by proposal id',
     7,
@@ -60,7 +65,7 @@ const BUGS: readonly (readonly [string, number, Rule, Edit])[] = [
   ['a vote is counted twice', 7, 'quorum', ['.add(from)', '.add(Math.random())']],
   ['vote counts carry over to the next instance', 8, 'quorum', ['voters.clear();', '']],
   [
-    'a vote is saved after it has closed the instance',
+    'a vote that decides an instance is saved into the next instance',
     8,
     'highest-id',
     [
@@ -71,15 +76,15 @@ const BUGS: readonly (readonly [string, number, Rule, Edit])[] = [
     ],
   ],
   ['a promise is counted twice', 11, 'quorum', ['.set(from, vote)', '.set(Math.random(), vote)']],
-  ['a stale promise counts', 11, 'quorum', [' || compare(proposalId, round.id) !== 0', '']],
+  ['an old promise is counted', 11, 'quorum', [' || compare(proposalId, round.id) !== 0', '']],
   [
-    'its proposer ignores previously accepted values',
+    'the proposer ignores previously accepted values',
     12,
     'highest-id',
     ['highest?.lastAcceptedValue ?? ', ''],
   ],
   [
-    'its proposer takes the value of the last promise, not of the highest id',
+    'the proposer takes the value of the last promise, not of the highest proposal id',
     12,
     'highest-id',
     [/votes\.sort\(.*/, 'votes.reverse();'],
@@ -87,14 +92,14 @@ const BUGS: readonly (readonly [string, number, Rule, Edit])[] = [
   ['a late promise changes the proposed value', 13, 'unique-id', [/round = null; \/\/.*/, '']],
   ['a chosen value stays in the queue', 14, 'queue', ['queue.shift();', '{}']],
   [
-    'a promise of a closed instance counts',
+    'a promise for an already decided instance is counted',
     14,
     'quorum',
     ['(instanceNumber < state', "(type !== 'promise' && instanceNumber < state"],
   ],
-  ['a repeated request takes effect', 15, 'chain', ['<= latest.number', '< latest.number']],
+  ['a retry is applied twice', 15, 'chain', ['<= latest.number', '< latest.number']],
   [
-    'a catch-up for the open instance erases the vote',
+    'a catch-up message for the current instance erases the vote',
     17,
     'highest-id',
     [
@@ -121,9 +126,9 @@ const BUGS: readonly (readonly [string, number, Rule, Edit])[] = [
 /** Correct servers that behave differently, and the stages to which the difference matters. */
 const VARIANTS: readonly (readonly [string, readonly number[], ...Edit[]])[] = [
   ['sends no nacks', [2, 5], [/send\(\[from\], \{ type: 'nack'.*/, '']],
-  ['says nothing when it starts', [1, 5, 13], ['  requestChain(peers);\n', '']],
+  ['sends no message at startup', [1, 5, 13], ['  requestChain(peers);\n', '']],
   [
-    'accepts only the id that it has promised',
+    'accepts only the exact proposal id that it has promised',
     [3],
     [IS_BELOW_PROMISE, `(link ? compare(proposalId, state.promisedId) : ${IS_BELOW_PROMISE})`],
   ],
@@ -136,28 +141,28 @@ const VARIANTS: readonly (readonly [string, readonly number[], ...Edit[]])[] = [
   ],
 ];
 
-suite('The stages of the conformance test', { concurrency: 3 }, () => {
-  test('server.ts passes every stage', async () => {
+suite('The conformance test', { concurrency: 3 }, () => {
+  test('passes server.ts at every stage', async () => {
     await assertPasses([process.execPath, ...nodeArgumentsFor('server.ts')], ALL_STAGES);
   });
 
-  test('the one-file server passes every stage', async (t) => {
+  test('passes the single-file example server at every stage', async (t) => {
     await assertPasses(buildServer(temporaryDirectory(t), ONE_FILE_SERVER), ALL_STAGES);
   });
 
-  test('the one-file server gets a value chosen if answers take half a second', async (t) => {
+  test('passes a server that takes half a second to handle each message', async (t) => {
     const edit: Edit = [' receive(from, message);', ' setTimeout(receive, 500, from, message);'];
     await assertPasses(buildServer(temporaryDirectory(t), ONE_FILE_SERVER, edit), [9]);
   });
 
   for (const [behaviour, numbers, ...edits] of VARIANTS) {
-    test(`a server that ${behaviour} passes`, async (t) => {
+    test(`passes a server that ${behaviour}`, async (t) => {
       await assertPasses(buildServer(temporaryDirectory(t), ONE_FILE_SERVER, ...edits), numbers);
     });
   }
 
   for (const [bug, number, rule, edit] of BUGS) {
-    test(`stage ${number} fails a server on the rule "${rule}" if ${bug}`, async (t) => {
+    test(`reports a violation of the "${rule}" rule at stage ${number} if ${bug}`, async (t) => {
       const words = buildServer(temporaryDirectory(t), ONE_FILE_SERVER, edit);
       const { mistake } = await runStageNumber(number, words);
       assert.equal(mistake?.rule, rule, mistake?.message);
@@ -188,7 +193,7 @@ suite('The stages of the conformance test', { concurrency: 3 }, () => {
   });
 });
 
-test('the starter server plus the chapter’s code passes stage 1, but not stage 2', async (t) => {
+test("the starter server with the book's stage 1 code passes it but fails stage 2", async (t) => {
   const listing = (name: string) => LISTINGS.find(({ title }) => title === name)?.text ?? '';
   const edit: Edit = [/^function receive[\s\S]*?^}/m, listing('Stage 1')];
   const words = buildServer(temporaryDirectory(t), STARTER, edit);
@@ -199,7 +204,7 @@ test('the starter server plus the chapter’s code passes stage 1, but not stage
   assert.equal(normalize(output), normalize(listing('Stage 2 fails')));
 });
 
-test('the one-file server gets values chosen with real servers, with one down', async (t) => {
+test('the single-file example server forms a quorum with a server.ts peer', async (t) => {
   const cluster = await prepareCluster(t);
   const [, file = ''] = buildServer(temporaryDirectory(t), ONE_FILE_SERVER);
   const flags = ['--cluster', cluster.clusterFile, '--state-dir', cluster.stateDirectory];

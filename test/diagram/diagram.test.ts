@@ -135,7 +135,7 @@ suite('An arrow in a diagram', () => {
 
   const cases: readonly [what: string, act: (run: TraceBuilder) => void, arrows: string[]][] = [
     [
-      'leads from where a datagram was sent to each place where a copy arrived',
+      'leads from the send event of a datagram to each of its receive events',
       (run) =>
         run
           .record('A', sent(2, 'B', 'C'))
@@ -157,7 +157,7 @@ suite('An arrow in a diagram', () => {
       ['A4>B5 prepare arrived', 'A8>B9 prepare arrived', 'A10>B10 prepare cut'],
     ],
     [
-      'ends at a cross if the datagram is lost, below the rows in between',
+      'ends at a cross in a later row if the datagram is lost',
       (run) => {
         run.record('A', sent(2, 'B')).record('B', { event: 'stop' });
         run.record('A', { event: 'lost', to: ['B'], seq: 1, why: 'nobody listens' });
@@ -181,7 +181,7 @@ suite('An arrow in a diagram', () => {
       ],
     ],
     [
-      'is drawn from a client, although no trace records the send',
+      'is drawn for a client request, although clients record no send event',
       (run) =>
         run.record('A', { ...received(2), from: null, message: { type: 'propose', value: 'x' } }),
       ['client4>A4 propose arrived'],
@@ -210,7 +210,7 @@ suite('The diagram of part of a run', () => {
     return extractTimeRange(new TraceStream(writeFiles(t, events)), fromMs, toMs);
   }
 
-  test('has the same rows as in the whole run', (t) => {
+  test('has the same rows as that time range has in the diagram of the whole run', (t) => {
     const events = simulatedEvents(3, 30);
     const fromMs = 12_000;
     const toMs = 20_000;
@@ -236,14 +236,14 @@ suite('The diagram of part of a run', () => {
 });
 
 suite('A row in a diagram', () => {
-  test('marks violations in the run', () => {
+  test('is marked if an invariant is violated there', () => {
     const diagram = buildDiagram(runWithViolation().events);
     const [violated] = diagram.violations;
     assert.match(formatCaptions(diagram.rows[(violated?.row ?? 0) - 1] as Row), /VIOLATES \d+: /);
     assert.match(renderDiagramPage(diagram), /An invariant is violated/);
   });
 
-  test('shows a server as killed from the first datagram that it misses', () => {
+  test('shows a crashed server as killed, starting at the first datagram that it misses', () => {
     const { events } = twoServers()
       .record('A', { event: 'send', to: ['B'], seq: 1, message: prepare(2) })
       .record('A', { event: 'stop' })
@@ -256,7 +256,7 @@ suite('A row in a diagram', () => {
   });
 });
 
-suite('Text from the network', () => {
+suite('Untrusted text in a diagram', () => {
   const message = { type: 'propose', value: HOSTILE_TEXT } as const;
   const refused = {
     event: 'update',
@@ -326,7 +326,7 @@ suite('A large diagram', () => {
     assert.match(renderSvg(diagram, THEMES.light), />rows 1 to 2000 of 5000</);
   });
 
-  test('chooses a default window that includes the violation', () => {
+  test('shows a range of rows that includes the invariant violation by default', () => {
     const violation = { invariant: 1, sentence: 's', event: null, why: 'w' };
     for (const row of [1, 1_500, 3_000, 5_000]) {
       const { from, to } = defaultWindow({ ...diagram, violations: [{ row, violation }] });

@@ -66,7 +66,7 @@ function runningWorld(replicaClass: ReplicaClass, servers = 3) {
   return { world, events, valueAt };
 }
 
-test('the example layer Tally counts updates, and NoShouting refuses capitals', () => {
+test('the example mixin Tally counts updates, and NoShouting refuses upper-case values', () => {
   const { world, events } = runningWorld(Tally(NoShouting(PlainReplica)));
   for (const value of ['one', 'TWO', 'three']) world.submit('A', value);
   world.submit('B', 'four');
@@ -89,7 +89,7 @@ test('the example layer Tally counts updates, and NoShouting refuses capitals', 
   assert.equal(eventsOfA.indexOf('stop'), eventsOfA.length - 1);
 });
 
-test('the example layer History keeps the links that a server has seen', () => {
+test('the example mixin History records the links that its server has learned', () => {
   const { world } = runningWorld(History(PlainReplica));
   world.submit('A', 'one');
   world.runUntil(500);
@@ -108,7 +108,7 @@ test('the example layer History keeps the links that a server has seen', () => {
   assert.deepEqual([null, 'three'], historyOf('C').slice(-2));
 });
 
-test('the example layer Silent is safe only if a server answers its own messages', async (t) => {
+test('the example mixin Silent keeps the invariants only if it answers itself', async (t) => {
   const violationWith = (layer: Layer, seed: number) => {
     // The silent server already uses up the one failure that three servers tolerate.
     const { faults } = generateSchedule(seed, 3, 30, null);
@@ -157,7 +157,7 @@ test('Flexible Paxos lets the master of four servers proceed with only one peer'
   assert.equal(violation?.invariant, 2);
 });
 
-test('ByMyRules runs a custom protocol: Paxos is safe, and a plain vote is not', () => {
+test('the ByMyRules mixin is safe with the rules of Paxos, but not with one-phase voting', () => {
   const layer = (choice: Design) => (Base: ReplicaClass) => ByMyRules(Base, buildProtocol(choice));
   for (let seed = 1; seed <= 10; seed += 1) {
     const schedule = generateSchedule(seed, 3, 30, ['loss', 'crashes']);
@@ -177,7 +177,7 @@ test('ByMyRules runs a custom protocol: Paxos is safe, and a plain vote is not',
   assert.deepEqual(new Set(values), new Set(['plum', 'pear']));
 });
 
-test('the layer template has every hook that other layers override, and only hooks', () => {
+test('the mixin template lists every hook that other mixins override, and nothing else', () => {
   const base = METHODS.findIndex(({ prototype }) => prototype === ReplicatedValue.prototype);
   const hooks = METHODS.slice(base).flatMap(({ methods }) => methods);
   assert.deepEqual(
@@ -193,7 +193,7 @@ test('the layer template has every hook that other layers override, and only hoo
   );
 });
 
-test('the layer template does not change the events of a run', () => {
+test('adding the unedited mixin template does not change the events of a run', () => {
   for (const leases of [false, true]) {
     const runWith = (layer: Layer) => {
       const events: string[] = [];
@@ -211,7 +211,7 @@ test('the layer template does not change the events of a run', () => {
   }
 });
 
-test('a message that arrives twice is answered twice, and counts once', () => {
+test('a duplicated prepare is answered twice, but the value is chosen only once', () => {
   const { world, events } = runningWorld(PlainReplica);
   world.submit('A', 'hello');
   world.network.conditions = { ...RELIABLE_NETWORK, duplicate: 1 };

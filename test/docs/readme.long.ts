@@ -45,7 +45,7 @@ function runOwnLayers(trace: (event: TraceEvent) => void): void {
   world.runUntil(6_000);
 }
 
-test('every terminal line in the book matches one that servers print', () => {
+test('every line of server output shown in the book matches a line that servers print', () => {
   const stories = STORY_NAMES.flatMap((name) =>
     readBookFile(`test/stories/${name}.txt`).split('\n'),
   );

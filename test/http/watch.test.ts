@@ -187,7 +187,7 @@ suite('a watcher', () => {
     await (await watch(server, '/watch', id)).expectEvents('set a 2');
   });
 
-  test('without Accept: text/event-stream gets ids only on changes', async (t) => {
+  test('gets event ids only on change events unless it accepts text/event-stream', async (t) => {
     const server = await startHttpFixture(t, { limits: { heartbeatMs: 20 } });
     await server.set(['a', '1']);
     const readFirstEvents = async (headers: Record<string, string>) => {
@@ -236,7 +236,7 @@ suite('a watcher', () => {
     await newCluster.assertExchanges(['GET /watch', { 'last-event-id': watcher.lastId }, 410]);
   });
 
-  test('using examples/watch.ts sends its token, and reconnects by itself', async (t) => {
+  test('built on examples/watch.ts sends its token, and reconnects automatically', async (t) => {
     const token = 'x'.repeat(20);
     const limits = { idleMs: 300, heartbeatMs: 60_000 }; // a silent watcher is cut off
     const server = await startHttpFixture(t, { token, limits, replicaClass: keeping(3) });
@@ -298,7 +298,7 @@ suite('a watcher', () => {
     await (await watch(server, '/watch?from=7')).expectEvents('set a 8', 'set a 9', 'set a 10');
   });
 
-  test('can find every retained change while the oldest ones are discarded', async (t) => {
+  test('can start from any retained change, even after older changes are discarded', async (t) => {
     const retained = 40; // large enough that discarded changes stay in the list for a while
     const server = await startHttpFixture(t, { replicaClass: keeping(retained) });
     for (let number = 1; number <= 2 * retained; number += 1) {
@@ -309,7 +309,7 @@ suite('a watcher', () => {
     }
   });
 
-  test('gets a gone event and is disconnected if its server skips instances', async (t) => {
+  test('gets a "gone" event and is disconnected if its server skips instances', async (t) => {
     const limits = { idleMs: 2_000 };
     const server = await startHttpFixture(t, {
       uids: ['A', 'B', 'C'],

@@ -26,7 +26,7 @@ for (const brokenRule of COMPACTION_BUGS) {
   });
 }
 
-test('a few simulated EPaxos runs reach every coverage point of compaction', () => {
+test('a few simulated EPaxos runs exercise every log compaction case that is tracked', () => {
   const reached = new Set<string>();
   for (let seed = FIRST_SEED; reached.size < LEADERLESS_SITUATIONS.length; seed += 1) {
     assert.ok(seed <= LAST_SEED, `the runs reached only: ${[...reached]}`);

@@ -20,7 +20,7 @@ const paxos = buildProtocol(PAXOS_DESIGN);
 
 const UNCHECKABLE: readonly VerdictCase[] = [
   [
-    'a quorum of one with the promise in a module-level variable',
+    'an acceptor that keeps its promised id in a module-level variable',
     {
       top: 'let promised = 0;',
       prepare: 'if (id < promised) return null; promised = id; return memory;',
@@ -31,7 +31,7 @@ const UNCHECKABLE: readonly VerdictCase[] = [
     /^mine\.ts:[23]: (prepare|accept) keeps hidden state/,
   ],
   [
-    'a closure that remembers the first value for ever',
+    'an acceptor that hides the first value in a closure',
     {
       top: 'const isFirst = ((first) => (value) => value === (first ??= value))();',
       accept: 'return isFirst(value) ? { ...memory, accepted: { id, value } } : null;',
@@ -39,12 +39,12 @@ const UNCHECKABLE: readonly VerdictCase[] = [
     /^mine\.ts:3: accept keeps hidden state/,
   ],
   [
-    'a proposer that remembers its first value',
+    'a proposer that keeps its first value in a global variable',
     { top: 'let first;', propose: 'return (first ??= own);' },
     /^mine\.ts:5: propose keeps hidden state/,
   ],
   [
-    'one memory object that all servers share',
+    'a state object that all acceptors share',
     {
       top: 'const shared = { promised: 0, accepted: null };',
       prepare: 'return id < shared.promised ? null : Object.assign(shared, { promised: id });',
@@ -52,12 +52,12 @@ const UNCHECKABLE: readonly VerdictCase[] = [
     /^mine\.ts:2: prepare keeps hidden state/,
   ],
   [
-    'a rare random choice',
+    'a quorum size that depends on Math.random()',
     { quorum: 'return Math.random() < 1e-12 ? 1 : 2;' },
     /^mine\.ts:4: quorum is not deterministic: it reads Math\.random\(\)\n.*quorum\(3, [12]\)/,
   ],
   [
-    'a promise that expires after an hour',
+    'an acceptor that reads the clock to expire its promise',
     {
       top: 'const start = Date.now();',
       prepare: `const hasExpired = new Date().getTime() - start > 3_600_000;
@@ -66,19 +66,19 @@ const UNCHECKABLE: readonly VerdictCase[] = [
     /^mine\.ts:2: prepare is not deterministic: it reads the clock/,
   ],
   [
-    'a Set in the memory',
+    'acceptor state that contains a Set, which JSON cannot store',
     { prepare: 'return { ...memory, seen: new Set([id]) };' },
     /^mine\.ts:2: prepare returns a memory whose field seen cannot be saved as JSON/,
   ],
   [
-    'a field of the accepted proposal that no promise carries',
+    'a proposer that reads a field that promise messages do not carry',
     {
       accept: 'return { promised: id, accepted: { id, value, ballot: id } };',
       propose: 'return accepted.find((proposal) => proposal.ballot > 0)?.value ?? own;',
     },
     /^mine\.ts:5: propose reads the field ballot, but a promise reports only id and value$/,
   ],
-  ['a fractional quorum', { quorum: 'return servers / 2 + 1;' }, /2\.5, not a whole number/],
+  ['a fractional quorum size', { quorum: 'return servers / 2 + 1;' }, /2\.5, not a whole number/],
 ];
 
 suite('npm run invent gives no verdict, and names the cause, for', () => {
@@ -104,7 +104,7 @@ test('npm run invent reports a global variable in a CommonJS protocol file', asy
   assert.match(await checkText(t, text, 'mine.cts'), /propose keeps hidden state/);
 });
 
-test('npm run invent shows each console.log of a counterexample run once', async (t) => {
+test('npm run invent prints the console output of a counterexample only once', async (t) => {
   const text = paxosWith({
     top: 'console.log("loaded");',
     prepare: 'console.log("id", id); return memory;',
@@ -126,12 +126,12 @@ test('npm run invent shows each console.log of a counterexample run once', async
   ]);
 });
 
-test('console output of a call that throws appears before the error', async (t) => {
+test("npm run invent prints a protocol's console output before its exception", async (t) => {
   const text = paxosWith({ accept: 'console.log("id", id); throw new Error("oops");' });
   assert.equal(await checkText(t, text), 'id 2\nmine.ts:3: oops');
 });
 
-test('a phase that needs all servers fails on liveness, although quorums intersect', async (t) => {
+test('npm run invent reports a liveness failure if phase 1 needs every server', async (t) => {
   const text = paxosWith({
     prepare: 'console.log(id); return id < memory.promised ? null : { ...memory, promised: id };',
     quorum: 'return phase === 1 ? servers : 1;',
@@ -161,12 +161,12 @@ for (const [title, quorum, servers] of DISJOINT_QUORUMS) {
   });
 }
 
-test('findQuorumProblem reports quorums that need all servers only in larger clusters', () => {
+test('findQuorumProblem reports a quorum that needs all servers in clusters of 4 or more', () => {
   const problem = findQuorumProblem({ ...paxos, quorum: (n) => (n === 3 ? 2 : n) });
   assert.equal(problem?.description, 'with 4 servers, one crash blocks the others');
 });
 
-test('formatVerdict reports larger-than-majority quorums as safe, but not as Paxos', () => {
+test('formatVerdict says that a protocol with two-thirds quorums is safe, but is not Paxos', () => {
   const protocol: Protocol = { ...paxos, quorum: (n) => Math.ceil((2 * n) / 3) };
   assert.equal(findQuorumProblem(protocol), null);
   const verdict = formatVerdict(protocol, { kind: 'same' }).join('\n');

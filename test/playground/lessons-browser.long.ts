@@ -37,7 +37,7 @@ suite('The lessons in a browser', { skip }, () => {
   before(openBrowser);
   after(closeBrowser);
 
-  test('open directly, can be stepped through, and each ends at its exercise', async (t) => {
+  test('open from their URL, and can each be stepped through up to their exercise', async (t) => {
     const { page } = await openPlayground(t, { hash: '#lessons', reducedMotion: 'reduce' });
     assert.equal(await readHeading(page), 'Three servers, one value');
     assert.match(await page.innerText(key('press')), /^Deliver the “prepare”/);
@@ -96,7 +96,7 @@ suite('The lessons in a browser', { skip }, () => {
     assert.equal(await topOf('#lesson-stage'), top, 'the picture stays where it is');
   });
 
-  test('show both answers of the first question on a phone without scrolling', async (t) => {
+  test('show both choices of the first quiz question on a phone without scrolling', async (t) => {
     const { page } = await openPlayground(t, { ...PHONE, hash: '#lesson=first-round:1' });
     const answer = await page.locator(key('answer 2')).boundingBox();
     const footer = await page.locator('#lesson-steps').boundingBox();
@@ -189,7 +189,7 @@ suite('The lessons in a browser', { skip }, () => {
     assert.equal(await readHeading(page), 'A is dead. What becomes of its value?');
   });
 
-  test('animate every message of a step, but skip ahead on a second click', async (t) => {
+  test('animate every message of a step, unless a second click skips the animation', async (t) => {
     const hash = '#lesson=first-round:4';
     const { page } = await openPlayground(t, { hash, reducedMotion: 'no-preference' });
     await recordAnimations(page, 'this.textContent');
@@ -213,7 +213,7 @@ suite('The lessons in a browser', { skip }, () => {
     assert.ok(Number(await page.evaluate('window.animations.length')) < 4);
   });
 
-  test('resume where the reader left off; Back goes to the last lesson', async (t) => {
+  test("resume where the reader left off, and support the browser's Back button", async (t) => {
     const { page } = await openPlayground(t, { hash: '#lesson=orphan:2', reducedMotion: 'reduce' });
     await page.keyboard.press('PageDown');
     await page.selectOption(key('lesson'), '6');
@@ -289,7 +289,7 @@ suite('The exercises in a browser', { skip }, () => {
     assert.deepEqual(await findAccessibilityViolations(page), []);
   });
 
-  test('can be shared from a phone, with a warning that the URL is local', async (t) => {
+  test('offer a URL to share on a phone, and warn if it works only locally', async (t) => {
     const { page } = await openPlayground(t, { ...PHONE, hash: '#exercise=refused' });
     await page.tap(key('share-lesson'));
     assert.match(await page.inputValue(key('address')), /^file:.*#exercise=refused$/);
@@ -300,7 +300,7 @@ suite('The exercises in a browser', { skip }, () => {
     assert.ok(await page.isDisabled(key('lesson-back')), 'the key must not reach the page');
   });
 
-  test('can be completed with only the main button, which opens the next lesson', async (t) => {
+  test('can be finished with only the main button, which then opens the next lesson', async (t) => {
     const hash = '#exercise=first-value';
     const { page } = await openPlayground(t, { hash, reducedMotion: 'reduce' });
     for (let press = 0; press < 10; press += 1) await page.keyboard.press('PageDown');
@@ -309,7 +309,7 @@ suite('The exercises in a browser', { skip }, () => {
     await page.waitForSelector('text=C has crashed. Does it matter?');
   });
 
-  test('keep the run of the expert view across a reload', async (t) => {
+  test('restore the current run after a page reload in the expert view', async (t) => {
     const { page } = await openPlayground(t, { hash: '#goal=refused' });
     await page.click(key('submit A'));
     const story = await copyStoryFromPage(page);
@@ -319,7 +319,7 @@ suite('The exercises in a browser', { skip }, () => {
     assert.equal(await page.inputValue(key('goals')), 'refused');
   });
 
-  test('label the server buttons on a phone, and keep the layout stable', async (t) => {
+  test('label the submit buttons on a phone, and do not move the main button', async (t) => {
     const { page } = await openPlayground(t, { ...PHONE, hash: '#exercise=orphan' });
     assert.ok(await page.isVisible('text="Give “apple” to"'));
     const before = await page.locator(key('press')).boundingBox();

@@ -54,7 +54,7 @@ suite('A value in a story', () => {
       return isPropose && event.message.type === 'propose' ? [event.message.value] : [];
     });
 
-  test('is unchanged when its story is played again, whatever it contains', () => {
+  test('is unchanged when the story is replayed, whatever characters the value contains', () => {
     const random = new Random('values');
     for (let round = 0; round < 80; round += 1) {
       const value = Array.from({ length: 1 + random.below(6) }, () =>
@@ -153,7 +153,7 @@ suite('StorySession', () => {
     );
   });
 
-  test('keeps the old script as a branch if a command is given in the middle', () => {
+  test('keeps the old script as a branch if the user rewinds and gives a new command', () => {
     const session = playAll(StorySession.fromStory(readStoryFile('02-duel.txt')));
     const { script } = session;
     const end = visibleSessionState(session);
@@ -199,7 +199,7 @@ suite('StorySession', () => {
     assert.deepEqual(visibleSessionState(playAll(session)), end);
   });
 
-  test('passes branches made by the user to the next session, but not built-in stories', () => {
+  test("inherits the user's branches from an earlier session, but not built-in stories", () => {
     const given = parseScript(readStoryFile('02-duel.txt'));
     const first = new StorySession(given, true);
     first.goTo({ item: 8, moment: END });
@@ -318,7 +318,7 @@ suite('StorySession', () => {
     assert.throws(() => session.toStory(), { message: 'no command has been executed yet' });
   });
 
-  test('rejects actions in the middle of an indivisible command, and skips to its end', () => {
+  test('rejects an action partway through an atomic command, and finishes that command', () => {
     const commands = ['submit A hello', 'pause B', 'deliver all', 'submit B mine'];
     const session = doAll(quietCluster(), ...commands, 'resume B');
     const end = visibleSessionState(session);
@@ -351,7 +351,7 @@ suite('StorySession', () => {
     assert.equal(quietCluster('A', '').waitForTimer(), null);
   });
 
-  test('keeps only the first thousand states of a very long command, and its last', () => {
+  test('keeps only the first 1,000 states and the final state of a very long command', () => {
     const session = quietCluster('A B C', ' with leases');
     const step = session.execute('wait 3600000');
     assert.equal(step.moments.length, 1_001);
@@ -374,7 +374,7 @@ suite('StorySession', () => {
     assert.deepEqual(session.place, { item, moment });
   });
 
-  test('replays the earlier commands one at a time to prepare for a new command', () => {
+  test('replays earlier commands one at a time after a rewind, ahead of the next command', () => {
     const session = playAll(StorySession.fromStory(readStoryFile('02-duel.txt')));
     assert.deepEqual([...session.replayInAdvance()], []);
     session.goTo({ item: 8, moment: END });
@@ -415,7 +415,7 @@ suite('StorySession', () => {
     assert.match(session.script.at(-2)?.text ?? '', /^wait [0-9.]+$/);
   });
 
-  test('shows an injected bug and its violation, also when its story is replayed', () => {
+  test('reports the violation that an injected bug causes, both live and on replay', () => {
     const session = sessionAfterCommands(
       'cluster A B C',
       'break quorum-of-one',
@@ -458,7 +458,7 @@ suite('StorySession', () => {
     assert.equal(quietCluster().stage?.hasMembers, false);
   });
 
-  test('can hold back, drop and bring back one of two identical messages', () => {
+  test('can delay, drop or release one of two identical messages without the other', () => {
     const session = doAll(quietCluster(), 'submit A x', 'repeat A->B prepare');
     const names = () => session.stage?.flights.map(({ name }) => name);
     assert.deepEqual(names(), ['A->B prepare 1st', 'A->C prepare 1st', 'A->B prepare 2nd']);

@@ -91,7 +91,7 @@ suite('The exercises of a chapter', () => {
     assert.throws(() => parseChapter(unfenced, 'x'), /x:2: expected an answer between/);
   });
 
-  test('are as many as the collapsible answer blocks, summed over the whole book', () => {
+  test('match the collapsible answer blocks in number, across the whole book', () => {
     const answerCounts = CHAPTERS.map(
       (path) => readText(path).match(/^\[%collapsible/gm)?.length ?? 0,
     );
@@ -187,7 +187,7 @@ suite('npm run exercises', { concurrency: true }, () => {
     }
   });
 
-  test('reports an empty or missing chapter and an unknown flag, and prints help', async (t) => {
+  test('rejects an empty or missing chapter or an unknown flag, and supports --help', async (t) => {
     const empty = await run(PROGRAM, writeChapter(t, '= A chapter\n\nNothing is asked.\n'));
     assert.deepEqual([empty.code, empty.stdout], [1, '']);
     assert.match(empty.stderr, /^error: there is no exercise in \S+chapter\.adoc\n$/);

@@ -216,7 +216,7 @@ test('the core has no imports, and the protocol depends only on trouble/, wire/ 
   }
 });
 
-test('layers import ReplicatedValue and lower layers; other protocol files import no layer', () => {
+test('mixins import ReplicatedValue and lower mixins; other protocol files import no mixin', () => {
   const layers = PROTOCOL.filter((path) =>
     readSourceFile(path).includes('<TBase extends Constructor<'),
   );
@@ -279,7 +279,7 @@ function byFolder(paths: readonly string[]): string[] {
 }
 
 for (const [program, list] of Object.entries(READING_LISTS)) {
-  test(`${program} imports exactly the files listed for a reader to study`, () => {
+  test(`the files that ${program} imports are exactly those on its reading list`, () => {
     const lines = list.trim().split(/\n(?! {6})/);
     const listed = lines.map((line) => line.trim().replaceAll(/\s+/g, ' '));
     const loaded = listStaticImports(program);
@@ -292,7 +292,7 @@ for (const [program, list] of Object.entries(READING_LISTS)) {
   });
 }
 
-test('no file imports server.ts, client.ts or a re-export that is kept for an old path', () => {
+test('no file imports server.ts, client.ts or a backward-compatibility re-export', () => {
   for (const path of ALL) {
     for (const other of [...PROGRAMS, ...FORWARDERS]) {
       assert.ok(!importsOf(path).includes(other), path);
@@ -336,7 +336,7 @@ test('no source line has a to-do marker, and no test is skipped unconditionally'
   assertNoLine(ALL, isWrong, 'left for later');
 });
 
-test('functions have less than 70 lines', () => {
+test('every function has fewer than 70 lines', () => {
   const long = ALL.flatMap((path) => {
     const lines = readSourceFile(path).split('\n');
     return lines.flatMap((line, index) => {
@@ -367,7 +367,7 @@ function functionLength(lines: readonly string[], start: number): number {
   return end - start + 1;
 }
 
-test('the length of functions is measured correctly', () => {
+test('functionLength counts the lines of a function, and returns 0 for other blocks', () => {
   const lines = ['  get x() {', '    if (y) {', '    }', '  }', 'function f(', '  a,', ') {', '}'];
   assert.equal(functionLength(lines, 0), 4);
   assert.equal(functionLength(lines, 1), 0);
@@ -375,7 +375,7 @@ test('the length of functions is measured correctly', () => {
   assert.equal(functionLength(['export function L(B) {', '  return class extends B {'], 0), 0);
 });
 
-test('layers in a wrong order do not compile', () => {
+test('mixins that are composed in the wrong order fail to type-check', () => {
   // `tsc` fails if one of the lines below an expectation has no error.
   const Driven = BackoffResolution(CatchUp(ReplicatedValue));
   const offenders = [

@@ -39,7 +39,7 @@ function changedLinesOf(text: string): readonly string[] {
   });
 }
 
-test('a listed mutant is found if its lines have moved, and reported if they are gone', () => {
+test('locateMutants finds a mutant whose code moved, and reports one whose code is gone', () => {
   const mutantOf = (file: string, line: string) => ({ file, before: [line], after: [''] });
   const mutants = [mutantOf('a.ts', 'f();'), mutantOf('a.ts', 'g();'), mutantOf('b.ts', 'h();')];
   const sources = new Map([

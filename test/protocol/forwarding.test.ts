@@ -85,7 +85,7 @@ test('a value that is forwarded to a dead master is chosen under the next master
   assert.deepEqual(chosen(), ['x']);
 });
 
-test('a follower that missed the decision on its forwarded value catches up on retry', () => {
+test('a follower that missed that its forwarded value was chosen learns so when it retries', () => {
   const { world, fire: submitAtFollower, wait, chosen, follower } = startCluster();
   world.network.setCuts(UIDS.map((uid) => [uid, follower.uid]));
   submitAtFollower('x');
@@ -105,7 +105,7 @@ test('a server that is not master does not pass a forwarded value on', () => {
   assert.deepEqual([chosen(), forwards()], [[], []]);
 });
 
-test('a value that the master refuses is reported, and does not delay the next one', () => {
+test("a follower logs the master's refusal of a value, and forwards the next one at once", () => {
   const {
     fire: submitAtFollower,
     wait,
@@ -157,7 +157,7 @@ function withEnvironment(Base: ReplicaClass, change: (original: Environment) => 
   };
 }
 
-test('a follower drops its queued values after 30 seconds without a master, and logs it', () => {
+test('a follower drops a queued value and logs the loss after 30 seconds without a master', () => {
   const { world, fire: submitAtFollower, wait, chosen, outcomes, follower } = startCluster();
   world.network.setCuts(
     UIDS.flatMap(
@@ -177,7 +177,7 @@ test('a follower drops its queued values after 30 seconds without a master, and 
   assert.deepEqual(chosen(), []);
 });
 
-test('a clean stop waits until the forwarded values are chosen', () => {
+test('a follower that shuts down gracefully waits until its forwarded values are chosen', () => {
   const { fire: submitAtFollower, wait, chosen, follower } = startCluster();
   for (const value of ['x', 'y', 'z']) submitAtFollower(value);
   follower.shutDown();
@@ -186,7 +186,7 @@ test('a clean stop waits until the forwarded values are chosen', () => {
   assert.deepEqual([chosen(), follower.replica], [['x', 'y', 'z'], null]);
 });
 
-test('a new master queues the values that it held, in order and without forwarding them', () => {
+test('a follower that becomes master proposes its queued values itself, in order', () => {
   const { world, wait, chosen, outcomes, master } = startCluster();
   master.crash('now', false);
   const others = [...world.machines.values()].filter((machine) => machine !== master);
@@ -242,7 +242,7 @@ test('a nearly full store accepts values queued during a failover, until it is f
   assert.ok(outcomes().some(({ what, why }) => what === 'refused' && why.includes('full')));
 });
 
-test('the forwarding queue is limited in bytes, and has room again once values leave', () => {
+test('the forwarding queue is limited in bytes, and has room again once values are chosen', () => {
   const small = withEnvironment(MasterReplica, (original) => ({ ...original, memoryBytes: 8_000 }));
   const { fire: submitAtFollower, wait, chosen } = startCluster(small);
   for (const round of ['a', 'b']) {
@@ -283,7 +283,7 @@ test('a cluster regains a master if a forwarding follower and the master stop to
   }
 });
 
-test('without a master, a queued value expires even if the one before it was chosen', () => {
+test('a follower without a master expires a queued value even if the one before is chosen', () => {
   const outcomes: string[] = [];
   const harness = new ReplicaHarness(MasterReplica, UIDS);
   let master: Uid | null = 'B';

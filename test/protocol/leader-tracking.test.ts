@@ -48,7 +48,7 @@ function firstLeaseOfTerm<Lease extends { holder: Uid }>(leases: readonly Lease[
 }
 
 for (const replicaClass of [TrackingReplica, TrackingStore]) {
-  suite(`The start of the current leadership, in ${replicaClass.name}`, () => {
+  suite(`The start time of the master's term, in ${replicaClass.name},`, () => {
     test('is unknown before there is a master', () => {
       const { reignAt: termAt } = startCluster(1, replicaClass);
       for (const uid of UIDS) assert.equal(termAt(uid), null);
@@ -66,7 +66,7 @@ for (const replicaClass of [TrackingReplica, TrackingStore]) {
       }
     });
 
-    test('is reset by a new master, or by the same one after a time without a master', () => {
+    test('is reset when a new master is elected, or the same one is re-elected after a gap', () => {
       for (const isSameMaster of [false, true]) {
         const { world, leases, reignAt: termAt } = startCluster(2, replicaClass);
         world.runUntil(MINUTE_MS);
@@ -104,7 +104,7 @@ test('a server that missed an election reports a lower bound for the leadership 
 });
 
 for (const replicaClass of [TrackingReplica, TrackingStore]) {
-  test('is unknown to a server after a pause, which reports a minimum duration instead', () => {
+  test('is unknown to a follower that was paused, which reports a lower bound on the term', () => {
     const { world, leases, reignAt: termAt } = startCluster(3, replicaClass);
     world.runUntil(MINUTE_MS);
     const holder = leases.at(-1)?.holder;
@@ -121,7 +121,7 @@ for (const replicaClass of [TrackingReplica, TrackingStore]) {
   });
 }
 
-test('an idle master adds twelve links a minute, and needs no extra message type', () => {
+test('an idle master renews its lease 12 times a minute, with no extra message type', () => {
   const events: TraceEvent[] = [];
   const world = new World({
     uids: UIDS,

@@ -153,7 +153,7 @@ test('a server that gave up its lease takes client writes again once it is re-el
   assert.equal(server.replica.chain.currentValue, 'x');
 });
 
-test('a candidate does not become master if its lease is chosen after it has expired', () => {
+test('a candidate does not become master if its lease has expired by the time it is chosen', () => {
   const server = new ReplicaHarness(MasterReplica, UIDS);
   server.replica.start();
   server.wait(0);
@@ -165,7 +165,7 @@ test('a candidate does not become master if its lease is chosen after it has exp
   assert.equal(lease?.what, 'unknown');
 });
 
-test('a candidate becomes master if its lease is chosen just before it expires', () => {
+test('a candidate becomes master if its lease is chosen just before that lease expires', () => {
   const server = new ReplicaHarness(MasterReplica, UIDS);
   server.replica.start();
   server.wait(0);

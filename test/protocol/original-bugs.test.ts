@@ -133,7 +133,7 @@ const BUGS: readonly {
   },
   {
     number: 4,
-    description: 'messages to oneself go over the network',
+    description: 'a server sends messages to itself over the network',
     story: '20-own-messages-are-never-lost',
     broken: selfOverNetwork,
     isDetected: endsDifferently,
@@ -189,7 +189,7 @@ const BUGS: readonly {
   },
   {
     number: 13,
-    description: 'a server with leases cannot complete a value proposed without them',
+    description: 'a server with leases cannot finish a round begun with leases disabled',
     story: '18-leases-over-an-unfinished-value',
     broken: plainValueStalls,
     isDetected: endsDifferently,

@@ -75,7 +75,7 @@ function deliver(from: Envelope, to: Envelope, fromName: string, toName: string)
 }
 
 suite('An authenticated datagram', () => {
-  test('is delivered after a one-round-trip handshake, and directly from then on', () => {
+  test('needs a one-round-trip handshake only the first time that a peer is contacted', () => {
     const { a, b } = afterHandshake();
     assert.deepEqual(a.open(b.seal('A', BODY), allowAnySender), { from: 'B', body: BODY });
   });
@@ -333,7 +333,7 @@ suite('A shared key', () => {
     assert.equal(cluster.server('C').program.stdout.includes('horse'), false);
   });
 
-  test('makes a client without --wait finish a slow handshake before it exits', async (t) => {
+  test('makes a client wait for a slow handshake, even without --wait', async (t) => {
     const { server, clientFlags } = await openServer(t);
     const envelope = createEnvelope(KEY, 'A');
     const bodies: string[] = [];

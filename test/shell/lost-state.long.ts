@@ -48,7 +48,7 @@ function startEmpty(t: TestContext, cluster: Cluster, uid: Uid, ...flags: readon
 for (const [index, flags] of KINDS.entries()) {
   const hasKey = index % 2 === 1;
   const name = [...flags, ...(hasKey ? ['--key-file'] : [])].join(' ') || 'no flags';
-  test(`a server that lost its state exits, in either start order: ${name}`, async (t) => {
+  test(`a server that lost its state exits, whichever server starts first (${name})`, async (t) => {
     const cluster = await prepareCluster(t, { flags });
     const keyFile = join(cluster.directory, 'key');
     writeFileSync(keyFile, 'a key of more than 16 bytes', { mode: 0o600 });
@@ -71,13 +71,13 @@ for (const [index, flags] of KINDS.entries()) {
 const OLD = releaseServerPath('3fe5297');
 const NEW = 'server.ts';
 const MIXED = [
-  { what: 'an older peer', before: [OLD, OLD, OLD], peer: OLD },
+  { what: 'a peer that runs an older release', before: [OLD, OLD, OLD], peer: OLD },
   { what: 'a peer that was upgraded while it was down', before: [OLD, OLD, OLD], peer: NEW },
-  { what: 'a peer that knows it only as an older server', before: [NEW, OLD, NEW], peer: NEW },
+  { what: 'a peer that only saw it run an older release', before: [NEW, OLD, NEW], peer: NEW },
 ] as const;
 
 for (const { what: description, before, peer } of MIXED) {
-  test(`a server without its state is refused by ${description}`, async (t) => {
+  test(`a server that lost its state is refused by ${description}`, async (t) => {
     const cluster = await prepareCluster(t);
     for (const [index, server] of cluster.servers.entries()) server.file = before[index] ?? NEW;
     await useOnce(cluster);

@@ -38,7 +38,7 @@ function simulateCluster(kind: Kind, names: string, running: string, verbose = f
 }
 
 for (const kind of [{}, { leases: true }, { leaderless: true }]) {
-  test(`a server without a quorum lists its silent peers once: ${describeKind(kind)}`, () => {
+  test(`a server without a quorum logs its unresponsive peers once (${describeKind(kind)})`, () => {
     const { world, wait } = simulateCluster(kind, 'ABC', 'A');
     assert.equal(wait(5_000).match(/quorum .*no answer from B and C/g)?.length, 1);
     assert.equal(wait(18_000), ''); // with leases, it drops the value after 30 seconds
@@ -49,14 +49,14 @@ for (const kind of [{}, { leases: true }, { leaderless: true }]) {
   });
 }
 
-test('with three of five servers down, the others report them and then stay quiet', () => {
+test('with three of five servers down, the other two log the outage and then stop logging', () => {
   const { wait } = simulateCluster({}, 'ABCDE', 'AB');
   assert.match(wait(2_000), /no answer from C, D and E/);
   wait(20_000); // B takes over, and finds that it has no quorum either
   assert.equal(wait(30_000), '');
 });
 
-test('a server that loses its quorum a second time reports it again', () => {
+test('a server that loses its quorum a second time logs the loss again', () => {
   const { world, wait } = simulateCluster({}, 'ABC', 'A');
   wait(3_000);
   world.machine('B').start();

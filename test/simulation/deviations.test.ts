@@ -13,7 +13,7 @@ suite('The schedule search', () => {
     ['forgetful-queue', 0],
     ['forgotten-promise', 1],
   ] as const) {
-    test(`finds the bug "${breakName}" with at most ${maxDeviations} schedule deviations`, () => {
+    test(`finds the bug "${breakName}" in ${maxDeviations} changes to the default schedule`, () => {
       const options = {
         leases: false,
         isStore: false,

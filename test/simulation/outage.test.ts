@@ -14,7 +14,7 @@ const SMALL: Outage = {
   lastsMs: 3_000,
 };
 
-test('an outage run reports a disk-bound write throughput and the time to recover', () => {
+test('an outage simulation reports the disk-bound write throughput and the recovery time', () => {
   const recovery = runOutage(SMALL, { leases: true });
   assert.ok('capacity' in recovery, JSON.stringify(recovery));
   // A master needs one save for each write, and a little time for the network and its lease.
@@ -22,7 +22,7 @@ test('an outage run reports a disk-bound write throughput and the time to recove
   assert.ok(recovery.resumedMs > 0 && recovery.drainedMs > SMALL.lastsMs / 2);
 });
 
-test('an outage run fails if servers never retransmit a lost message', () => {
+test('an outage simulation fails if servers never retransmit a lost message', () => {
   class AsksOnce extends PlainReplica {
     readonly #sent = new WeakSet<object>();
 
@@ -35,7 +35,7 @@ test('an outage run fails if servers never retransmit a lost message', () => {
   assert.match('failure' in result ? result.failure : '', /^no write was confirmed within 5 s/);
 });
 
-test('an outage run fails if servers confirm writes again, but too slowly', () => {
+test('an outage simulation fails if servers recover but are too slow to clear the backlog', () => {
   class StaysSlow extends PlainReplica {
     #last: object | null = null;
     #hasRepeated = false;

@@ -15,7 +15,7 @@ const LENGTH = 30_000;
 
 for (const master of [false, true]) {
   const mode = master ? 'with a master' : 'without a master';
-  test(`repeated kills with --journal violate no invariant, ${mode}`, async (t) => {
+  test(`servers with --journal keep all invariants across repeated kills, ${mode}`, async (t) => {
     const cluster = await startCluster(t, { master, flags: ['--journal'] });
     const { uids } = cluster;
     let compactedCount = 0;

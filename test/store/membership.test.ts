@@ -43,7 +43,7 @@ test('a member moves from unknown to joining to voting to removed', () => {
   assert.deepEqual([Object.keys(removed.members), removed.used], [['A', 'D', 'E'], BEFORE.used]);
 });
 
-test('all members may be replaced in one step, and a new one may take over an old address', () => {
+test("one change may replace all voters, and give a removed voter's address to a new one", () => {
   const next = change({ remove: ['A', 'B'], vote: { D: null, F: 'a:1' }, isForced: true });
   assert.ok(typeof next !== 'string');
   assert.deepEqual(Object.keys(next.members).sort(), ['D', 'E', 'F']);
@@ -218,7 +218,7 @@ suite('A requested membership change', () => {
     assert.equal(hasProposed(server), true);
   });
 
-  test('may be forced for a server that does not answer, as long as a quorum does', () => {
+  test('can be forced to add an unresponsive server, as long as a quorum answers', () => {
     const vote = { D: 'd:1' };
     const server = startWithRequest({ vote, isForced: true });
     answerPoll(server, 'B');
@@ -262,7 +262,7 @@ suite('A requested membership change', () => {
   });
 });
 
-test('a removed server leaves at once only if an instance after its removal was chosen', () => {
+test('a removed server exits immediately only if an instance after its removal is decided', () => {
   const since = 5;
   const member = (port: number) => ({ address: `127.0.0.1:${port}`, role: 'voting' }) as const;
   const membership = {
@@ -290,7 +290,7 @@ test('a removed server leaves at once only if an instance after its removal was 
   }
 });
 
-test('a server that skips the instance of a membership change lets the client retry', () => {
+test('a server that catches up past a pending membership change tells the client to retry', () => {
   const member = (port: number) => ({ address: `127.0.0.1:${port}`, role: 'voting' }) as const;
   const server = new ReplicaHarness(MembersReplica, ['A', 'B', 'C', 'D']);
   server.replica.start();

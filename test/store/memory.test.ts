@@ -80,7 +80,7 @@ suite('A store at its memory limit', () => {
     assert.equal(server.request('set new 1'), 'ok');
   });
 
-  test('accepts every transaction that shrinks it', () => {
+  test('accepts every transaction that reduces the size of the stored data', () => {
     const shrinking = [
       'all "delete k0" "set new 1"',
       `all "set k0 short" "set k1 ${VALUE}longer"`,
@@ -109,7 +109,7 @@ suite('A store at its memory limit', () => {
     assert.deepEqual(Object.keys(log ?? {}), ['firstKept', 'snapshotAt', 'digest', 'size']);
   });
 
-  test('reserves memory for waiting commands, and releases it when they are chosen', () => {
+  test('reserves memory for queued commands, and releases it when they are chosen', () => {
     const server = new LimitedServer(MEMORY_BYTES, null, ['A', 'B', 'C']);
     const manyKeys = (prefix: string) => {
       return `all ${Array.from({ length: 1_500 }, (_, n) => `"set ${prefix}${n} 1"`).join(' ')}`;
@@ -156,7 +156,7 @@ suite('A store at its memory limit', () => {
     [StoreReplica, 'quorum_query'],
     [LeaderlessReplica, 'query'],
   ] as const) {
-    test(`limits the bytes of queries that wait for a quorum: ${Replica.name}, ${type}`, () => {
+    test(`limits the total size of pending "${type}" requests (${Replica.name})`, () => {
       const server = new LimitedServer(MEMORY_BYTES, null, ['A', 'B', 'C'], Replica);
       const countRefused = (query: string, first: number) => {
         const before = server.replies.length;
@@ -200,7 +200,7 @@ suite('A store at its memory limit', () => {
     assert.deepEqual([server.replies.length, server.replica.waitingCount], [replies, 1]);
   });
 
-  test('restarts with a lower limit, and still applies commands chosen by its peers', () => {
+  test('can restart with a lower limit, and still applies commands chosen by its peers', () => {
     const before = new LimitedServer(MEMORY_BYTES);
     const count = before.fill();
     const after = new LimitedServer(MEMORY_BYTES / 4, before.saved);
@@ -238,7 +238,7 @@ for (const Replica of [StoreReplica, LeaderlessReplica]) {
   });
 }
 
-test('a store with --keep-links keeps fewer links if they would fill the heap', () => {
+test('a server with --store and --keep-links keeps fewer links if they would fill the heap', () => {
   const server = new LimitedServer(MEMORY_BYTES, null, ['A'], keeping(StoreReplica, 1_000));
   for (let count = 0; count < 100; count += 1) {
     server.request(`set k ${VALUE}`);
@@ -259,7 +259,7 @@ test('the size limit of the watch history counts object overhead and two-byte ch
   assert.ok(countBuffered('1', 200) < 200);
 });
 
-test('an EPaxos server counts all copies of a UTF-16 value in its snapshot threshold', () => {
+test('an EPaxos server counts every in-memory copy of a value when deciding to snapshot', () => {
   const server = new LimitedServer(MEMORY_BYTES, null, ['A'], LeaderlessReplica);
   const count = Math.ceil(MEMORY_BYTES / 16 / (3 * 2 * VALUE.length));
   for (let n = 0; n < count; n += 1) {
@@ -269,7 +269,7 @@ test('an EPaxos server counts all copies of a UTF-16 value in its snapshot thres
   assert.ok(server.decisions.some((event) => event.event === 'snapshot' && event.what === 'taken'));
 });
 
-test('a memory budget shrinks with a small heap, and never exceeds its default', () => {
+test('budgetBytes returns less on a small heap, and never more than the default budget', () => {
   const environment = (memoryBytes?: number) => ({ memoryBytes }) as Environment;
   assert.equal(budgetBytes(MEMORY_BUDGETS.links, environment()), 4_000_000);
   assert.equal(budgetBytes(MEMORY_BUDGETS.links, environment(16_000_000)), 1_000_000);
