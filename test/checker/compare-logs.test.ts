@@ -63,14 +63,14 @@ function writeStateFiles(t: TestContext, linksByServer: readonly (readonly Link[
   return directory;
 }
 
-suite('The logs of several stores', () => {
-  test('are equal and caught up if all stores applied the same links', () => {
+suite('The logs of several key-value servers', () => {
+  test('are equal and caught up if all servers applied the same links', () => {
     const { isSame, isLevel, sentence } = compareLogs(UIDS.map((uid) => tracedLog(uid, links(5))));
     assert.deepEqual([isSame, isLevel], [true, true]);
     assert.match(sentence, /^A, B, C have the same log and the same state: .* instance 6, digest /);
   });
 
-  test('are consistent if one store is merely behind', () => {
+  test('are consistent if one server is merely behind', () => {
     assert.deepEqual(compareLogs([tracedLog('A', links(5)), tracedLog('B', links(3))]), {
       isSame: true,
       isLevel: false,
@@ -107,7 +107,7 @@ suite('The logs of several stores', () => {
     );
   });
 
-  test('are equal even if a store was killed before it traced applying its last link', () => {
+  test('are equal even if a crash cut the last apply event from one server’s trace', () => {
     const killed = tracedLog('B', links(3));
     killed.observe({ event: 'advance', instanceNumber: 5, link: link(4), chain: null, digest: '' });
     const { isSame, isLevel, sentence } = compareLogs([tracedLog('A', links(4)), killed]);
@@ -125,7 +125,7 @@ suite('The logs of several stores', () => {
 });
 
 suite('npm run check -- --store', () => {
-  test('compares state files, and lets a store that is behind catch up first', (t) => {
+  test('compares state files, and distinguishes a lagging server from a diverged one', (t) => {
     const caughtUp = compareLogFiles([writeStateFiles(t, [links(5), links(5), links(5)])]);
     assert.match(caughtUp.sentence, /^A, B, C have the same log and the same state/);
     const lagging = compareLogFiles([writeStateFiles(t, [links(5), links(2), links(5)])]);
@@ -141,7 +141,7 @@ suite('npm run check -- --store', () => {
     );
   });
 
-  test('notices a state that does not follow from its links', (t) => {
+  test('reports a saved state that differs from the result of applying the links', (t) => {
     const directory = writeStateFiles(t, [links(5), links(3)]);
     const { saved } = storeAfter('B', [link(1, 'add n 2'), ...links(3).slice(1)]);
     const { saved: correct } = storeAfter('B', links(3));

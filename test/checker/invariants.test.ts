@@ -133,7 +133,7 @@ suite('Checking accepted and chosen values:', () => {
   testViolation(1, 'a quorum that accepts a second value', /quorum accepted "x".*"y"/, () =>
     acceptedX().accept('C', id(3, 'B'), Y).vote('B', id(3, 'B'), Y),
   );
-  testViolation(1, 'a restored state that forms a second quorum', /quorum/, () => {
+  testViolation(1, 'a restored vote that completes a quorum for a second value', /quorum/, () => {
     const saved = { promisedId: id(3, 'B'), acceptedId: id(3, 'B'), acceptedValue: Y };
     return acceptedX().accept('C', id(3, 'B'), Y).crash('B').start('B', [], saved);
   });
@@ -147,7 +147,7 @@ suite('Checking accepted and chosen values:', () => {
   );
   testViolation(
     2,
-    'a catch-up to an unreached instance',
+    'a catch-up past an instance in which nothing is chosen',
     /nothing is chosen yet in instance 4/,
     () => {
       const unreached = { instanceNumber: 5, ...EMPTY_CHAIN };
@@ -158,7 +158,7 @@ suite('Checking accepted and chosen values:', () => {
   );
   testViolation(
     2,
-    'a saved state in an unreached instance',
+    'a saved state past an instance in which nothing is chosen',
     /nothing is chosen yet in instance 4/,
     () => runWithXChosen().crash('C').start('C', [], { instanceNumber: 5 }),
   );
@@ -173,28 +173,33 @@ suite('Checking accepted and chosen values:', () => {
     started(LEASE_LAYERS).accept('A', id(2, 'A'), lease('A')).vote('B', id(2, 'A'), lease('A')),
   );
 
-  testViolation(4, 'an id accepted with another value', /2\.A is used both for "x".*"z"/, () =>
+  testViolation(4, 'two values under one proposal id', /2\.A is used both for "x".*"z"/, () =>
     preparingX().promise('B', id(2, 'A')).sendAccept('A', id(2, 'A'), X).vote('B', id(2, 'A'), Z),
   );
   testViolation(
     4,
-    'a restored state with another value for an id',
+    'a restored state with a second value under one proposal id',
     /2\.A is used both for "x".*"z"/,
     () => {
       const run = preparingX().promise('B', id(2, 'A')).sendAccept('A', id(2, 'A'), X).crash('B');
       return run.start('B', [], { acceptedId: id(2, 'A'), acceptedValue: Z });
     },
   );
-  testViolation(4, 'an id prepared again after a restart', /begun a round with 2\.A before/, () => {
-    const run = started().prepare('A', id(2, 'A')).crash('A').start('A');
-    const promise = { to: 'A', instanceNumber: 1, proposalId: id(2, 'A') };
-    return run.record('A', { event: 'promise', ...promise });
-  });
+  testViolation(
+    4,
+    'reusing a proposal id after a restart',
+    /begun a round with 2\.A before/,
+    () => {
+      const run = started().prepare('A', id(2, 'A')).crash('A').start('A');
+      const promise = { to: 'A', instanceNumber: 1, proposalId: id(2, 'A') };
+      return run.record('A', { event: 'promise', ...promise });
+    },
+  );
 });
 
 suite('Checking promises and saves:', () => {
   const promised = () => started().promise('A', id(3, 'B'));
-  testViolation(5, 'a lower promise on disk', /promised 2\.C.*3\.B/, () =>
+  testViolation(5, 'saving a lower promised id than before', /promised 2\.C.*3\.B/, () =>
     promised().save('A', { promisedId: id(2, 'C') }),
   );
   testViolation(5, 'a promise forgotten in a crash', /promised nothing.*3\.B/, () =>
@@ -204,7 +209,7 @@ suite('Checking promises and saves:', () => {
     const run = started().request('B', Y).accept('A', id(3, 'B'), Y).crash('A');
     return run.start('A', [], { acceptedId: null, acceptedValue: null });
   });
-  testViolation(5, 'an accepted id above the promise', /3\.B.* promised id 2\.A/, () =>
+  testViolation(5, 'an accepted id above the promised id', /3\.B.* promised id 2\.A/, () =>
     started()
       .promise('A', id(2, 'A'))
       .save('A', { acceptedId: id(3, 'B'), acceptedValue: Y }),
@@ -272,15 +277,18 @@ suite('Checking instance numbers and chain states:', () => {
   });
   testViolation(
     7,
-    'an advance over two instances by one link',
+    'advancing two instances after applying only one link',
     /skips from instance 1 to 3/,
     () => {
       const run = runWithCBehind().deliverCatchUp('C', 'A');
       return run.recordAdvance('C', Z, run.state('A'));
     },
   );
-  testViolation(7, 'an advance to the same instance', /back from instance 2 to 2/, () =>
-    runWithXChosen().recordAdvance('A', X),
+  testViolation(
+    7,
+    'an advance that keeps the same instance number',
+    /back from instance 2 to 2/,
+    () => runWithXChosen().recordAdvance('A', X),
   );
 
   function checkAtEnd(run: TraceBuilder, healed = true): Violation | null {
@@ -314,7 +322,7 @@ suite('Checking instance numbers and chain states:', () => {
 
   testViolation(
     11,
-    'a chain on the disk that differs',
+    'a saved chain that does not match the chosen links',
     /has the digest .*, but the chosen links/,
     () => {
       const run = acceptedX().learn('B', id(2, 'A'), X);
@@ -322,7 +330,7 @@ suite('Checking instance numbers and chain states:', () => {
       return run.save('A', { ...first, instanceNumber: 2, ...UNTOUCHED });
     },
   );
-  testViolation(11, 'a chain in memory that differs', /digest/, () => {
+  testViolation(11, 'a chain in memory that does not match the chosen links', /digest/, () => {
     const chain = { ...EMPTY_CHAIN, currentValue: 'x', latestUpdateIds: { A: 'A-00000001-7' } };
     const run = acceptedX().learn('A', id(2, 'A'), X);
     return run.recordAdvance('B', X, { instanceNumber: 2, ...chain });
@@ -343,7 +351,7 @@ suite('Checking instance numbers and chain states:', () => {
     },
   );
 
-  test('invariant 11 (One state) is violated by differing states, even without one trace', () => {
+  test('invariant 11 (One state) is violated by diverged states if one server is untraced', () => {
     const run = runWithXChosen(['A', 'C']).deliverCatchUp('B', 'C');
     run.recordAdvance('B', null, { ...run.state('C'), currentValue: 'y' });
     const tracedEvents = run.events.filter(({ server }) => server !== 'C');
@@ -363,7 +371,7 @@ suite('Checking masters:', () => {
     leaseMovedToB().recordLease('B', 'ours', 9_000),
   );
   const ends: Readonly<Record<string, (run: TraceBuilder) => TraceBuilder>> = {
-    'says that it is over': (run) => run.recordLease('A', 'over', 0),
+    'reports the end of the lease': (run) => run.recordLease('A', 'over', 0),
     crashes: (run) => run.crash('A'),
     stops: (run) => run.record('A', { event: 'stop' }),
     fails: (run) => run.record('A', { event: 'fail', why: 'the disk is full' }),
@@ -376,12 +384,16 @@ suite('Checking masters:', () => {
     );
   }
 
-  testViolation(8, 'an update proposed long after the lease', /A proposes "x".* not master/, () =>
-    runWithMasterA()
-      .request('A', X)
-      .wait(9_500)
-      .lead('A', id(1, 'A'))
-      .sendAccept('A', id(1, 'A'), X),
+  testViolation(
+    8,
+    'an update proposed after the lease expired',
+    /A proposes "x".* not master/,
+    () =>
+      runWithMasterA()
+        .request('A', X)
+        .wait(9_500)
+        .lead('A', id(1, 'A'))
+        .sendAccept('A', id(1, 'A'), X),
   );
   const proposesX = () =>
     runWithMasterA().request('A', X).lead('A', id(1, 'A')).sendAccept('A', id(1, 'A'), X);
@@ -398,7 +410,7 @@ suite('Checking masters:', () => {
     runWithMasterA(new TraceBuilder().start('A', LEASE_LAYERS).start('B').start('C'));
   testViolation(
     8,
-    'an update by a leaseless server while another is master',
+    'an update from a server that runs without leases while another is master',
     /B, which runs without/,
     () => {
       const run = mixed().request('B', Y).prepare('B', id(2, 'B')).promise('C', id(2, 'B'));
@@ -406,14 +418,14 @@ suite('Checking masters:', () => {
     },
   );
 
-  test('a mix of servers with and without leases is reported once', () => {
+  test('a mix of servers with and without leases causes one warning', () => {
     const invariants = new Invariants(UIDS);
     assert.deepEqual(collectViolations(mixed().events, invariants), []);
     assert.equal(invariants.warnings.length, 1);
     assert.match(invariants.warnings[0] ?? '', /^server A runs with .* and server B without: /);
   });
 
-  test('leases may be turned on or off by a restart, even without stop events', () => {
+  test('a restart that turns leases on or off is no violation, even without stop events', () => {
     const after = [[], LEASE_LAYERS];
     for (const [before = [], now = []] of [after, after.toReversed()]) {
       const run = started(before)
@@ -474,7 +486,7 @@ suite('Checking answers to clients:', () => {
   );
   testViolation(
     9,
-    'a value that left its queue unanswered',
+    'a value that is removed from the queue without an answer',
     /0 waiting values, but 1 are unanswered/,
     () => runWithXChosen().request('A', Z).recordUpdate('A', 'chosen', X, -2),
   );
@@ -507,7 +519,7 @@ suite('Checking proposals:', () => {
   };
   testViolation(
     12,
-    'proposing the first reported value, not the highest',
+    'proposing the first reported value instead of the one with the highest id',
     /bound to "z".* under 3\.C/,
     () => twoAccepted().sendAccept('A', id(4, 'A'), X),
   );
@@ -518,7 +530,7 @@ suite('Checking proposals:', () => {
     const run = started().request('B', Y).request('A', X).accept('A', id(2, 'B'), Y);
     return run.prepare('A', id(3, 'A')).promise('C', id(3, 'A')).sendAccept('A', id(3, 'A'), X);
   });
-  testViolation(12, 'a single server that skips its own prepare', /current round/, () => {
+  testViolation(12, 'skipping the prepare phase in a one-server cluster', /current round/, () => {
     const run = new TraceBuilder(['A']).startAll().request('A', X).round(id(2, 'A'), X);
     return run.request('A', Z).vote('A', id(2, 'A'), Z);
   });
@@ -535,12 +547,12 @@ suite('Checking proposals:', () => {
       () => runWithXChosen().lead('B', id(1, 'B')),
     ],
     [
-      'with a lease of an earlier run',
+      'with a lease from before a restart',
       /has not requested since its last start/,
       () => runWithMasterA().crash('A').start('A', LEASE_LAYERS).lead('A', id(1, 'A')),
     ],
     [
-      'after a promise',
+      'after promising a higher id',
       /has promised 2\.B in this instance/,
       () => runWithMasterA().promise('A', id(2, 'B')).lead('A', id(1, 'A')),
     ],
@@ -577,7 +589,7 @@ suite('A trace that begins in the middle of a run', () => {
     return run.request('B', Y).round(id(1, 'B'), Y).recordUpdate('B', 'chosen', Y, -1);
   };
 
-  test('reports no false violation, wherever it begins', () => {
+  test('causes no false violation, wherever it begins', () => {
     const { events } = longRun();
     for (let from = UIDS.length; from < events.length; from += 1) {
       assert.deepEqual(violationsWhenResumed(longRun(), from), [], `from ${from}`);
@@ -709,7 +721,7 @@ suite('Checking batches:', () => {
 
   testViolation(
     11,
-    'answers in another order',
+    'two servers that report the answers of a batch in different orders',
     /this server reports .*, but another server reported/,
     () => {
       const requests = [null, null];

@@ -28,17 +28,17 @@ const LINEARIZABLE: Readonly<Record<string, string>> = {
   'no operations': '',
   'two concurrent adds, in either order':
     'c 1..5 add n 3 = 8; c 1..5 add n 5 = 5; c 6..7 get n = 8',
-  'two swaps of the same value, one of which is too late':
+  'two concurrent swaps that expect the same value, one of which fails':
     `c 1..2 set k a = ok; c 3..6 swap k a b = ${SWAP_MISMATCH}; ` +
     'c 3..6 swap k a c = ok; c 7..8 get k = c',
   'a swap that is possible only because of another one with unknown outcome':
     'c 1..2 set k a = ok; c 3..? swap k a b; c 8..9 swap k b c = ok',
-  'a sum that includes two of three changes with unknown outcome':
+  'a sum that includes only some of the three adds with unknown outcome':
     'c 1..? add n 1; c 1..? add n 2; c 1..? add n 4; c 2..3 add n 8 = 13; c 8..9 get n = 15',
   'a delete that finds nothing, and one that finds a value':
     'c 1..2 delete k = there is no such key; c 3..4 set "k" "a b" = ok; ' +
     'c 5..6 delete k = ok; c 7..8 get k; c 9..10 add k 2 = 2',
-  'a restored value that lets two swaps expect the same value':
+  'two successful swaps from one value, if a set restores it between them':
     'c 0..1 set k a = ok; c 2..9 swap k a b = ok; c 2..5 swap k a c = ok; ' +
     'c 2..? set k a; c 6..10 get k = c',
   'independent keys': 'c 1..2 add n 1 = 1; c 1..2 set m x = ok; c 3..4 get n = 1',
@@ -52,7 +52,7 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
       'for key "n", the answer "9" to "add n 3" by c [3..4] is impossible: the state was "3"',
     ],
     [
-      'two swaps that both found the same value',
+      'two concurrent swaps from the same value that both succeed',
       'c 1..2 set k a = ok; c 3..6 swap k a b = ok; c 3..7 swap k a c = ok',
       'for key "k", the answer "ok" to "swap k a c" by c [3..7] is impossible: the state was "b"',
     ],
@@ -78,7 +78,7 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
       'for key "k", the answer "ok" to "delete k" by c [3..4] is impossible: the state was nothing',
     ],
     [
-      'a stale read of a key that is only set and read',
+      'a stale read of a key that is used as a read/write register',
       'c 1..2 set k a = ok; c 3..4 set k b = ok; c 5..6 get k = a',
       'for key "k", the read of "a" by c [5..6] cannot come after the write of "b" by c [3..4]: ' +
         'the register held "a" by the time the write of "a" by c [1..2] returned',
@@ -100,7 +100,7 @@ suite('A store history', () => {
     });
   }
 
-  test('gets the same verdict as from a brute-force search, even if it is mutated', () => {
+  test('is judged linearizable exactly if a brute-force search finds a valid order', () => {
     const random = new Random('small histories of a store');
     const verdicts = { accepted: 0, rejected: 0 };
     for (let n = 0; n < 1_000; n += 1) {
@@ -123,7 +123,7 @@ suite('A store history', () => {
     assert.ok(Math.min(verdicts.accepted, verdicts.rejected) > 200, JSON.stringify(verdicts));
   });
 
-  test('passes if it comes from a correct store, with up to 12 clients', () => {
+  test('is linearizable if it comes from a correct store with up to 12 clients', () => {
     for (let seed = 1; seed <= 60; seed += 1) {
       const random = new Random('real store', seed);
       const history = generateCorrect(random, 400, 1 + (seed % 12), ['k', 'l', 'm', 'n'], 0.04);
@@ -131,7 +131,7 @@ suite('A store history', () => {
     }
   });
 
-  test('fails if one answer to a single sequential client is altered', () => {
+  test('of one sequential client is not linearizable if one answer is altered', () => {
     for (let seed = 1; seed <= 200; seed += 1) {
       const random = new Random('mutated store', seed);
       const history = generateCorrect(random, 60, 1, ['k', 'l'], 0);

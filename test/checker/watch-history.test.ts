@@ -91,7 +91,7 @@ suite('The history of a watcher', () => {
     assert.equal(findProblem([...toEntries(matching), progress(100)], 'r'), 'nothing');
   });
 
-  test('must use the bare instance number as the id of its last event in an instance', () => {
+  test('is invalid if the id of an instance’s last event is not the instance number', () => {
     const [first, second, third] = CHANGES.filter(({ key }) => key === 'n');
     assert.deepEqual([first?.id, second?.id, third?.id], ['2:1', '2:2', '4']);
     const correct = toEntries([first, { ...second, id: '2' } as LoggedChange, third]);

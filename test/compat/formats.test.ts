@@ -136,7 +136,7 @@ suite('From an earlier release, this version reads', () => {
 suite('Data from a newer version', () => {
   const newerError = { message: NEWER_VERSION_MESSAGE };
 
-  test('is reported as newer if it has a higher version field', (t) => {
+  test('is rejected with a "newer version" error if its version field is higher', (t) => {
     const directory = temporaryDirectory(t);
     writeFileSync(join(directory, 'A.json'), '{"version":2,"checksum":"of another kind"}');
     assert.throws(() => new JsonStateFile(directory, 'A').load(), newerError);
@@ -151,7 +151,7 @@ suite('Data from a newer version', () => {
     assert.deepEqual([...readClusterFile(cluster).keys()], ['A']);
   });
 
-  test('is reported as newer if a state has unknown fields and a valid checksum', async (t) => {
+  test('is reported as such if it has an unknown field but a valid checksum', async (t) => {
     const directory = copyFixture(t, 'b0a1f58/journal');
     const path = join(directory, 'A.journal');
     const line = readFileSync(path, 'utf8').split('\n')[0] ?? '';
@@ -175,7 +175,7 @@ test('switching to a journal leaves a stub state file that older versions refuse
   });
 });
 
-suite('Commands of a store', () => {
+suite('Commands of the key-value store', () => {
   test('are each marked with the release that introduced them', () => {
     // The commands that each release introduced. Add an entry for every new release.
     const verbsByRelease = [

@@ -48,7 +48,7 @@ const MEMBER_NAMES = `
   refuse refused
 `;
 
-test('every name that a layer may use still exists', () => {
+test('a replica still has every member that a mixin of version 1.0 could use', () => {
   class Replica extends ClientAnswers(Rejoin(MasterLeases(UpdateQueue(BaseReplica)))) {}
   const { replica } = new ReplicaHarness(Replica, ['A', 'B', 'C']);
   const missing = MEMBER_NAMES.trim()
@@ -57,7 +57,7 @@ test('every name that a layer may use still exists', () => {
   assert.deepEqual(missing, []);
 });
 
-test('calling a hook by its old name runs the overrides in the other layers', () => {
+test('calling a hook by its old name runs the overrides in the other mixins', () => {
   function NoShouting<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
     return class NoShouting extends Base {
       protected override enqueue(link: Parameters<UpdateQueue['enqueue']>[0]): void {
@@ -100,7 +100,7 @@ function preemptProposal(server: ReplicaHarness): void {
   server.replica.receive('C', { type: 'nack', instanceNumber, proposalId, promisedProposalId });
 }
 
-test('an override under an old hook name is called in the order of the layers', () => {
+test('an override under an old hook name runs at its position in the mixin stack', () => {
   const calls: unknown[] = [];
   const Above = <TBase extends Constructor<ReplicatedValue>>(Base: TBase) =>
     class Above extends Base {
@@ -130,7 +130,7 @@ test('an override under an old hook name is called in the order of the layers', 
   assert.equal(server.decisions.filter(({ event }) => event === 'backoff').length, 1);
 });
 
-test('an override under an old hook name that omits super bypasses the lower layers', () => {
+test('an override under an old hook name skips the mixins below unless it calls super', () => {
   class Replica extends UpdateQueue(BaseReplica) {
     protected override refused(): void {}
   }
@@ -140,7 +140,7 @@ test('an override under an old hook name that omits super bypasses the lower lay
   assert.ok(!server.decisions.some(({ event }) => event === 'backoff'));
 });
 
-test('the layer template of version 1.0 still works and changes nothing', () => {
+test('the mixin template of version 1.0 still works, and does not alter behaviour', () => {
   class Replica extends MyLayer(UpdateQueue(MyLayer(BaseReplica))) {}
   const server = new ReplicaHarness(Replica, ['A']);
   server.replica.start();
@@ -181,7 +181,7 @@ test('a getter that is overridden under its old name still takes effect', () => 
   );
 });
 
-test('a layer may define its own getter under the former name of a hook', () => {
+test('a mixin may define its own getter under the former name of a hook', () => {
   class Counting extends UpdateQueue(BaseReplica) {
     #count = 0;
     // @ts-expect-error: the preview release had a method of this name
@@ -202,7 +202,7 @@ test('a layer may define its own getter under the former name of a hook', () => 
   assert.equal((server.replica as unknown as Counting).refused, 1);
 });
 
-test('a getter under an old hook name is not hidden by a layer that overrides the hook', () => {
+test('a getter with a hook’s old name still works if a subclass overrides the hook', () => {
   class Counting extends UpdateQueue(BaseReplica) {
     // @ts-expect-error: the package declares a method of this name
     get refused(): number {
@@ -218,7 +218,7 @@ test('a getter under an old hook name is not hidden by a layer that overrides th
   assert.equal((replica as unknown as Counting).refused, 7);
 });
 
-test('a getter defined on a WithOldHooks subclass is also visible under its other name', () => {
+test('WithOldHooks exposes a renamed getter under both its old and its new name', () => {
   class CustomLayer extends WithOldHooks {
     get listeners(): readonly string[] {
       return ['A'];
@@ -255,7 +255,7 @@ test('a leaderless replica still has `readAt`, `reading` and `size`', () => {
   }
 });
 
-test('a layer above Leaderless can answer a peer with `reply`', () => {
+test('a mixin on top of Leaderless can answer a peer with `reply`', () => {
   const progress = { type: 'progress', instanceNumber: 3, latest: [0, 0], snapshot: 0 };
   const server = new ReplicaHarness(OldLeaderless, ['A', 'B']);
   (server.replica as unknown as { reply(to: string, message: object): void }).reply('B', progress);
@@ -279,7 +279,7 @@ test('`applyChosenLinks` is not called for a link that the server learned from t
   assert.deepEqual(closedLinks, []);
 });
 
-test('a layer above a store can inspect and withhold proposals through `nextLink`', () => {
+test('a StoreReplica subclass can inspect and withhold proposals through `nextLink`', () => {
   let proposed: Link | null = null;
   let isHeldBack = true;
   class Replica extends StoreReplica {
@@ -308,7 +308,7 @@ test('a layer above a store can inspect and withhold proposals through `nextLink
   assert.equal(proposed, proposalValue);
 });
 
-test('old hook names work in a StoreReplica subclass, and ReplicatedValue is not wrapped', () => {
+test('a StoreReplica subclass can override a hook under its old name', () => {
   const refused: string[] = [];
   class Replica extends (StoreReplica as unknown as Constructor<UpdateQueue>) {
     protected override refuse(value: string, reason: string): void {
@@ -323,7 +323,7 @@ test('old hook names work in a StoreReplica subclass, and ReplicatedValue is not
   assert.equal(ReplicatedValue, CurrentReplicatedValue);
 });
 
-test('EPaxos layers composed in the old way still handle client and progress messages', () => {
+test('EPaxos mixins stacked as in earlier releases still answer clients and peers', () => {
   const WithStatus = Status(Commands(Reads(Forgetting(Recovery(Leaderless)))));
   const WithBatches = Batches(WithStatus as unknown as Constructor<UpdateQueue>);
   class Replica extends LockExpiry(WithBatches as unknown as Constructor<Store>) {}
@@ -361,7 +361,7 @@ test('ClientSession.ask still works as an alias of `inquire`', () => {
   assert.deepEqual(sent, ['B status']);
 });
 
-test('the standalone classes of version 1.1 behave as before', async (t) => {
+test('utility classes such as Alarm and Throttle behave as in version 1.1', async (t) => {
   t.after(register());
   writeForwarders();
   const { resolve } = createRequire(import.meta.url);

@@ -19,7 +19,7 @@ suite('The UDP port probe', () => {
     });
   });
 
-  test('reaches an open port; on Windows a silent port counts as unused', async (t) => {
+  test('does not report an open port as closed, except a silent one on Windows', async (t) => {
     const socket = await openSocket({ host: HOST, port: 0 });
     t.after(() => socket.close());
     const { port } = socket.address();

@@ -18,7 +18,7 @@ import type { Constructor } from '../../src/replicated-value.ts';
 import { transpileText } from '../lab/transpile.ts';
 import { prepareCluster, run, temporaryDirectory } from '../support/processes.ts';
 
-test('replicaFor keeps the given class unless the flags need more features', () => {
+test('replicaFor returns the given replica class unless a flag needs a feature it lacks', () => {
   class OwnStore extends StoreReplica {}
   class OwnMembers extends MembersStoreReplica {}
   const select = (replicaClass: ReplicaClass, ...flags: readonly string[]) =>
@@ -32,7 +32,7 @@ test('replicaFor keeps the given class unless the flags need more features', () 
   assert.equal(select(PlainReplica, '--leaderless'), LeaderlessReplica);
 });
 
-test('replicaFor refuses to replace a class if a custom layer would be lost', () => {
+test('replicaFor throws if a flag selects a replica class without the user’s mixin', () => {
   class MyLayer extends PlainReplica {
     override submit(value: string): void {
       super.submit(value.toUpperCase());
@@ -49,7 +49,7 @@ test('replicaFor refuses to replace a class if a custom layer would be lost', ()
   assert.throws(() => select('--leaderless'), /--leaderless .* would lose your MyLayer/);
 });
 
-test('replicaFor does not mistake a custom layer for a built-in one of the same name', () => {
+test('replicaFor does not mistake a custom mixin for a built-in one of the same name', () => {
   const Log = <TBase extends Constructor<PlainReplica>>(Base: TBase) =>
     class Log extends Base {
       override submit(value: string): void {
@@ -109,9 +109,9 @@ test('an error in a user-defined protocol is not blamed on the state file', asyn
   );
 });
 
-suite('A server with the example layer of the book', { concurrency: 2 }, () => {
+suite('A server with the example mixin of the book', { concurrency: 2 }, () => {
   for (const flags of [[], ['--journal'], ['--verbose'], ['--listen', 'its own address']]) {
-    test(`keeps the layer${flags.length > 0 ? ` with ${flags[0]}` : ''}`, async (t) => {
+    test(`runs the mixin${flags.length > 0 ? ` with ${flags[0]}` : ''}`, async (t) => {
       const cluster = await prepareCluster(t, { uids: ['A'] });
       const server = cluster.server('A');
       server.file = await writeServerWithLayer(t);
@@ -124,7 +124,7 @@ suite('A server with the example layer of the book', { concurrency: 2 }, () => {
     });
   }
   for (const flag of ['--store', '--members', '--leaderless']) {
-    test(`refuses to start with ${flag}, which would drop the layer`, async (t) => {
+    test(`refuses to start with ${flag}, which would drop the mixin`, async (t) => {
       const { directory, ...cluster } = await prepareCluster(t, { uids: ['A'] });
       const args = ['A', '--cluster', cluster.clusterFile, '--state-dir', join(directory, 'state')];
       const { code, stderr } = await run(await writeServerWithLayer(t), ...args, flag);

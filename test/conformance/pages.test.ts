@@ -37,7 +37,7 @@ function linesOfListings(page: string, titlePrefix: string): string[] {
   return listings.flatMap(({ text }) => text.split('\n'));
 }
 
-test('the wire page has an example of every message type, and every example decodes', () => {
+test('the wire protocol page has a decodable example of every message type', () => {
   const types = linesOfListings(WIRE_PAGE, 'Datagrams').map((line) => {
     const cluster = line.includes('"forward') ? 'A B C with leases' : 'A B C';
     const decoded = decodeDatagram(new TextEncoder().encode(line), UIDS, cluster);
@@ -47,14 +47,14 @@ test('the wire page has an example of every message type, and every example deco
   assert.deepEqual([...new Set(types)].sort(), Object.keys(SCHEMAS).sort());
 });
 
-test('the wire page check covers every file that defines messages of the basic server', () => {
+test('only the two expected files register message schemas for the basic server', () => {
   const definers = listStaticImports('server.ts').filter((path) => {
     return /Object\.assign\(MESSAGE_SCHEMAS|MESSAGE_SCHEMAS\.\w+\S* = /.test(readBookFile(path));
   });
   assert.deepEqual(definers, ['src/client/messages.ts', 'src/trouble/rejoin-strategy.ts']);
 });
 
-test('the wire page has a row with the exact fields of every message type', () => {
+test('the wire protocol page lists the exact fields of every message type', () => {
   const rows = readBookFile(WIRE_PAGE).split('\n');
   for (const [type, schema] of Object.entries(SCHEMAS)) {
     const fields = Object.keys(schema).filter((name) => {
@@ -69,7 +69,7 @@ test('the wire page has a row with the exact fields of every message type', () =
   }
 });
 
-test('the links, chains and digests on the wire page are those of the code', () => {
+test('the example links, chains and digests on the wire protocol page match the code', () => {
   const parse = (title: string) =>
     linesOfListings(WIRE_PAGE, title).map((line) => JSON.parse(line));
   const links = parse('Links');
@@ -104,7 +104,7 @@ test('the conformance chapter lists every test stage with its topic', () => {
   assert.ok(readBookFile(CHAPTER).includes(`in ${REQUIRED_STAGES.length} stages`));
 });
 
-test('the one-file server and the starter import only Node modules', () => {
+test('the one-file server and the starter template import only Node built-ins', () => {
   for (const file of [ONE_FILE_SERVER, STARTER]) {
     const imports = readBookFile(file).match(/(?<= from ').*(?=';)/g) ?? [];
     assert.ok(imports.length > 0 && imports.every((name) => name.startsWith('node:')), file);

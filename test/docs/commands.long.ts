@@ -210,7 +210,7 @@ async function runSteps(
 }
 
 suite('The commands in the book print what their page shows', { concurrency: 3 }, () => {
-  test('all chapters in order, in one directory', { concurrency: 1 }, async (t) => {
+  test('when all chapters are run in order in one directory', { concurrency: 1 }, async (t) => {
     assert.ok(READING_ORDER.length > 10, 'the README has a table of chapters');
     const shell = await ShellSession.create(t);
     for (const page of READING_ORDER) {
@@ -237,7 +237,7 @@ function parseSteps(text: string): Step[] {
   });
 }
 
-test('NOT_RUN and SETUP_STEPS name only commands that are in the book', () => {
+test('the lists of skipped commands and setup steps name only commands in the book', () => {
   const lines = new Map(
     CHAPTERS.map((page) => {
       const listings = LISTINGS.filter(({ chapter }) => chapter === page);

@@ -62,7 +62,7 @@ const CALLS = [
   ['ask', 'ReplicatedValue', 'prepare'],
 ] as const;
 
-test('the layers figure shows the layers of a master, with a dot for each override', () => {
+test('the layers figure shows the mixins of MasterReplica, with a dot per override', () => {
   const svg = textOf('layers-light.svg');
   const server = readFileSync(projectUrl('server.ts'), 'utf8');
   const layers = new Map<string, object>();
@@ -97,7 +97,7 @@ test('the layers figure shows the layers of a master, with a dot for each overri
   }
 });
 
-test('the system figure shows the layers of a master, outermost first', () => {
+test('the system figure shows the mixins of MasterReplica, outermost first', () => {
   const layers: string[] = [];
   let layer = Object.getPrototypeOf(MasterReplica);
   for (; layer !== Hooks; layer = Object.getPrototypeOf(layer)) layers.push(layer.name);

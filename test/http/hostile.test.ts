@@ -38,7 +38,7 @@ async function assertStoreContains(
 
 suite('invalid HTTP', () => {
   const cases: Readonly<Record<string, readonly [status: number, text: string | Buffer]>> = {
-    'no request line': [400, 'hello\r\n\r\n'],
+    'a missing request line': [400, 'hello\r\n\r\n'],
     'binary garbage': [400, Buffer.from([0, 1, 2, 255, 13, 10, 13, 10])],
     TLS: [400, Buffer.from('160301020001000001fc0303', 'hex')],
     'HTTP/2': [400, 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'],
@@ -52,22 +52,28 @@ suite('invalid HTTP', () => {
     'a space before a colon': [400, `${PUT_A}content-length : 1\r\n\r\nx`],
     'a folded header': [400, `${PUT_A}x: y\r\n ${CHUNKED}\r\n`],
     'a lone CR': [400, `${GET_A}x: a\rcontent-length: 5\r\n\r\n`],
-    'no host': [400, 'GET /kv/a HTTP/1.1\r\n\r\n'],
-    'two hosts': [400, `${GET_A}${HOST}\r\n`],
-    'a length and chunks': [400, `${PUT_A}content-length: 4\r\n${CHUNKED}\r\n0\r\n\r\n`],
-    'chunks and a length': [400, `${PUT_A}${CHUNKED}content-length: 4\r\n\r\n0\r\n\r\n`],
-    'two lengths': [400, `${PUT_A}content-length: 1\r\ncontent-length: 2\r\n\r\nxy`],
-    'a length twice': [400, `${PUT_A}content-length: 1, 1\r\n\r\nx`],
-    'a negative length': [400, `${PUT_A}content-length: -1\r\n\r\nx`],
-    'a length with a sign': [400, `${PUT_A}content-length: +1\r\n\r\nx`],
-    'a hexadecimal length': [400, `${PUT_A}content-length: 0x1\r\n\r\nx`],
-    'a length beyond all limits': [400, `${PUT_A}content-length: 99999999999999999999\r\n\r\nx`],
+    'a missing Host header': [400, 'GET /kv/a HTTP/1.1\r\n\r\n'],
+    'two Host headers': [400, `${GET_A}${HOST}\r\n`],
+    'Content-Length before Transfer-Encoding': [
+      400,
+      `${PUT_A}content-length: 4\r\n${CHUNKED}\r\n0\r\n\r\n`,
+    ],
+    'Transfer-Encoding before Content-Length': [
+      400,
+      `${PUT_A}${CHUNKED}content-length: 4\r\n\r\n0\r\n\r\n`,
+    ],
+    'two Content-Length headers': [400, `${PUT_A}content-length: 1\r\ncontent-length: 2\r\n\r\nxy`],
+    'two values in one Content-Length': [400, `${PUT_A}content-length: 1, 1\r\n\r\nx`],
+    'a negative Content-Length': [400, `${PUT_A}content-length: -1\r\n\r\nx`],
+    'a Content-Length with a plus sign': [400, `${PUT_A}content-length: +1\r\n\r\nx`],
+    'a hexadecimal Content-Length': [400, `${PUT_A}content-length: 0x1\r\n\r\nx`],
+    'a 20-digit Content-Length': [400, `${PUT_A}content-length: 99999999999999999999\r\n\r\nx`],
     'an encoding other than chunked': [501, `${PUT_A}transfer-encoding: xchunked\r\n\r\n0\r\n\r\n`],
-    'chunked, then identity': [
+    'Transfer-Encoding: chunked, identity': [
       400,
       `${PUT_A}transfer-encoding: chunked, identity\r\n\r\n0\r\n\r\n`,
     ],
-    'gzip, then chunked': [501, `${PUT_A}transfer-encoding: gzip, chunked\r\n\r\n0\r\n\r\n`],
+    'a gzip transfer coding': [501, `${PUT_A}transfer-encoding: gzip, chunked\r\n\r\n0\r\n\r\n`],
     'chunks in HTTP/1.0': [
       400,
       `PUT /kv/a HTTP/1.0\r\n${HOST}connection: keep-alive\r\n${CHUNKED}\r\n0\r\n\r\n`,
@@ -75,15 +81,15 @@ suite('invalid HTTP', () => {
     'HTTP/2.0 in the request line': [505, `GET /kv/a HTTP/2.0\r\n${HOST}\r\n`],
     'HTTP/0.9 in the request line': [505, `GET /kv/a HTTP/0.9\r\n${HOST}\r\n`],
     'a PUT with Content-Range': [400, `${PUT_A}content-range: bytes 0-0/5\r\n${ONE_BYTE_BODY}`],
-    'an unknown expectation': [417, `${PUT_A}expect: x\r\n${ONE_BYTE_BODY}`],
-    'one expectation too many': [417, `${PUT_A}expect: 100-continue, x\r\n${ONE_BYTE_BODY}`],
+    'an unknown Expect value': [417, `${PUT_A}expect: x\r\n${ONE_BYTE_BODY}`],
+    'a second Expect value': [417, `${PUT_A}expect: 100-continue, x\r\n${ONE_BYTE_BODY}`],
     'a CONNECT request': [405, CONNECT_REQUEST],
     'a chunk that is longer than announced': [400, `${PUT_A}${CHUNKED}\r\n1\r\nxy\r\n0\r\n\r\n`],
     'a chunk without a length': [400, `${PUT_A}${CHUNKED}\r\nz\r\nx\r\n0\r\n\r\n`],
     'headers that are too long': [431, `${GET_A}x: ${'y'.repeat(9_000)}\r\n\r\n`],
     'a target that is too long': [431, `GET /kv/${'a'.repeat(9_000)} HTTP/1.1\r\n${HOST}\r\n`],
     'too many headers': [431, `${GET_A}${'x: y\r\n'.repeat(5_000)}\r\n`],
-    'a body that is announced as too long': [413, `${PUT_A}content-length: 40000\r\n\r\n`],
+    'a Content-Length above the limit': [413, `${PUT_A}content-length: 40000\r\n\r\n`],
     'an oversized body with Expect: 100-continue': [
       413,
       `${PUT_A}expect: 100-continue\r\ncontent-length: 40000\r\n\r\n`,
@@ -172,7 +178,7 @@ suite('HTTP request and connection limits', () => {
     assert.deepEqual(parseStatuses(await closed), [...Array(6).fill(404), 200]);
   });
 
-  test('a connection above the limit gets 503, and a closed one frees its place', async (t) => {
+  test('a connection above the limit gets 503 until another one is closed', async (t) => {
     const server = await startHttpFixture(t, { limits: { connections: 3 } });
     const connections = [server.connect(), server.connect(), server.connect()];
     for (const { socket } of connections) socket.write(`${GET_A}\r\n`);
@@ -260,7 +266,7 @@ suite('pipelined HTTP requests', () => {
     });
   }
 
-  test('take effect in their order', async (t) => {
+  test('take effect in the order in which they were sent', async (t) => {
     const server = await startHttpFixture(t);
     const values = Array.from({ length: 20 }, (_, index) => `${index}`);
     const response = await server.raw(

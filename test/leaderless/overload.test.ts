@@ -62,7 +62,7 @@ suite('An EPaxos server that cannot reach a quorum', () => {
     assert.deepEqual(instanceCounts, [16, 4, 1]);
   });
 
-  test('does not begin an instance for each retry of a lock expiry', () => {
+  test('keeps its queue short while it retries the expiry of a lock', () => {
     const cluster = new Cluster();
     cluster.ask('A', 'request', 'lock door me 1000');
     cluster.run(100);
@@ -78,7 +78,7 @@ suite('An EPaxos server that cannot reach a quorum', () => {
     assert.match(cluster.answers.at(-1) ?? '', /^token /);
   });
 
-  test('answers all waiting whole-store queries with two instances once a quorum is back', () => {
+  test('uses only two instances to answer 100 queued queries once a quorum is back', () => {
     const cluster = new Cluster();
     cluster.isolate(['A']);
     for (let count = 0; count < 100; count += 1) cluster.ask('A', 'query', 'size');
@@ -181,7 +181,7 @@ test('RecoveryWindow grows on success, halves once per late recovery, and resets
   assert.equal(recoveries.freeSlots, 2);
 });
 
-test('an EPaxos query of all keys sees an acknowledged write despite an older open query', () => {
+test('an EPaxos query sees an acknowledged write while an older query is pending', () => {
   const cluster = new Cluster();
   // B and C answer A's barrier, but A hears nothing. Then B confirms a write after that barrier.
   cluster.ask('A', 'query', 'size');

@@ -83,7 +83,7 @@ suite('npm run invent reports an error for a protocol file', () => {
   }
 });
 
-test('an endless loop is reported without a line number if its file is deleted', async (t) => {
+test('an endless loop in a deleted protocol file is reported without a line number', async (t) => {
   const selfDeletingLoop =
     "process.getBuiltinModule('fs').rmSync(new URL(import.meta.url)); for (;;);";
   const [report] = await checkInWorker(t, editedTemplate({ 'return own;': selfDeletingLoop }));
@@ -91,7 +91,7 @@ test('an endless loop is reported without a line number if its file is deleted',
   assert.deepEqual(report, { kind: 'error', line: null, why });
 });
 
-test('a timer in the checked file does not keep the check from finishing', async (t) => {
+test('the model checker finishes even if the protocol file leaves a timer running', async (t) => {
   const reports = await checkInWorker(t, `${TEMPLATE}setInterval(() => {}, 1_000);\n`);
   assert.equal(reports.length, 1);
 });

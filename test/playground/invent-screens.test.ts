@@ -72,7 +72,7 @@ function assertTextMatchesPicture(screen: Screen, label: string): void {
   if (answers.length === 0) assert.equal(tone, ending === 'agreed' ? 'good' : 'bad', context);
 }
 
-test('the last screen of a faulty protocol shows two chosen values, or a crash and none', () => {
+test('a counterexample ends with two chosen values, or with no value after a crash', () => {
   const endings = FAILING.map((name) => {
     const { screens, outcomes } = openPanel(name);
     const { scene, ending } = stageOf(screens.at(-1));
@@ -111,7 +111,7 @@ test('after a design change, the panel shows whether the old counterexample stil
   }
 });
 
-test("the design panel's main button alone leads from any protocol to Paxos", () => {
+test("repeatedly pressing the design panel's main button turns any design into Paxos", () => {
   for (const name of FAILING) {
     const panel = openPanel(name);
     for (let presses = 0; panel.urlPosition !== formatDesign(PAXOS_DESIGN); presses += 1) {
@@ -176,7 +176,7 @@ test('the model checker confirms every failure that the guided tour shows', () =
   }
 });
 
-test('in the tour, a solution ends in agreement, and a wrong answer leads to a retry', () => {
+test('in the tour, a correct answer leads to agreement, and a wrong one to a retry', () => {
   for (const [index, { key, answers, solution, question }] of CHAPTERS.entries()) {
     for (const screen of openTour(`tour/${key}`).screens) assertTextMatchesPicture(screen, key);
     for (const answer of answers) {
@@ -195,7 +195,7 @@ test('in the tour, a solution ends in agreement, and a wrong answer leads to a r
   }
 });
 
-test('the tour keeps solved chapters, and each step is reachable by Back and by URL', () => {
+test('solved tour chapters stay solved, and Back or a URL reaches every step', () => {
   const tour = new Tour();
   const addresses: string[] = [];
   while (tour.urlPosition !== addresses.at(-1)) {
@@ -214,7 +214,7 @@ test('the tour keeps solved chapters, and each step is reachable by Back and by 
   assert.equal(tour.canGoBack, false);
 });
 
-test('the tour shows no prepare message, id or promise before it has introduced them', () => {
+test('the tour shows no prepare, proposal id or promise before introducing the term', () => {
   const shownIn = (address: string) => {
     const texts = openTour(address).screens.flatMap((screen) => {
       const { servers, messages } = stageOf(screen).scene;
@@ -256,7 +256,7 @@ test('a question about an earlier step shows the state of the servers at that st
   assert.deepEqual(cardsAt('tour/accept:7'), ['', 'pear 3.B', 'plum 2.A']);
 });
 
-test('the legend tells two proposals of the same value apart', () => {
+test('the legend distinguishes two proposals that have the same value', () => {
   const labelsAt = (address: string) =>
     stageOf(screenAt(address)).scene.groups.map(({ label }) => label);
   assert.deepEqual(labelsAt('tour/ask/adopt:2'), [

@@ -38,11 +38,11 @@ function createFakeStore(lines: readonly (string | null)[], queryType: 'quorum_q
   return { ask, signal: controller.signal };
 }
 
-suite('A key watched with --on-change', () => {
+suite('A client with --on-change', () => {
   const lines = ['set other x', 'set "a b" "dark blue"', 'set other y', 'delete "a b"'];
 
   for (const queryType of ['quorum_query', 'query'] as const) {
-    test(`is printed at the start and after each change, using ${queryType}`, async () => {
+    test(`prints the key at the start and after each change, using ${queryType}`, async () => {
       const reported: KeyState[] = [];
       const { ask, signal } = createFakeStore(lines, queryType);
       await watchKey(
@@ -85,7 +85,7 @@ suite('A key watched with --on-change', () => {
     ]);
   });
 
-  test('is refused by servers without a store', async () => {
+  test('fails if the servers refuse its query because they run without --store', async () => {
     const ask: SendRequest = async () => refusal;
     const watching = watchKey(
       ask,

@@ -57,7 +57,7 @@ function readLastEvent(uid: string, directory: string) {
 }
 
 suite('npm run cluster', { concurrency: true }, () => {
-  test('"cut" isolates a server until "heal"', async (t) => {
+  test('isolates a server on the command "cut", and reconnects it on "heal"', async (t) => {
     const directory = temporaryDirectory(t);
     const cluster = startCluster(t, '--directory', directory);
     cluster.type('cut A\nset B hello\nread A local\nheal\nset A there\nquit\n');
@@ -68,7 +68,7 @@ suite('npm run cluster', { concurrency: true }, () => {
     readAndCheckTraces(directory);
   });
 
-  test('a paused server answers nothing until it is resumed, and can be stopped', async (t) => {
+  test('can pause a server, which stays silent until resumed and can be stopped', async (t) => {
     const cluster = startCluster(t);
     cluster.type('pause B\nstatus B\nset A hello\nresume B\nset B there\npause B\nstop B\n');
     cluster.type('pause B\npause C\nquit\n');
@@ -89,7 +89,7 @@ suite('npm run cluster', { concurrency: true }, () => {
     );
   });
 
-  test('keeps a --directory on exit, and lets only one cluster use it at a time', async (t) => {
+  test('does not delete its --directory on exit, and refuses one that is in use', async (t) => {
     const directory = join(temporaryDirectory(t), 'run');
     const first = startCluster(t, '--directory', directory, '--servers', '3');
     first.type('set A hello\n');
@@ -111,7 +111,7 @@ suite('npm run cluster', { concurrency: true }, () => {
     assert.ok(readdirSync(directory).includes('A.ndjson'));
   });
 
-  test('its servers do not outlive it, even if it is killed', async (t) => {
+  test('leaves no server running, even if it is killed', async (t) => {
     const directory = temporaryDirectory(t);
     const cluster = startCluster(t, '--directory', directory);
     cluster.type('status\n');
@@ -148,7 +148,7 @@ suite('npm run cluster', { concurrency: true }, () => {
     assert.equal(downPeriods.filter(({ uid }) => uid === 'B').length, 2);
   });
 
-  test('Ctrl-C stops its servers cleanly, even while a client waits', async (t) => {
+  test('stops its servers cleanly on Ctrl-C, even while a request is pending', async (t) => {
     const directory = temporaryDirectory(t);
     const cluster = startCluster(t, '--directory', directory, '-n', '3');
     cluster.type('cut A\nset A hello\n');
@@ -205,8 +205,8 @@ function startOnTerminal(t: TestContext, ...args: readonly string[]): Program {
   return startProgram(t, CLUSTER, args, { node, hasInput: true });
 }
 
-suite('A cluster on a terminal', { skip, concurrency: true }, () => {
-  test('has a prompt with completion while a client waits, and ends with Ctrl-C', async (t) => {
+suite('npm run cluster in a terminal', { skip, concurrency: true }, () => {
+  test('offers tab completion while a request is pending, and exits on Ctrl-C', async (t) => {
     const cluster = startOnTerminal(t);
     await cluster.waitForOutput(/cluster> /);
     cluster.type('cut A\nset A hello\n');
@@ -222,7 +222,7 @@ suite('A cluster on a terminal', { skip, concurrency: true }, () => {
     assertNoFilesLeft(cluster);
   });
 
-  test('ends with all its servers when the terminal is closed', async (t) => {
+  test('stops all its servers and exits when the terminal is closed', async (t) => {
     const directory = temporaryDirectory(t);
     const cluster = startOnTerminal(t, '--directory', directory);
     await cluster.waitForOutput(/cluster> /);

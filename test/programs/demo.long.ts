@@ -63,7 +63,7 @@ test('the demo exits on SIGINT and removes its files', async (t) => {
   assertNoFilesLeft(demo);
 });
 
-test('the demo takes no arguments', async () => {
+test('the demo rejects unexpected arguments', async () => {
   const { code, stderr } = await run(DEMO, 'quickly');
   assert.equal(code, 2);
   assert.match(stderr, /^error: too many arguments/);

@@ -49,7 +49,7 @@ suite('A chaos run of 30 seconds', () => {
 });
 
 suite('A chaos run that fails or is interrupted', () => {
-  test('reports a store answer that is not linearizable', async (t) => {
+  test('reports a key-value answer that is not linearizable', async (t) => {
     const chaos = startChaos(t, '--servers', '1', '--seconds', '1', '--store');
     const directory = await waitForChaosDirectory(t, chaos);
     const impossibleEntry = {
@@ -70,7 +70,7 @@ suite('A chaos run that fails or is interrupted', () => {
     );
   });
 
-  test('fails when a server refuses to restart', async (t) => {
+  test('reports a failure if a server refuses to restart', async (t) => {
     const { chaos, directory } = await startChaosUntilKill(t);
     writeFileSync(join(directory, 'state', 'A.json'), 'not a state');
     const { code, stdout, stderr } = await chaos.end();

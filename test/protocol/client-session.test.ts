@@ -135,7 +135,7 @@ suite('ClientSession', () => {
     assert.equal(client.session.receive('A', reachedReply(FIRST_ID, 99)), false, 'too late');
   });
 
-  test('falls back to a local read if a server ignores the query for its instance number', () => {
+  test('gets the instance number by a local read if a server ignores the direct query', () => {
     const client = new Harness().ask(SET, { mayMove: false }).wait(FIRST_RETRY_DELAY_MS);
     const read = { type: 'read', isLocal: true, requestId: FIRST_ID };
     assert.deepEqual(client.messages, [{ type: 'reach', requestId: FIRST_ID }, read]);
@@ -162,7 +162,7 @@ suite('ClientSession', () => {
     assert.equal(client.latestId, writeId(1));
   });
 
-  test('reports that its request was not sent if no server reports its instance number', () => {
+  test('reports the request as not sent if no server supplies an instance number', () => {
     const client = new Harness().ask(SET, { timeoutMs: 1_000 }).wait(1_000);
     assert.equal(client.serverOrder, 'ABC'.repeat(3));
     assert.deepEqual(
@@ -242,7 +242,7 @@ suite('After a refusal, ClientSession', () => {
     }
   });
 
-  test('resets its retry delay to the initial value', () => {
+  test('resets its retry backoff to the initial delay', () => {
     for (const mayMove of [true, false]) {
       const client: Harness = new Harness().ask(READ, { mayMove }).wait(2_200);
       const before: string = client.serverOrder;
@@ -255,7 +255,7 @@ suite('After a refusal, ClientSession', () => {
     }
   });
 
-  test('gives up if the store is full, unless another server may hold the request', () => {
+  test('gives up on "store is full", unless another server may still apply the write', () => {
     const why = 'the store is full';
     const full = { ...refused(null, why), isFull: true };
     const client = new Harness().set().wait(0);
@@ -282,7 +282,7 @@ suite('After a refusal, ClientSession', () => {
     assert.equal(client.serverOrder, 'AABB', 'no further request is sent');
   });
 
-  test('ignores a redirect from a server after it has switched to another one', () => {
+  test('ignores a late redirect from a server that it has already left', () => {
     const client = new Harness().set();
     client.session.receive('A', refused('C'));
     client.session.receive('A', refused('B'));
@@ -317,7 +317,12 @@ suite('ClientSession ignores', () => {
     ['an answer to another client', SET, 'A', { ...chosen(), requestId: 'fedcba9876543210-7-2' }],
     ['a value in reply to a write', SET, 'A', { ...valueReply(true), requestId: writeId(1) }],
     ['"chosen" in reply to a read', READ, 'A', { ...chosen(), requestId: FIRST_ID }],
-    ['a value that may be stale, if the read wants a current one', READ, 'A', valueReply(false)],
+    [
+      'a possibly stale value in reply to a read that requires a current one',
+      READ,
+      'A',
+      valueReply(false),
+    ],
     ['a value in reply to a status request', { type: 'status' }, 'A', valueReply(true)],
   ];
   for (const [title, request, from, reply] of cases) {

@@ -89,7 +89,7 @@ test('proposer: a value in a promise is ignored if its accepted id is missing', 
   assert.deepEqual(proposer.accept('mine'), accept(id(2, 'A'), 'mine'));
 });
 
-test('proposer: before it has proposed, it adopts the value from a late promise', () => {
+test('proposer: the value in a late promise is adopted if none is proposed yet', () => {
   const proposer = preparedProposer();
   proposer.receivePromise('A', promise(id(2, 'A')));
   assert.equal(proposer.receivePromise('B', promise(id(2, 'A'))), true);
@@ -100,7 +100,7 @@ test('proposer: before it has proposed, it adopts the value from a late promise'
   assert.deepEqual(proposer.accept('mine'), accept(id(2, 'A'), 'late'));
 });
 
-test('proposer: it never proposes before a quorum, or twice in a round', () => {
+test('proposer: proposing throws without a quorum of promises, or twice in a round', () => {
   const proposer = preparedProposer();
   assert.throws(() => new Proposer('A', 2, null).accept('x'), /without a quorum/);
   assert.throws(() => proposer.accept('x'), /without a quorum/);

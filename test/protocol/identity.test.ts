@@ -56,7 +56,7 @@ function writeState(disk: VirtualDisk, state: ServerState): void {
 }
 
 suite('A cluster', () => {
-  test('is named after its members in alphabetical order, and after its mode', () => {
+  test('has a name that lists its sorted members and says whether it uses leases', () => {
     assert.equal(clusterName(['A', 'B', 'C'], false), 'A B C');
     assert.equal(clusterName(['C', 'A', 'B'], true), 'A B C with leases');
     assert.equal(clusterName(['Q'], false), 'Q');
@@ -89,7 +89,7 @@ suite('A cluster', () => {
     }
   });
 
-  test('has its members saved at startup, even in a state file of an earlier version', () => {
+  test('has its member list added to an old state file when a server starts', () => {
     const { world } = start([], { A: { instanceNumber: 4 } });
     const { disk } = world.machine('A');
     const { members: _, ...old } = disk.synced ?? assert.fail();
@@ -137,7 +137,7 @@ suite('A server whose state has diverged', () => {
     assert.notEqual(world.machine('C').replica, null);
   });
 
-  test('reports the mismatch periodically if only one peer is up, and so does that peer', () => {
+  test('and its only running peer both report the mismatch periodically', () => {
     const { world, events } = start(['A', 'B'], { A: correct, B: edited });
     world.runUntil(4_000);
     assert.deepEqual(differences(events).sort(), ['AB', 'BA']);
@@ -190,7 +190,7 @@ suite('A server whose state has diverged', () => {
     }
   });
 
-  test('reports a mismatch immediately if the digest of the peer has changed', () => {
+  test('reports a mismatch again without delay if the peer sends a new digest', () => {
     const { events, hear: deliver } = start(['B'], { B: edited });
     for (const currentValue of ['hellk', 'hello', 'hello', 'hallo']) {
       const digest = digestOf({ ...EMPTY_CHAIN, currentValue });
@@ -228,7 +228,7 @@ suite('An implausibly high proposal or instance number', () => {
     ],
   ];
   for (const [name, question] of questions) {
-    test(`in ${name} is ignored if over MAX_NUMBER_LEAP above the highest one seen`, () => {
+    test(`is ignored in ${name} messages if it jumps by more than MAX_NUMBER_LEAP`, () => {
       const cluster = start(['A'], promised);
       cluster.hear('A', 'C', question(id(highest + 1, 'C')));
       assert.deepEqual(promiseAt(cluster), id(5, 'B'));
@@ -239,7 +239,7 @@ suite('An implausibly high proposal or instance number', () => {
     });
   }
 
-  test('in a nack or a promise is ignored by the proposer', () => {
+  test('is ignored by the proposer if it arrives in a nack or a promise', () => {
     const cluster = start(['A'], promised);
     const huge = id(MAX_NUMBER, 'C');
     cluster.hear('A', 'C', {
@@ -264,7 +264,7 @@ suite('An implausibly high proposal or instance number', () => {
     );
   });
 
-  test('in catchup is ignored if it is more than MAX_INSTANCE_LEAP instances ahead', () => {
+  test('is ignored in catchup messages if it jumps by more than MAX_INSTANCE_LEAP', () => {
     const cluster = start(['A'], promised);
     const jump = (instanceNumber: number) =>
       cluster.hear('A', 'C', { type: 'catchup', ...EMPTY_CHAIN, instanceNumber });
@@ -277,7 +277,7 @@ suite('An implausibly high proposal or instance number', () => {
 
 suite('Servers whose saved state has a forged number', () => {
   const forgedIds = { A: id(FORGED_NUMBER + 2, 'A'), B: id(FORGED_NUMBER, 'C') };
-  test('still choose values if it is a huge proposal number', () => {
+  test('still choose values despite a huge proposal number', () => {
     const forgedState = { A: { promisedId: forgedIds.A }, B: { promisedId: forgedIds.B } };
     const { world, valueAt } = start(UIDS, forgedState);
     for (const uid of UIDS) world.submit(uid, `from ${uid}`);
@@ -286,7 +286,7 @@ suite('Servers whose saved state has a forged number', () => {
     assert.equal(world.machine('C').replica?.instanceNumber, 4);
   });
 
-  test('still choose values if it is a huge instance number', () => {
+  test('still choose values despite a huge instance number', () => {
     const forgedState = { instanceNumber: FORGED_NUMBER, currentValue: 'forged' };
     const { world, valueAt } = start(['A', 'B'], { A: forgedState, B: forgedState });
     world.submit('A', 'new');

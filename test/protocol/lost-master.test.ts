@@ -40,7 +40,7 @@ for (const loss of MASTER_LOSSES) {
   });
 }
 
-test('a master of three servers that reaches only one peer stays master', () => {
+test('in a three-server cluster, a master that reaches only one peer stays master', () => {
   assert.equal(
     measureFailoverMs('it is connected to one server only', 3, 1),
     Number.POSITIVE_INFINITY,

@@ -40,7 +40,7 @@ suite('SuspendAwareClock', () => {
     assert.ok(Math.abs(advance(0, 8_000) - 8_100) <= 2);
   });
 
-  test('undercounts a suspend by exactly as much as the wall clock was set back during it', () => {
+  test('undercounts suspended time by the amount that the wall clock was set back', () => {
     const { passes: advance } = twoClocks();
     assert.equal(advance(0, 8_000 - 2_500), 5_500);
   });

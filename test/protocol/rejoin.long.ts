@@ -18,10 +18,10 @@ for (const world of [
 
 const broken: readonly [string, Partial<RejoinModelOptions>, number][] = [
   ['counts answers from before its disk loss', { oldAnswersCount: true }, 15],
-  ['also accepts answers from a server without a vote', { allAnswer: true }, 12],
+  ['counts answers from servers that may not vote yet', { allAnswer: true }, 12],
 ];
 for (const [description, change, steps] of broken) {
-  test(`a rejoining server votes twice if it ${description}, after ${steps} steps`, () => {
+  test(`a ${steps}-step run has a double vote if a rejoining server ${description}`, () => {
     const { violation } = exploreRejoin({ servers: 3, instances: 3, losses: 2, ...change });
     assert.equal(violation?.length, steps);
   });

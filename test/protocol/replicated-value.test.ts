@@ -29,7 +29,7 @@ test('ReplicatedValue.jump throws unless its target is a later instance', () => 
   assert.equal(jumping.instanceNumber, 7);
 });
 
-test('a server without layers reports no lease, no master and no waiting values', () => {
+test('a server without mixins reports no lease, no master and no waiting values', () => {
   const { replica } = new ReplicaHarness(ReplicatedValue as typeof PlainReplica, ['A', 'B', 'C']);
   replica.start();
   const {
@@ -74,7 +74,7 @@ test('an unchanged state is not saved again after a duplicate prepare', () => {
   assert.equal(server.saved, saved);
 });
 
-test('after a failed save, the server does not retry it at shutdown', () => {
+test('a server does not retry a failed save at shutdown', () => {
   const server = new ReplicaHarness(PlainReplica, ['A']);
   server.replica.start();
   server.replica.submit('hello');
@@ -83,7 +83,7 @@ test('after a failed save, the server does not retry it at shutdown', () => {
   server.replica.stop();
 });
 
-test('a message that no layer handles is ignored, and the reason is traced', () => {
+test('a message that no mixin handles is ignored, and the reason is traced', () => {
   const server = new ReplicaHarness(ReplicatedValue as typeof PlainReplica, ['A', 'B', 'C']);
   server.replica.start();
   const requestId = '0123456789abcdef-1-1';
@@ -177,7 +177,7 @@ function recordingBase(calledHooks: Set<string>) {
   };
 }
 
-test('every layer passes its calls on to the layers below', () => {
+test('every mixin forwards hook calls to the mixins below it', () => {
   const calledHooks = new Set<string>();
   const Base = recordingBase(calledHooks);
   class Composed extends ClientAnswers(Rejoin(UpdateQueue(BackoffResolution(CatchUp(Base))))) {}

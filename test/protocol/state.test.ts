@@ -114,7 +114,7 @@ test('acceptorOf extracts the acceptor fields of a state', () => {
   assert.deepEqual(acceptorOf(FRESH), UNTOUCHED);
 });
 
-test('the state of another server is refused', () => {
+test('a server refuses to load a state that another server saved', () => {
   assertRefused({ ...FULL, uid: 'B' }, /belongs to server "B"/);
   assertRefused({ ...FULL, uid: '\u001b[2J' }, /belongs to server/);
   assertRefused({ ...FULL, uid: 'x'.repeat(9_999) }, /^.{1,60}$/);
@@ -193,18 +193,18 @@ test('a state saved by a cluster with more, fewer or different members is refuse
   assert.deepEqual(readServerState(reversed, 'A', UIDS), reversed);
 });
 
-test('an old state without members adopts the cluster that loads it', () => {
+test('an old state without a member list is loaded with the configured members', () => {
   const { members: _, ...old } = FULL;
   assert.deepEqual(readServerState(old, 'A', UIDS), FULL);
 });
 
-test('a promise below the accepted id is refused', () => {
+test('a state whose promised id is lower than its accepted id is refused', () => {
   for (const promisedId of [null, id(4, 'A'), id(3, 'C')]) {
     assertRefused({ ...FULL, promisedId }, /promised id is lower/);
   }
 });
 
-test('an accepted id without its value is refused, and so is a value without its id', () => {
+test('a state with an accepted id but no accepted value, or the reverse, is refused', () => {
   assertRefused({ ...FULL, acceptedId: null }, /without/);
   assertRefused({ ...FULL, acceptedValue: null }, /without/);
 });

@@ -69,7 +69,7 @@ function removeState(cluster: Cluster, uid: Uid, ...extensions: string[]): void 
   for (const extension of extensions) rmSync(join(cluster.stateDirectory, `${uid}.${extension}`));
 }
 
-test('a server that lost its files rejoins with the commands that it prints', async (t) => {
+test('a server that lost its files prints shell commands that make it rejoin', async (t) => {
   const cluster = await startClusterWithData(t);
   await cluster.server('B').kill();
   removeState(cluster, 'B', 'json', 'mark');
@@ -85,7 +85,7 @@ test('a server that lost its files rejoins with the commands that it prints', as
   assert.match(await set(cluster, 'B', 'three'), /instance 6/);
 });
 
-test('a member that lost its state is replaced with the commands it prints', async (t) => {
+test('a member that lost its state prints shell commands that replace it', async (t) => {
   const cluster = await startClusterWithData(t, '--members');
   await cluster.server('B').kill();
   removeState(cluster, 'B', 'json');
@@ -97,7 +97,7 @@ test('a member that lost its state is replaced with the commands it prints', asy
   await set(cluster, 'A', 'with-B2');
 });
 
-test('servers that all wait to rejoin say so, and tell how to start over', async (t) => {
+test('if all servers wait to rejoin, they report it and explain how to start over', async (t) => {
   const cluster = await startClusterWithData(t);
   await cluster.kill();
   for (const uid of cluster.uids) removeState(cluster, uid, 'json');
@@ -111,7 +111,7 @@ test('servers that all wait to rejoin say so, and tell how to start over', async
   assert.match(await set(cluster, 'A', 'again'), /instance 1,/);
 });
 
-test('a server tells what to do about a peer that was started with other flags', async (t) => {
+test('a server advises a restart if a peer was started with different flags', async (t) => {
   const cluster = await prepareCluster(t);
   await cluster.server('B').start();
   await cluster.server('A').start('--master');
@@ -120,7 +120,7 @@ test('a server tells what to do about a peer that was started with other flags',
     .program.waitForOutput(/Server A was started with other flags.*\nRestart all/);
 });
 
-test('a server whose directory is removed while it runs tells how to start over', async (t) => {
+test('a server prints how to start over if its state directory is deleted', async (t) => {
   const cluster = await startCluster(t, { uids: ['A'] });
   rmSync(cluster.stateDirectory, { recursive: true });
   await cluster.propose('A', 'hello');

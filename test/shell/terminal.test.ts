@@ -41,7 +41,7 @@ suite('Terminal output lines', () => {
     assert.equal(stream.text.length, 65_536);
   });
 
-  test('that were dropped are counted, and the count is printed in their place', () => {
+  test('are replaced by a count if they had to be dropped', () => {
     const stream = new BlockedStream();
     const lines = new LineWriter(stream);
     for (let n = 0; n < 1_024 + 212; n += 1) lines.write(line);

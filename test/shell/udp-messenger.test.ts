@@ -106,7 +106,7 @@ for (const Messenger of [LocalMessenger, UdpMessenger]) {
       ]);
     });
 
-    test('replies with a refusal to a malformed request only if a client sent it', async (t) => {
+    test('answers a malformed request with a refusal only if a client sent it', async (t) => {
       const peer = await openPeer(t);
       const client = await openPeer(t);
       const { port, received, waitForEvents } = await openA(t, `${HOST}:${peer.port}`, {
@@ -133,7 +133,7 @@ for (const Messenger of [LocalMessenger, UdpMessenger]) {
       assert.deepEqual(received, []);
     });
 
-    test('rejects servers of another cluster, whatever their address, and says so', async (t) => {
+    test('rejects and reports messages of another cluster, from any address', async (t) => {
       const peer = await openPeer(t);
       const stranger = await openPeer(t);
       const { port, events, received, waitForEvents } = await openA(t, `${HOST}:${peer.port}`, {
@@ -498,7 +498,7 @@ test('a LocalMessenger reassembles a fragmented message', async (t) => {
   assert.deepEqual(received, ['B: accept']);
 });
 
-test('isShortEnough checks that a link fits the maximum datagram size', () => {
+test('isShortEnough returns whether a link fits the maximum datagram size', () => {
   const id = 'A-0123abcd-1';
   assert.equal(isShortEnough({ update: 'x'.repeat(8_000), id }, 9_216), true);
   assert.equal(isShortEnough({ update: 'x'.repeat(9_000), id }, 9_216), false);

@@ -29,7 +29,7 @@ const FROM_TWO_TO_THREE: Scenario = {
 };
 
 suite('The schedule search', () => {
-  test('finds no violation with one schedule deviation while two members become three', () => {
+  test('finds no violation with one schedule deviation while a third member is added', () => {
     const result = searchWithDeviations(FROM_TWO_TO_THREE, 1, 10_000);
     assert.equal(result.violation, null);
     assert.deepEqual(result.runs, [1, 548]);
@@ -37,7 +37,7 @@ suite('The schedule search', () => {
     assert.equal(result.completeUpTo, 1);
   });
 
-  test('finds a violation if an injected bug counts quorums among the initial members', () => {
+  test('finds the injected bug that ignores membership changes when counting a quorum', () => {
     const broken = MEMBERSHIP_BUGS.find(({ name }) => name === 'quorum-of-founders');
     assert.ok(broken);
     const { replicaClass } = broken;

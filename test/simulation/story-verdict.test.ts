@@ -27,7 +27,7 @@ test('formatVerdict shows a diff if the output of a story differs from the recor
   ]);
 });
 
-test('formatVerdict accepts the old layer names in a story recorded by version 1.2', () => {
+test('formatVerdict accepts the old mixin names in a story recorded by version 1.2', () => {
   const start = [
     'start A',
     '----',
@@ -52,13 +52,13 @@ test('formatVerdict accepts the old layer names in a story recorded by version 1
   assert.notDeepEqual(formatVerdict(executeStory(members.replace('Levels', 'Pursuit'))), []);
 });
 
-test('formatVerdict does not treat old and new layer names as equal inside a value', () => {
+test('formatVerdict reports two values that differ only by a renamed mixin’s name', () => {
   const { text } = executeStory(HEALTHY.replace(' x', ' Recovery(x)'));
   const edited = text.replace('B #2 "Recovery(x)"', 'B #2 "Pursuit(x)"');
   assert.notDeepEqual(formatVerdict(executeStory(edited)), []);
 });
 
-test('story prints a violation on stderr, and keeps its stdout and exit code', async (t) => {
+test('npm run story prints a violation on stderr only, and still exits with 0', async (t) => {
   const path = join(temporaryDirectory(t), 'broken.txt');
   writeFileSync(path, BROKEN);
   const { code, stdout, stderr } = await run('src/programs/story/story.ts', path);

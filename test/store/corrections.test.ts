@@ -12,7 +12,7 @@ function suggestionFor(kind: 'command' | 'query', line: string): string | undefi
   return machine.explain(kind, line, why).split('; try: ')[1];
 }
 
-test('a command with a common mistake is refused with a valid correction', () => {
+test('the error for a command with a common mistake suggests a valid command', () => {
   const mistakes = [
     ['set color dark blue', 'set color "dark blue"'],
     ['set color dark blue if 17', 'set color "dark blue" if 17'],
@@ -38,12 +38,12 @@ test('a command with a common mistake is refused with a valid correction', () =>
   }
 });
 
-test('a query with a common mistake is refused with a correction', () => {
+test('the error for a query with a common mistake suggests the corrected query', () => {
   assert.equal(suggestionFor('query', 'GET color'), 'get color');
   assert.equal(suggestionFor('query', 'get my color'), 'get "my color"');
 });
 
-test('a read sent as a write, or the reverse, is refused with the correct client arguments', () => {
+test('the error for a read sent as a write, or the reverse, suggests what to type', () => {
   assert.equal(suggestionFor('command', 'get color'), '--read "get color"');
   assert.equal(suggestionFor('command', 'Get my color'), `--read 'get "my color"'`);
   assert.equal(suggestionFor('command', 'get'), '--read "get KEY"');
@@ -51,7 +51,7 @@ test('a read sent as a write, or the reverse, is refused with the correct client
   assert.equal(suggestionFor('query', 'lock job me 500'), '"lock job me 500" --wait');
 });
 
-test('a line whose meaning is unclear is refused without a correction', () => {
+test('the error for a command whose intent is unclear suggests no correction', () => {
   for (const line of [
     '',
     'paint it',

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { assertPrints, client, startCluster } from '../support/processes.ts';
 
-test('a quorum read returns the latest value in a store without a master', async (t) => {
+test('a quorum read returns the latest value of a key in a cluster without a master', async (t) => {
   const cluster = await startCluster(t, { flags: ['--store'] });
   assertPrints(await client(cluster, 'A', 'set color "dark blue"', '--wait'), /^"ok", chosen in /);
   const byQuorum = await client(cluster, 'C', '--read', '--quorum', 'get color');
@@ -52,7 +52,7 @@ test('a store server that is far behind installs a snapshot, as --status shows',
   assert.match((await client(cluster, 'A', '--status', '--json')).stdout, /"log":\{"firstKept":/);
 });
 
-test('a server without a store refuses a query, and suggests --store', async (t) => {
+test('a server started without --store refuses a query, and suggests that flag', async (t) => {
   const cluster = await startCluster(t);
   const exit = await client(cluster, 'A', '--read', 'get color');
   assert.equal(exit.code, 1);

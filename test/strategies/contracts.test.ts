@@ -103,7 +103,7 @@ function request(server: ReplicaHarness, value: string): void {
   server.replica.receiveFromClient('client', { type: 'request', requestId, value });
 }
 
-test('the layers above the queue still answer a client if UpdateQueue is replaced', () => {
+test('a server still answers clients if a custom queue replaces UpdateQueue', () => {
   const Queued = SingleLinkQueue(TakingTurns(Gossip(ReplicatedValue)));
   const replicas = [
     ClientAnswers(Rejoin(Queued)),
@@ -117,7 +117,7 @@ test('the layers above the queue still answer a client if UpdateQueue is replace
   }
 });
 
-test('a layer above the queue can override the hooks of BackoffResolution and TakingTurns', () => {
+test('a mixin above UpdateQueue can override BackoffResolution and TakingTurns hooks', () => {
   const replicas = [
     Pausable(UpdateQueue(BackoffResolution(ReplicatedValue))),
     Pausable(UpdateQueue(TakingTurns(ReplicatedValue))),
@@ -130,14 +130,14 @@ test('a layer above the queue can override the hooks of BackoffResolution and Ta
   }
 });
 
-test('the example layers Tally and NoShouting work above TakingTurns and Gossip', () => {
+test('the example mixins Tally and NoShouting work on top of TakingTurns and Gossip', () => {
   const Queued = UpdateQueue(TakingTurns(Gossip(ReplicatedValue)));
   const server = startAlone(Tally(ClientAnswers(Rejoin(NoShouting(Queued)))));
   request(server, 'APPLE');
   assert.match(JSON.stringify(server.replies), /no need to shout/);
 });
 
-test('a layer stack does not compile if a required interface or member is missing', () => {
+test('a mixin stack does not compile if a required interface or member is missing', () => {
   // `tsc` fails if one of the lines below an expectation has no error.
   function Incomplete<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     // @ts-expect-error the members of the contract are missing

@@ -67,7 +67,7 @@ for (const name of ALTERNATIVES) {
   for (const master of [false, true]) {
     const mode = master ? 'with a master' : 'without a master';
 
-    test(`${name} keeps all invariants for 15 seeds, ${mode}`, () =>
+    test(`${name} violates no invariant in 15 simulated runs, ${mode}`, () =>
       simulateStrategy(name, master, 15));
 
     test(`real servers with ${name} choose values and catch up, ${mode}`, async (t) => {
@@ -94,7 +94,7 @@ for (const name of ALTERNATIVES) {
     });
   }
 
-  test(`a server with ${name} refuses the flags that would replace its layers`, async (t) => {
+  test(`a server with ${name} rejects flags that would drop this mixin`, async (t) => {
     const file = await buildServer(t, name);
     const cluster = await prepareCluster(t, { uids: ['A'] });
     for (const flag of ['--store', '--members', '--leaderless']) {
@@ -106,7 +106,7 @@ for (const name of ALTERNATIVES) {
   });
 }
 
-test('compare-strategies prints exactly the table in the chapter', async () => {
+test('the output of compare-strategies equals the table in the book', async () => {
   const command = '$ npm run compare-strategies\n';
   const listing = CHAPTER_LISTINGS.find(({ text }) => text.startsWith(command));
   const { code, stdout } = await run('src/programs/compare-strategies.ts');

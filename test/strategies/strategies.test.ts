@@ -37,7 +37,7 @@ test('TakingTurns starts a round immediately in its time slot, and repeats a los
   assert.deepEqual(server.wait(2_000), [prepare, prepare]);
 });
 
-test('TakingTurns waits for its time slot, whatever the order of the cluster file', () => {
+test('TakingTurns assigns time slots independently of the order in the cluster file', () => {
   const server = startServer(TurnsReplica, ['C', 'A', 'B']);
   server.replica.submit('apple');
   assert.deepEqual(server.sent, []);
@@ -55,7 +55,7 @@ test('TakingTurns doubles the length of its time slots when a higher round preem
   assertPreparesAfter(server, 3 * 200);
 });
 
-test('TakingTurns takes over a round in its first time slot after three seconds of silence', () => {
+test('if a proposer is silent for 3 s, TakingTurns takes over in its next time slot', () => {
   const server = startServer(TurnsReplica, ['B', 'A', 'C']);
   const proposalId = { number: 2, uid: 'A' };
   server.replica.receive('A', { type: 'prepare', instanceNumber: 1, proposalId });
@@ -93,7 +93,7 @@ test('Gossip defers a prepare for a future instance, and answers it after catchi
   assert.deepEqual([server.lastSent('promise').instanceNumber, server.sentTo], [5, ['B']]);
 });
 
-test('Gossip adopts a later chain, but neither an earlier nor an implausible one', () => {
+test('Gossip adopts the chain of a peer only if it is ahead by a plausible amount', () => {
   const { replica } = startServer(GossipReplica);
   const chains = { later: 5, same: 5, earlier: 3, implausible: 2 ** 40 };
   for (const [currentValue, instanceNumber] of Object.entries(chains)) {
@@ -110,7 +110,7 @@ test('TakingTurns and Gossip cancel their timers when the server stops', () => {
   assert.equal(server.timers.size, 0);
 });
 
-test('a server with TakingTurns and Gossip catches up and proposes among default servers', () => {
+test('a server with TakingTurns and Gossip interoperates with unmodified servers', () => {
   const uids = ['A', 'B', 'C'];
   const wrong = (_invariant: number, why: string) => assert.fail(why);
   const world = new World({ uids, replicaClass: PlainReplica, seed: 1, trace: () => {}, wrong });
