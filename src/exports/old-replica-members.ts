@@ -14,7 +14,7 @@ export const RENAMED_REPLICA_MEMBERS: Record<string, Record<string, string>> = {
   },
   'beyond/leaderless/compaction.ts': {
     beginMoment: 'proposeBarrier',
-    isBeingRead: 'isSnapshotBeingDownloaded',
+    isBeingRead: 'isSnapshotNeededByPeer',
     isReading: 'isReceivingSnapshot',
     isReplaced: 'isInSnapshot',
     momentEvery: 'instancesPerBarrier',
@@ -91,7 +91,7 @@ export const RENAMED_REPLICA_MEMBERS: Record<string, Record<string, string>> = {
   },
   'beyond/store/log.ts': {
     applied: 'traceApplied',
-    isBeingRead: 'isSnapshotBeingDownloaded',
+    isBeingRead: 'isSnapshotNeededByPeer',
     newState: 'createStateBuilder',
     snapshotAt: 'snapshotInstance',
     stepLength: 'charactersPerStep',

@@ -87,7 +87,7 @@ suite('npm run check', () => {
       'invariant 9 is violated. No answer is a lie: ' +
       'an update answered as chosen is in the chain, exactly once\n' +
       `  \\S+b.ndjson:${traces[1]?.length}: server B, instance 2, at 00:00.0[0-9]{2}: update\n` +
-      '  the server has reported a value as chosen more often than it occurs in the chain';
+      '  the server has reported a value as chosen that is not in the chain';
     await assertOutput(writeFiles(t, ...traces), 1, pattern);
   });
 

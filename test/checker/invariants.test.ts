@@ -351,7 +351,7 @@ suite('Checking instance numbers and chain states:', () => {
     },
   );
 
-  test('invariant 11 (One state) is violated by diverged states if one server is untraced', () => {
+  test('invariant 11 (One state) is violated by divergence even if one server is untraced', () => {
     const run = runWithXChosen(['A', 'C']).deliverCatchUp('B', 'C');
     run.recordAdvance('B', null, { ...run.state('C'), currentValue: 'y' });
     const tracedEvents = run.events.filter(({ server }) => server !== 'C');

@@ -110,7 +110,7 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
 
 const RANDOM_CASES: readonly [string, number, (random: Random) => Operation[]][] = [
   [
-    'distinct values',
+    'different values',
     5_000,
     (random) => generateSmall(random, { maxOperations: 6, unknown: 0.15 }),
   ],
@@ -120,7 +120,7 @@ const RANDOM_CASES: readonly [string, number, (random: Random) => Operation[]][]
     (random) => generateSmall(random, { maxOperations: 6, values: 2, unknown: 0.15 }),
   ],
   [
-    'three values and mostly unknown outcomes',
+    'three values, and outcomes mostly unknown',
     5_000,
     (random) => generateSmall(random, { maxOperations: 8, values: 3, unknown: 0.7 }),
   ],

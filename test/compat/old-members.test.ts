@@ -147,7 +147,7 @@ suite('A mixin that uses the member names of version 1.2', () => {
   });
 });
 
-test('importing a source file by its old path also installs the old member names', async (t) => {
+test('a class imported by its old path still has the old names of its methods', async (t) => {
   t.after(register());
   writeForwarders();
   const path = createRequire(import.meta.url).resolve(

@@ -150,7 +150,7 @@ suite('The installed npm package', () => {
 
   test('still has the class members of version 1.2, with their types', async () => {
     writeFileSync(join(appDirectory, 'members.ts'), OLD_MEMBERS_PROGRAM);
-    const compilerOptions = { ...SETTINGS['strict settings'], noEmit: true };
+    const compilerOptions = { ...SETTINGS['strict compiler options'], noEmit: true };
     const config = { compilerOptions, files: ['members.ts'] };
     writeFileSync(join(appDirectory, 'tsconfig.json'), JSON.stringify(config));
     assert.equal(await run(TSC), '');

@@ -130,7 +130,7 @@ suite('The "Invent it" tutorial in a browser', { skip }, () => {
     await page.waitForURL(/tour\/promise:3$/);
   });
 
-  test('opens a shared protocol, and "Change an answer" goes to its faulty choice', async (t) => {
+  test('loads a design from a URL, and "Change an answer" shows the wrong answer', async (t) => {
     const hash = '#invent=promise,unless,majority,highest';
     const { page } = await openPlayground(t, { ...PHONE, ...REDUCED_MOTION, hash });
     await page.waitForSelector('#invent-stage .server');

@@ -176,7 +176,7 @@ suite('A state file', () => {
     assert.throws(() => open('linux').save(STATE), Failure);
   });
 
-  test('can be saved after a failed directory fsync only for EPERM on Windows', (t) => {
+  test('fails on any fsync error, except EPERM for a directory on Windows', (t) => {
     const directory = join(temporaryDirectory(t), 'new');
     const systemError = (code: string) => Object.assign(new Error(code), { code });
     const open = (

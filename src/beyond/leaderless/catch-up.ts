@@ -156,7 +156,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
     }
 
     /** Whether a lagging peer has recently asked for data that compaction would discard. */
-    protected override get isSnapshotBeingDownloaded(): boolean {
+    protected override get isSnapshotNeededByPeer(): boolean {
       const cutoffMs = this.environment.clock.now() - WAIT_FOR_LAGGING_PEER_MS;
       return [...this.#peers.values()].some(({ snapshotInstance, lastRequestAtMs }) => {
         // The peer is behind if it has no snapshot, or one that our snapshot already includes.

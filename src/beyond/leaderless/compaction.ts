@@ -101,9 +101,9 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
     /** The incomplete snapshot that is being written. */
     #partialSnapshot: Snapshot | null = null;
     /**
-     * The instances that any server must have executed by the time it executes our latest barrier.
-     * `executedInstances` may also contain other no-ops. A no-op is not ordered, so peers may not
-     * know of it unless the barrier depends on it.
+     * The instances that every server executes before our latest barrier. The inherited set
+     * `executedInstances` can be larger: it also has no-ops that the barrier does not depend on.
+     * A no-op is not ordered, so peers may not know of those.
      */
     readonly #executedUpToBarrier = new ExecutedSet(this.uids.length);
     /** The contents of `#executedUpToBarrier` when the current snapshot was taken. */
@@ -244,7 +244,10 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
 
     // Barriers and snapshots.
 
-    /** Executes a command, and counts it towards the next barrier. */
+    /**
+     * Executes a command, and counts it towards the next barrier. `version` is the command's
+     * logical timestamp, which is the same on all servers.
+     */
     protected override executeCommitted(number: number, command: Command, version: number): void {
       super.executeCommitted(number, command, version);
       const bytes = COPIES_PER_COMMAND * linkBytes(command);
@@ -349,11 +352,11 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
     get #mustKeepSnapshot(): boolean {
       if (this.instancesInMemory.size >= this.maxRetainedInstances) return false;
       const maxBytes = MAX_BYTES_FACTOR * this.#maxBytesPerBarrier;
-      return this.#bytesSinceSnapshot < maxBytes && this.isSnapshotBeingDownloaded;
+      return this.#bytesSinceSnapshot < maxBytes && this.isSnapshotNeededByPeer;
     }
 
     /** Whether a lagging server still needs the current snapshot, or instances before it. */
-    protected get isSnapshotBeingDownloaded(): boolean {
+    protected get isSnapshotNeededByPeer(): boolean {
       return false;
     }
 

@@ -273,12 +273,12 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     }
 
     /** Whether a lagging server is downloading the snapshot. `LogSender` overrides this. */
-    protected get isSnapshotBeingDownloaded(): boolean {
+    protected get isSnapshotNeededByPeer(): boolean {
       return false;
     }
 
     get #isDueForCompaction(): boolean {
-      const factor = this.isSnapshotBeingDownloaded
+      const factor = this.isSnapshotNeededByPeer
         ? COMPACTION_FACTOR_DURING_DOWNLOAD
         : COMPACTION_FACTOR;
       const { length, bytes } = this.#links;

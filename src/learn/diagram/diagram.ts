@@ -11,7 +11,7 @@ import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
 import { formatId, type LineText } from '../../trace/event-text.ts';
 import { findResumedStates } from '../../trace/fold.ts';
-import { INVARIANTS } from '../checker/invariants/all.ts';
+import { invariantName } from '../checker/invariants/all.ts';
 import { Invariants, type Violation } from '../checker/invariants/checker.ts';
 import { type Caption, CaptionWriter, isRefusal } from './captions.ts';
 import { MAX_HUES } from './palette.ts';
@@ -403,7 +403,7 @@ function violationCaption({ invariant }: Violation): Caption {
 
 /** Returns the name of an invariant. Number 0 means that a server stopped with an error. */
 export function invariantNameOf(invariant: number): string {
-  return INVARIANTS[invariant - 1]?.name ?? 'fail-stop';
+  return invariantName(invariant);
 }
 
 /** Returns false for periodic catch-up polls that get no answer, which would only add clutter. */

@@ -6,9 +6,9 @@
  *
  * Failover takes longer if the master is lost when only some servers have accepted a renewal. Paxos
  * then forces the first candidate for master to get that renewal chosen, and all servers must wait
- * for the renewed lease to expire, too. It would not help to start the lease timer as soon as a
- * server sees the renewal. Most servers of a quorum do not see the renewal until the candidate
- * proposes it.
+ * for the renewed lease to expire, too. A server starts its lease timer when it learns that the
+ * renewal was chosen. Starting it when the renewal first arrives would not shorten the failover,
+ * because most servers first receive the renewal from the candidate.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -18,12 +18,12 @@ import { Random } from './random.ts';
 import { MasterReplica } from './replicas.ts';
 import { World } from './world.ts';
 
-/** The ways to lose a master. In each text, "it" is the master. */
+/** The ways to lose a master. In each label, "it" is the master. Callers pass these labels. */
 const LOSS = {
   gracefulShutdown: 'it is stopped in good order',
   kill: 'it is killed',
-  killDuringRenewal: 'it is killed when half of its renewal is sent',
-  sendsToOnePeerOnly: 'it reaches one server, and hears none',
+  killDuringRenewal: 'it is killed when half of its renewal is sent', // it was sent to only some peers
+  sendsToOnePeerOnly: 'it reaches one server, and hears none', // and receives nothing
   connectedToOnePeer: 'it is connected to one server only',
 } as const;
 

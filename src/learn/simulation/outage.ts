@@ -109,7 +109,7 @@ function productionReplicaClass(kind: ClusterKind): ReplicaClass {
     selectReplicaClass({
       isStore: store,
       isMaster: leases, // whether the cluster elects a master
-      hasMembers: members,
+      hasMembers: members, // whether the membership can change
       keepLinks: null, // the default number of log entries to keep
     }) ??
     (leases ? MasterReplica : PlainReplica)

@@ -138,7 +138,8 @@ function checkInChain(
   if (wasChosen === null || (id !== null && mayPredateTrace)) return null;
   const { chosen: timesChosen = 0, answered: timesReported = 0 } =
     requestCounts.countsOfValue(value) ?? {};
-  return wasChosen && timesReported <= timesChosen
+  if (!wasChosen) return 'the server has reported a value as chosen that is not in the chain';
+  return timesReported <= timesChosen
     ? null
     : 'the server has reported a value as chosen more often than it occurs in the chain';
 }

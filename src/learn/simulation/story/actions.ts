@@ -16,7 +16,7 @@ import type { SessionRequest } from '../../../client/session.ts';
 import type { Uid } from '../../../composable-paxos.ts';
 import type { ClientMessage } from '../../../messages.ts';
 import { ConsoleLines, NO_COLOURS } from '../../../trace/console.ts';
-import { INVARIANTS } from '../../checker/invariants/all.ts';
+import { INVARIANTS, invariantName } from '../../checker/invariants/all.ts';
 import type { Violation } from '../../checker/invariants/checker.ts';
 import { INVARIANT } from '../../checker/invariants/numbers.ts';
 import { describeClusterKind, findBug } from '../broken/all.ts';
@@ -570,8 +570,4 @@ function parseSelector(selector: string): (datagrams: readonly Datagram[]) => Re
     const indexes = datagrams.flatMap((datagram, index) => (matches(datagram) ? [index] : []));
     return new Set(ordinal === undefined ? indexes : indexes.slice(+ordinal - 1, +ordinal));
   };
-}
-
-function invariantName(invariant: number): string {
-  return INVARIANTS.find(({ number }) => number === invariant)?.name ?? 'fail-stop';
 }
