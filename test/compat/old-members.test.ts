@@ -69,12 +69,15 @@ suite('aliasMembers', () => {
     assert.equal(new Old()['report'](), 'old child of parent! 11');
   });
 
-  test('lets a program replace a method on the prototype under its old name', (t) => {
-    const original = Reflect.get(Parent.prototype, 'say');
-    t.mock.method(untyped(Parent).prototype, 'say', function (this: Parent, suffix: string) {
+  test('lets a program replace a method on the prototype under its old name', () => {
+    const { prototype } = untyped(Parent);
+    const original = prototype.say;
+    prototype.say = function (suffix: string) {
       return `wrapped ${original.call(this, suffix)}`;
-    });
-    assert.equal(new Parent().report(), 'wrapped parent! 1');
+    };
+    const report = new Parent().report();
+    prototype.say = original;
+    assert.equal(report, 'wrapped parent! 1');
   });
 
   test('lets a call by the old name reach an override of the current name', () => {

@@ -22,7 +22,7 @@ import { World } from './world.ts';
 const LOSS = {
   gracefulShutdown: 'it is stopped in good order',
   kill: 'it is killed',
-  killDuringRenewal: 'it is killed when half of its renewal is sent', // it was sent to only some peers
+  killDuringRenewal: 'it is killed when half of its renewal is sent', // to only some peers
   sendsToOnePeerOnly: 'it reaches one server, and hears none', // and receives nothing
   connectedToOnePeer: 'it is connected to one server only',
 } as const;
