@@ -1,9 +1,7 @@
 /** Tests that programs for version 1.2 can call and override class members by their old names. */
 import assert from 'node:assert/strict';
-import { createRequire } from 'node:module';
+import { execFileSync } from 'node:child_process';
 import { suite, test } from 'node:test';
-import { pathToFileURL } from 'node:url';
-import { register } from 'tsx/esm/api';
 import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
 import { aliasMembers } from '../../src/exports/alias-members.ts';
 import '../../src/exports/hook-aliases.ts';
@@ -19,6 +17,7 @@ import {
 import { STORE_SITUATIONS } from '../../src/learn/simulation/store-situations.ts';
 import { writeForwarders } from '../lab/package/forwarders.ts';
 import { readRenamedMembers, withOldMemberTypes } from '../lab/package/member-aliases.ts';
+import { PROJECT } from '../support/project.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 import { readSourceFile } from '../support/sources.ts';
 
@@ -150,16 +149,16 @@ suite('A mixin that uses the member names of version 1.2', () => {
   });
 });
 
-test('a class imported by its old path still has the old names of its methods', async (t) => {
-  t.after(register());
+test('a class imported by its old path still has the old names of its methods', () => {
   writeForwarders();
-  const path = createRequire(import.meta.url).resolve(
-    'multi-paxos-example/src/learn/simulation/story.ts',
-  );
-  const { StoryTeller } = await import(pathToFileURL(path).href);
-  const story = new StoryTeller();
-  for (const command of ['cluster A B C', 'start A']) story.obey(command);
-  assert.equal(story.at('A').condition, 'running');
+  const program = `
+    import { StoryTeller } from 'multi-paxos-example/src/learn/simulation/story.ts';
+    const story = new StoryTeller();
+    for (const command of ['cluster A B C', 'start A']) story.obey(command);
+    console.log(story.at('A').condition);`;
+  const args = ['--import', 'tsx', '--input-type=module', '--eval', program];
+  const output = execFileSync(process.execPath, args, { cwd: PROJECT, encoding: 'utf8' });
+  assert.equal(output, 'running\n');
 });
 
 test('every renamed member has a deprecated type declaration under its old name', () => {
