@@ -294,6 +294,15 @@ test('A transfer request is refused if the cluster runs without --master', () =>
   ]);
 });
 
+test('A follower redirects a transfer request to the current master', () => {
+  const follower = new Harness(MasterReplica as unknown as ReplicaClass)
+    .jump(2, { lease: { holder: 'A', id: 'A-00000000-1' } })
+    .ask('c1', { type: 'transfer', requestId, to: 'B' });
+  assert.deepEqual(follower.replies, [
+    { type: 'refused', requestId, why: 'the master is A', master: 'A', isFinal: false },
+  ]);
+});
+
 test('A request for a feature that the server lacks gets a final refusal', () => {
   const requestId = `${CLIENT}-1-1`;
   const change = { remove: ['B'], vote: {}, join: {}, follow: {}, isForced: false };
