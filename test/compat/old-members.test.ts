@@ -152,7 +152,8 @@ suite('A mixin that uses the member names of version 1.2', () => {
 test('a class imported by its old path still has the old names of its methods', () => {
   writeForwarders();
   const program = `
-    import { StoryTeller } from 'multi-paxos-example/src/learn/simulation/story.ts';
+    const oldPath = 'multi-paxos-example/src/learn/simulation/story.ts';
+    const { StoryTeller } = await import(oldPath);
     const story = new StoryTeller();
     for (const command of ['cluster A B C', 'start A']) story.obey(command);
     console.log(story.at('A').condition);`;
