@@ -146,7 +146,7 @@ suite('npm run journal', () => {
       /^error: .* cannot be used: line [0-9]+ has a valid checksum but invalid/,
     );
     const empty = await print(Buffer.alloc(0));
-    assert.deepEqual([empty.code, /is empty\n$/.test(empty.stderr)], [1, true]);
+    assert.deepEqual([empty.code, /is empty: /.test(empty.stderr)], [1, true]);
     assert.equal((await run(PRINTER)).code, 2);
     assert.match((await run(PRINTER, '--help')).stdout, /npm run journal -- state\/A\.journal/);
     assert.match(
