@@ -118,6 +118,7 @@ test('the simulator composes its replica classes from the same mixins as server.
 /** Regression seeds: runs that once exposed a bug in a server or an invariant. */
 const REGRESSIONS: readonly (readonly [Kind, number, number, string])[] = [
   [{}, 3, 169_286_424, 'a server keeps deferring to its peers’ proposals'],
+  [{}, 5, 441_755_324, 'a server answers a rejoining peer, and loses its disk before any save'],
   [{ leases: true, store: true }, 3, 6044, 'only one store server runs with leases turned off'],
   [
     STORE_WITH_MEMBERS,
