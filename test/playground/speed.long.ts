@@ -14,17 +14,17 @@ const MAX_START_MS = 500;
 
 /** Generates a story with this many commands, which deliver messages and submit values. */
 function longStory(commands: number): string {
-  const teller = new StoryInterpreter();
+  const interpreter = new StoryInterpreter();
   const script = ['cluster A B C', 'start A B C', 'deliver all'];
-  for (const command of script) teller.execute(command);
+  for (const command of script) interpreter.execute(command);
   const random = new Random('long');
   while (script.length < commands) {
-    const [first] = teller.world?.inFlight ?? [];
+    const [first] = interpreter.world?.inFlight ?? [];
     const command =
       first === undefined
         ? `submit ${random.pick(['A', 'B', 'C'])} v`
         : `deliver ${first.from}->${first.to} ${first.message.type} 1st`;
-    teller.execute(command);
+    interpreter.execute(command);
     script.push(command);
   }
   return script.join('\n\n');

@@ -30,47 +30,47 @@ test('story commands need no empty line between them', () => {
 });
 
 /** Returns a story interpreter whose cluster has two messages in flight. */
-function tellerWith(kind = ''): StoryInterpreter {
-  const teller = new StoryInterpreter();
+function interpreterWith(kind = ''): StoryInterpreter {
+  const interpreter = new StoryInterpreter();
   for (const command of [`cluster A B C${kind}`, 'start A B C', 'deliver all', 'submit A x']) {
-    teller.execute(command);
+    interpreter.execute(command);
   }
-  return teller;
+  return interpreter;
 }
 
 test('a story rejects a wait or a disk latency of more than an hour', () => {
   const runLongWait = () => executeStory('cluster A B C\n\nstart A B C\n\nwait 9999999999999\n');
   assert.throws(runLongWait, /^Error: line 5: cannot wait \S+ ms: the limit is 3600000 ms /);
-  const teller = tellerWith();
-  const nowMs = teller.world?.nowMs ?? 0;
-  assert.throws(() => teller.execute('wait 3600000.1'), /the limit is 3600000 ms/);
-  assert.throws(() => teller.execute('save takes 3600001 at A'), /^Error: a save cannot take/);
-  assert.equal(teller.world?.nowMs, nowMs);
-  teller.execute('drop all');
-  for (const uid of 'ABC') teller.execute(`stop ${uid}`);
-  teller.execute('wait 3600000');
-  assert.equal(teller.world?.nowMs, nowMs + 3_600_000);
+  const interpreter = interpreterWith();
+  const nowMs = interpreter.world?.nowMs ?? 0;
+  assert.throws(() => interpreter.execute('wait 3600000.1'), /the limit is 3600000 ms/);
+  assert.throws(() => interpreter.execute('save takes 3600001 at A'), /^Error: a save cannot take/);
+  assert.equal(interpreter.world?.nowMs, nowMs);
+  interpreter.execute('drop all');
+  for (const uid of 'ABC') interpreter.execute(`stop ${uid}`);
+  interpreter.execute('wait 3600000');
+  assert.equal(interpreter.world?.nowMs, nowMs + 3_600_000);
 });
 
 test('a story pauses simulated time with a notice if too many datagrams are in flight', () => {
-  const teller = tellerWith(' with leases');
-  const [line] = teller.execute('wait 3600000').slice(-1);
+  const interpreter = interpreterWith(' with leases');
+  const [line] = interpreter.execute('wait 3600000').slice(-1);
   assert.match(line?.text ?? '', /^\(20[0-9]{2} datagrams are in flight: no time passes until/);
-  const nowMs = teller.world?.nowMs;
-  teller.execute('wait 1000');
-  assert.equal(teller.world?.nowMs, nowMs);
-  assert.equal(teller.waitForTimer()?.command, 'wait 1');
-  assert.equal(teller.world?.nowMs, nowMs);
-  teller.execute('drop all');
-  teller.execute('wait 1000');
-  assert.equal(teller.world?.nowMs, (nowMs ?? 0) + 1_000);
+  const nowMs = interpreter.world?.nowMs;
+  interpreter.execute('wait 1000');
+  assert.equal(interpreter.world?.nowMs, nowMs);
+  assert.equal(interpreter.waitForTimer()?.command, 'wait 1');
+  assert.equal(interpreter.world?.nowMs, nowMs);
+  interpreter.execute('drop all');
+  interpreter.execute('wait 1000');
+  assert.equal(interpreter.world?.nowMs, (nowMs ?? 0) + 1_000);
 });
 
 test('waitForTimer waits for a distant timer in steps of at most an hour', () => {
-  const teller = tellerWith(' with leases');
-  for (const uid of 'ABC') teller.execute(`save takes 3600000 at ${uid}`);
+  const interpreter = interpreterWith(' with leases');
+  for (const uid of 'ABC') interpreter.execute(`save takes 3600000 at ${uid}`);
   for (let time = 0; time < 5; time += 1) {
-    const { command = '' } = teller.waitForTimer() ?? {};
+    const { command = '' } = interpreter.waitForTimer() ?? {};
     const [, ms] = /^wait ([0-9]+)$/.exec(command) ?? [];
     assert.ok(Number(ms) >= 1 && Number(ms) <= 3_600_000, command);
   }
@@ -78,17 +78,17 @@ test('waitForTimer waits for a distant timer in steps of at most an hour', () =>
 
 test('`repeat` and `keep` in a story fail beyond 1,000 datagrams in flight or held back', () => {
   for (const command of ['repeat all', 'keep all']) {
-    const teller = tellerWith();
-    const inFlightCount = () => teller.world?.inFlight.length ?? 0;
+    const interpreter = interpreterWith();
+    const inFlightCount = () => interpreter.world?.inFlight.length ?? 0;
     const expectedError =
       /^Error: too many copies: at most 1000 datagrams may be in flight or put aside$/;
     assert.throws(() => {
-      for (let time = 0; time < 1_000; time += 1) teller.execute(command);
+      for (let time = 0; time < 1_000; time += 1) interpreter.execute(command);
     }, expectedError);
-    const counts = [inFlightCount(), teller.stashed.length];
+    const counts = [inFlightCount(), interpreter.stashed.length];
     assert.ok(Math.max(...counts) > 500 && Math.max(...counts) <= 1_000, `${counts}`);
-    teller.execute('drop all');
-    teller.execute('bring back all');
+    interpreter.execute('drop all');
+    interpreter.execute('bring back all');
     assert.equal(inFlightCount(), counts[1]);
   }
 });
