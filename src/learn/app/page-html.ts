@@ -36,8 +36,8 @@ export function renderPlaygroundHtml(
     '<html lang="en">',
     '<head>',
     '<meta charset="utf-8">',
-    // This policy blocks all network requests, even if a story is malicious. `blob:` allows the
-    // page to run its own script as a Web Worker.
+    // This policy stops the page from loading or fetching anything from the network, even if a
+    // story is malicious. `blob:` allows the page to run its own script as a Web Worker.
     '<meta http-equiv="Content-Security-Policy" content="default-src \'none\'; worker-src blob:; ' +
       "style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:\">",
     '<meta name="viewport" content="width=device-width, initial-scale=1">',

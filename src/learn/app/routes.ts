@@ -4,7 +4,7 @@
  * or the expert view. The expert view shows the simulator with all its controls. *Free play* is an
  * exercise without a goal. A *story* is the text script of a simulated run.
  *
- * The field `app` of a page object holds that page's state.
+ * The field `app` of `LessonPage` and of `ExpertPage` holds that page's state.
  */
 import { InventPage } from '../invent/page/invent-page.ts';
 import type { Goal } from '../playground/goal.ts';

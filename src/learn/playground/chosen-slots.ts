@@ -15,7 +15,7 @@ import type { ChosenSlot } from './scene.ts';
 /**
  * Returns one slot for each instance in which a value is chosen. An empty slot follows once a
  * server has reached the next instance. A leaderless (EPaxos) cluster gets an empty slot only while
- * nothing is chosen. A slot has several values only if a broken protocol has chosen several.
+ * nothing is chosen. A slot has several values only if the run violates agreement.
  */
 export function findChosenSlots(
   events: readonly TraceEvent[],

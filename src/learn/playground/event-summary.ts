@@ -77,7 +77,10 @@ function describePreAccept(event: EventOf<'seen'>): string {
     : `${server} answers that #${instanceNumber} comes after ${formatInstances(dependencies)}.`;
 }
 
-/** Describes how many servers have answered an EPaxos pre-accept. Returns null if only one has. */
+/**
+ * Describes how many servers have answered an EPaxos pre-accept, counting its sender. Returns null
+ * until a peer has answered.
+ */
 function describePreAcceptReplies(event: EventOf<'heard'>): string | null {
   const { server, instanceNumber, count, servers } = event;
   return count > 1

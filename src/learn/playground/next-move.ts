@@ -15,8 +15,8 @@ export function runningServers({ cards: servers }: ClusterSnapshot): readonly Se
 }
 
 /**
- * Returns the messages in flight, except for catch-up polls that would change nothing. Messages to
- * running servers come first, and each group is ordered oldest first.
+ * Returns the messages in flight, except for sync requests that would change nothing. Messages to
+ * running servers come before those to other servers. Within each part, the oldest comes first.
  */
 export function messagesToDeliver(cluster: ClusterSnapshot): readonly InFlightMessage[] {
   const running = runningServers(cluster).map(({ uid }) => uid);

@@ -1,7 +1,7 @@
 /**
  * Lays out a scene (the data for the picture of the cluster) on the stage, the area in which it is
  * drawn. Each server is drawn as a card, and the `Density` selects how messages are drawn. A *cut*
- * is a connection that the user has disconnected.
+ * is a direction of a connection in which no message gets through.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import {

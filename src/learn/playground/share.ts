@@ -70,8 +70,8 @@ export async function encodeViolationFragment(lesson: string): Promise<string> {
  * a message for the user if it is truncated or has an unknown form.
  */
 export async function parseFragment(rawFragment: string): Promise<PlaygroundRoute | null> {
-  // Chat and mail programs encode = as %3D, and some encode it twice. Our own fragments contain no
-  // %.
+  // Some chat and mail programs encode `=` as `%3D`, or even twice. Decoding is safe, because the
+  // playground's own fragments contain no percent sign.
   const fragment = rawFragment.replaceAll(PERCENT_ENCODED, (_, code) => {
     return String.fromCharCode(Number.parseInt(code, 16));
   });

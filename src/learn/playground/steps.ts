@@ -74,9 +74,9 @@ export function showNextMoment(session: StorySession): boolean {
 
 /**
  * Delivers messages, oldest first, up to and including the first that is not an *idle sync request*
- * (a periodic poll by a server that has nothing to catch up on). If only such requests are in
- * flight, delivers them and then waits for a timer. Throws an `Error` for the user if the cluster
- * is idle.
+ * (a periodic catch-up poll whose receiver is not ahead of its sender). If there is no other
+ * message, delivers those requests and then waits for a timer. Throws an `Error` for the user if
+ * the cluster is idle.
  */
 export function deliverOldest(session: StorySession): void {
   for (;;) {

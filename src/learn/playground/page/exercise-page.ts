@@ -214,7 +214,7 @@ export class ExercisePage {
       clickProps(`message ${name}`, 'Select it, and then deliver or drop it', (exercise) =>
         exercise.selectMessage(name),
       );
-    // Messages that do not fit on a connection's line are replaced by a clickable counter.
+    // Messages that do not fit beside their connection are replaced by a clickable counter.
     const overflowCounter: StageHandlers['more'] = (messages, route, key) => ({
       ...clickProps(key, 'Select the next one', (exercise) =>
         exercise.selectMessage(messages[0]?.name ?? ''),

@@ -218,7 +218,7 @@ export class ExpertPage {
     if (this.#input.value !== app.inputText) this.#input.value = app.inputText;
     const { stage: cluster } = app;
     const running = cluster === null ? [] : runningServers(cluster);
-    // The messages that the user has held back, and may put in flight again.
+    // The messages that the user or the story has held back. Each can be put in flight again.
     const { kept: heldBack = [] } = cluster ?? {};
     const bringBack = (name: string) => app.runCommand(`bring back ${name}`);
     replaceContent(

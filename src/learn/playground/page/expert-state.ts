@@ -133,7 +133,6 @@ export class ExpertState {
   #loadCount = 0;
   /** Replays long runs in slices, so that the page stays responsive. */
   readonly #replays = new ReplayScheduler({
-    // Shows the progress of a replay.
     tell: (notice) => {
       this.notice = notice;
       this.changed();

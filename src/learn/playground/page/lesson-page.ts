@@ -99,8 +99,8 @@ export class LessonPage {
     if (!this.app.isBuiltIn) return; // the URL of a shared run already contains the whole run
     const fragment = `#lesson=${this.app.stepId}`;
     const withoutStep = (hash: string) => hash.split(':')[0];
-    // If the user opened the current URL directly, replace its history entry. Otherwise the Back
-    // button would return to that URL, which would redirect here again.
+    // If the user opened the current URL directly, replace its history entry. With a new entry, the
+    // Back button would return to that URL, which would redirect here again.
     const wasNavigatedInPage =
       location.hash === this.#fragment || OTHER_VIEW_FRAGMENT.test(location.hash);
     const isNewLesson = wasNavigatedInPage && withoutStep(location.hash) !== withoutStep(fragment);

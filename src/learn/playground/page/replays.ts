@@ -4,7 +4,7 @@
  *
  * A run is a list of simulator commands, which a `StorySession` plays. The user can continue from
  * an earlier point, or return to a run that they abandoned (a `Branch`). In both cases the session
- * must execute the commands again from the start.
+ * must execute the commands again from the start, unless it has cached that run.
  */
 import type { Branch, StorySession } from '../story-session.ts';
 

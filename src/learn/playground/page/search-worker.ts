@@ -18,7 +18,7 @@ export type SearchProgress =
   | { readonly kind: 'seed'; readonly seed: number }
   /** This seed violates an invariant, and the worker is minimising its schedule. */
   | { readonly kind: typeof MINIMISING; readonly seed: number }
-  /** The search is over. `seeds` is a count of seeds. `found` is null if no run has failed. */
+  /** The search is over. If `found` is null, seeds 1 to `seeds` have all run without failing. */
   | { readonly kind: 'found'; readonly found: FoundViolation | null; readonly seeds: number }
   /** An error has ended the search. */
   | { readonly kind: 'failed'; readonly why: string };

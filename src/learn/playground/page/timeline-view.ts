@@ -58,7 +58,6 @@ export class TimelineView {
     this.#slider.value = String(currentIndex);
     this.#slider.setAttribute('aria-valuetext', label);
     this.#label.textContent = label;
-    // The lanes are redrawn only if one of these values has changed.
     const dependencies = [positions.length, lastStep, cluster?.uids.length];
     replaceContentIfChanged(this.#lanes, dependencies, () => [this.#draw()]);
   }

@@ -13,7 +13,7 @@ import { type ExpertState, SPEEDS } from './expert-state.ts';
 
 const MAX_SERVERS = 9;
 
-/** Renders the main playback buttons. `button` takes a label, an id, a handler and attributes. */
+/** Renders the main playback buttons. */
 export function playbackButtonsView(app: ExpertState): Node[] {
   const play = app.isPlaying ? '❚❚ Pause' : '▶ Play';
   return [
