@@ -29,8 +29,8 @@ export class Site {
   readonly #pages = new Map<string, Promise<RenderedPage>>();
 
   /**
-   * `version` identifies the state of the files. Served pages poll it to detect changes. It is null
-   * for a static site, whose pages do not poll.
+   * `version` identifies the state of the files. A served page polls for changes since that
+   * version. It is null for a static site, whose pages do not poll.
    */
   constructor(files: ProjectFiles, version: number | null) {
     this.#files = files;

@@ -40,8 +40,8 @@ export class ClusterPrompt {
 
   /**
    * Passes each input line to `execute`, until the input ends or `signal` aborts. In a terminal,
-   * the next prompt appears without waiting for the command. With piped input, each command
-   * finishes before the next one starts.
+   * the next prompt appears without waiting for the command. Otherwise each command finishes
+   * before the next one starts.
    */
   async run(execute: (line: string) => Promise<void>, signal: AbortSignal): Promise<void> {
     const { input, output, isTerminal, complete } = this.#options;

@@ -8,8 +8,8 @@ const MARGIN_MS = 2_000;
 /**
  * Returns the events between two times, in milliseconds since the start of the run. Earlier events
  * update the servers' states and are checked against the invariants, but are not kept. The
- * resulting `RunWindow` holds the events in the range, and the servers' states before the first of
- * them.
+ * resulting `RunWindow` holds the events in the range and its margins, and the servers' states
+ * before the first of those events.
  */
 export function extractTimeRange(stream: TraceStream, fromMs: number, toMs: number): RunWindow {
   const range = new RunWindow(stream.uids, stream.tracedUids, stream.resumedStates);

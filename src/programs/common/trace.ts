@@ -23,7 +23,7 @@ const TRACE_FORMAT: JsonLinesFormat = {
 
 /**
  * Whether a parsed line may come directly after a torn one: it is an event of a restarting server,
- * or a `crash` event. A program that kills a server appends a `crash` event to its trace.
+ * or the `crash` event that `npm run cluster` appends to the trace of a killed server.
  */
 function mayFollowTornLine(line: unknown): boolean {
   return (

@@ -8,12 +8,9 @@ import { defaultWindow, describeRowRange, renderSvg } from '../../learn/diagram/
 import { UsageError } from '../../shell/runtime/failure.ts';
 import { checkOutput, type OutputKind, writeOutput } from './write-output.ts';
 
-/** Every diagram contains this text. An existing file that contains it is safe to overwrite. */
+/** Every diagram has this text near its start. A file that has it there may be overwritten. */
 const DIAGRAM_SIGNATURE = '<title>Space-time diagram of ';
-const DIAGRAM: OutputKind = {
-  name: 'the diagram',
-  sign: DIAGRAM_SIGNATURE, // `sign` is short for signature
-};
+const DIAGRAM: OutputKind = { name: 'the diagram', sign: DIAGRAM_SIGNATURE };
 
 /** Throws a `Failure` if the extension is wrong, or the path holds a file of another kind. */
 export function checkDiagramFile(option: string, path: string): void {

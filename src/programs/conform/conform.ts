@@ -33,8 +33,8 @@ await runProgram(async (args) => {
 });
 
 /**
- * Runs the stages and prints their results. Stops after the first stage that finds a `mistake`, a
- * violation of the protocol by the server. Returns true if all stages pass.
+ * Runs the stages and prints their results. Stops after the first stage that finds a `mistake`: a
+ * protocol violation or a missing reply. Returns true if all stages pass.
  */
 async function testServer(options: TestOptions): Promise<boolean> {
   const { stages, isJson } = options;

@@ -167,7 +167,7 @@ export class StoreDemo {
   }
 }
 
-/** Compares the logs in a directory. They have converged if all are at the same instance. */
+/** Compares the logs in a directory. They have converged if they agree and are equally long. */
 function compareStoredLogs(directory: string): { haveConverged: boolean; summary: string } {
   const { isLevel: haveConverged, sentence: summary } = compareLogFiles([directory]);
   return { haveConverged, summary };

@@ -69,7 +69,7 @@ export async function checkProtocolInWorker(
     terminate();
   });
   worker.on('message', (result: ProtocolCheckResult) => {
-    const areMoreChecksPlanned = result.kind === 'tried'; // only the last check has another kind
+    const areMoreChecksPlanned = result.kind === 'tried'; // neither an error nor the last check
     isFinished = !areMoreChecksPlanned || violationOf(result) !== null;
     onResult(result);
     if (isFinished) terminate(); // a timer in the user's file would keep the thread alive

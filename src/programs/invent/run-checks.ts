@@ -1,6 +1,6 @@
 /**
- * Model-checks a consensus protocol that a user has written as the functions `prepare`, `accept`
- * and `propose`. Runs the checks from the smallest to the largest, until one fails.
+ * Model-checks a consensus protocol that a user has written as the functions `prepare`, `accept`,
+ * `quorum` and `propose`. Runs the checks from the smallest to the largest, until one fails.
  *
  * A *schedule* is the sequence of steps that leads to a violation.
  */

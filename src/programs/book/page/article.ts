@@ -50,7 +50,7 @@ export function centreDiagrams(): void {
   }
 }
 
-/** Indents the continuation of each wrapped line of code to match the start of that line. */
+/** Records each line's indentation. The style sheet indents its continuation a little further. */
 export function indentWrappedLines(lines: readonly HTMLElement[]): void {
   for (const line of lines) {
     const indentation = (line.textContent ?? '').search(/\S/);

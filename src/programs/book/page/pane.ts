@@ -33,9 +33,7 @@ export class Pane {
   readonly #story = new StoryView(this.#code);
   readonly #targets = selectAll(TARGETS);
   readonly #toggle = elementById('book-toggle-pane');
-  /**
-   * The target that was at the reading line when the reader last scrolled or selected something.
-   */
+  /** The target at the reading line when the pane last followed a scroll or pinned a selection. */
   #followed: HTMLElement | null = null;
   /** The scroll position at the reader's last selection; null once the page has scrolled away. */
   #pinnedAtY: number | null = null;

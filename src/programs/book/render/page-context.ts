@@ -24,7 +24,8 @@ export class PageContext {
   /** Dead links, stale quotations and markup errors. */
   readonly problems = new Set<string>();
   /**
-   * Whether the page quotes a source file. The code pane, beside the text, then shows that file.
+   * Whether the page has a listing for the code pane beside the text: a quotation of a source file,
+   * a story, or a "Break it" exercise.
    */
   hasCode = false;
 

@@ -169,7 +169,7 @@ export class CauseFinder {
     return returnLine === undefined ? null : [this.#causeOf(returnLine, NO_REASON), ...callers];
   }
 
-  /** Returns the line above `line` that matches the pattern, or else the cause of `line`. */
+  /** Returns the nearest line at or above `line` that matches, or else the cause of `line`. */
   #matchingLineOrCause(linePattern: RegExp | undefined, line: BundleLine): BundleLine {
     const found = linePattern === undefined ? null : this.#outline.findAbove(line, linePattern);
     return found ?? this.#causeOf(line);

@@ -11,9 +11,9 @@
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
 
 /**
- * The names of the server's methods that decide nothing: they only trace, send or execute what
- * their caller has decided. The search for a cause skips them on the call stack, and goes on to the
- * caller. They are grouped by topic, and only their spelling matters here.
+ * The names of the server's methods that trace, send or execute what their caller has decided. The
+ * search for a cause skips them on the call stack, unless one refuses something under an `if` of
+ * its own. The grouping by topic has no effect.
  */
 const REPORTING_HELPERS: ReadonlySet<string> = new Set(
   Object.values({
@@ -61,7 +61,7 @@ const ROLE_OF_EVENT: Readonly<Record<string, RoleRule>> = {
   refuse: { methods: [PREPARE, ACCEPT] }, // a nack is sent
   refused: { methods: ['Proposer.receiveNack'] }, // a nack is received
   count: { methods: [PROMISE, ACCEPTED] }, // a promise or a vote is counted
-  lead: { methods: [PROMISE] }, // a quorum has promised, so phase 2 starts
+  lead: { methods: [PROMISE] }, // a quorum has promised, so phase 2 can start
   chosen: { methods: [ACCEPTED] },
   rest: { methods: ['Proposer.accept'] }, // there is nothing to propose
 };
