@@ -8,6 +8,7 @@ import { INVARIANT } from '../../learn/checker/invariants/numbers.ts';
 import { parseArguments, runProgram } from '../../shell/program.ts';
 import { Failure, UsageError } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
+import { warnAboutIgnoredFlags } from '../common/ignored-flags.ts';
 import { TraceStream } from '../common/read-traces.ts';
 import { checkHistory } from './history.ts';
 import { compareLogFiles } from './logs.ts';
@@ -57,6 +58,9 @@ await runProgram(async (args) => {
   const { healed: isHealed = false, history = [], store: isStore = false } = command.opts();
   if (paths.length + history.length === 0) {
     throw new UsageError("missing required argument 'traces'; see --help");
+  }
+  if (paths.length === 0) {
+    warnAboutIgnoredFlags(command, ['--healed', '--store'], 'without trace files');
   }
   const checkFiles = isStore ? checkLogFiles : checkTraceFiles;
   const hasPassed =

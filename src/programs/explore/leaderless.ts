@@ -66,7 +66,7 @@ export function* leaderlessScenarios(
   const threeCommands = {
     keys: ['a', 'a', 'a'],
     late: lastProposer, // the server that delays its proposal
-    told: commitReceivers, // the servers to which commits are delivered
+    told: commitReceivers, // the servers that receive every message, commits included
   };
   yield ['C also writes the key, after executing the commands of A and B', threeCommands];
   if (crashes === 0) return;

@@ -7,6 +7,7 @@ import { Command } from 'commander';
 import { parseArguments, runProgram } from '../../shell/program.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
+import { warnAboutIgnoredFlags } from '../common/ignored-flags.ts';
 import { addOpenOption, openBrowser } from '../common/open-browser.ts';
 import {
   addListenOptions,
@@ -57,7 +58,10 @@ await runProgram(async (args) => {
     throw new UsageError(`--${flag} must be a URL like https://…, not "${url}"`);
   }
   const listenOptions = parseListenOptions(command);
-  if (output !== undefined) checkOutput(PLAYGROUND, output);
+  if (output !== undefined) {
+    checkOutput(PLAYGROUND, output);
+    warnAboutIgnoredFlags(command, ['--port', '--host'], 'with --output');
+  }
   const page = await buildPlayground(previewImageUrl, repositoryUrl);
   if (output !== undefined) return writePage(output, page);
   const url = await serveUntilInterrupted(page, listenOptions);

@@ -78,7 +78,7 @@ export class CodeView {
       return row;
     });
     indentWrappedLines(this.#rows);
-    const error = h('p.message', `${path} cannot be loaded. Is “npm run book” still running?`);
+    const error = h('p.message', `${path} cannot be loaded. Is the book’s server still running?`);
     this.#container.replaceChildren(...(source === null ? [error] : this.#rows));
     elementById('book-file').textContent = path;
     const isEdited = this.#rows.some(isEdit);

@@ -38,7 +38,7 @@ export function loadSource(path: string): Promise<SourceData | null> {
 
 export async function loadStory(path: string): Promise<StoryData> {
   const story = await load<StoryData>(scriptPathOf(STORY_SCRIPTS, path));
-  return story ?? { error: `${path} cannot be loaded. Is “npm run book” still running?` };
+  return story ?? { error: `${path} cannot be loaded. Is the book’s server still running?` };
 }
 
 /** Resolves to null if the index cannot be loaded. */
