@@ -60,9 +60,9 @@ export function findPromiseRulingOutVote(
 /**
  * Returns the link that a quorum has accepted under one id, or null if the server cannot tell.
  *
- * The server's own votes are a guess: each proposal that it saw counts as accepted, unless a
- * promise rules that out. So several ids may appear to have a quorum. Taking the highest is safe:
- * if any link is chosen, every proposal with a higher id carries that link.
+ * The server's own votes are a guess: each proposal that it saw in an `accept` counts as accepted,
+ * unless one of its promises rules that out. So several ids may appear to have a quorum. Taking the
+ * highest is safe: if any link is chosen, every proposal with a higher id carries that link.
  */
 export function chosenLink(instanceMessages: Transcript, quorum: number): Link | null {
   const votes = votesIn(instanceMessages)

@@ -30,8 +30,8 @@ import {
 /** A stage needs a few hundred datagrams at most. A server that sends more is in a loop. */
 export const MAX_DATAGRAMS = 3_000;
 /**
- * The first bytes of binary (non-JSON) datagrams. A server that starts with an empty disk sends a
- * *storage query*, which asks a peer: "do you know me from an earlier run?"
+ * The values of the first byte that mark a datagram as binary (not JSON). A server that starts with
+ * an empty disk sends a *storage query*, which asks a peer: "do you know me from an earlier run?"
  */
 export const CONTROL_BYTES = { min: 1, storageQuery: 4, storageReply: 5, max: 6 } as const;
 /** The second byte of a storage reply that means "no, I do not know you". */

@@ -20,7 +20,10 @@ export interface Stage {
   readonly title: string;
   /** The servers of the cluster, including the one under test. */
   readonly uids: readonly Uid[];
-  /** Runs the stage. `peers` plays the other servers. Rejects if the server under test fails. */
+  /**
+   * Runs the stage. `peers` plays the other servers. Rejects with a `Mistake` if the server under
+   * test fails the stage.
+   */
   readonly run: (peers: Peers) => Promise<void>;
 }
 
@@ -65,7 +68,7 @@ export const STAGES: readonly Stage[] = TABLE.map(
   },
 );
 
-/** The stages that run by default. Validating clients' values is not needed for correctness. */
+/** The stages that run by default. They let a server assume that clients send valid values. */
 export const REQUIRED_STAGES = STAGES.filter(({ topic }) => topic !== 'optional');
 
 /** What a server can get wrong and still pass every stage. */

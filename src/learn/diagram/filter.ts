@@ -1,5 +1,5 @@
 /**
- * Filters a message sequence diagram: hides kinds of arrows, or single servers.
+ * Filters a space-time diagram: hides kinds of arrows, or single servers.
  *
  * A *lane* is the vertical time line of one server, and an *arrow* is a message between two lanes.
  */

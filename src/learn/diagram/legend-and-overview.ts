@@ -158,8 +158,7 @@ function stripeItems({ diagram }: Layout, palette: Palette): LegendItem[] {
 function iconItems({ rows, diagram }: Layout, palette: Palette): LegendItem[] {
   const icons = rows.flatMap(({ lines }) => lines.flatMap(({ icon }) => icon ?? []));
   const items: LegendItem[] = [];
-  // Most icons are strings. An icon that is an object is drawn as a square, with the number of the
-  // instance in which a value was accepted.
+  // Only the icon of an acceptance is an object. It is drawn as a square with the instance number.
   const square = icons.find((icon) => typeof icon === 'object');
   if (square !== undefined) {
     const draw = (x: number, y: number) => drawIcon(square, x + 8, y, diagram, palette);
@@ -250,7 +249,7 @@ function drawServerTimeline(
   return [...bars, ...stars].join('');
 }
 
-/** Frames the time range that the diagram's rows cover, unless that is the whole run. */
+/** Frames the time range that the drawn rows cover, unless that is the whole run. */
 function drawVisibleRange(
   { rows, diagram }: Layout,
   bottom: number,

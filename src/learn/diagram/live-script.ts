@@ -1,10 +1,10 @@
 /// <reference lib="dom" />
 /// <reference lib="dom.iterable" />
 /**
- * The extra browser script of a live diagram: a message sequence diagram that grows while the
- * cluster runs, with one *lane* (column) per server and one row per event. The script applies each
- * new version of the page, which arrives as a server-sent event, and scrolls to the newest row
- * unless the user has scrolled up.
+ * The extra browser script of a live diagram: a space-time diagram that grows while the cluster
+ * runs. Each server has a *lane* (column), and a row shows what one datagram or timer caused at one
+ * server. The script applies each new version of the page, which arrives as a server-sent event,
+ * and scrolls to the newest row unless the user has scrolled up.
  *
  * A browser opens at most six connections to one server across all tabs, and each live page keeps
  * one open. So once a second tab has been opened, a hidden tab disconnects, and reconnects when it

@@ -126,7 +126,7 @@ function applyEvent(before: ServerView, event: TraceEvent): ServerView {
         acceptedId: event.proposalId,
         acceptedValue: event.value,
       };
-    // The server has counted one more promise or acceptance.
+    // The server reports how many promises or acceptances it has counted for a proposal.
     case 'count': {
       const { of: voteType, count } = event;
       return voteType === 'promise' ? { ...before, promises: count } : before;
@@ -140,7 +140,7 @@ function applyEvent(before: ServerView, event: TraceEvent): ServerView {
     // The server has moved on to a later instance.
     case 'advance':
       return afterAdvance(before, event.instanceNumber, chainAfter(before.chain, event));
-    // The server's queue of client values has changed.
+    // The server has queued, refused or removed a client's value.
     case 'update':
       return { ...before, waiting: event.waiting };
     case 'lease':

@@ -1,7 +1,8 @@
 /**
  * Compares a user's protocol with Paxos, by giving both the same inputs. Only their replies and
- * proposed values are compared, so it does not matter how the protocol is written, or how it
- * represents an acceptor's state, which is called a *memory*.
+ * proposed values are compared, so it does not matter how the protocol is written, or in which
+ * field of the acceptor's state (its *memory*) it stores the promise. The accepted proposal must be
+ * in the field `accepted`, because a promise reports that field.
  */
 import {
   type Accepted,

@@ -1,8 +1,8 @@
 /**
  * Splits the playback of a Paxos run into *frames*. The page of "Invent it" shows one frame per
  * click on its main button, and each click delivers at most one message. A *schedule* is a list of
- * steps that the model checker has chosen, and its *playback* is the list of events that those
- * steps cause.
+ * steps, from the guided tour or from the model checker. Its *playback* is the list of events that
+ * those steps cause.
  */
 import type { Scene } from '../playground/scene.ts';
 import type { ClusterModel } from './checker.ts';

@@ -34,7 +34,10 @@ export interface PlaybackEvent {
    * and picks a value. `blocked`: it has no quorum. `crash`: the server goes down.
    */
   readonly kind: 'prepare' | 'propose' | 'blocked' | 'accept' | 'crash';
-  /** The index of the round (one proposer's attempt) in the schedule's `proposers`. */
+  /**
+   * The index of the round (one proposer's attempt) in the schedule's `proposers`. Equals
+   * `proposers.length` for a crash, and for the extra round after the schedule.
+   */
   readonly round: number;
   readonly server: Uid;
   readonly isRefused: boolean;

@@ -1,7 +1,7 @@
 /**
  * Builds the *scene*, the picture of the servers and their messages, for one point in the playback
- * of a schedule. A *schedule* is an order of events that the model checker found, and a *playback*
- * is its step-by-step replay in the tutorial "Invent it".
+ * of a schedule. A *schedule* is an order of events, and a *playback* is its step-by-step replay in
+ * the tutorial "Invent it".
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/line-content.ts';
@@ -64,8 +64,8 @@ export function buildPlaybackScene(
 }
 
 /**
- * Returns the scene without the message that was about to arrive. `event` is the delivery of that
- * message. If the receiver refused it, the scene shows the receiver's nack in flight instead.
+ * Pauses `scene`, the scene just after `event`, so that no request is about to arrive. If a server
+ * has refused another server's request in `event`, its nack becomes the next message.
  */
 export function withReplyInFlight(
   { model }: Playback,

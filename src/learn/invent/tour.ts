@@ -179,7 +179,7 @@ function answerScreens(chapterIndex: number, answer: TourAnswer): Screen[] {
   return withTexts([...replay, ...nextFailure], texts);
 }
 
-/** Replaces the computed texts of some screens with handwritten ones, given by screen index. */
+/** Replaces the computed texts of some screens with fixed ones, given by screen index. */
 function withTexts(screens: readonly Screen[], texts: ScreenTexts = {}): Screen[] {
   return screens.map((screen, index) => ({ ...screen, ...texts[index] }));
 }

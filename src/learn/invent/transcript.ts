@@ -206,7 +206,8 @@ function finalAttemptLines(
 }
 
 /**
- * Formats a proposal number as an id, such as `2.A`. Returns the bare number if no round has it.
+ * Formats a proposal number as an id, such as `2.A`. Returns the bare number if no round has it,
+ * because a user's protocol may store any number.
  */
 function formatIdNumber(model: ClusterModel, number: number): string {
   const roundIndex = number - model.firstId;

@@ -91,8 +91,8 @@ export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TB
     }
 
     /**
-     * Called when a proposal or vote from `from` arrives. If no other follows within `SILENCE_MS`,
-     * this server starts its own round to finish the instance.
+     * Called when a message from `from` has changed the state of the acceptor or the learner. If
+     * `from` is a peer, an idle server prepares to take over after `SILENCE_MS` of silence.
      */
     protected override heard(from: Uid): void {
       super.heard(from);

@@ -19,7 +19,7 @@ export async function refuseLowerIds(peers: Peers): Promise<void> {
   await sendLowerIds(peers, await peers.prepareUntilPromised('B'));
 }
 
-/** Tests that accepting an id also makes the server refuse lower ids, without a prepare. */
+/** Tests that the server refuses ids below one that it has accepted but never promised. */
 export async function treatVoteAsPromise(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('A');
   const { id } = await peers.proposeUntilAccepted('B', PLUM_LINK, { skipsPrepare: true });
@@ -38,7 +38,7 @@ export async function reportVote(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('A');
 }
 
-/** Tests that promises and votes survive a restart of the server's process (`session`). */
+/** Tests that promises and votes survive a restart of the server's process. */
 export async function surviveKill(peers: Peers): Promise<void> {
   const promisedId = await peers.prepareUntilPromised('B');
   await peers.session.restart();
@@ -61,7 +61,7 @@ export async function saveBeforeAnswering(peers: Peers): Promise<void> {
     session.breakDisk();
     await session.waitBriefly({
       description: `silence, or a saved ${replyType}`,
-      rule: 'save', // selects the documentation that a failure points to
+      rule: 'save',
       sendRequest: () =>
         replyType === 'promise' ? peers.sendPrepare(id) : peers.sendAccept({ id, link: PLUM_LINK }),
       find: (recent) => sentByServer(recent, replyType).at(0),

@@ -1,10 +1,11 @@
 /// <reference lib="dom" />
 /**
  * The page state of the tutorial "Invent it", in which the reader designs a consensus protocol by
- * answering four design questions, and a model checker searches for a schedule that breaks it.
+ * answering four design questions.
  *
- * The reader is either in the guided *tour*, or in the *panel*, where any answers can be combined.
- * Both are a `Walkthrough`: a sequence of screens with a current position.
+ * The reader is either in the guided *tour*, or in the *panel*, where any answers can be combined
+ * and a model checker searches for a schedule that breaks them. Both are a `Walkthrough`: a
+ * sequence of screens with a current position.
  */
 import { readStorage, writeStorage } from '../../playground/page/storage.ts';
 import { type DesignDecision, formatDesign, NAIVE_DESIGN } from '../designs.ts';
