@@ -54,5 +54,5 @@ function describeDifference(
   if (didCompleteQuorum === completesQuorum(replay.model, event)) return null;
   return didCompleteQuorum
     ? `Before, “${oldValue}” already had enough votes at this point.`
-    : 'Before, these votes were not enough for a quorum.';
+    : 'Before, there were not enough votes at this point.';
 }

@@ -176,7 +176,7 @@ function runUntilLearned(world: World, proposerCount: number): void {
       const lagging = UIDS.filter((uid) => !hasLearned(uid)).join(', ');
       throw new Error(
         `the scenario timed out after ${TIME_LIMIT_MS} simulated ms: ` +
-          `server ${lagging} did not learn all submitted values`,
+          `${lagging} did not learn all submitted values`,
       );
     }
   }
