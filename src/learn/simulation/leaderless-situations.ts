@@ -43,9 +43,9 @@ const COMPACTION_PREDICATES = {
 /** An instance's *owner* is the server that proposed its command. */
 const LATE_REPLY_TO_OWNER = 'a late reply to the owner of a compacted instance';
 /**
- * A server takes a snapshot when it executes a *barrier*, a command that conflicts with all others.
- * In this situation, the server that takes the snapshot knows of a chosen no-op that is not among
- * the barrier's dependencies.
+ * Snapshots are taken at a *barrier*, a command that conflicts with all others. In this situation,
+ * the server that takes the snapshot knows of a chosen no-op that is not among the barrier's
+ * dependencies.
  */
 const NO_OP_AFTER_BARRIER = 'a snapshot taken while a no-op outside its barrier is known';
 

@@ -4,11 +4,11 @@
  * A master holds a lease, which it renews by getting a new lease chosen through Paxos. After the
  * loss, the other servers wait until the lease that they know of expires.
  *
- * Failover takes longer if the master is lost when only some servers have accepted a renewal. Paxos
- * then forces the first candidate for master to get that renewal chosen, and all servers must wait
- * for the renewed lease to expire, too. A server starts its lease timer when it learns that the
- * renewal was chosen. Starting it when the renewal first arrives would not shorten the failover,
- * because most servers first receive the renewal from the candidate.
+ * Failover may take longer if the master is lost when only some servers have accepted a renewal. If
+ * a promise reports that renewal to a candidate for master, Paxos forces the candidate to get it
+ * chosen. All servers must then wait for the renewed lease to expire, too. A server starts its
+ * lease timer when it learns that the renewal was chosen. Starting it when the renewal first
+ * arrives would not help the servers that first receive the renewal from the candidate.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';

@@ -66,7 +66,7 @@ export class MembersClients {
  * Tests whether the simulator may destroy this server's disk. All of these must hold:
  *
  * - The server is a voter.
- * - No other disk is lost at present.
+ * - No server has lost its disk yet, not even one that has since been removed.
  * - The server and a quorum of the other voters have saved the latest membership change. Losing a
  *   disk any earlier could lose a chosen value.
  */

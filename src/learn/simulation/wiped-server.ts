@@ -18,7 +18,7 @@ import type { World } from './world.ts';
 /**
  * Tests whether `uid` is an initial member whose storage id every other server has recorded. A
  * server that is still waiting to become a member is exempt: it has received no datagram yet, and
- * will record the id when it first hears from `uid`.
+ * the first one that it gets from any member will carry the id.
  */
 export function isKnownToAll(world: World, uid: Uid): boolean {
   const { machines, founders: initialMembers } = world;
@@ -51,7 +51,6 @@ export function createWipedMachine(world: World, uid: Uid): Machine {
         world.later(delayMs, () => world.receiverAt(datagram.to).receive(datagram));
       }
     },
-    // Sends a reply to a client.
     carryToClient: (to, answer) => world.carryToClient(to, answer),
     sendIdConflict: (rejected, storageIds) => world.sendIdConflict(rejected, storageIds),
     beforeSend: () => {},

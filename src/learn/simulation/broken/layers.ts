@@ -674,7 +674,8 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
 
 /**
  * The settings that expose some bugs of `roles.ts`. The bug `first-value` shows only if two
- * promises report different accepted values, the older one first. That needs many acceptors.
+ * promises report different accepted values, the older one first. Three acceptors suffice for that,
+ * but a random run is more likely to get there with seven.
  */
 const EXPOSED_BY: Readonly<Record<string, Partial<Bug>>> = {
   'first-value': { servers: 7, faults: [FAULT.messageLoss, FAULT.highLatency, FAULT.duplication] },

@@ -23,8 +23,8 @@ export const SINGLE_LEARNER_BUGS = defineBugs(['leases', 'store'], {
     faults: [FAULT.messageLoss, FAULT.partitions, FAULT.lateDatagrams],
     replicaClass: class AnyId extends SmallMasterStoreReplica {
       /**
-       * Called when `chosen_id` arrives. The correct version returns the accepted value only if it
-       * was accepted under the announced proposal id.
+       * Called when `chosen_id` or `accepted_id` arrives. The correct version returns the accepted
+       * value only if it was accepted under the message's instance and proposal id.
        */
       protected override linkAcceptedUnder(): Link | null {
         return this.acceptorState.acceptedValue;

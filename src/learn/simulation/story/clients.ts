@@ -44,8 +44,8 @@ export class StoryClients {
   }
 
   /**
-   * Returns the request id for a client's next operation. An operation with the same value as the
-   * client's last one is a retry, and gets the same id.
+   * Returns the request id for a client's next operation. An operation with the same non-null
+   * `value` as the client's last one is a retry, and gets the same id.
    */
   requestId(client: string, value: string | null): RequestId {
     const last = this.#lastOperations.get(client);
