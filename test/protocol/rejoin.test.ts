@@ -56,3 +56,29 @@ test('two values are chosen if a server that lost its disk votes one instance to
     [5, 1, 2, 11],
   );
 });
+
+suite('A simulated server that answers a rejoining peer and loses its disk before any save', () => {
+  const SETUP = [
+    ...['cluster A B C', 'start A B C', 'submit A x', 'drop all'],
+    ...['lose disk A', 'rejoin A', 'deliver all', 'lose disk B'],
+  ];
+  /** Returns what B prints when the command `rejoin B` follows these commands. */
+  function outputOfRejoin(...commands: string[]): string {
+    const { text } = executeStory([...SETUP, ...commands, 'rejoin B'].join('\n'));
+    return text.slice(text.lastIndexOf('rejoin B'));
+  }
+
+  test('rejoins without a vote', () => {
+    assert.match(outputOfRejoin(), /my state is lost/);
+  });
+
+  test('rejoins without a vote if a crash has interrupted its next save', () => {
+    const commands = ['save takes 500 at B', 'start B', 'submit B y', 'wait 100', 'crash B'];
+    assert.match(outputOfRejoin(...commands, 'save takes 0 at B'), /my state is lost/);
+  });
+
+  test('keeps a state that it has saved since the loss', () => {
+    const commands = ['start B', 'crash B at sync directory', 'submit B y', 'start B', 'crash B'];
+    assert.match(outputOfRejoin(...commands), /2\.B/);
+  });
+});

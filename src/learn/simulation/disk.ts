@@ -137,6 +137,11 @@ export class Disk implements VirtualDisk {
     return file === null ? null : (this.#tornContent ?? this.#corruptedState ?? file.state);
   }
 
+  /** Whether the disk has no state file. */
+  get isEmpty(): boolean {
+    return this.#file === null;
+  }
+
   get isLost(): boolean {
     return this.#hasMarker && this.#file === null;
   }

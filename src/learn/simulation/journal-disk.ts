@@ -92,6 +92,11 @@ export class JournalDisk implements VirtualDisk {
   /** The index of the corrupted bit, or null. */
   #flippedBit: number | null = null;
 
+  /** Whether the disk has no journal. */
+  get isEmpty(): boolean {
+    return this.#file === null;
+  }
+
   /** Whether the disk once held a state, but no longer does. */
   get isLost(): boolean {
     return this.#hasMarker && this.#file === null;

@@ -283,7 +283,9 @@ const MACHINE_COMMANDS: readonly Command[] = [
     act: (story, uid, point) => story.loseDisk(uid, point),
     offers: ['lose disk DOWN'],
   },
-  serverCommand('rejoin DOWN', 'starts A again as with --rejoin', (server) => server.rejoin()),
+  serverCommand('rejoin DOWN', 'starts A again, with --rejoin if it has lost its state', (server) =>
+    server.rejoin(),
+  ),
   serverCommand('flip a bit at DOWN', 'corrupts the disk of A, which is down', (server) =>
     server.flipBit(),
   ),
