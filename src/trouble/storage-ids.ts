@@ -12,7 +12,8 @@
  *   2. If the claim lists an id for the receiver that is not the receiver's, the receiver stops.
  *   3. If the claim and the receiver's record differ on a third server's id, the message is
  *      dropped.
- *   4. Otherwise the receiver records all new ids, durably, and only then counts the message.
+ *   4. Otherwise the receiver records all new ids, durably, and only then lets its replica handle
+ *      the message, for example count it as a vote.
  *
  * **Why this is safe.** Suppose that B has voted under id `x` and now runs under id `y`. Take a
  * quorum that contains B and a server D that had recorded `x` when it voted. No server counts both
@@ -34,16 +35,18 @@
  * can *rejoin* (`--rejoin`, see `rejoin-strategy.ts`): it then votes only in instances that are
  * later than all its earlier votes. Its new id is the number of the first instance in which it may
  * vote. That number grows with each rejoin, so every server can tell that this id replaces the
- * earlier ones. Rule 3 therefore lets a newer id pass. One risk remains. Suppose that B rejoins
- * under `x`, loses its disk again, and restarts under `y`. A server that has missed the rejoin may
- * count B's vote under `y` before it learns of `x`, although B has forgotten its votes under `x`.
+ * earlier ones. Rule 3 therefore drops no message if one of the two ids is newer. One risk remains.
+ * Suppose that B rejoins under `x`, loses its disk again, and restarts under `y`. A server that has
+ * missed the rejoin may count B's vote under `y` before it learns of `x`, although B has forgotten
+ * its votes under `x`.
  *
  * **Legacy peers** run an earlier release, and send no claim. Their messages are counted unchecked,
  * so the argument does not cover them. If B is a legacy peer, A records only that B has a state.
- * After an upgrade B sends claims, and A accepts B's id in two cases:
+ * After an upgrade B sends claims. A cannot compare B's id with an earlier one, so it accepts the
+ * id if the claim shows that B has a state, and one of these facts:
  *
  *   - B saved its state before it had an id (`predatesId`).
- *   - B received a message from A while A was itself a legacy peer (`olderPeers`).
+ *   - B received a message from A before A was upgraded (`olderPeers` lists A).
  *
  * This has two consequences:
  *
@@ -138,7 +141,7 @@ export class StorageIdCheck {
   readonly #storage: IdStorage;
   #record: IdRecord;
   #savedRecord: IdRecord | null;
-  /** The latest claim of this server, and what it was made from. */
+  /** The latest claim of this server, with the record and the voters from which it was built. */
   #cached: { claim: Claim; record: IdRecord; voters: readonly Uid[] } | null = null;
   /** The latest claim of each peer that has passed the check. Claims rarely change. */
   readonly #verifiedClaims = new Map<Uid, Claim>();
@@ -189,12 +192,13 @@ export class StorageIdCheck {
   }
 
   /**
-   * Applies all four rules to a message. Returns null if the replica may count it. Otherwise
+   * Applies all four rules to a message. Returns null if the replica may handle it. Otherwise
    * returns the conflict. If that is about the sender's id, the caller must send `claimAbout(from)`
    * to the sender. Throws a `WrongStorageError` if this server must stop (rule 2).
    *
-   * The id in a periodic poll is not recorded if the sender has no state yet. So a server that was
-   * started once and never used may start again from another directory.
+   * If the sender has no state yet, its id is not recorded from the messages of an idle server
+   * (`POLL_MESSAGE_TYPES`). So a server that was started once and never used may start again from
+   * another directory.
    */
   admit(from: Uid, claim: Claim, messageType: string): Conflict | null {
     if (this.#verifiedClaims.get(from) === claim) return null;
@@ -226,14 +230,15 @@ export class StorageIdCheck {
     }
     const { uid, quorum } = this.#voter;
     const ownClaim = { ...this.#record, uid, id: this.#ownId, hasState: this.#storage.hasState };
-    const peerRefusesUs = !matches(ownClaim, from, claim.peers[uid]);
-    if (matches(claim, uid, this.#record.peers[from])) {
+    const peerRefusesUs = !acceptsId(ownClaim, from, claim.peers[uid]);
+    if (acceptsId(claim, uid, this.#record.peers[from])) {
       if (peerRefusesUs) throw new WrongStorageError(from);
       this.#mutuallyRefusing.delete(from);
       return null;
     }
     // Two servers that refuse each other come from different clusters with the same server names.
-    // One stray server must not stop the others, so in this case it takes a quorum to stop one.
+    // One stray server must not stop the others, so this server stops only when it is in such a
+    // conflict with a quorum of servers.
     if (peerRefusesUs) this.#mutuallyRefusing.add(from);
     if (this.#mutuallyRefusing.size >= quorum) throw new WrongStorageError(from);
     return {
@@ -307,7 +312,7 @@ export class StorageIdCheck {
  * Returns whether the server `recorder` accepts the id in `claim`. `recorded` is the id that
  * `recorder` has recorded for the claim's sender.
  */
-function matches(claim: Claim, recorder: Uid, recorded: StorageId | undefined): boolean {
+function acceptsId(claim: Claim, recorder: Uid, recorded: StorageId | undefined): boolean {
   const { id } = claim;
   if (id === null || recorded === undefined || recorded === id) return true;
   if (generationOf(id) > generationOf(recorded)) return true;

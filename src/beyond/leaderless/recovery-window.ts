@@ -68,8 +68,8 @@ export class RecoveryWindow {
 
   /** Notes that the instance is chosen, or replaced by a snapshot. */
   onInstanceClosed(instanceNumber: number): void {
-    const wasInTime = this.#inFlight.get(instanceNumber) === false;
-    if (wasInTime) this.#windowSize = Math.min(MAX_WINDOW, this.#windowSize + 1);
+    const hadNoRetransmission = this.#inFlight.get(instanceNumber) === false;
+    if (hadNoRetransmission) this.#windowSize = Math.min(MAX_WINDOW, this.#windowSize + 1);
     this.#inFlight.delete(instanceNumber);
     this.#backoffFactors.delete(instanceNumber);
   }

@@ -5,7 +5,7 @@
  *
  * Before a reconfiguration, a server needs to know which peers are reachable, and how many links
  * they lack. Afterwards, it needs to know whether a quorum of the new members has the change on
- * disk. So it polls them, and treats an answer as current for two seconds.
+ * disk. So it polls them, and treats an answer as stale after two seconds.
  */
 
 import type { LinkId } from '../../chain.ts';
@@ -31,8 +31,8 @@ interface ProgressReport {
 export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>(Base: TBase) {
   return class PeerProgress extends Base {
     /**
-     * The id that this server's polls carry and its peers' answers echo. It comes from `newLinkId`,
-     * whose ids are unique even across restarts.
+     * The id that this server's polls carry and its peers' answers echo. It is generated like the
+     * id of a link, because those ids are unique even across restarts.
      */
     #pollId: LinkId | null = null;
     readonly #reports = new Map<Uid, ProgressReport>();
@@ -63,7 +63,7 @@ export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>
     #receiveProgressReply(from: Uid, message: ProgressReply): void {
       if (this.isImplausible(message)) return;
       const { instanceNumber, question: pollId } = message;
-      // Ignore the answer to an outdated poll, such as one from before a restart.
+      // Ignore the answer to an outdated poll, such as one from an earlier run of this server.
       if (pollId !== this.#pollId) return this.ignore('this run has not asked that');
       this.#reports.set(from, { instanceNumber, atMs: this.environment.clock.now() });
       this.#catchUpIfBehind(from, instanceNumber);

@@ -12,15 +12,21 @@ import { chainOf, digestOf } from '../store/links.ts';
 /** One line of a trace file, parsed as JSON but not validated. */
 type Line = Readonly<Record<string, unknown>>;
 
-/** A placeholder: sync requests of the preview release had no digest. */
+/** A placeholder for the digest (hash of the replicated state), which sync requests lacked. */
 const NO_DIGEST = '00000000';
 
-/** Returns whether this line is a start event of the preview, which did not list the `uids`. */
+/**
+ * Returns whether this line is a start event of the preview. Such an event lists the server's
+ * mixins (`layers`), but not the servers of the cluster (`uids`).
+ */
 export function isPreviewStartEvent(line: Line): boolean {
   return line['event'] === 'start' && 'layers' in line && !('uids' in line);
 }
 
-/** Converts a line to the current format. `uids` is the cluster. Invalid lines are left as is. */
+/**
+ * Converts a line to the current format. `uids` names the servers of the cluster. Invalid lines are
+ * left as is.
+ */
 export function upgradePreviewEvent(line: Line, uids: readonly Uid[]): Line {
   const { event, state, chain, message, ...fields } = line;
   const fullState = parseState(state, uids);
@@ -31,6 +37,7 @@ export function upgradePreviewEvent(line: Line, uids: readonly Uid[]): Line {
     const digest = digestOf(fullState);
     return { ...fields, event, instanceNumber, votesFrom, digest, ...acceptor };
   }
+  // `advance` records that the server has moved on to a later instance.
   if (event === 'advance' && isRecord(chain)) {
     const chainFields = { instanceNumber: line['instanceNumber'], ...chain };
     if (validateFields(chainFields, CHAIN_SCHEMA, ANY_UID) !== null) return line;
@@ -60,9 +67,9 @@ function upgradeMessage(message: Line): Line {
     case 'sync_request':
       return { digest: NO_DIGEST, ...message };
     case 'refused':
-      return { isFinal: false, ...message };
+      return { isFinal: false, ...message }; // the client may retry
     case 'status_report':
-      return { log: null, ...message };
+      return { log: null, ...message }; // the server stores only its current state, and no log
     default:
       return message;
   }

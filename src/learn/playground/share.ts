@@ -1,7 +1,7 @@
 /**
  * Encodes and parses the URL fragments of the playground.
  *
- * - `#story=…`: a whole story (a script of simulator commands, with paragraphs of comment),
+ * - `#story=…`: a whole story (a script of simulator commands, with explanatory paragraphs),
  *   compressed so that 200 commands fit into a URL that any browser or chat program accepts.
  * - `#break=…`, `#goal=…`: a cluster with a deliberate bug, or an exercise, in the expert view.
  * - `#at=02-duel`: one of the project's stories. `#at=02-duel:12` plays its first 12 paragraphs and
@@ -10,9 +10,10 @@
  * - `#lesson=first-round:3`: a lesson, advanced by three steps.
  * - `#lessons`: the lesson that was open last.
  * - `#exercise=…`: an exercise, in the lesson view.
- * - `#lie=…`: a user's run in which Paxos "lies" (violates an invariant), presented as a lesson.
+ * - `#lie=…`: a user's run that violates an invariant, presented as a lesson.
  * - `#play`: an idle cluster in the lesson view.
- * - `#invent=…`: four design choices for a protocol on the page "Invent it", or a tutorial step.
+ * - `#invent=…`: the page "Invent it", where the user designs a consensus protocol. The value is a
+ *   tutorial step, or the user's four design choices, such as `yes,always,one,own`.
  *
  * The lesson view has only a few controls, and the expert view has all. The `kind` of a parsed
  * route is the keyword of its fragment.
@@ -80,9 +81,9 @@ export async function parseFragment(rawFragment: string): Promise<PlaygroundRout
     return { kind: fragment };
   }
   // The text after `invent=` is not validated here. The page reports it if it is invalid.
-  const [, protocol] = /^invent=(.*)$/s.exec(fragment) ?? [];
+  const [, stepOrDesign] = /^invent=(.*)$/s.exec(fragment) ?? [];
   if (fragment.startsWith('invent'))
-    return { kind: 'invent', name: protocol?.slice(0, MAX_NAME_LENGTH) ?? '' };
+    return { kind: 'invent', name: stepOrDesign?.slice(0, MAX_NAME_LENGTH) ?? '' };
   const [, kind, value = ''] =
     /^(story|lie|break|goal|exercise|at|lesson)=(.*)$/s.exec(fragment) ?? [];
   if (kind === 'story' || kind === 'lie') return { kind, text: await decompressStory(value) };
@@ -108,8 +109,8 @@ export async function decompressStory(base64: string): Promise<string> {
   try {
     return await decompressText(base64, MAX_CHARACTERS);
   } catch (error) {
-    const isLong = error instanceof RangeError;
-    throw isLong
+    const isTooLong = error instanceof RangeError;
+    throw isTooLong
       ? new Error(`the story in the address bar exceeds the limit of ${MAX_CHARACTERS} characters`)
       : corruptError;
   }

@@ -24,14 +24,14 @@ export const FAULT = {
   masterTransfers: 'transfers',
   /** All servers restart with master leases toggled on or off. */
   leaseToggling: 'switches',
-  /** More clients write than the servers' deduplication table can hold. */
+  /** More clients write than the servers can remember for detecting duplicate requests. */
   manyClients: 'crowds',
   loadBursts: 'rushes',
   /** Fewer than half of the servers fail permanently. */
   faultyMinority: 'bad minority',
   slowDisks: 'slow disks',
   slowNetwork: 'slow network',
-  /** A server loses its disk for ever. It restarts with `--rejoin`, which declares the loss. */
+  /** A server loses its disk for good. It restarts with `--rejoin`, which tells it of the loss. */
   lostDisks: 'lost disks',
   bitFlips: 'bit flips',
   forgedMessages: 'forgeries',

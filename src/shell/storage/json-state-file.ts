@@ -14,6 +14,7 @@
  * mistaken for a first start.
  *
  * In the error messages, "it" is the state file: callers prefix each message with the file's path.
+ * I/O errors are thrown as a `Failure`: an error that the user sees without a stack trace.
  */
 
 import { createHash } from 'node:crypto';
@@ -56,7 +57,8 @@ export class JsonStateFile implements StateFile {
     this.path = join(directory, `${uid}.json`);
     this.#journalPath = join(directory, `${uid}.journal`);
     this.#uid = uid;
-    // Old releases print the unexpected `uid` in their error, so it is worded as an explanation.
+    // An old release rejects the stub because its `uid` is wrong, and prints that `uid`. So the
+    // value tells the user what has happened.
     const stub = { uid: `${uid} of a newer version`, see: `${uid}.journal` };
     this.#journalStub = Buffer.from(`${JSON.stringify(stub)}\n`);
     this.#directory = new StateDirectory(directory, uid, fs, platform);
@@ -77,6 +79,7 @@ export class JsonStateFile implements StateFile {
       throw new FatalStateError(`${this.#journalPath} has replaced the state file: ${advice}`);
     }
     if (bytes === null) {
+      // Throws if the marker file exists.
       withFileErrors(this.path, 'read', () => directory.checkNeverUsed());
       return null;
     }

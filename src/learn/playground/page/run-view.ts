@@ -5,7 +5,8 @@
  * `h` creates an HTML element.
  *
  * A turn is a server's handling of one message or timer. It has one row in the diagram, and
- * elements with the same `data-turn` are highlighted together.
+ * elements with the same `data-turn` are highlighted together. The row and the lines of the current
+ * turn have the CSS class `now`.
  */
 
 import { buildDiagram } from '../../diagram/diagram.ts';
@@ -94,7 +95,7 @@ export function diagramView(app: ExpertState, availableWidthPx: number): Node[] 
   const patterns = drawPatterns(diagram, PALETTE);
   const moreButton = app.showsMoreDiagramRows
     ? null
-    : button('Draw more of it', 'draw-more', () => app.update({ showsMoreDiagramRows: true }));
+    : button('Show more rows', 'draw-more', () => app.update({ showsMoreDiagramRows: true }));
   return [
     ...(isTruncated ? [h('p.quiet', 'Only the end of this long run is drawn. ', moreButton)] : []),
     svgFromMarkup('heads', width, Math.ceil(laneHeaders.height), `${patterns}${laneHeaders.svg}`),

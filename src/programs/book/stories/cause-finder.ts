@@ -78,6 +78,7 @@ export class CauseFinder {
    * traced no event.
    */
   findHandlerWithoutEvents(arrival: TraceEvent): CodeLocation[] {
+    // Unlike `returns`, `returnsOfTurn` includes the returns that ran after the event.
     const returns = originOf(arrival)?.returnsOfTurn ?? [];
     // A `void` return is one without a value.
     const stacks = returns
@@ -109,19 +110,20 @@ export class CauseFinder {
     const stack = origin.stack();
     if (event.event === 'fail') return this.#failureStack(stack);
     const helperCount = this.#countHelpers(stack);
-    const [reporter, ...callers] = stack.slice(helperCount);
-    if (reporter === undefined) return this.#reasonStack(event, origin.returns) ?? [];
+    // The innermost line that is not in a reporting helper.
+    const [callSite, ...callers] = stack.slice(helperCount);
+    if (callSite === undefined) return this.#reasonStack(event, origin.returns) ?? [];
 
     const isInCore = (line: BundleLine) => isCoreFile(outline.fileAt(line));
-    const rule = isInCore(reporter) ? roleRuleFor(event, outline.methodAt(reporter)) : undefined;
-    const returned =
+    const rule = isInCore(callSite) ? roleRuleFor(event, outline.methodAt(callSite)) : undefined;
+    const stackOfReturn =
       this.#roleStack(rule, origin.returns) ?? this.#reasonStack(event, origin.returns);
-    if (returned !== null) return returned;
+    if (stackOfReturn !== null) return stackOfReturn;
     // A mixin outside the core that overrides a helper may have changed what the helper reports.
     if (stack.slice(0, helperCount + 1).every(isInCore)) {
-      return [this.#matchingLineOrCause(linePatternFor(event), reporter), ...callers];
+      return [this.#matchingLineOrCause(linePatternFor(event), callSite), ...callers];
     }
-    const condition = event.event === 'ignore' ? outline.conditionOf(reporter) : null;
+    const condition = event.event === 'ignore' ? outline.conditionOf(callSite) : null;
     return condition === null ? [] : [condition, ...callers];
   }
 
@@ -163,7 +165,7 @@ export class CauseFinder {
   #reasonStack(event: TraceEvent, returns: readonly RecordedReturn[]): Stack | null {
     const source = event.event === 'reply' ? event.message : event;
     if (!('why' in source)) return null;
-    // Each overriding method returns the reason again. The first to return it has produced it.
+    // Overriding methods pass the reason on. The method that returned it first has produced it.
     const first = returns.find(({ reason }) => reason === source.why);
     const [returnLine, ...callers] = first?.stack() ?? [];
     return returnLine === undefined ? null : [this.#causeOf(returnLine, NO_REASON), ...callers];
