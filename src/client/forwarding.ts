@@ -38,7 +38,7 @@ type ForwardStep = ReplicaEvents['forward']['what'];
 /** The reason that the trace gives when a value is sent to the same master again. */
 export const NOT_CHOSEN_YET = 'not chosen yet';
 
-/** The server functions that a `Forwarder` uses. */
+/** What a `Forwarder` needs from the server that owns it. */
 export interface ForwardingServer {
   readonly environment: Environment;
   instanceNumber(): number;
@@ -93,7 +93,10 @@ export class Forwarder {
     return this.waitingCount > (this.#inFlight?.isQueuedHere ? 1 : 0);
   }
 
-  /** Returns why another value cannot be taken, or null if it can. */
+  /**
+   * Returns why another value cannot be taken, or null if it can. `master: null` means that the
+   * refusal does not redirect the client to a master.
+   */
   reasonToRefuse(): Refusal | null {
     if (this.#whenEmpty !== null) return { why: 'this server is stopping', master: null };
     if (this.waitingCount >= MAX_WAITING)
@@ -148,7 +151,10 @@ export class Forwarder {
     this.dropAll('the server stops before it is chosen');
   }
 
-  /** Drops all values. The one in flight may still be chosen. */
+  /**
+   * Drops all values. A value that was never sent is traced as `lost`. The one in flight is traced
+   * as `abandoned`, because it may still be chosen.
+   */
   dropAll(why: string): void {
     while (this.waitingCount > 0)
       this.#removeHead(this.#inFlight === null ? 'lost' : 'abandoned', why);
@@ -193,9 +199,7 @@ export class Forwarder {
     this.#server.send(master, request, value);
   }
 
-  /**
-   * Moves all values that were never sent into this server's own queue, where they can be batched.
-   */
+  /** Moves all values that were never sent into this server's own queue of values to propose. */
   #queueUnsent(): void {
     const values = this.#values.splice(this.#inFlight === null ? 0 : 1);
     this.#bytes = BYTES_PER_CHARACTER * (this.#values[0]?.length ?? 0);

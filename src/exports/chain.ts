@@ -35,9 +35,10 @@ export { digestOf } from '../wire/digest.ts';
  */
 export type Link = ReadableAsUpdate<AnyLink>;
 
-// Gives EPaxos links, which are recognized by their field `placed`, a readable `update`. A required
-// field would not accept an `EpaxosLink`, and an optional one would add `undefined` to the type of
-// `link.update`. So this is an index signature, whose key must be a pattern and not a literal.
+// Makes `link.update` compile for EPaxos links, which are recognized by their field `placed`.
+// If `update` were a required field, an `EpaxosLink` would not be assignable to this type. If it
+// were optional, `link.update` could be `undefined`. So `update` is declared by an index signature,
+// whose key must be a pattern and not a literal.
 type ReadableAsUpdate<L> = L extends { readonly placed: unknown }
   ? L & { readonly [field: `update${string}`]: never }
   : L;

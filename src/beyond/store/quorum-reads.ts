@@ -78,6 +78,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
         const why = `this server is overloaded: ${MAX_WAITING} quorum reads are already waiting`;
         return this.refuseClient(client, requestId, { why, master: null });
       }
+      // To bound the memory, refuse a long query while many reads are waiting.
       const refusal = existing === undefined ? checkLongQuery(query, this.#reads.size) : null;
       if (refusal !== null) return this.refuseClient(client, requestId, refusal);
       const requestedAtMs = this.environment.clock.now();
@@ -162,7 +163,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
       return reports.size >= this.requiredReports && highestReport <= this.instanceNumber;
     }
 
-    /** Answers the read if this server has caught up with a quorum, so its state is up to date. */
+    /** Answers the read once this server has caught up with the reports of a quorum. */
     #answerIfReady(requestId: RequestId): void {
       const read = this.#reads.get(requestId);
       if (read === undefined) return;

@@ -14,8 +14,11 @@ import type { PeerMessage, Reply } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
 
 interface PendingRead {
-  /** The message that asks a server for the *writers*: the instances that write the key or lock. */
-  readonly request: WritersRequest;
+  /**
+   * The message that asks a server for the *writers*: the instances that write the key or lock. Its
+   * field `question` is the read's id, which the answers repeat.
+   */
+  readonly poll: WritersRequest;
   readonly answer: () => void;
   readonly responders: Set<Uid>;
   /** The instances that must be executed before the answer. */
@@ -33,7 +36,7 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
 
     /**
      * The number of calls of `readAt` that wait for their answers.
-     * @deprecated Use `waiting`.
+     * @deprecated Use `waitingCount`.
      */
     protected get reading(): number {
       return this.#reads.size;
@@ -48,26 +51,26 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
       const existing = this.#reads.get(requestId);
       if (existing !== undefined) {
         existing.askedAtMs = askedAtMs;
-        return this.sendToPeers(existing.request);
+        return this.sendToPeers(existing.poll);
       }
       // Every peer message needs an instance number, so use the highest known one.
       const instanceNumber = Math.max(1, ...this.highestInstances);
       const readId = this.newLinkId();
-      const request = {
+      const poll = {
         type: 'writers_request',
         instanceNumber,
         question: readId,
         place: conflictKey,
       } as const;
       this.#reads.set(requestId, {
-        request,
+        poll,
         answer,
         responders: new Set(),
         dependencies: new Set(),
         askedAtMs,
       });
-      this.receive(this.uid, request);
-      this.sendToPeers(request);
+      this.receive(this.uid, poll);
+      this.sendToPeers(poll);
     }
 
     override receive(from: Uid, message: PeerMessage): void {
@@ -83,7 +86,7 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
       }
       if (message.type !== 'writers') return super.receive(from, message);
       const { question: readId, after: writers } = message;
-      const read = [...this.#reads.values()].find(({ request }) => request.question === readId);
+      const read = [...this.#reads.values()].find(({ poll }) => poll.question === readId);
       if (read === undefined) return super.receive(from, message);
       // The read must wait until all writers have been executed.
       this.trackInstancesUpTo(writers);
@@ -98,13 +101,13 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
       super.pursue();
     }
 
-    /** Retransmits unanswered requests, and drops reads that their caller has stopped repeating. */
+    /** Retransmits unanswered polls, and drops reads that their caller has stopped repeating. */
     protected override onHeartbeatTimer(): void {
       super.onHeartbeatTimer();
       const expiredBeforeMs = this.environment.clock.now() - REQUEST_EXPIRY_MS;
-      for (const [requestId, { request, responders, askedAtMs }] of this.#reads) {
+      for (const [requestId, { poll, responders, askedAtMs }] of this.#reads) {
         if (askedAtMs < expiredBeforeMs) this.#reads.delete(requestId);
-        else if (responders.size < quorumOf(this.uids.length)) this.sendToPeers(request);
+        else if (responders.size < quorumOf(this.uids.length)) this.sendToPeers(poll);
       }
     }
 

@@ -80,6 +80,7 @@ const LESSON_CONTAINERS = [
   '<header id="lesson-top"></header>',
   '<main id="lesson-text" aria-live="polite" tabindex="-1"></main>',
   '<section id="lesson-stage" aria-label="stage"></section>',
+  // The space-time diagram.
   '<aside id="lesson-time" aria-label="what has happened"></aside>',
   // The servers' terminal output.
   '<section id="lesson-lines" class="lines" aria-label="terminal lines" tabindex="0" hidden>',
@@ -199,6 +200,7 @@ button.strong { background: var(--strong); color: var(--onStrong); border-color:
   border-radius: 0; }
 .tape input::-moz-range-track { background: none; }
 .tape output { white-space: nowrap; font-variant-numeric: tabular-nums; }
+/* A group of checkboxes: when playback pauses, or what the diagram shows. */
 .stops { display: flex; flex-wrap: wrap; gap: 2px 10px; color: var(--quiet); font-size: 12px; }
 .stops label { display: flex; gap: 4px; align-items: center; }
 .stops input { margin: 0; }
@@ -206,6 +208,7 @@ button.strong { background: var(--strong); color: var(--onStrong); border-color:
   min-height: 0; }
 #side .buttons { margin: 6px 0; }
 #side { overflow: auto; padding: 10px 14px; border-right: 1px solid var(--guide); }
+/* A labelled drop-down list in the sidebar. */
 .pick { display: grid; grid-template-columns: 44px 1fr; align-items: center; margin-bottom: 6px;
   color: var(--quiet); }
 .pick select { color: var(--ink); min-width: 0; }
@@ -215,6 +218,7 @@ button.strong { background: var(--strong); color: var(--onStrong); border-color:
 .goal button { margin-right: 6px; }
 .hint { color: var(--quiet); }
 .reached { color: var(--good); font-weight: bold; }
+/* A full-width button, such as one that returns to an abandoned branch of the run. */
 .branch { display: block; width: 100%; text-align: left; margin-bottom: 4px; overflow: hidden;
   text-overflow: ellipsis; white-space: nowrap; }
 .invariants { margin: 0; padding: 0; list-style: none; }
@@ -227,6 +231,7 @@ button.strong { background: var(--strong); color: var(--onStrong); border-color:
 #ask input { flex: 1 1 90px; min-width: 80px; max-width: 150px; }
 #submit-targets { flex: 0 1 auto; }
 .seed { width: 4.5em; }
+/* A button that submits the value to one server. */
 #ask .asker { min-width: 32px; }
 .notice { margin: 0; color: var(--trouble); font-weight: bold; }
 /* The button for a message that a story has set aside to deliver later. */

@@ -19,7 +19,7 @@ import type { SceneMessage } from './scene.ts';
 export function toSceneMessage({ message, name, from, to }: InFlightMessage): SceneMessage {
   const [text, payload] = describeMessage(message);
   const id = formatMessageId(message);
-  const number = 'instanceNumber' in message ? `#${message.instanceNumber}` : '';
+  const instanceText = 'instanceNumber' in message ? `#${message.instanceNumber}` : '';
   return {
     name,
     from,
@@ -28,7 +28,7 @@ export function toSceneMessage({ message, name, from, to }: InFlightMessage): Sc
     carries: payload,
     type: displayName(message.type),
     // A leaderless message without a proposal id already shows its instance as its id.
-    instance: id.startsWith('#') ? '' : number,
+    instance: id.startsWith('#') ? '' : instanceText,
     says: withCurlyQuotes(text),
     owner: proposerOf({ message, from, to }),
   };

@@ -13,8 +13,9 @@ export interface OutputKind {
 const HEADER_BYTES = 4_096;
 
 /**
- * Writes a file, replacing an earlier one of the same kind. Returns a suffix for the caller's
- * message that reports the replacement, or ''. Throws a `Failure` if the file cannot be written.
+ * Writes a file, replacing an earlier one of the same kind. If it replaced a file, returns a note
+ * for the caller to append to its own message; otherwise returns ''. Throws a `Failure` if the file
+ * cannot be written.
  */
 export function writeOutput(output: OutputKind, path: string, text: string): string {
   const exists = checkOutput(output, path);

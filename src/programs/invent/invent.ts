@@ -15,8 +15,8 @@ const DEFAULT_FILE = 'my-paxos.ts';
 const SEPARATOR_COLUMNS = 80;
 
 const HELP = `
-Writes four short functions into ${DEFAULT_FILE}, unless that file exists. At first they say yes to
-everything. Whenever you save the file, or a file that it imports, a model checker searches for
+Writes four short functions into ${DEFAULT_FILE}, unless that file exists. At first they grant every
+request. Whenever you save the file, or a file that it imports, a model checker searches for
 a schedule in which two values are chosen, or in which one crash blocks the other servers.
 The verdicts and their bounds are described in src/learn/invent/README.adoc.
 
@@ -91,9 +91,10 @@ async function check(path: string, signal: AbortSignal): Promise<boolean> {
     path,
     (result) => {
       if (signal.aborted) return;
-      // Each check reports its own result. The last check explores every order of message delivery.
-      const isLastCheck = result.kind === 'explored';
-      hasPassed = isLastCheck && violationOf(result) === null;
+      // A check has several stages, and each reports a result. The last stage explores every order
+      // of message delivery.
+      const isLastStage = result.kind === 'explored';
+      hasPassed = isLastStage && violationOf(result) === null;
       for (const line of formatResult(result, basename(path))) print(line);
     },
     signal,

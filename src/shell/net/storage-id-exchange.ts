@@ -72,8 +72,8 @@ export class StorageIdExchange implements PeerCheck {
   readonly #decoded = new Map<Uid, { readonly bytes: Buffer; readonly claim: Claim | null }>();
   /** The peers that have not replied to the query. */
   readonly #unanswered = new Set<Uid>();
-  /** Ends the delay before the start; null if the server is not waiting. */
-  #endDelay: ((error: WrongStorageError | null) => void) | null = null;
+  /** Ends the wait for replies in `queryPeers`; null if the server is not waiting. */
+  #finishWaiting: ((error: WrongStorageError | null) => void) | null = null;
 
   constructor(options: ExchangeOptions) {
     this.#options = options;
@@ -90,15 +90,16 @@ export class StorageIdExchange implements PeerCheck {
       // If the process has stalled, `setImmediate` lets it read waiting replies before it times
       // out.
       const timeout = setTimeout(() => setImmediate(resolve, null), MAX_START_DELAY_MS);
-      this.#endDelay = (result) => {
+      this.#finishWaiting = (result) => {
         clearTimeout(timeout);
         resolve(result);
       };
       this.#query(QUERY_INTERVAL_MS);
     });
-    // After an error `#endDelay` stays set, so that later replies do not throw the error again.
+    // After an error `#finishWaiting` stays set, so that later replies do not throw the error
+    // again.
     if (error !== null) throw error;
-    this.#endDelay = null;
+    this.#finishWaiting = null;
   }
 
   messageSuffix(): string {
@@ -132,35 +133,39 @@ export class StorageIdExchange implements PeerCheck {
     if (storage.hasState || this.#unanswered.size === 0) return;
     for (const peer of this.#unanswered) send(peer, Uint8Array.of(QUERY));
     if (intervalMs > MAX_QUERY_INTERVAL_MS) return;
-    const next = () => this.#query(this.#endDelay === null ? 2 * intervalMs : intervalMs);
+    const next = () => this.#query(this.#finishWaiting === null ? 2 * intervalMs : intervalMs);
     setTimeout(next, intervalMs).unref();
   }
 
   #receiveReply(from: Uid, datagram: Uint8Array): void {
     const { check, storage } = this.#options;
     const claim = decodeClaim(claimBytesOf(datagram));
-    // A "yes" without a claim proves a loss only while this server has no state. Otherwise the peer
-    // may mean the state that this server has saved since it sent the query.
+    // A "yes" without a claim proves a loss only while this server has no state. Otherwise the
+    // "yes" may refer to the state that this server has saved since it sent the query.
     const hasLostState = datagram[1] === YES && this.#unanswered.has(from) && !storage.hasState;
     this.#unanswered.delete(from);
     try {
       if (claim !== null) check.verify(from, claim);
       else if (hasLostState) throw new WrongStorageError(from);
     } catch (error) {
-      if (this.#endDelay === null || !(error instanceof WrongStorageError)) throw error;
-      this.#endDelay(error);
+      if (this.#finishWaiting === null || !(error instanceof WrongStorageError)) throw error;
+      this.#finishWaiting(error);
     }
-    if (this.#unanswered.size === 0) this.#endDelay?.(null);
+    if (this.#unanswered.size === 0) this.#finishWaiting?.(null);
   }
 
   #sendReply(to: Uid): void {
+    // Null if this server has recorded no storage id for that peer.
     const claim = this.#options.check.claimAbout(to);
     const head = Uint8Array.of(REPLY, claim === null ? NO : YES);
     const tail = Buffer.from(claim === null ? '' : encodeClaim(claim));
     this.#options.send(to, Buffer.concat([head, tail]));
   }
 
-  /** Handles a conflict about the id of server `uid`, which is the sender or a third server. */
+  /**
+   * Handles a conflict about the id of server `uid`, which is the sender or a third server. `uid`
+   * is null if the message has the wrong sender.
+   */
   #report(from: Uid, { uid }: Conflict): void {
     if (uid === from) this.#sendReply(from);
     else if (uid !== null) this.#options.onDisagreement(from, uid);

@@ -39,7 +39,7 @@ const NEW_CLIENT_BASE = 500;
 /** A binary datagram with which real servers test whether a peer supports fragments. */
 const FRAGMENT_PROBE = Uint8Array.of(2, 0, 0, 0, 0, 0, 0, 0, 0);
 
-/** The server must reply with its chain when a peer sends a request for a decided instance. */
+/** The server must reply with its chain to a prepare or an accept for a decided instance. */
 export async function helpLaggingPeer(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('A');
   await peers.makeChosen({ id: peers.nextId('A'), link: PLUM_LINK });
@@ -110,6 +110,7 @@ export async function continueAfterCatchUp(peers: Peers): Promise<void> {
   await expectSyncRequest(peers, 'sync_request', () => peers.sendSyncRequest('A'));
   await peers.expectInstance(INSTANCE_AFTER_MANY_CLIENTS);
 
+  // A request id includes an instance that the cluster had reached when the request was created.
   const newClientRequest = (offset: number, sinceInstance: number) =>
     requestId({ client: NEW_CLIENT_BASE + offset, sinceInstance, counter: 1 });
   const links: readonly Link[] = [

@@ -3,7 +3,8 @@
  * Renders the text and the buttons of an exercise.
  *
  * An exercise usually has a goal, which the page checks. One without a goal is called *free play*.
- * `h` creates an HTML element.
+ * `h` creates an HTML element. `button` takes a label, a key that identifies the button across
+ * renders, and a click handler.
  */
 
 import type { Exercise } from '../exercise.ts';
@@ -21,7 +22,7 @@ interface ExercisePageApi {
   readonly nextPage: { readonly label: string };
   /** Applies an action to the exercise, and renders the result. */
   readonly act: (action: (exercise: Exercise) => void) => void;
-  /** Called when the user presses the main button. */
+  /** Called when the user presses the main button, which the page's text calls the big button. */
   readonly press: () => void;
   /** Shows a URL with which the user can share the run. */
   readonly share: () => Promise<void>;
@@ -41,7 +42,7 @@ export function exerciseTextView(page: ExercisePageApi): (Node | null)[] {
   const task =
     goal?.task ?? 'Give a value to a server. You decide which messages arrive, and when.';
   return [
-    h('p.kicker', categoryLabel(goal)),
+    h('p.kicker', categoryLabel(goal)), // a small label above the title
     h('h2', goal?.title ?? 'You are the network'),
     h('p', colouredTextView(scene, task)),
     exercise.isShowingSolution ? h('p.quiet', SOLUTION_NOTE) : null,

@@ -52,8 +52,8 @@ import { BROKEN_RULES, type Rules } from './roles.ts';
 export const MAX_SEEDS_PER_BUG = 3_000;
 
 /**
- * A deliberate bug, the configuration that exposes it, and the violations to expect. `Variant` adds
- * the features of the cluster, such as `leases`.
+ * A deliberate bug, the configuration that exposes it, and the violations to expect. The fields
+ * inherited from `Variant` select the cluster's optional features, such as `leases`.
  */
 export interface Bug extends Variant {
   readonly name: string;
@@ -157,6 +157,7 @@ function withOriginalRequestIds(
     messenger.reply(to, { ...message, requestId });
   };
   const send: Messenger['send'] = (...args) => messenger.send(...args);
+  // `canCarry` tests whether a link is short enough to send.
   const canCarry: Messenger['canCarry'] = (link) => messenger.canCarry?.(link) ?? true;
   return { ...environment, messenger: { send, canCarry, reply } };
 }
@@ -370,6 +371,7 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     replicaClass: class CatchUpWithoutRequests extends PlainReplica {
       /** Catches up by adopting another server's chain, without its deduplication table. */
       protected override jump(instanceNumber: number, chain: ChainState): void {
+        // `forgottenUpTo: 0` says that no request was ever evicted from the table.
         super.jump(instanceNumber, { ...chain, requests: [], forgottenUpTo: 0 });
       }
     },
@@ -482,10 +484,10 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     invariants: [INVARIANT.correctReplies],
     replicaClass: class DuplicatesTakeEffect extends RenamesRequests(PlainReplica) {
       protected override replacementId(): RequestId {
-        // Build a request id (`<client>-<instance>-<counter>`) from a new link id, whose middle
-        // part is random for each start of the server. So every copy gets a different id.
-        const [, run = '', number] = this.newLinkId().split('-');
-        return `${run.padStart(16, '0')}-1-${number}`;
+        // Build a request id (`<client>-<instance>-<counter>`) from a new link id
+        // (`<server>-<random run id>-<counter>`). So every copy of a request gets a different id.
+        const [, runId = '', counter] = this.newLinkId().split('-');
+        return `${runId.padStart(16, '0')}-1-${counter}`;
       }
     },
   },
@@ -495,8 +497,8 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     faults: [FAULT.lateDatagrams, FAULT.manyClients],
     replicaClass: class StampsOnArrival extends RenamesRequests(PlainReplica) {
       protected override replacementId(requestId: RequestId): RequestId {
-        const { client, number } = parseRequestId(requestId);
-        return `${client}-${this.instanceNumber}-${number}`;
+        const { client, number: counter } = parseRequestId(requestId);
+        return `${client}-${this.instanceNumber}-${counter}`;
       }
     },
   },
@@ -522,6 +524,7 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
         super.ask(message);
       }
 
+      /** Returns why a queued link must be dropped, or null if it may be proposed. */
       protected override reasonToDrop(link: Parameters<UpdateQueue['enqueue']>[0]): string | null {
         return link.id === this.#proposed ? 'it was proposed once' : super.reasonToDrop(link);
       }
@@ -619,8 +622,9 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     leases: true,
     faults: [FAULT.mismatchedLeaseFlags, FAULT.partitions],
     replicaClass: class ModeUnsaid extends MasterReplica {
+      /** The cluster's name. A server rejects messages that carry another name. */
       override get cluster(): string {
-        return clusterName(this.uids, false);
+        return clusterName(this.uids, /* hasLeases */ false);
       }
     },
   },
@@ -673,9 +677,9 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
 });
 
 /**
- * The settings that expose some bugs of `roles.ts`. The bug `first-value` shows only if two
- * promises report different accepted values, the older one first. Three acceptors suffice for that,
- * but a random run is more likely to get there with seven.
+ * The settings that expose some bugs of `roles.ts`. The bug `first-value` has an effect only if
+ * two promises report different accepted values, the older one first. Three acceptors suffice for
+ * that, but it is more likely to happen in a random run with seven.
  */
 const EXPOSED_BY: Readonly<Record<string, Partial<Bug>>> = {
   'first-value': { servers: 7, faults: [FAULT.messageLoss, FAULT.highLatency, FAULT.duplication] },
