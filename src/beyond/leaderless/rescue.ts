@@ -3,7 +3,8 @@
  *
  * There is no log that new servers could continue, so the keys are exported as commands for a new
  * key-value cluster. We load the server that has executed the most instances. It then also executes
- * the commands that the other servers' disks record as committed.
+ * the commands that the other servers' disks record as committed. A *link* is the value of an
+ * instance: a command and its dependencies.
  *
  * An instance may be committed although no surviving disk says so: the commit message was lost, and
  * so was the disk of the server that proposed it. Later commands depend on such instances. So we
@@ -28,6 +29,7 @@ import { LeaderlessReplica } from './replicas.ts';
 /** The state of a new instance: no pre-accept has been `seen`, and no value is `chosen`. */
 const INITIAL_STATE: InstanceState = { ...EMPTY_ACCEPTOR_STATE, seen: null, chosen: null };
 const NOT_ACCEPTED = { lastAcceptedId: null, lastAcceptedValue: null };
+/** The note for the operator if the saved states of a quorum of servers have survived. */
 const NOTHING_MISSING_MESSAGE =
   'nothing is missing: these are the states of a quorum, unless one of them is an old copy';
 
@@ -48,7 +50,8 @@ class RescuedServer extends LeaderlessReplica {
 
   /** The `set` commands that recreate all keys. */
   get commands(): Iterable<string> {
-    return toSetCommands(this.captureStatePieces());
+    const snapshotLines = this.captureStatePieces();
+    return toSetCommands(snapshotLines);
   }
 
   /** A measure of how many instances this server has executed, for comparing servers. */
@@ -86,8 +89,8 @@ class RescuedServer extends LeaderlessReplica {
     const decided = new Set<number>();
     const undecided = () => this.uncommittedInstances.filter((number) => !decided.has(number));
     // Deciding an instance may reveal further dependencies that are still undecided.
-    for (let batch = undecided(); batch.length > 0; batch = undecided()) {
-      for (const instanceNumber of batch) {
+    for (let pending = undecided(); pending.length > 0; pending = undecided()) {
+      for (const instanceNumber of pending) {
         decided.add(instanceNumber);
         const link = this.#recoverValue(instanceNumber, disks);
         this.receive(this.uid, { type: 'commit', instanceNumber, link });
@@ -112,14 +115,15 @@ class RescuedServer extends LeaderlessReplica {
       INITIAL_STATE,
     );
     const promise = { ...recovery.prepare(), type: 'promise', instanceNumber } as const;
-    const answers = new Map<Uid, PreAcceptRecord | null>();
+    const preAcceptAnswers = new Map<Uid, PreAcceptRecord | null>();
     for (const { uid, savedInstances } of disks) {
-      answers.set(uid, savedInstances.get(instanceNumber)?.seen ?? answers.get(uid) ?? null);
+      const answer = savedInstances.get(instanceNumber)?.seen;
+      preAcceptAnswers.set(uid, answer ?? preAcceptAnswers.get(uid) ?? null);
     }
-    for (const [uid, answer] of answers) {
+    for (const [uid, answer] of preAcceptAnswers) {
       recovery.receivePromise(uid, { ...promise, ...NOT_ACCEPTED, seen: answer });
     }
-    const isQuorum = answers.size >= quorumOf(serverCount);
+    const isQuorum = preAcceptAnswers.size >= quorumOf(serverCount);
     // The fallback applies if these disks do not show a possible fast-path commit. Only a quorum
     // can rule such a commit out, so with fewer disks the command is kept.
     const { link, after: dependencies } = preAccept;

@@ -123,6 +123,7 @@ export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
 
     /** Queues the `expire` command, unless it is already queued or this server may not propose. */
     protected proposeExpiry(expiry: Expiry): void {
+      // A link holds its command in the field `update`.
       const update = formatExpireCommand(expiry);
       const isWaiting = this.queuedLinks.some((link) => 'update' in link && link.update === update);
       if (isWaiting || this.reasonToRefuse() !== null) return;

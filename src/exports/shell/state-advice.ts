@@ -6,7 +6,10 @@ import { FatalStateError } from '../../trouble/cluster-check.ts';
 
 export * from '../../shell/startup-errors.ts';
 
-/** @deprecated Servers print the error's message, and the advice of `adviceAfterStop`. */
+/**
+ * Describes the error that has stopped a server.
+ * @deprecated Print the error's message, followed by the lines that `adviceAfterStop` returns.
+ */
 export function whyItStops(error: unknown): string {
   return error instanceof FatalStateError
     ? `${error.message}; see ${RECOVERY_GUIDE}`

@@ -1,7 +1,8 @@
 /**
  * Builds the *scene*, the picture of the servers and their messages, for one point in the playback
  * of a schedule. A *schedule* is an order of events, and a *playback* is its step-by-step replay in
- * the tutorial "Invent it".
+ * the tutorial "Invent it". A *round* is one proposer's attempt, and has its own proposal id. The
+ * tutorial decides a single value, so a scene shows only instance number 1.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/line-content.ts';
@@ -21,7 +22,7 @@ import {
   type State,
   VALUE_BY_PROPOSER,
 } from './checker.ts';
-import { type DetailLevel, idOfNumber } from './narration.ts';
+import { type DetailLevel, idOfNumber as proposalIdOfNumber } from './narration.ts';
 import { chosenValues, type Playback, type PlaybackEvent } from './playback.ts';
 
 /** The server that each value was submitted to, which gives the value its colour. */
@@ -141,6 +142,7 @@ function proposalsInFlight(point: Point): SceneMessage[] {
 function serverAt(point: Point, uid: Uid): SceneServer {
   const { playback, detail, past, state } = point;
   const { model } = playback;
+  // An acceptor stores only the number of a proposal id. `promised` is 0 if it has made no promise.
   const { promised, accepted } = state.memories[uid] as AcceptorMemory;
   const isDown = past.some(({ kind, server }) => kind === 'crash' && server === uid);
   const round = past.findLast((event) => {
@@ -148,8 +150,8 @@ function serverAt(point: Point, uid: Uid): SceneServer {
   })?.round;
   const isProposing = round !== undefined && !isDown;
   const showsId = accepted !== null && detail.showsIds;
-  const id = showsId ? formatId(idOfNumber(model, accepted.id)) : '';
-  const promisedId = idOfNumber(model, promised);
+  const id = showsId ? formatId(proposalIdOfNumber(model, accepted.id)) : '';
+  const promisedId = proposalIdOfNumber(model, promised);
   const promisedToName = promisedId.uid === uid ? 'itself' : promisedId.uid;
   const promisedTo = detail.showsIds ? formatId(promisedId) : promisedToName;
   const note = `${detail.showsPromises ? 'promised' : 'answered'} ${promisedTo}`;
@@ -167,11 +169,12 @@ function serverAt(point: Point, uid: Uid): SceneServer {
 
 /** Says what the server is doing. `round` is the latest round that it has started, if any. */
 function headlineOf({ playback, past, state }: Point, uid: Uid, round: number | undefined): string {
+  // A round is blocked if its proposer has found no quorum.
   const isBlocked = past.some((event) => event.kind === 'blocked' && event.round === round);
   if (isBlocked) return 'cannot propose';
   const lastDelivery = past.findLast((event) => isDelivery(playback.model, event));
-  const isRecent = lastDelivery?.round === past.at(-1)?.round;
-  if (lastDelivery?.server === uid && lastDelivery.isRefused && isRecent) return 'refuses';
+  const isInCurrentRound = lastDelivery?.round === past.at(-1)?.round;
+  if (lastDelivery?.server === uid && lastDelivery.isRefused && isInCurrentRound) return 'refuses';
   if (round === undefined) {
     return playback.schedule.proposers.includes(uid)
       ? `wants “${VALUE_BY_PROPOSER[uid]}”`

@@ -1,6 +1,6 @@
 /**
  * Replaces the globals through which the user's code prints, reads the clock or generates random
- * numbers.
+ * numbers. That code is a consensus protocol that the user has written for the model checker.
  */
 import { Console } from 'node:console';
 import { Writable } from 'node:stream';
@@ -11,7 +11,7 @@ export interface FakeInputs {
   readonly clockOffsetMs: number;
 }
 
-/** What the user's code did while it was loaded, or during one call. */
+/** What the user's code did while it was loaded, or during one call of one of its functions. */
 export interface Capture {
   /** The lines that were printed to the console. */
   readonly lines: string[];

@@ -55,6 +55,7 @@ export async function fireAndForget(
     if (errorCodeOf(error) !== 'ECONNREFUSED') {
       throw new Failure(`cannot send the message to ${target}: ${describeError(error)}`);
     }
+    // `origin` is the file or flag in which the user wrote the address.
     const source = address.origin === undefined ? '' : ` (the address is from ${address.origin})`;
     throw new Failure(
       `no server listens on ${target}: start that server, or ask another one${source}`,
@@ -104,5 +105,5 @@ async function waitForHandshake(
   }
   const reason = `server ${uid} has not answered within ${HANDSHAKE_TIMEOUT_MS} ms`;
   const advice = 'check that the server is running, and has the same shared key as this client';
-  throw new Failure(`${reason}, so the value was not delivered: ${advice}`);
+  throw new Failure(`${reason}, so the message was not delivered: ${advice}`);
 }

@@ -59,7 +59,7 @@ function describeChanges(steps: readonly StoryStepResult[]): readonly string[] {
 /** Returns output in a form for comparing: each list of layers is one line, with current names. */
 function normalizeOutput(lines: readonly string[]): string {
   return lines.join('\n').replaceAll(LAYER_LIST, (list) => {
-    // A name of another length can move the line breaks.
+    // Old and current names differ in length, so the list may be wrapped at different places.
     const unwrapped = list.replaceAll(/\n +/g, '');
     return unwrapped.replaceAll(/\w+/g, (name) => RENAMED_LAYERS.get(name) ?? name);
   });
