@@ -4,6 +4,9 @@
  * Parts may be lost, duplicated or reordered. A part is parsed as soon as all earlier parts have
  * arrived. The result goes into a new state, separate from the live one. So a snapshot that turns
  * out to be invalid, even in its last line, changes nothing. Offsets and lengths are in characters.
+ *
+ * The caller saves the parsed parts to disk incrementally, so that installing the snapshot does
+ * not need one long write.
  */
 
 import type { Uid } from '../../composable-paxos.ts';
@@ -20,6 +23,7 @@ import {
 export class IncomingSnapshot<State extends StateBuilder = StateBuilder> {
   /** The server that sends the snapshot. */
   readonly from: Uid;
+  /** The snapshot is the state after applying all log entries before this Paxos instance. */
   readonly instanceNumber: number;
   /** The new state that the parts are parsed into. */
   readonly state: State;
@@ -36,7 +40,10 @@ export class IncomingSnapshot<State extends StateBuilder = StateBuilder> {
   /** The number of parts that `takePrefixToSave` has handed to the caller to save to disk. */
   #savedParts = 0;
 
-  /** Takes the part length and the total from `first`. The caller must still call `add(first)`. */
+  /**
+   * Takes the part length and the total from `first`. The caller must still call `add(first)`.
+   * `knownServers` are the server names that a valid snapshot may contain.
+   */
   constructor(from: Uid, first: SnapshotChunk, state: State, knownServers: KnownServers) {
     this.from = from;
     this.instanceNumber = first.instanceNumber;

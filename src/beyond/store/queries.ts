@@ -24,6 +24,7 @@ export const QUERIES: Readonly<Record<string, QuerySpec>> = {
     form: 'get KEY',
     find: ([, key = ''], { keys }) => keys.get(key)?.value ?? null,
   },
+  // The key's version (it identifies the key's latest change) and its value.
   entry: {
     form: 'entry KEY',
     find: ([, key = ''], { keys }) => {
@@ -31,6 +32,8 @@ export const QUERIES: Readonly<Record<string, QuerySpec>> = {
       return entry === undefined ? null : `${entry.version} ${quoteWord(entry.value)}`;
     },
   },
+  // One page of the keys that start with PREFIX, with versions and values. AFTER is a key: the page
+  // begins after it.
   entries: {
     form: 'entries PREFIX LIMIT AFTER?',
     find: ([, prefix = '', limit, after = null], { keys }) =>
@@ -56,9 +59,9 @@ function parseQuery(line: string): Query | { readonly why: string } {
   const match = matchSyntax(line, SYNTAXES);
   if ('why' in match) return match;
   const { words } = match;
-  const [verb = '', , limit = ''] = words;
-  const number = parseSafeInteger(limit) ?? 0;
-  if (verb === 'entries' && (number < 1 || number > MAX_LISTED_ENTRIES)) {
+  const [verb = '', , limitText = ''] = words;
+  const limit = parseSafeInteger(limitText) ?? 0;
+  if (verb === 'entries' && (limit < 1 || limit > MAX_LISTED_ENTRIES)) {
     return { why: `LIMIT must be an integer from 1 to ${MAX_LISTED_ENTRIES}` };
   }
   return { spec: QUERIES[verb] as QuerySpec, words };

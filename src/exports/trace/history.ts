@@ -9,6 +9,9 @@ import type { Operation } from '../../learn/checker/register-history.ts';
 
 export * from '../../learn/checker/history.ts';
 
+/** These functions record operations on a single register, not on the key-value store. */
+const IS_STORE_HISTORY = false;
+
 /**
  * A client's write or read.
  * @deprecated Use `SessionRequest`.
@@ -28,22 +31,20 @@ export function operationOf(
 ): Operation {
   // A read is always recorded as linearizable, never as a local read that may be stale.
   const normalized = request.type === 'read' ? { ...request, isLocal: false } : request;
-  const recorder = new HistoryRecorder(/* isStore */ false);
+  const recorder = new HistoryRecorder(IS_STORE_HISTORY);
   const recordOutcome = recorder.recordCall(client, normalized, startMs);
   return recordOutcome(endMs, outcome) as Operation;
 }
 
 /**
- * Builds the history entry for an update whose client did not wait for the outcome.
+ * Builds the history entry for a write whose client did not wait for the outcome.
  * @deprecated Use `recordFireAndForget` of `HistoryRecorder`.
  */
 export function firedOf(client: string, value: string, startMs: number): Operation {
-  return new HistoryRecorder(/* isStore */ false).recordFireAndForget(
-    client,
-    value,
-    startMs,
-  ) as Operation;
+  const recorder = new HistoryRecorder(IS_STORE_HISTORY);
+  return recorder.recordFireAndForget(client, value, startMs) as Operation;
 }
+
 export {
   /** @deprecated Use `findHistoryContradiction`. */
   findHistoryContradiction as contradictionIn,

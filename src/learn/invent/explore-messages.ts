@@ -25,7 +25,7 @@ const LINES_BESIDES_EFFECTS = 2;
 /**
  * Explores two rounds with three servers, whose quorums must be majorities. The simulated disks
  * store only the promised id and the accepted proposal, so crashes are explored only if the user's
- * acceptor has no other state.
+ * acceptor has no other state. In the result, `hasCrashes` tells whether they were explored.
  */
 export function exploreMessages(protocol: Protocol): Exploration & { hasCrashes: boolean } {
   const rules = rulesOf(protocol);
@@ -65,9 +65,9 @@ function explore(rules: Rules, { crashes }: { crashes: number }): Exploration {
     invariants: [INVARIANT.agreement],
     rules,
   }).explore();
-  let step = exploration.next();
-  while (step.done !== true) step = exploration.next();
-  return step.value;
+  let iteration = exploration.next();
+  while (iteration.done !== true) iteration = exploration.next();
+  return iteration.value;
 }
 
 /**
@@ -81,8 +81,8 @@ export function* replayMessages(
   const servers = new Map(
     SERVERS.map((uid, index) => {
       const rounds = index < PROPOSER_COUNT ? 1 : 0;
-      const prunes = false; // the replay must not skip any step
-      const server = new ExploredServer(uid, SERVERS, rulesOf(protocol), rounds, prunes);
+      const shouldPrune = false; // keep the proposer's whole state, even fields that cannot matter
+      const server = new ExploredServer(uid, SERVERS, rulesOf(protocol), rounds, shouldPrune);
       return [uid, { server, state: server.initialState() }];
     }),
   );
@@ -119,6 +119,7 @@ export function* replayMessages(
         sent.set(`${to} receives ${messageText(message)} from ${uid}`, { from: uid, message });
       }
     }
+    // `restarted` returns null if the server would refuse to start from this disk.
     entry.state =
       (endsInCrash ? server.restarted(disk, result.after.roundsLeft) : null) ?? result.after;
     yield;

@@ -4,7 +4,9 @@
  *
  * Each *chapter* plays a *failure*, a schedule of messages that breaks the current protocol, and
  * asks how to fix it. Each *answer* changes some rules, and the failure is replayed under them. The
- * right answer is the chapter's *solution*. A *screen* is one picture with its text.
+ * right answer is the chapter's *solution*. A *screen* is one picture with its text. The screens
+ * hide prepare messages, proposal ids and promises until the rules need them: a *detail level* says
+ * which of the three are shown.
  */
 import { ALL_DESIGNS } from './designs.ts';
 import { FINALE_SCREENS } from './finale.ts';
@@ -35,7 +37,7 @@ const PROBLEM_SCREEN = illustratedScreen('problem', {
   nextLabel: 'Try the simplest way',
 });
 
-/** The positions before the first chapter and after the last. */
+/** The values of `#chapterIndex` before the first chapter and after the last. */
 const START = -1;
 const END = CHAPTERS.length;
 /** The names by which URLs refer to the start, the chapters and the end. */
@@ -58,10 +60,10 @@ export class Tour implements Walkthrough {
   /** Goes to a position such as `tour/promise/first:2`. Returns false if it does not exist. */
   open(urlPosition: string): boolean {
     const [, section = '', answerKey, index = '0'] = URL_POSITION.exec(urlPosition) ?? [];
-    // The first section is the start, so an unknown section gives an index below `START`.
-    const chapterIndex = SECTION_KEYS.indexOf(section) + START;
+    if (!SECTION_KEYS.includes(section)) return false;
+    const chapterIndex = START + SECTION_KEYS.indexOf(section);
     const answer = CHAPTERS[chapterIndex]?.answers.find(({ key }) => key === answerKey) ?? null;
-    if (chapterIndex < START || (answerKey !== undefined && answer === null)) return false;
+    if (answerKey !== undefined && answer === null) return false;
     this.#goTo(chapterIndex, answer, Number(index));
     return true;
   }
@@ -139,18 +141,18 @@ function failureScreens(chapterIndex: number, failedAnswers: ReadonlySet<TourAns
   const { failure, question, questionPictureIndex, answers, texts } = CHAPTERS[
     chapterIndex
   ] as Chapter;
-  // `detail` says what the page must show to explain these rules.
-  const { protocol, detail } = rulesAfterChapters(chapterIndex);
+  const { protocol, detail: detailLevel } = rulesAfterChapters(chapterIndex);
   const captions = { ...failure, title: failure.name, nextLabel: 'Fix it' };
-  const screens = playbackScreens(play(protocol, failure), detail, captions);
+  const screens = playbackScreens(play(protocol, failure), detailLevel, captions);
   const options = answers.map((answer) => {
     return { key: answer.key, label: answer.label, hasFailed: failedAnswers.has(answer) };
   });
   const lastScreen = questionScreen(screens.at(-1) as Screen, question, options);
-  const pictureScreen =
+  // A question appears with the failure's last picture, unless it is about an earlier one.
+  const earlierScreen =
     questionPictureIndex === undefined ? undefined : screens[questionPictureIndex];
   return withTexts(
-    [...screens, pictureScreen ? withEarlierPicture(lastScreen, pictureScreen) : lastScreen],
+    [...screens, earlierScreen ? withEarlierPicture(lastScreen, earlierScreen) : lastScreen],
     texts,
   );
 }
@@ -162,20 +164,21 @@ function failureScreens(chapterIndex: number, failedAnswers: ReadonlySet<TourAns
 function answerScreens(chapterIndex: number, answer: TourAnswer): Screen[] {
   const chapter = CHAPTERS[chapterIndex] as Chapter;
   const { protocol } = rulesAfterChapters(chapterIndex);
-  const { rules, detail, opening = '', takeaway, failure, texts } = answer;
-  const changed = { ...protocol, ...rules };
-  const retry = 'Try another answer';
+  // `opening` is the text before the replay, and `takeaway` is the conclusion after it.
+  const { rules, detail: detailLevel, opening = '', takeaway, failure, texts } = answer;
+  const changedProtocol = { ...protocol, ...rules };
+  const retryLabel = 'Try another answer';
   // Some wrong answers prevent the chapter's failure too, but then cause a failure of their own.
   const stopsChapterFailure = answer.key === chapter.solution || failure !== undefined;
   const replay = replayScreens(
     play(protocol, chapter.failure),
-    play(changed, chapter.failure),
-    detail,
-    { opening, takeaway, nextLabel: stopsChapterFailure ? 'Try to break it' : retry },
+    play(changedProtocol, chapter.failure),
+    detailLevel,
+    { opening, takeaway, nextLabel: stopsChapterFailure ? 'Try to break it' : retryLabel },
   );
   if (failure === undefined) return withTexts(replay, texts);
-  const captions = { ...failure, title: failure.name, nextLabel: retry };
-  const nextFailure = playbackScreens(play(changed, failure), detail, captions);
+  const captions = { ...failure, title: failure.name, nextLabel: retryLabel };
+  const nextFailure = playbackScreens(play(changedProtocol, failure), detailLevel, captions);
   return withTexts([...replay, ...nextFailure], texts);
 }
 

@@ -12,10 +12,11 @@
  * replays the script up to that moment. The abandoned run becomes a branch, to which the user can
  * return.
  *
- * Acting in the middle of a command splits it: the part already shown becomes separate commands,
- * such as single deliveries or a shorter `wait`. Some commands, such as `resume`, cannot be split,
- * because there are no smaller commands for their parts. The session then moves to a later moment
- * at which the user can act.
+ * If the user enters a new command in the middle of another, the session splits that other command:
+ * the part already shown becomes separate commands, such as single deliveries or a shorter `wait`.
+ * Some commands, such as `resume` (which continues a paused server), cannot be split, because there
+ * are no smaller commands for their parts. The session then moves to a later moment at which the
+ * user can act.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -304,10 +305,10 @@ export class StorySession {
    * command that cannot be split, throws and moves on as `executedItems` does.
    */
   execute(command: string): Step {
-    const before = this.executedItems();
-    const run = this.#runFromHere(before);
+    const items = this.executedItems();
+    const run = this.#runFromHere(items);
     const step = this.#execute(run, { kind: 'command', text: escapeStoryLine(command.trim()) });
-    this.#adoptRun(before, run, step);
+    this.#adoptRun(items, run, step);
     return step;
   }
 
@@ -316,10 +317,10 @@ export class StorySession {
    * null, and changes nothing, if no timer is pending.
    */
   waitForTimer(): Step | null {
-    const before = this.executedItems();
-    const run = this.#runFromHere(before);
+    const items = this.executedItems();
+    const run = this.#runFromHere(items);
     const step = run.executeTimer();
-    if (step !== null) this.#adoptRun(before, run, step);
+    if (step !== null) this.#adoptRun(items, run, step);
     return step;
   }
 
@@ -547,7 +548,7 @@ function itemsUntil(
 
 /**
  * Returns true if the run has ended at `moment`: with as many events and the same undelivered
- * messages.
+ * messages. Those are either in flight, or held back by a command of the story.
  */
 function endsAt({ interpreter, steps }: Run, moment: Moment): boolean {
   const messageNames = (cluster: ClusterSnapshot | null | undefined) => {
@@ -580,7 +581,7 @@ class Run {
         this.#moments.push(this.#snapshot());
       }
     };
-    this.interpreter = new StoryInterpreter(undefined, snapshotAfterHandler);
+    this.interpreter = new StoryInterpreter(/* addBug */ undefined, snapshotAfterHandler);
   }
 
   /** Executes `items` in a new run. Steps in `earlierSteps` are reused for the common prefix. */
@@ -635,7 +636,7 @@ class Run {
   #snapshot(): Moment {
     const {
       world, // the simulated servers and network
-      stashed: heldBack,
+      stashed: heldBack, // the messages that the story has set aside, to deliver them later
       events,
       violations,
       expandedCommands: parts,
@@ -643,8 +644,8 @@ class Run {
     } = this.interpreter;
     for (; this.#eventsApplied < events.length; this.#eventsApplied += 1) {
       const event = events[this.#eventsApplied] as TraceEvent;
-      const before = this.#serverViews.get(event.server) ?? NOT_STARTED_VIEW;
-      this.#serverViews.set(event.server, viewAfterEvent(before, event));
+      const view = this.#serverViews.get(event.server) ?? NOT_STARTED_VIEW;
+      this.#serverViews.set(event.server, viewAfterEvent(view, event));
     }
     const cluster =
       world === null ? null : snapshotCluster(world, heldBack, this.#serverViews, this.interpreter);
@@ -661,9 +662,9 @@ class Run {
 /** Merges the last two moments if nothing has happened between them. */
 function mergeFinalMoments(moments: readonly Moment[]): readonly Moment[] {
   const last = moments.at(-1);
-  const before = moments.at(-2);
-  const hasSameEvents = last !== undefined && before?.events === last.events;
-  return hasSameEvents && before?.stage?.nowMs === last.stage?.nowMs
+  const previous = moments.at(-2);
+  const hasSameEvents = last !== undefined && previous?.events === last.events;
+  return hasSameEvents && previous?.stage?.nowMs === last.stage?.nowMs
     ? [...moments.slice(0, -2), last]
     : moments;
 }

@@ -41,7 +41,7 @@ export const JOURNAL_STEP = {
 export type SkippableStep =
   | SaveStep
   | 'checksum' // verifying the checksum of the state file
-  | 'storage ids' // noticing, by the random id of its disk, that a peer has lost its state
+  | 'storage ids' // checking each peer's random disk id, to detect that it has lost its state
   | (typeof JOURNAL_STEP)[keyof typeof JOURNAL_STEP];
 
 /** A step of a save or a load. */
@@ -107,7 +107,7 @@ export function mayVote({ votesFrom, instanceNumber }: ServerState): boolean {
   return votesFrom !== null && votesFrom <= instanceNumber;
 }
 
-/** The contents of a file that was never fsynced. */
+/** What a power cut leaves of a file that was renamed but never fsynced: an empty state. */
 const TORN_CONTENT = {};
 
 /** A state file: its contents, and whether they survive a power cut. */
@@ -193,7 +193,7 @@ export class Disk implements VirtualDisk {
     }
   }
 
-  /** Replaces the value. A person who edits the file removes the checksum, so loading succeeds. */
+  /** Replaces the value. Loading still succeeds, as if the edit had also removed the checksum. */
   edit(currentValue: string): void {
     if (this.synced === null) return;
     this.#corruptedState = { ...this.synced, currentValue };

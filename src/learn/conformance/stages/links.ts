@@ -13,8 +13,8 @@ export const PEAR_LINK: UpdateLink = { update: 'pear', id: linkId('B', 1) };
 export const FIG_LINK: UpdateLink = { update: 'fig', id: linkId('A', 2) };
 
 /**
- * Returns a link id such as `A-0000000a-1`: the server that created the link, a hexadecimal id that
- * is new each time that server starts, and a counter.
+ * Returns a link id such as `A-0000000a-1`: the server that created the link, a hexadecimal
+ * *run id* that is new each time that server starts, and a counter.
  */
 export function linkId(uid: Uid, counter: number): string {
   return `${uid}-${uid.toLowerCase().padStart(RUN_ID_DIGITS, '0')}-${counter}`;

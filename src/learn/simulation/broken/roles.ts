@@ -28,7 +28,10 @@ export type CreateInstance = (
   restored: AcceptorState<Link>,
 ) => PaxosInstance<Link>;
 
-/** The replaceable parts of a server: its roles, and a wrapper around its environment. */
+/**
+ * The replaceable parts of a server: its roles, and a wrapper around its environment (its clock,
+ * network and storage).
+ */
 export interface Rules {
   readonly createInstance: CreateInstance;
   readonly environment: (environment: Environment) => Environment;
@@ -170,7 +173,7 @@ export const BROKEN_RULES: readonly BrokenRules[] = [
   {
     ...withRoles({ proposer: (uid, quorum) => new Proposer(uid, quorum, null) }),
     name: 'reused-id',
-    breaks: 'a restarted proposer starts again at its first number',
+    breaks: 'a restarted proposer forgets which proposal numbers it has already used',
     invariant: INVARIANT.oneValuePerId,
   },
   {
@@ -183,7 +186,7 @@ export const BROKEN_RULES: readonly BrokenRules[] = [
     ...CORRECT_RULES,
     environment: saveAfterSending,
     name: 'save-after-sending',
-    breaks: 'an answer is sent before it is saved',
+    breaks: 'a server sends a message before it saves the state that the message reports',
     invariant: INVARIANT.saveBeforeSend,
   },
 ];

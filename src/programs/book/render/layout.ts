@@ -100,9 +100,9 @@ function renderNavigation(root: string, { navigation, path, sections }: LayoutOp
   const renderItem = (chapter: Chapter) => {
     const isCurrent = chapter.path === path;
     const href = root + sitePathOf(chapter.path);
-    const link = attributes({ href, 'aria-current': isCurrent ? 'page' : null });
+    const linkAttributes = attributes({ href, 'aria-current': isCurrent ? 'page' : null });
     const outline = isCurrent && sections.length > 0 ? `<ul>${sectionItems.join('')}</ul>` : '';
-    return `<li><a${link}>${escapeHtml(chapter.title)}</a>${outline}</li>`;
+    return `<li><a${linkAttributes}>${escapeHtml(chapter.title)}</a>${outline}</li>`;
   };
   const code = { title: 'Code', chapters: [{ path: SOURCE_PAGE, title: SOURCE_PAGE_TITLE }] };
   const groups = [...navigation, code].map(({ title, chapters }) => {
@@ -118,14 +118,18 @@ function renderNeighbours(root: string, { navigation, path }: LayoutOptions): st
   if (index === -1) return '';
   const renderLink = (chapter: Chapter | undefined, rel: string, label: string) => {
     if (chapter === undefined) return '';
-    const link = attributes({ rel, href: root + sitePathOf(chapter.path) });
-    return `<a${link}><small>${label}</small> ${escapeHtml(chapter.title)}</a>`;
+    const linkAttributes = attributes({ rel, href: root + sitePathOf(chapter.path) });
+    return `<a${linkAttributes}><small>${label}</small> ${escapeHtml(chapter.title)}</a>`;
   };
   const previous = renderLink(chapters[index - 1], 'prev', 'Previous');
   const next = renderLink(chapters[index + 1], 'next', 'Next');
   return `<nav class="neighbours" aria-label="Previous and next chapter">${previous}${next}</nav>`;
 }
 
+/**
+ * The side pane. It shows a source file, and lets the reader step through a story. `book-frames`
+ * holds the call stack, and `book-verdict` says whether the story printed its recorded output.
+ */
 const PANE = `<aside id="book-pane" aria-label="Source code">
 <div class="bar">
 <span id="book-file"></span><span id="book-file-note" class="hint"></span>
@@ -144,6 +148,7 @@ const PANE = `<aside id="book-pane" aria-label="Source code">
 </div>
 </aside>`;
 
+/** The search dialog. A *file header* is the comment at the top of a source file. */
 const SEARCH_DIALOG = `<dialog id="book-search" aria-label="Search">
 <form method="dialog">${SEARCH_ICON}
 <input id="book-query" type="search" aria-label="Search pages and file headers"
