@@ -18,8 +18,8 @@ export class SteadyWallClock {
   /** How far the time of day is ahead of the monotonic clock. */
   #offsetMs: number;
   /** The previous result, and the monotonic time at which it was returned. */
-  #lastMs = Number.NEGATIVE_INFINITY;
-  #lastAtMs = 0;
+  #lastResultMs = Number.NEGATIVE_INFINITY;
+  #lastMonotonicMs = 0;
 
   /** `originMs` is the time of day at monotonic time 0. Pass it if a precise value is known. */
   constructor(clock: Pick<Clock, 'now' | 'wallNow'>, originMs = clock.wallNow() - clock.now()) {
@@ -29,14 +29,15 @@ export class SteadyWallClock {
 
   /** Returns milliseconds since the Unix epoch. */
   now(): number {
-    const atMs = this.#clock.now();
+    const monotonicMs = this.#clock.now();
     const wallMs = this.#clock.wallNow();
     // The monotonic estimate, clamped to the wall clock's current tick.
-    const exactMs = Math.min(Math.max(wallMs, atMs + this.#offsetMs), wallMs + TICK_MS);
-    this.#offsetMs = exactMs - atMs;
-    const minMs = this.#lastMs + (atMs - this.#lastAtMs) / SLOWDOWN_FACTOR;
-    this.#lastMs = Math.max(exactMs, minMs);
-    this.#lastAtMs = atMs;
-    return this.#lastMs;
+    const estimateMs = Math.min(Math.max(wallMs, monotonicMs + this.#offsetMs), wallMs + TICK_MS);
+    this.#offsetMs = estimateMs - monotonicMs;
+    const minResultMs =
+      this.#lastResultMs + (monotonicMs - this.#lastMonotonicMs) / SLOWDOWN_FACTOR;
+    this.#lastResultMs = Math.max(estimateMs, minResultMs);
+    this.#lastMonotonicMs = monotonicMs;
+    return this.#lastResultMs;
   }
 }

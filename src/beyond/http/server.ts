@@ -52,7 +52,7 @@ export interface HttpOptions {
   readonly origins?: readonly string[];
 }
 
-/** Size limits and timeouts. Programs written for version 1.2 pass these field names. */
+/** Size limits and timeouts. The field names are part of the public API, and cannot change. */
 export interface HttpLimits {
   readonly bodyBytes: number;
   /** The size limit for the headers, including the request line. */
@@ -105,6 +105,8 @@ export interface HttpHost {
 
 /** The client address that the replica sees for HTTP requests. No network address equals it. */
 const HTTP_CLIENT = 'http';
+/** The sender that is reported for a rejected request or an error if no address is known. */
+const UNKNOWN_ADDRESS = 'http';
 /** The response for each error code that Node reports for an unreadable request. */
 const PARSE_ERROR_RESPONSES: ReadonlyMap<string | null, readonly [status: number, why: string]> =
   new Map([
@@ -159,7 +161,7 @@ export class HttpServer {
   readonly #clients: ClientPool;
   readonly #http: NodeServer;
   readonly #connectionStates = new WeakMap<Socket, Connection>();
-  readonly #connections: ConnectionLimit;
+  readonly #connectionLimit: ConnectionLimit;
   readonly #watchers = new Set<ServerResponse>();
   readonly #deadConnections: DeadConnectionDetector;
   readonly #deadConnectionTimer: NodeJS.Timeout;
@@ -167,6 +169,7 @@ export class HttpServer {
   #rejectedCount = 0;
   #ignoredRequests = 0;
   #replica: ServedReplica | null = null;
+  /** Counts the messages to and from the replica, to give each a sequence number in the trace. */
   #messageCount = 0;
 
   private constructor(
@@ -185,12 +188,12 @@ export class HttpServer {
     const configuredUids = [...cluster.keys()];
     const getVoters = () => this.#replica?.uids ?? configuredUids;
     // A request id contains the log position at which it was created. This returns the current
-    // position: on the master, its instance number; in leaderless mode, the store's version
-    // (`reached`). A server that is neither master nor leaderless may lag behind, so it returns
-    // null (unknown).
+    // position, or null (unknown) on a server that is not the master and so may lag behind.
     const getCurrentInstance = () => {
       const replica = this.#replica;
-      return replica?.reached ?? (replica?.master === uid ? replica.instanceNumber : null);
+      // Leaderless mode has no log, and uses the store's version counter as the position.
+      const leaderlessPosition = replica?.reached;
+      return leaderlessPosition ?? (replica?.master === uid ? replica.instanceNumber : null);
     };
     this.#clients = new ClientPool(getVoters, pickServer, getCurrentInstance, (to, message) => {
       if (to === uid) this.#sendToReplica(message);
@@ -198,10 +201,10 @@ export class HttpServer {
     });
     network.listen((from, reply) => from !== uid && this.#clients.receive(from, reply));
     this.#http = this.#createServer();
-    this.#connections = new ConnectionLimit(this.#http, {
+    this.#connectionLimit = new ConnectionLimit(this.#http, {
       maxConnections: limits.connections,
       reservedDescriptors: RESERVED_DESCRIPTORS,
-      onRefused: (socket, why) => this.#reportRejection(formatPeerAddress(socket), why),
+      onRefused: (socket, why) => this.#reportRejection(formatRemoteAddress(socket), why),
     });
     this.#deadConnections = new DeadConnectionDetector(tcpTable);
     const intervalMs = limits.idleMs / CHECKS_PER_IDLE_TIMEOUT;
@@ -275,7 +278,7 @@ export class HttpServer {
   close(): void {
     clearInterval(this.#deadConnectionTimer);
     this.#http.close();
-    this.#connections.destroyAll();
+    this.#connectionLimit.destroyAll();
     this.#clients.stop();
     this.#network.close();
   }
@@ -316,7 +319,7 @@ export class HttpServer {
     } catch (error) {
       throw new Failure(describeBindError(error, address));
     }
-    this.#http.on('error', (error) => this.#reportRejection('http', describeError(error)));
+    this.#http.on('error', (error) => this.#reportRejection(UNKNOWN_ADDRESS, describeError(error)));
   }
 
   // In-process messages between the client sessions and the replica.
@@ -400,7 +403,7 @@ export class HttpServer {
     body: RequestBody,
     isQueueFull: boolean,
   ): Promise<void> {
-    const metricLabels = { route: 'none' };
+    const metricLabels = { route: 'none' }; // until `#dispatch` finds a route
     let result: HttpResponse | HttpError;
     try {
       if (isQueueFull) {
@@ -417,7 +420,7 @@ export class HttpServer {
           : new HttpError(500, `internal error: ${describeError(error)}`);
       result = httpError;
       if (REPORTED_STATUSES.has(httpError.status)) {
-        this.#reportRejection(formatPeerAddress(request.socket), httpError.message);
+        this.#reportRejection(formatRemoteAddress(request.socket), httpError.message);
       }
     }
     // Node discards any data that follows a request with `Upgrade`, so that request must be the
@@ -463,7 +466,7 @@ export class HttpServer {
     const { patienceMs: clusterTimeoutMs, heartbeatMs } = this.#limits;
     const counts = {
       answered: this.#responseCounts,
-      connections: this.#connections.count,
+      connections: this.#connectionLimit.count,
       watchers: this.#watchers.size,
       rejected: this.#rejectedCount,
     };
@@ -489,7 +492,7 @@ export class HttpServer {
     const { status, headers, body } = result;
     const stream = result instanceof HttpError ? undefined : result.stream;
     // A watcher never becomes idle, so watchers must leave connections for other clients.
-    const maxWatchers = Math.min(this.#limits.watchers, Math.ceil(this.#connections.max / 2));
+    const maxWatchers = Math.min(this.#limits.watchers, Math.ceil(this.#connectionLimit.max / 2));
     if (stream !== undefined && this.#watchers.size >= maxWatchers) {
       return this.#send(
         response,
@@ -539,7 +542,7 @@ export class HttpServer {
     const [status, why] = describeParseError(error);
     const httpError = new HttpError(status, why, { closesConnection: true });
     this.#reportRejection(
-      formatPeerAddress(socket),
+      formatRemoteAddress(socket),
       `${why} (${errorCodeOf(error) ?? describeError(error)})`,
     );
     const connection = this.#connectionOf(socket);
@@ -584,7 +587,10 @@ export class HttpServer {
   }
 }
 
-/** Tests for a `ServedReplica`. A replica that has `changesFrom` also has the rest of that type. */
+/**
+ * Tests whether a replica has the methods that the routes use. It checks only for `changesFrom`,
+ * which reads the changes for `/watch`: a replica with that method also has the others.
+ */
 function isServable(replica: ReplicatedValue): replica is ReplicatedValue & ServedReplica {
   return 'changesFrom' in replica;
 }
@@ -601,8 +607,8 @@ function describeParseError(error: Error): readonly [status: number, why: string
   return PARSE_ERROR_RESPONSES.get(errorCodeOf(error)) ?? [400, 'the request is not valid HTTP'];
 }
 
-function formatPeerAddress({ remoteAddress, remotePort }: Socket): string {
-  if (remoteAddress === undefined || remotePort === undefined) return 'http';
+function formatRemoteAddress({ remoteAddress, remotePort }: Socket): string {
+  if (remoteAddress === undefined || remotePort === undefined) return UNKNOWN_ADDRESS;
   return formatAddress({ host: remoteAddress, port: remotePort });
 }
 

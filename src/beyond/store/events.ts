@@ -8,7 +8,7 @@ import { isLargePositiveInteger, isRequestId } from '../../wire/fields.ts';
 import { type EventsOf, isText } from '../../wire/replica-events.ts';
 import { isListOf, isOneOf, isStringMatching, isUid, orNull } from '../../wire/shapes.ts';
 
-const inInstance = { instanceNumber: isLargePositiveInteger };
+const instanceNumberField = { instanceNumber: isLargePositiveInteger };
 /** The digest of a state. */
 const isDigest = isStringMatching(/^[0-9a-f]+$/);
 
@@ -19,7 +19,7 @@ export const STORE_EVENT_SCHEMAS = {
    * its client does not wait for the result. `digest` is the hash of the resulting state.
    */
   apply: {
-    ...inInstance,
+    ...instanceNumberField,
     requests: isListOf(orNull(isRequestId)),
     answers: isListOf<string>(isText),
     digest: isDigest,
@@ -33,7 +33,7 @@ export const STORE_EVENT_SCHEMAS = {
    * - `installed`: the download is complete, and has replaced this server's state.
    */
   snapshot: {
-    ...inInstance,
+    ...instanceNumberField,
     what: isOneOf('taken', 'restored', 'reading', 'installed'),
     from: orNull(isUid),
     digest: orNull(isDigest),
@@ -48,7 +48,7 @@ export const STORE_EVENT_SCHEMAS = {
    * - `left`: this server was removed, and may now shut down.
    */
   members: {
-    ...inInstance,
+    ...instanceNumberField,
     what: isOneOf('changed', 'overtaken', 'past', 'removed', 'left'),
     voters: isListOf(isUid),
     /** The members that do not vote. */

@@ -26,7 +26,7 @@ const QUERY_INTERVAL_MS = 100;
 const PROBE_INTERVAL_MS = 1_000;
 /** The minimum wait for a peer that is not running, in case it is just starting. */
 const MIN_WAIT_MS = 300;
-/** The wait for such a peer is also at least this many times the slowest round trip so far. */
+/** `MIN_WAIT_MS` is raised to this many times the slowest round trip so far, if that is longer. */
 const GRACE_ROUND_TRIPS = 4;
 /** The timeout for a silent peer, whose machine is down or unreachable. */
 const SILENT_TIMEOUT_MS = 5_000;
@@ -39,7 +39,7 @@ interface PeerPoll {
   /** The time until the first response: an answer, or a report that the port is closed. */
   responseMs: number | null;
   /** Whether the peer has answered that it has not seen this server vote. */
-  hasSeenNoVote: boolean;
+  hasAnsweredNo: boolean;
   /** The probe that detects whether the peer's port is closed; null until it is started. */
   portProbe: PortProbe | null;
 }
@@ -63,7 +63,7 @@ export class Inquiry {
     const initialPoll = {
       askedAtMs: null,
       responseMs: null,
-      hasSeenNoVote: false,
+      hasAnsweredNo: false,
       portProbe: null,
     };
     this.#peers = new Map(peers.map((uid) => [uid, { ...initialPoll }]));
@@ -76,24 +76,24 @@ export class Inquiry {
 
   /**
    * Handles a peer's answer. `hasVoted` says whether the peer has seen this server vote. It is null
-   * if the message is not an answer, but the question of the peer's own bootstrap poll.
+   * if the peer has not sent an answer, but a question, because it is running its own poll.
    */
   hear(from: Uid, hasVoted: boolean | null): void {
     const peer = this.#peers.get(from);
     if (peer === undefined) return;
     if (hasVoted === true) return this.#finish(from);
     if (hasVoted === null) {
-      if (!peer.hasSeenNoVote) this.#network.ask(from);
+      if (!peer.hasAnsweredNo) this.#network.ask(from);
       return;
     }
-    peer.hasSeenNoVote = true;
+    peer.hasAnsweredNo = true;
     this.#recordResponseTime(peer);
     this.#finishIfDue();
   }
 
   #askAll(): void {
     for (const [uid, peer] of this.#peers) {
-      if (peer.hasSeenNoVote) continue;
+      if (peer.hasAnsweredNo) continue;
       const address = this.#network.addressOf(uid);
       const isLookupPending = address === null && this.#network.isSought(uid);
       if (isLookupPending) continue;
@@ -126,8 +126,8 @@ export class Inquiry {
       SILENT_TIMEOUT_MS,
       Math.max(MIN_WAIT_MS, GRACE_ROUND_TRIPS * slowestMs),
     );
-    const deadlineMs = ({ hasSeenNoVote, askedAtMs, responseMs }: PeerPoll) => {
-      if (hasSeenNoVote) return 0;
+    const deadlineMs = ({ hasAnsweredNo, askedAtMs, responseMs }: PeerPoll) => {
+      if (hasAnsweredNo) return 0;
       if (askedAtMs === null) return this.#startedAtMs + LOOKUP_TIMEOUT_MS;
       return askedAtMs + (responseMs === null ? SILENT_TIMEOUT_MS : graceMs);
     };

@@ -1,8 +1,8 @@
 /**
  * Compares a user's protocol with Paxos, by giving both the same inputs. Only their replies and
  * proposed values are compared, so it does not matter how the protocol is written, or in which
- * field of the acceptor's state (its *memory*) it stores the promise. The accepted proposal must be
- * in the field `accepted`, because a promise reports that field.
+ * field of the acceptor's state (its *memory*) it stores the promised id. The accepted proposal
+ * must be in the field `accepted`, because the reply to a prepare (a *promise*) reports that field.
  */
 import {
   type Accepted,
@@ -85,7 +85,7 @@ function compareAcceptors(protocol: Protocol): Comparison {
       const requests = [...pair.requests, request];
       if (user.answer !== paxos.answer) {
         const input = `A server receives ${requests.map(formatRequest).join(', then ')}.`;
-        return difference(input, user.answer, paxos.answer);
+        return reportDifference(input, user.answer, paxos.answer);
       }
       if (user.memory === null || paxos.memory === null) continue;
       const key = `${memoryKey(user.memory)} ${memoryKey(paxos.memory)}`;
@@ -105,7 +105,10 @@ function isRepeated({ promised, accepted }: AcceptorMemory, { id, value }: Reque
   return id === (value === null ? promised : accepted?.id);
 }
 
-/** Returns the acceptor's next memory, and its answer as the proposer sees it. */
+/**
+ * Delivers a request to an acceptor. Returns the acceptor's next memory, which is null if it
+ * refuses the request, and its answer as the proposer sees it.
+ */
 function deliver(protocol: Protocol, before: AcceptorMemory, { id, value }: Request) {
   const memory = value === null ? protocol.prepare(before, id) : protocol.accept(before, id, value);
   if (memory === null) return { memory, answer: 'no' };
@@ -125,7 +128,7 @@ function compareProposers(protocol: Protocol): Comparison {
       if (user === paxos) continue;
       const reports = accepted.map(formatAccepted).join(', ') || 'no accepted value';
       const input = `A proposer wants "${ownValue}", and the promises report ${reports}.`;
-      return difference(input, `propose "${user}"`, `propose "${paxos}"`);
+      return reportDifference(input, `propose "${user}"`, `propose "${paxos}"`);
     }
   }
   return { kind: 'same' };
@@ -164,7 +167,7 @@ function sequences<T>(items: readonly T[], length: number): T[][] {
   return sequences(items, length - 1).flatMap((list) => items.map((item) => [...list, item]));
 }
 
-function difference(input: string, user: string, paxos: string): Comparison {
+function reportDifference(input: string, user: string, paxos: string): Comparison {
   return { kind: 'different', lines: [input, `Your rules: ${user}`, `Paxos:      ${paxos}`] };
 }
 

@@ -98,10 +98,13 @@ export interface Captions {
   readonly nextLabel: string;
 }
 
-const NO_EXTRAS = { tone: 'neutral', takeaway: '', note: '', answers: [] } as const;
+const SCREEN_DEFAULTS = { tone: 'neutral', takeaway: '', note: '', answers: [] } as const;
 const NACK_NOTE = 'A refusal is called a *nack*, short for negative acknowledgement.';
 
-/** Returns one screen per click. The title reveals the ending only when the picture shows it. */
+/**
+ * Returns one screen per click. The title reveals the ending only when the picture shows it.
+ * `detail` says which parts of the protocol are shown, such as proposal ids.
+ */
 export function playbackScreens(
   playback: Playback,
   detail: DetailLevel,
@@ -113,7 +116,7 @@ export function playbackScreens(
     if (nextLabel === null)
       return { ...endingScreen(playback, frame), takeaway, nextLabel: lastLabel };
     const narration = narrationOf(frame) || opening;
-    return { ...NO_EXTRAS, title, narration, picture: clusterPicture(frame), nextLabel };
+    return { ...SCREEN_DEFAULTS, title, narration, picture: clusterPicture(frame), nextLabel };
   });
 }
 
@@ -150,7 +153,7 @@ export function replayScreens(
     index === 1 ? 'from its start' : 'paused just before your rule takes effect';
   const { next: labelBeforeDivergence } = before;
   const paused: Screen = {
-    ...NO_EXTRAS,
+    ...SCREEN_DEFAULTS,
     title: 'The same schedule, with your new rule',
     narration: `${opening} Here is the schedule that just failed, ${pausePosition}.`.trim(),
     picture: clusterPicture(before),
@@ -177,7 +180,14 @@ export function questionScreen(
   answers: readonly AnswerOnScreen[],
 ): Screen {
   const { picture, takeaway: narration } = failure;
-  return { ...NO_EXTRAS, title, narration, picture, answers, nextLabel: 'Show me the answer' };
+  return {
+    ...SCREEN_DEFAULTS,
+    title,
+    narration,
+    picture,
+    answers,
+    nextLabel: 'Show me the answer',
+  };
 }
 
 /** Returns a copy of a question's screen that shows the picture of an earlier screen. */
@@ -191,7 +201,7 @@ export function illustratedScreen(
   texts: Pick<Screen, 'title' | 'narration' | 'nextLabel'> &
     Partial<Pick<Screen, 'tone' | 'takeaway'>>,
 ): Screen {
-  return { ...NO_EXTRAS, ...texts, picture: { kind } };
+  return { ...SCREEN_DEFAULTS, ...texts, picture: { kind } };
 }
 
 function narrationOf({ told: narration }: Frame): string {
@@ -210,7 +220,7 @@ function endingScreen(playback: Playback, last: Frame): Omit<Screen, 'nextLabel'
     stuck: 'Nobody can get the seat',
   };
   return {
-    ...NO_EXTRAS,
+    ...SCREEN_DEFAULTS,
     title: titles[ending],
     tone: ending === 'agreed' ? 'good' : 'bad',
     narration: narrationOf(last),
@@ -218,11 +228,12 @@ function endingScreen(playback: Playback, last: Frame): Omit<Screen, 'nextLabel'
   };
 }
 
+/** Describes the first proposal that a quorum accepts: its value, and who has accepted it. */
 function describeAgreement({ model, events }: Playback): string {
-  const { stateAfter, round } = events.find((event) =>
+  const { stateAfter, round: roundIndex } = events.find((event) =>
     completesQuorum(model, event),
   ) as PlaybackEvent;
-  const { value, acceptedBy } = stateAfter.rounds[round] as Round;
+  const { value, acceptedBy } = stateAfter.rounds[roundIndex] as Round;
   const voters = formatNameList(acceptedBy);
   return `In the end “${value}” is chosen, by ${voters}, and no other value is.`;
 }

@@ -25,6 +25,7 @@ const COMPACTION_PREDICATES = {
     },
   },
   snapshot: {
+    // A server that was behind has replaced its state with a peer's snapshot.
     'a snapshot installed after an absence': ({ what }) => what === 'installed',
   },
   crash: {
@@ -47,12 +48,13 @@ const LATE_REPLY_TO_OWNER = 'a late reply to the owner of a compacted instance';
  * the server that takes the snapshot knows of a chosen no-op that is not among the barrier's
  * dependencies.
  */
-const NO_OP_AFTER_BARRIER = 'a snapshot taken while a no-op outside its barrier is known';
+const NO_OP_NOT_IN_BARRIER_DEPENDENCIES =
+  'a snapshot taken while a no-op outside its barrier is known';
 
 export const LEADERLESS_SITUATIONS = [
   ...situationNames(COMPACTION_PREDICATES),
   LATE_REPLY_TO_OWNER,
-  NO_OP_AFTER_BARRIER,
+  NO_OP_NOT_IN_BARRIER_DEPENDENCIES,
 ] as const;
 export type LeaderlessSituation = (typeof LEADERLESS_SITUATIONS)[number];
 
@@ -90,7 +92,7 @@ export class LeaderlessSituations extends SituationCounter<LeaderlessSituation> 
       if (!isEpaxosLink(value)) return;
       const { placed: command, after: dependencies } = value;
       if (command === null) noOps.add(instanceNumber);
-      // A barrier is encoded as a read.
+      // A command with the field `read` is a barrier.
       else if ('read' in command) this.#barrierDependencies.set(instanceNumber, dependencies);
     }
     if (event.event !== 'snapshot' || event.what !== 'taken') return;
@@ -99,7 +101,8 @@ export class LeaderlessSituations extends SituationCounter<LeaderlessSituation> 
     const haveSameOwner = (a: number, b: number) => (a - b) % this.#serverCount === 0;
     // A dependency also covers all earlier instances of the same owner.
     const isDependency = (number: number) =>
-      dependencies.some((last) => number <= last && haveSameOwner(last, number));
-    if ([...noOps].some((number) => !isDependency(number))) this.reached(NO_OP_AFTER_BARRIER);
+      dependencies.some((dependency) => number <= dependency && haveSameOwner(dependency, number));
+    if ([...noOps].some((number) => !isDependency(number)))
+      this.reached(NO_OP_NOT_IN_BARRIER_DEPENDENCIES);
   }
 }

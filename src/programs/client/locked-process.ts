@@ -88,7 +88,8 @@ export class LockedProcess {
       stdio: ['pipe', 'ignore', 'ignore'],
       detached,
     });
-    this.#child = spawn('sh', ['-c', START_SCRIPT, 'hold', ...command], {
+    const scriptName = 'hold'; // becomes `$0`, which the shell prints in its error messages
+    this.#child = spawn('sh', ['-c', START_SCRIPT, scriptName, ...command], {
       stdio: ['inherit', 'inherit', 'inherit', 'pipe'],
       env,
       detached,

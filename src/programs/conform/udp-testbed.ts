@@ -72,7 +72,8 @@ export class UdpTestbed implements Testbed {
     for (const uid of [...uids.filter((uid) => uid !== TESTED_UID), CLIENT]) {
       const socket = await openSocket({ host: LOOPBACK, port: 0 });
       this.#sockets.set(uid, socket);
-      socket.on('error', () => {}); // some systems report a datagram to a closed port here
+      // Some systems raise an error on the socket after it has sent a datagram to a closed port.
+      socket.on('error', () => {});
       if (uid === CLIENT) continue;
       socket.on('message', (datagram, { port }) => {
         this.#datagramCount += 1;
@@ -202,15 +203,18 @@ export class UdpTestbed implements Testbed {
     });
   }
 
-  /** Runs the event loop until it has polled the sockets without finding a datagram. */
+  /**
+   * Runs the event loop until it has polled the sockets without finding a datagram. Gives up if the
+   * server floods its peers, which means more than `MAX_DATAGRAMS` since its start.
+   */
   async #readPendingDatagrams(): Promise<void> {
-    let before: number;
+    let previousCount: number;
     do {
-      before = this.#datagramCount;
+      previousCount = this.#datagramCount;
       // The event loop polls the sockets at least once between two immediates.
       await nextImmediate();
       await nextImmediate();
-    } while (this.#datagramCount > before && this.#datagramCount <= MAX_DATAGRAMS);
+    } while (this.#datagramCount > previousCount && this.#datagramCount <= MAX_DATAGRAMS);
   }
 }
 

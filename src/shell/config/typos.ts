@@ -28,19 +28,19 @@ export function closestName(typed: string, names: readonly string[]): string | n
     const other = normalizeName(name);
     return other.length >= MIN_FUZZY_LENGTH && isOneEditApart(word, other);
   });
-  const [match = null, second] = exactMatches.length > 0 ? exactMatches : nearMatches;
-  return second === undefined ? match : null;
+  const [match = null, secondMatch] = exactMatches.length > 0 ? exactMatches : nearMatches;
+  return secondMatch === undefined ? match : null;
 }
 
 function normalizeName(name: string): string {
   return name.toLowerCase().replaceAll(/[\s_-]/g, '');
 }
 
-function isOneEditApart(first: string, other: string): boolean {
+function isOneEditApart(first: string, second: string): boolean {
   let index = 0;
-  while (index < first.length && first[index] === other[index]) index += 1;
+  while (index < first.length && first[index] === second[index]) index += 1;
   const a = first.slice(index);
-  const b = other.slice(index);
+  const b = second.slice(index);
   const isSwapped = a[0] === b[1] && a[1] === b[0] && a.slice(2) === b.slice(2);
   return isSwapped || a.slice(1) === b.slice(1) || a.slice(1) === b || a === b.slice(1);
 }
@@ -53,6 +53,11 @@ function optionsOf(command: Command): readonly Option[] {
 /** Returns the option that `flag` names exactly, like `-v` or `--verbose`. */
 export function findOption(command: Command, flag: string): Option | undefined {
   return optionsOf(command).find(({ short, long }) => flag === short || flag === long);
+}
+
+/** Whether an option must be followed by a value, which commander calls `required`. */
+function takesValue(option: Option | undefined): boolean {
+  return option?.required === true;
 }
 
 /** Whether a word is meant as a flag. `-` and negative numbers are values. */
@@ -80,7 +85,7 @@ export function fixFlagSpelling(command: Command, args: readonly string[]): read
     const option = isOperand ? undefined : guessOption(command, typed);
     const flag = typed === option?.short ? typed : option?.long;
     if (flag === undefined) fixed.push(word);
-    else if (option?.required) fixed.push(flag, ...(value === '' ? rest.splice(0, 1) : [value]));
+    else if (takesValue(option)) fixed.push(flag, ...(value === '' ? rest.splice(0, 1) : [value]));
     else if (/^(?:true|yes|1)?$/.test(value)) fixed.push(flag);
     else if (!/^(?:false|no|0)$/.test(value)) fixed.push(flag, value);
   }
@@ -95,8 +100,11 @@ function guessOption(command: Command, typed: string): Option | undefined {
   const short = `-${name}`;
   // A prefix may stand for a flag, if it is unambiguous.
   const isLongEnough = name.length >= MIN_PREFIX_LETTERS;
-  const [completed, second] = flags.filter((flag) => isLongEnough && flag.startsWith(long));
-  const intended = closestName(long, flags) ?? (second === undefined ? completed : undefined);
+  const [completion, secondCompletion] = flags.filter(
+    (flag) => isLongEnough && flag.startsWith(long),
+  );
+  const intended =
+    closestName(long, flags) ?? (secondCompletion === undefined ? completion : undefined);
   return findOption(command, typed) ?? findOption(command, intended ?? short);
 }
 
@@ -112,15 +120,16 @@ export function cleanArguments(command: Command, args: readonly string[]): reado
     const flag = words[index]?.trimEnd() ?? '';
     const option = findOption(command, flag);
     if (option !== undefined) words[index] = flag;
-    else if (findOption(command, flag.slice(0, 2))?.required && findOption(command, `-${flag}`)) {
+    else if (takesValue(findOption(command, flag.slice(0, 2))) && findOption(command, `-${flag}`)) {
       const corrected = commandLine(command.name(), words.with(index, `-${flag}`));
       throw new UsageError(`unknown option '${flag}'; try: ${corrected}`);
     }
-    if (!option?.required) continue;
+    if (option === undefined || !takesValue(option)) continue;
     index += 1;
     const value = words[index] ?? '';
-    // The value of a verbatim option is user data, such as a key, and may look like a flag.
-    if (VERBATIM_OPTION.test(option.flags) || findOption(command, value) === undefined) continue;
+    // User data, such as a key of the store, may look like a flag.
+    const isUserData = VERBATIM_OPTION.test(option.flags);
+    if (isUserData || findOption(command, value) === undefined) continue;
     throw new UsageError(
       `${flag} needs a value, but is followed by the flag ${value}; usage: ${option.flags}`,
     );
@@ -155,7 +164,7 @@ export function classifyArguments(command: Command, args: readonly string[]) {
   const rest = [...args];
   for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
     const option = findOption(command, word);
-    const valueCount = option?.required ? 1 : 0;
+    const valueCount = takesValue(option) ? 1 : 0;
     if (word === '--') groups.operands.push(...rest.splice(0));
     else if (option !== undefined) groups.options.push(word, ...rest.splice(0, valueCount));
     else groups[looksLikeFlag(word) ? 'unknown' : 'operands'].push(word);

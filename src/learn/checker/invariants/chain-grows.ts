@@ -1,8 +1,9 @@
 /**
  * Invariant 7: a server's instance number never decreases, and only a catch-up may skip instances.
  *
- * *Catch-up* means that a server that is behind copies the state of another one. Otherwise it
- * advances by one *link*, an entry of the chain (the replicated log), at a time.
+ * *Catch-up* means that a server that is behind copies the state of another one, from a `catchup`
+ * message or from the chunks of a snapshot. Otherwise it advances by one *link*, an entry of the
+ * chain (the replicated log), at a time.
  */
 
 import type { Invariant } from './invariant.ts';
@@ -38,7 +39,7 @@ export const CHAIN_ONLY_GROWS: Invariant = {
         }
         return null;
       },
-      // The server has moved to another instance by applying `link`. Null means by catch-up.
+      // The server has moved to another instance: by applying `link`, or by catch-up if it is null.
       advance: ({ instanceNumber, link }, server) => {
         const { previousInstanceNumber } = server;
         const step = `from instance ${previousInstanceNumber} to ${instanceNumber}`;

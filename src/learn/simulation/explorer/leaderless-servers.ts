@@ -44,7 +44,11 @@ export interface Effect {
   readonly sent: readonly number[];
   /** How often the server saved its state. */
   readonly saves: number;
-  /** The instances chosen or executed in this turn, as `#1 chosen …` or `#1 version 2`. */
+  /**
+   * One line for each instance that was chosen (`#1 chosen …`) or executed (`#1 version 2`) in this
+   * turn. The *version* is a number that a command gets when it is executed. It must be the same at
+   * every server.
+   */
   readonly facts: readonly string[];
 }
 
@@ -54,7 +58,9 @@ class InjectedCrashError extends Error {}
 class ExploredInstance extends LeaderlessInstance {
   /** Only the state that affects future behaviour, so that equivalent states compare equal. */
   get canonicalState(): unknown {
-    const { state, proposer, learner, reportedDependencies, preAcceptRecordsByPromiser } = this;
+    const { state, proposer, learner, reportedDependencies } = this;
+    // Each promise reports how its sender answered the pre-accept.
+    const { preAcceptRecordsByPromiser: reportsInPromises } = this;
     if (state.chosen !== null) return state.chosen;
     const sortedEntries = (map: ReadonlyMap<string, unknown> | null) => map && [...map].sort();
     const accepted = learner.state.acceptances
@@ -63,7 +69,7 @@ class ExploredInstance extends LeaderlessInstance {
     const { proposalId, highestNumber, proposedValue, highestAcceptedValue } = proposer.state;
     const isPreparing = proposalId !== null && proposedValue === null;
     const roundProgress = isPreparing
-      ? [sortedEntries(preAcceptRecordsByPromiser), highestAcceptedValue]
+      ? [sortedEntries(reportsInPromises), highestAcceptedValue]
       : proposedValue;
     const preAcceptReplies = this.hasPromised ? null : sortedEntries(reportedDependencies);
     return [state, proposalId, highestNumber, roundProgress, accepted, preAcceptReplies];
@@ -80,7 +86,7 @@ export class ExploredReplica extends Leaderless {
     return `${this.uid}-00000000-1`;
   }
 
-  /** Called when the replica saves: returns its instances, in groups called *pages*. */
+  /** The data that the replica saves to disk: its instances, in groups called *pages*. */
   protected override get kept(): unknown {
     return { instances: this.instancePages };
   }
@@ -150,14 +156,14 @@ export class KeyedInternTable<T> {
 
 /** A cache keyed by a pair of numbers. */
 export class PairCache<T> {
-  readonly #rows = new Map<number, Map<number, T>>();
+  readonly #innerMaps = new Map<number, Map<number, T>>();
 
   /** Returns the cached value for the pair. Calls `create` if there is none yet. */
   getOrCreate(first: number, second: number, create: () => T): T {
-    const row = this.#rows.get(first) ?? new Map<number, T>();
-    if (row.size === 0) this.#rows.set(first, row);
-    const value = row.get(second) ?? create();
-    row.set(second, value);
+    const innerMap = this.#innerMaps.get(first) ?? new Map<number, T>();
+    if (innerMap.size === 0) this.#innerMaps.set(first, innerMap);
+    const value = innerMap.get(second) ?? create();
+    innerMap.set(second, value);
     return value;
   }
 }

@@ -1,11 +1,11 @@
 /// <reference lib="dom" />
 /**
- * The upper part of the documentation site's code pane: one source file, with the lines under
- * discussion marked. If the reader has edited the file, the view shows the edits as a diff.
+ * Shows one source file in the documentation site's code pane, and marks the lines under
+ * discussion. If the reader has edited the file, the view shows the edits as a diff.
  *
- * `h` creates an HTML element.
+ * `h('tag.class', …)` creates an HTML element.
  */
-import { locateChange, locateQuotation } from '../quotation.ts';
+import { locateChange as locateLineToEdit, locateQuotation } from '../quotation.ts';
 import type { SourceData } from '../site-data.ts';
 import { indentWrappedLines } from './article.ts';
 import { centreRows, elementById, h } from './dom.ts';
@@ -18,8 +18,8 @@ export type Focus =
   /** The lines that a listing in the text quotes. */
   | { readonly kind: 'quotation'; readonly lines: readonly string[] }
   /**
-   * The line that an exercise asks the reader to edit. It contains `text`, and follows the
-   * declaration of `name`.
+   * The line that an exercise asks the reader to edit. `text` is a part of that line. `name` is a
+   * function or other identifier whose declaration precedes the line.
    */
   | { readonly kind: 'exercise'; readonly text: string; readonly name: string }
   /** The lines that the reader has edited. */
@@ -94,14 +94,14 @@ export class CodeView {
       case 'line':
         return current.slice(focus.line - 1, focus.line);
       case 'edits':
-        return firstRun(this.#rows, isEdit);
+        return firstConsecutiveMatches(this.#rows, isEdit);
       case 'quotation': {
         // If the reader has edited the quoted lines, only the original still has them.
         const locate = (lines: string[]) => locateQuotation(focus.lines, lines);
         return pickRows(current, locate) ?? pickRows(original, locate) ?? [];
       }
       case 'exercise': {
-        const locate = (lines: string[]) => [locateChange(focus.text, focus.name, lines)];
+        const locate = (lines: string[]) => [locateLineToEdit(focus.text, focus.name, lines)];
         return focus.text === '' ? [] : (pickRows(original, locate) ?? []);
       }
     }
@@ -126,7 +126,7 @@ function pickRows(
 }
 
 /** Returns the first run of consecutive items that match. */
-function firstRun<T>(items: readonly T[], matches: (item: T) => boolean): T[] {
+function firstConsecutiveMatches<T>(items: readonly T[], matches: (item: T) => boolean): T[] {
   const start = items.findIndex(matches);
   const end = items.findIndex((item, index) => index > start && !matches(item));
   return start === -1 ? [] : items.slice(start, end === -1 ? undefined : end);
