@@ -302,7 +302,7 @@ suite('LiveRun', () => {
     const statusLine = extractStatusLine(renderLivePage(live.latest(), 'hello'));
     assert.match(
       statusLine,
-      /^hello\nBefore this part, invariant 2 is violated\. Stability: .*server B/,
+      /^hello\nBefore the rows shown, invariant 2 is violated\. Stability: .*server B/,
     );
   });
 

@@ -16,8 +16,9 @@ import { type Address, isLoopback } from '../../shell/config/cluster.ts';
 import { familyOf } from '../../shell/net/udp-socket.ts';
 
 /**
- * The probe's only byte. It must not be 4 or 5, because those values mark the datagrams that
- * `witness.ts` sends.
+ * The probe's only byte. It must not be 4 or 5, because those values mark the datagrams with which
+ * a starting server asks its peers whether it has lost its state file, and their answers
+ * (`witness.ts`).
  */
 const PROBE = Uint8Array.of(6);
 
@@ -39,7 +40,7 @@ export interface Knock {
 
 /**
  * Probes a port, and calls `onClosed` each time that it is found closed.
- * @deprecated Only the deprecated `Witness` uses it.
+ * @deprecated Only the deprecated check for a lost state file (`Witness`) uses it.
  */
 export function knock(
   { host, port }: Address,

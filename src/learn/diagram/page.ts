@@ -86,13 +86,13 @@ export const NO_RUN: LatestPart = { diagram: buildDiagram([]), rowsBefore: 0, ea
 export function renderLivePage(latest: LatestPart, notes = '', errors = ''): string {
   const { diagram, rowsBefore, earlier: earlierViolations } = latest;
   const layout = layOut(diagram, { from: 1, to: diagram.rows.length });
-  const dropped = `${rowsBefore} rows before it are only in the traces`;
+  const omitted = `${rowsBefore} rows came earlier, and are only in the traces`;
   return renderDocument(layout, null, {
     notes: [notes, ...earlierViolations.map(describeEarlierViolation)]
       .filter((text) => text !== '')
       .join('\n'),
     errors,
-    notice: rowsBefore === 0 ? '' : `This is the latest part of the run: ${dropped}.`,
+    notice: rowsBefore === 0 ? '' : `This is the latest part of the run: ${omitted}.`,
     rowsBefore,
   });
 }
@@ -100,7 +100,7 @@ export function renderLivePage(latest: LatestPart, notes = '', errors = ''): str
 function describeEarlierViolation(violation: Violation): string {
   const where = formatViolationLocation(violation);
   const headline = formatViolationHeadline(violation.invariant);
-  return `Before this part, ${headline}. At ${where}: ${violation.why}.`;
+  return `Before the rows shown, ${headline}. At ${where}: ${violation.why}.`;
 }
 
 function renderDocument(layout: Layout, theme: ThemeName | null, messages: PageMessages): string {
@@ -234,6 +234,7 @@ export function renderColumnSelector({ startMs }: Pick<Diagram, 'startMs'>): str
     'time since the first event',
     ...(formatTimeOfDay(startMs) === '' ? [] : ['time of day (UTC)']),
   ];
+  // The page's script recognises a choice by its label. `number` is the row number.
   const options = [...choices, 'number'].map((label) => `<option>${label}</option>`);
   return `<p><label>label rows with <select id="column">${options.join('')}</select></label></p>`;
 }
@@ -264,11 +265,14 @@ export function renderServerCard(uid: Uid, index: number): string {
   );
 }
 
-/** Returns the data for the page's script, which displays all of it as plain text. */
+/**
+ * Returns the data for the page's script, which displays all of it as plain text. The caller adds
+ * `before`, the number of rows that precede the page's first row.
+ */
 export function buildPageData({ diagram, rows }: Layout): Omit<PageData, 'before'> {
   const lastRow = rows.at(-1)?.row.number ?? 0;
   const { uids, standings: stateChanges } = diagram;
-  // A `standing` is a server's state from a given row on. `words` fields hold display text.
+  // Each state change holds a server's state (`standing`) from the given row on.
   const initialStates = uids.map((uid) => ({ row: 0, uid, standing: NOT_STARTED_VIEW }));
   return {
     rows: rows.map((placed) => buildRowData(placed, diagram)),

@@ -22,7 +22,7 @@ import { UdpTransport } from '../../../shell/net/udp-transport.ts';
 import { Alarm } from '../../../shell/runtime/alarm.ts';
 import { Failure } from '../../../shell/runtime/failure.ts';
 import { Throttle } from '../../../shell/runtime/throttle.ts';
-import { ANY_UID } from '../../../wire/shapes.ts';
+import { ANY_UID as ANY_SERVER_NAME } from '../../../wire/shapes.ts';
 import { decodeDatagram, encodeDatagram, isReply } from '../../datagrams.ts';
 import type { MembersReply } from '../../store/messages.ts';
 
@@ -42,7 +42,10 @@ export class ClientNetwork {
   readonly #listeners = new Set<Listener>();
   /** The error text of the latest failed DNS lookup. */
   #lookupError = '';
-  /** The id of this object's own `members` requests, in the format CLIENT-INSTANCE-COUNTER. */
+  /**
+   * The id of this object's own requests for the membership. A request id consists of a client id,
+   * a Paxos instance that the log has reached, and a counter. Here the last two are always 1.
+   */
   readonly #membersRequestId = `${randomBytes(8).toString('hex')}-1-1`;
   #sequenceNumber = 0;
   #ignoredCount = 0;
@@ -50,7 +53,7 @@ export class ClientNetwork {
   private constructor(
     cluster: Cluster,
     authenticator: Envelope,
-    log: (why: string) => void,
+    log: (line: string) => void,
     lookup: Lookup,
   ) {
     this.uids = [...cluster.keys()];
@@ -79,7 +82,7 @@ export class ClientNetwork {
   static async open(
     cluster: Cluster,
     authenticator: Envelope,
-    log: (why: string) => void,
+    log: (line: string) => void,
     lookup: Lookup = systemLookup,
   ): Promise<ClientNetwork> {
     const network = new ClientNetwork(cluster, authenticator, log, lookup);
@@ -154,7 +157,7 @@ export class ClientNetwork {
     if ('rejected' in arrival) return this.#ignore(`${from}: ${arrival.rejected}`);
     const { peer } = arrival;
     if (peer === null) return this.#ignore(`${from} is not the address of a server`);
-    const decoded = decodeDatagram(arrival.body, ANY_UID);
+    const decoded = decodeDatagram(arrival.body, ANY_SERVER_NAME);
     if ('rejected' in decoded) return this.#ignore(`${peer}: ${decoded.rejected}`);
     const { message } = decoded;
     if (!isReply(message)) return this.#ignore(`${peer}: ${message.type} is not a reply`);

@@ -20,7 +20,7 @@ export const STABILITY: Invariant = {
     const { instances, areAllServersTraced } = run;
 
     /** Checks a server's report that `link` is chosen in this instance. */
-    const checkAnnounced = (instanceNumber: number, link: Link) => {
+    const checkReportedAsChosen = (instanceNumber: number, link: Link) => {
       const { chosen, isForgotten: hasMissingEvents } = instances.at(instanceNumber);
       if (chosen === null && hasMissingEvents) return null;
       if (chosen === null) {
@@ -31,7 +31,7 @@ export const STABILITY: Invariant = {
     };
 
     /** Checks that a server enters an instance only after the previous one is decided. */
-    const checkOpened = (instanceNumber: number) => {
+    const checkEnteredInstance = (instanceNumber: number) => {
       // The log before this instance is null until the previous link is chosen.
       const { before: logBefore, isForgotten: hasMissingEvents } = instances.at(instanceNumber);
       if (logBefore !== null || !areAllServersTraced || hasMissingEvents) return null;
@@ -40,12 +40,13 @@ export const STABILITY: Invariant = {
     };
 
     return {
-      chosen: ({ instanceNumber, value }) => checkAnnounced(instanceNumber, value),
-      // The server has entered `instanceNumber` by applying `link`. Null means by a catch-up.
+      chosen: ({ instanceNumber, value }) => checkReportedAsChosen(instanceNumber, value),
+      // The server has entered `instanceNumber` by applying `link`, the value of the previous
+      // instance. `link` is null if the server skipped instances to catch up.
       advance: ({ instanceNumber, link }) =>
-        (link === null ? null : checkAnnounced(instanceNumber - 1, link)) ??
-        checkOpened(instanceNumber),
-      start: ({ state }) => checkOpened(state.instanceNumber),
+        (link === null ? null : checkReportedAsChosen(instanceNumber - 1, link)) ??
+        checkEnteredInstance(instanceNumber),
+      start: ({ state }) => checkEnteredInstance(state.instanceNumber),
     };
   },
 };

@@ -21,7 +21,7 @@ export type ConnectionHandlers = (a: Uid, b: Uid, state: ConnectionState) => Pro
 /** How far the shape around a group of voters extends beyond their cards. */
 const GROUP_PADDING_PX = 13;
 /** The width of the band that joins the cards of a group. */
-const GROUP_BRIDGE_PX = 84;
+const GROUP_BAND_PX = 84;
 /** The distance from the middle of a label's text down to its baseline. */
 const BASELINE_OFFSET_PX = 4;
 
@@ -93,21 +93,21 @@ function asButton(element: SVGElement): SVGElement {
   return element;
 }
 
-/** Renders a translucent shape around the cards of a group. */
+/** Renders a translucent shape around the cards of a group, in the colour of one server. */
 function groupShapeView(
   { servers }: Scene,
-  { uids, owner: colourUid, kind }: VoteGroup,
+  { uids, owner: colourSourceUid, kind }: VoteGroup,
   { cards }: SceneLayout,
 ) {
   // Visit the cards in clockwise order, so that the outline never crosses itself.
   const boxes = servers.flatMap(({ uid }) => (uids.includes(uid) ? [cards.get(uid)] : []));
   const cardBoxes = boxes.filter((box) => box !== undefined);
   const path = `M${cardBoxes.map(({ x, y }) => `${x} ${y}`).join('L')}Z`;
-  const hue = hueOf(servers, colourUid);
+  const hue = hueOf(servers, colourSourceUid);
   return svgElement(
     'g',
     { class: `group ${kind}`, style: `--hue:${hue}` },
-    svgElement('path', { d: path, 'stroke-width': GROUP_BRIDGE_PX }),
+    svgElement('path', { d: path, 'stroke-width': GROUP_BAND_PX }),
     ...cardBoxes.map(({ x, y, width, height }) =>
       svgElement('rect', {
         x: x - width / 2 - GROUP_PADDING_PX,

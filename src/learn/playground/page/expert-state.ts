@@ -7,8 +7,9 @@
  * the user goes back and acts differently, the abandoned run is kept as a branch.
  *
  * A story's script is a list of *items*: paragraphs of text, and commands. While a command runs,
- * the session takes a snapshot (a `moment`) after each message or timer. So a `Position` in the run
- * is a number of executed items, and the index of a snapshot within the last of those items.
+ * the session records a *moment*, with a snapshot of the cluster, after each message or timer. So a
+ * `Position` in the run is a number of executed items, and the index of a moment within the last of
+ * those items.
  */
 
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
@@ -25,7 +26,7 @@ import type { ClusterSnapshot } from '../cluster-snapshot.ts';
 import { contradictedEvents } from '../contradiction.ts';
 import type { Goal } from '../goal.ts';
 import { GOALS } from '../goals.ts';
-import { turnKey } from '../labels.ts';
+import { turnKey as turnIdOf } from '../labels.ts';
 import { type Landmark, landmarkAfter } from '../landmarks.ts';
 import { commonPrefixLength, formatScript, parseScript, type ScriptItem } from '../script.ts';
 import { type ExpertRoute, encodeStoryFragment } from '../share.ts';
@@ -33,15 +34,15 @@ import {
   deliverOldest,
   describeNextStep,
   firstViolation,
-  showNextMoment as showNextSnapshot,
+  showNextMoment,
   waitForTimer,
 } from '../steps.ts';
 import {
   type Branch,
-  builtInSession,
   endOfItems,
   type Position,
   StorySession,
+  builtInSession as sessionForProjectScript,
 } from '../story-session.ts';
 import { ReplayScheduler } from './replays.ts';
 import { ViolationSearch } from './search.ts';
@@ -121,11 +122,13 @@ export class ExpertState {
   stopConditions = new Set<StopCondition>(['violation']);
   /** The server whose terminal lines are shown, or null for all servers. */
   terminalServerFilter: string | null = null;
-  /** The text in the input field for values and commands. */
+  /** The text in the value field, where the user types a value or a story command. */
   inputText: string = DEFAULT_VALUE;
+  /** Chooses the commands of automatic play once the script has ended. */
   #autopilot = new Autopilot(DEFAULT_SEED);
   /** The kinds of message and the servers that the run's space-time diagram hides. */
   diagramFilter: DiagramFilter = { kinds: new Set(), servers: new Set() };
+  /** Searches random simulations for a run in which a deliberate bug violates an invariant. */
   readonly search = new ViolationSearch(this);
   /** Whether the user has asked for more rows of a long run's diagram, which is slower to draw. */
   showsMoreDiagramRows = false;
@@ -133,8 +136,8 @@ export class ExpertState {
   #loadCount = 0;
   /** Replays long runs in slices, so that the page stays responsive. */
   readonly #replays = new ReplayScheduler({
-    tell: (notice) => {
-      this.notice = notice;
+    tell: (progressText) => {
+      this.notice = progressText;
       this.changed();
     },
     attempt: (action) => this.#runShowingErrors(action),
@@ -153,7 +156,10 @@ export class ExpertState {
     return this.session.stage;
   }
 
-  /** The contradicting events of the latest violation. Empty if there is no violation. */
+  /**
+   * The event that caused the latest invariant violation, preceded by the earlier event that it
+   * contradicts, if any. Empty if there is no violation.
+   */
   get violationEvents(): readonly TraceEvent[] {
     const violation = this.session.violations.at(-1);
     return violation === undefined ? [] : contradictedEvents(violation, this.session.events);
@@ -259,7 +265,7 @@ export class ExpertState {
     this.menu = null;
     this.#runShowingErrors(() => {
       const eventsBefore = this.#eventCount;
-      if (!showNextSnapshot(this.session)) deliverOldest(this.session);
+      if (!showNextMoment(this.session)) deliverOldest(this.session);
       this.#pauseIfStopConditionMet(eventsBefore);
     });
   }
@@ -269,7 +275,7 @@ export class ExpertState {
     return describeNextStep(this.session);
   }
 
-  /** Goes back to the previous snapshot of the run. */
+  /** Goes back to the previous moment of the run. */
   back(): void {
     this.#replays.cancel();
     this.menu = null;
@@ -367,11 +373,10 @@ export class ExpertState {
   }
 
   /**
-   * Jumps to the end of a turn (a server's handling of one message or timer), given by the key that
-   * `turnKey` returns for its events.
+   * Jumps to the end of a turn (a server's handling of one message or timer), given by its id.
    */
-  goToTurn(turn: string): void {
-    const last = this.session.allEvents.findLastIndex((event) => turnKey(event) === turn);
+  goToTurn(turnId: string): void {
+    const last = this.session.allEvents.findLastIndex((event) => turnIdOf(event) === turnId);
     const position = last < 0 ? null : this.session.positionOfEvent(last);
     if (position !== null) this.goTo(position);
   }
@@ -455,7 +460,7 @@ export class ExpertState {
 
   #load(items: readonly ScriptItem[], showAt: 'start' | 'end'): void {
     this.#loadCount += 1;
-    const session = builtInSession(items);
+    const session = sessionForProjectScript(items);
     if (showAt === 'end') session.goTo(endOfItems(items.length));
     this.#setSession(session);
   }
@@ -491,7 +496,7 @@ export class ExpertState {
     const eventsBefore = this.#eventCount;
     const fromMs = cluster?.nowMs ?? 0;
     const hasSucceeded = this.#runShowingErrors(() => {
-      if (!showNextSnapshot(this.session) && cluster !== null) this.#runAutopilot(cluster);
+      if (!showNextMoment(this.session) && cluster !== null) this.#runAutopilot(cluster);
     });
     if (!hasSucceeded) return this.pause();
     this.#pauseIfStopConditionMet(eventsBefore);
@@ -544,8 +549,8 @@ export class ExpertState {
 
   /** Calls `action`. If the user has gone back in time, first replays the earlier commands. */
   #afterReplayToHere(action: () => void): void {
-    const otherBranch = null;
-    this.#replays.afterReplay(this.session, otherBranch, action);
+    const branchToSwitchTo = null; // stay on the current run
+    this.#replays.afterReplay(this.session, branchToSwitchTo, action);
   }
 
   /** Runs an action and renders the page. If it throws, shows the error and returns false. */

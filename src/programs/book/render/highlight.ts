@@ -25,7 +25,8 @@ const GRAMMAR_MODULES = {
   python: () => import('shiki/langs/python.mjs'),
   docker: () => import('shiki/langs/docker.mjs'),
 };
-const THEME = 'classes';
+/** The theme's colours are CSS variable names, which `renderToken` turns into classes. */
+const THEME_NAME = 'classes';
 
 /** Shiki is loaded on first use, so that a page without code does not wait for it. */
 let highlighter: Promise<HighlighterCore> | null = null;
@@ -38,7 +39,7 @@ export async function highlight(lines: readonly string[], language: string): Pro
   const shiki = await highlighter;
   if (!shiki.getLoadedLanguages().includes(lang)) await shiki.loadLanguage(GRAMMAR_MODULES[lang]());
   // Without a time limit, the result does not depend on how busy the machine is.
-  const options = { lang, theme: THEME, tokenizeTimeLimit: 0, tokenizeMaxLineLength: 1_000 };
+  const options = { lang, theme: THEME_NAME, tokenizeTimeLimit: 0, tokenizeMaxLineLength: 1_000 };
   const tokens = shiki.codeToTokensBase(lines.join('\n'), options);
   return tokens.map((line) => line.map(renderToken).join(''));
 }
@@ -47,7 +48,7 @@ async function createHighlighter(): Promise<HighlighterCore> {
   const { createCssVariablesTheme, createHighlighterCore } = await import('shiki/core');
   const { createOnigurumaEngine } = await import('shiki/engine/oniguruma');
   return createHighlighterCore({
-    themes: [createCssVariablesTheme({ name: THEME, variablePrefix: '--' })],
+    themes: [createCssVariablesTheme({ name: THEME_NAME, variablePrefix: '--' })],
     langs: [],
     engine: createOnigurumaEngine(import('shiki/wasm')),
   });

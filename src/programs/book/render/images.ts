@@ -12,19 +12,19 @@ export function renderImage(block: Block, context: PageContext): string {
   const alt = textOf(block.getAlt());
   const path = context.resolve(target);
   const darkPath = path.replace(/-light(\.\w+)$/, '-dark$1');
-  const renderVariant = (file: string, theme: string | null) => {
+  const renderVariant = (file: string, themeClass: string | null) => {
     const src = context.imageUrlOf(file);
-    const image = attributes({ src, alt, loading: 'lazy', ...readSize(file, context) });
-    return `<a${attributes({ href: src, class: theme })}><img${image}></a>`;
+    const imageAttributes = attributes({ src, alt, loading: 'lazy', ...readSize(file, context) });
+    return `<a${attributes({ href: src, class: themeClass })}><img${imageAttributes}></a>`;
   };
   let images: string;
   if (!context.files.has(path)) images = `<img${attributes({ src: context.urlOf(target), alt })}>`;
   else if (darkPath === path || !context.files.has(darkPath)) images = renderVariant(path, null);
   else images = renderVariant(path, 'light-only') + renderVariant(darkPath, 'dark-only');
   const caption = block.hasTitle() ? `<figcaption>${block.title}</figcaption>` : '';
-  const kind = path.endsWith('.svg') ? 'picture diagram' : 'picture';
-  const figure = attributes({ id: block.id, class: kind });
-  return `<figure${figure}><div class="scrolls">${images}</div>${caption}</figure>`;
+  const figureClass = path.endsWith('.svg') ? 'picture diagram' : 'picture';
+  const figureAttributes = attributes({ id: block.id, class: figureClass });
+  return `<figure${figureAttributes}><div class="scrolls">${images}</div>${caption}</figure>`;
 }
 
 /** Reads an image's size in pixels, so that the page's layout does not shift when it loads. */
