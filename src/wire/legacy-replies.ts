@@ -9,7 +9,7 @@ type LaterField =
   | 'isFinal' // in a refusal: a retry is useless
   | 'isFull' // in a refusal: the key-value store is full
   | 'isVersion' // in an answer: `instanceNumber` holds a key's version, not an instance
-  | 'freeFrom' // in a list of members: an unused suffix for a server name, like the 4 in D4
+  | 'freeFrom' // in a list of members: server names are unused from this number on (4 in D4)
   | 'reign' // in a status report: since when the current master has been master
   | 'rejoin' // in a status report: how far a server that has lost its disk has recovered
   | 'log'; // in a status report: the size and range of the stored log
@@ -30,19 +30,19 @@ export function withReplyDefaults(type: string, fields: object): object {
 /** Converts a reply to the legacy format. Returns null if its type needs no conversion. */
 export function toLegacyReply(reply: AnyReply): object | null {
   if (reply.type === 'refused') {
-    const { isFinal: _, isFull: __, ...legacy } = reply;
+    const { isFinal: _isFinal, isFull: _isFull, ...legacy } = reply;
     return legacy;
   }
   if (reply.type === 'answered' && reply.isVersion !== undefined) {
-    const { isVersion: _, ...legacy } = reply;
+    const { isVersion: _isVersion, ...legacy } = reply;
     return legacy;
   }
   if (reply.type === 'members_report' && reply.freeFrom !== undefined) {
-    const { freeFrom: _, ...legacy } = reply;
+    const { freeFrom: _freeFrom, ...legacy } = reply;
     return legacy;
   }
   if (reply.type !== 'status_report') return null;
-  const { rejoin: _, ...report } = reply;
+  const { rejoin: _rejoin, ...report } = reply;
   // Early clients accept the fields `reign` and `log` only if the server stores a log.
   if (isRecord(report.log)) {
     // In `log`, they expect only the oldest entry's instance, the snapshot's instance, the digest
@@ -50,6 +50,6 @@ export function toLegacyReply(reply: AnyReply): object | null {
     const { firstKept, snapshotAt, digest, size } = report.log;
     return { ...report, log: { firstKept, snapshotAt, digest, size } };
   }
-  const { reign: __, log: ___, ...legacy } = report;
+  const { reign: _reign, log: _log, ...legacy } = report;
   return legacy;
 }

@@ -81,7 +81,7 @@ test('`repeat` and `keep` in a story fail beyond 1,000 datagrams in flight or he
     const interpreter = interpreterWith();
     const inFlightCount = () => interpreter.world?.inFlight.length ?? 0;
     const expectedError =
-      /^Error: too many copies: at most 1000 datagrams may be in flight or put aside$/;
+      /^Error: too many copies: at most 1000 datagrams may be in flight or stashed$/;
     assert.throws(() => {
       for (let time = 0; time < 1_000; time += 1) interpreter.execute(command);
     }, expectedError);

@@ -30,8 +30,8 @@ export type ServedReplica = Pick<
   | 'firstKept' // the oldest instance that is kept in the log
   | 'linksFrom' // reads log entries
   | 'watchableFrom' // the oldest instance whose changes can be watched
-  | 'changesFrom' // returns the first changes in or after an instance
-  | 'linkIdAt'
+  | 'changesFrom' // returns the earliest changes to the store in or after an instance
+  | 'linkIdAt' // returns the id of the link that an instance has chosen
   | 'watch' // subscribes to new changes
   | 'receiveFromClient'
 > & {

@@ -122,7 +122,10 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
   };
 }
 
-/** Returns how many servers besides the owner this message must reach. */
+/**
+ * Returns how many servers besides the owner this message must reach. `servers` is the size of the
+ * cluster, and `fastQuorumSlack` returns how many servers a fast quorum may leave out.
+ */
 function countPeersNeeded({ type }: PeerMessage, servers: number): number {
   const fastQuorumSize = servers - fastQuorumSlack(servers);
   if (type === 'pre_accept') return fastQuorumSize - 1;

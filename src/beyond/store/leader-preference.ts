@@ -62,6 +62,7 @@ export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: 
       super.pursue();
     }
 
+    /** Resigns if this server is master and the backoff since its last resignation has passed. */
     #handOver(): void {
       const now = this.environment.clock.now();
       if (!this.isMaster || now - this.#resignedAtMs < this.#backoffMs) return;
@@ -70,8 +71,9 @@ export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: 
       }
       this.#resignedAtMs = now;
       const { instanceNumber } = this;
+      // Report that this server gives up its lease. The trace has no event for a handover, so a
+      // `timer` event shows the reason in the terminal.
       const why = `${this.preferredMaster} is preferred: the lease goes back`;
-      // The trace has no event for a handover. A `timer` event shows the reason in the terminal.
       this.environment.trace({ event: 'timer', instanceNumber, why });
       this.resign(() => {});
     }

@@ -91,7 +91,8 @@ const PANEL_STYLE = `
 
 /**
  * Styles the picture of the cluster. It marks how a run has ended (agreed, conflict or stuck), so
- * that failure and success differ in shape and colour, not only in text.
+ * that failure and success differ in shape and colour, not only in text. `.diverging` marks the
+ * server at which a changed rule has just taken effect.
  */
 const STAGE_STYLE = `
 #invent .instance i { font-size: 0; }
@@ -118,8 +119,8 @@ const STAGE_STYLE = `
 `;
 
 /**
- * Styles the SVG drawings of the customers and the seat. Their sizes use an upper-case `PX`, which
- * `pxToRem` leaves unconverted.
+ * Styles the SVG drawings of the seat and the customers, a plum and a pear with faces. A `.whole`
+ * drawing fills the stage. The sizes use an upper-case `PX`, which `pxToRem` leaves unconverted.
  */
 const DRAWING_STYLE = `
 .drawing { stroke-linecap: round; stroke-linejoin: round; }

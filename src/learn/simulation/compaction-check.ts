@@ -1,6 +1,7 @@
 /**
- * Checks compaction in a leaderless (EPaxos) cluster. Traces do not show which instances a snapshot
- * replaces, so this class inspects the replicas.
+ * Checks compaction in a leaderless (EPaxos) cluster. A snapshot *replaces* the executed instances
+ * that it covers: the server discards them. Traces do not show which instances those are, so this
+ * class inspects the replicas.
  *
  * Snapshots are taken at a *barrier*, a command that conflicts with all others. All snapshots taken
  * at one barrier must replace the same instances. And a server must never vote again in an instance
@@ -18,7 +19,9 @@ import { SmallLeaderlessReplica } from './replicas.ts';
 const PRE_ACCEPT_EVENT = 'seen';
 
 export class CompactionCheck {
-  /** Maps each barrier to the instances replaced by the first snapshot taken at that barrier. */
+  /**
+   * Maps a barrier's instance number to the instances that its first snapshot replaces, as JSON.
+   */
   readonly #replacedByBarrier = new Map<number, string>();
   /** Maps each server to the instances that its snapshot replaces. A restart clears the entry. */
   readonly #replacedByServer = new Map<Uid, ExecutedSet>();

@@ -24,6 +24,8 @@ import {
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
 
 const GOSSIP_INTERVAL_MS = 500;
+/** The reason in the trace for ignoring a peer that is in the same instance as this server. */
+const SAME_INSTANCE = 'we are equally far';
 
 /**
  * Sends the chain to random peers, and adopts the chain of a peer that is ahead. Can be applied
@@ -100,7 +102,7 @@ export function Gossip<TBase extends Constructor<ReplicatedValue>>(Base: TBase) 
       // Ignore a message whose instance number no server can have reached yet.
       if (this.isImplausible(message)) return;
       const { instanceNumber } = message;
-      if (instanceNumber === this.instanceNumber) return this.ignore('we are equally far');
+      if (instanceNumber === this.instanceNumber) return this.ignore(SAME_INSTANCE);
       if (instanceNumber < this.instanceNumber) return this.#sendChain(from);
       // Adopt the peer's chain, and continue in the peer's instance.
       this.jump(instanceNumber, chainOf(message));
@@ -109,7 +111,7 @@ export function Gossip<TBase extends Constructor<ReplicatedValue>>(Base: TBase) 
     /** Answers a peer that runs `CatchUp`. Such a peer sends its chain only on request. */
     #receiveSyncRequest(from: Uid, request: SyncRequest): void {
       const { instanceNumber, digest } = this;
-      if (request.instanceNumber === instanceNumber) return this.ignore('we are equally far');
+      if (request.instanceNumber === instanceNumber) return this.ignore(SAME_INSTANCE);
       if (request.instanceNumber < instanceNumber) return this.#sendChain(from);
       this.environment.messenger.send([from], { type: 'sync_request', instanceNumber, digest });
     }

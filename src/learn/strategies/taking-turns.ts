@@ -43,6 +43,7 @@ export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TB
     /** True once a round of ours in the open instance has found no value to propose. */
     #foundNothing = false;
 
+    /** Whether this server has a round in progress, or is waiting to start one. */
     protected get isBusy(): boolean {
       return this.#workTimer !== null;
     }

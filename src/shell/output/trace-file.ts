@@ -157,7 +157,7 @@ export class TraceFile implements Sink {
       if (isSame && !this.#isUnavailable && stats.size >= this.#bytes) return;
       file = openSync(this.#path, 'a+');
     } catch (error) {
-      const why = `cannot be opened again: ${describeError(error)}; no events are recorded for now`;
+      const why = `cannot be opened again: ${describeError(error)}; until it can, events are lost`;
       if (!this.#isUnavailable) this.#warn(`the trace file ${this.#path} is gone, and ${why}`);
       this.#isUnavailable = true;
       this.#bytes = 0;
@@ -166,7 +166,9 @@ export class TraceFile implements Sink {
     this.#isUnavailable = false;
     this.#switchTo(file);
     const cause = 'was deleted, replaced or truncated';
-    this.#warn(`the trace file ${this.#path} ${cause}: it begins again with the current state`);
+    this.#warn(
+      `the trace file ${this.#path} ${cause}: tracing resumes from the server's current state`,
+    );
   }
 
   /** Switches to another open file, and writes the server's state there for its readers. */

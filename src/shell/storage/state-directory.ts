@@ -222,8 +222,8 @@ export class StateDirectory {
     try {
       this.#fs.fsyncSync(directory);
     } catch (error) {
-      const isRefused = this.#platform === 'win32' && errorCodeOf(error) === 'EPERM';
-      if (!isRefused) throw error;
+      const isUnsupported = this.#platform === 'win32' && errorCodeOf(error) === 'EPERM';
+      if (!isUnsupported) throw error;
     }
   }
 

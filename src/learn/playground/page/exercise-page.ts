@@ -9,7 +9,7 @@ import { Exercise } from '../exercise.ts';
 import { GOALS } from '../goals.ts';
 import { formatStepLabel } from '../lesson-commands.ts';
 import { LESSON_FOLLOW_UPS, lessonSlug, NEXT_GOAL_BY_GOAL } from '../lesson-follow-ups.ts';
-import { runToLesson } from '../run-to-lesson.ts';
+import { runToLesson as convertRunToLesson } from '../run-to-lesson.ts';
 import type { Scene } from '../scene.ts';
 import { isSmall } from '../scene-layout.ts';
 import { parseScript, type ScriptItem } from '../script.ts';
@@ -104,13 +104,17 @@ export class ExercisePage {
       isSmall(sizeOf(this.#stage)) && scene.servers.length <= MAX_SERVERS_IF_SIMPLIFIED;
     drawStage(this.#stage, scene, isSimplified ? 'calm' : 'full', handlers);
     const shownCount = this.#stage.querySelectorAll('[data-message]').length;
-    if (shownCount === scene.messages.length || this.exercise.progress === 'reached') return null;
+    if (shownCount === scene.messages.length || this.#isSolved) return null;
     return messageListView(scene, {
       message: (message) => ({
         ...handlers.message?.(message),
         'data-key': `list ${message.name}`,
       }),
     });
+  }
+
+  get #isSolved(): boolean {
+    return this.exercise.progress === 'reached';
   }
 
   /** Applies an action to the exercise, and renders the result. */
@@ -132,7 +136,7 @@ export class ExercisePage {
   press(): void {
     if (this.#isAnimating) return this.#animator.finishAnimation();
     const { exercise } = this;
-    if (exercise.progress === 'reached') return this.openNextPage();
+    if (this.#isSolved) return this.openNextPage();
     if (exercise.mainAction.kind === 'expert') return this.#openExpert();
     if (exercise.nextMessage === null) return this.act((exercise) => exercise.performMainAction());
     this.#isAnimating = true;
@@ -162,9 +166,11 @@ export class ExercisePage {
    */
   async share(): Promise<void> {
     const { session, setupItemCount, moveStarts, goal, story } = this.exercise;
+    // The script's first `setupItemCount` items create the initial state. `moveStarts` has the
+    // index in the script at which each of the user's moves starts.
     if (session.violations.length > 0 && moveStarts.length > 0) {
       const fragment = await encodeViolationFragment(
-        runToLesson(session, setupItemCount, moveStarts),
+        convertRunToLesson(session, setupItemCount, moveStarts),
       );
       openShareDialog(urlWithFragment(fragment), 'This URL replays your moves.');
     } else if (goal !== null) {
@@ -215,11 +221,11 @@ export class ExercisePage {
         exercise.selectMessage(name),
       );
     // Messages that do not fit beside their connection are replaced by a clickable counter.
-    const overflowCounter: StageHandlers['more'] = (messages, route, key) => ({
+    const overflowCounter: StageHandlers['more'] = (messages, fromAndTo, key) => ({
       ...clickProps(key, 'Select the next one', (exercise) =>
         exercise.selectMessage(messages[0]?.name ?? ''),
       ),
-      'aria-label': `${messages.length} more messages ${route}: select the next one`,
+      'aria-label': `${messages.length} more messages ${fromAndTo}: select the next one`,
     });
     const connection: ConnectionHandlers = (a, b, state) => {
       const isConnected = state === 'whole';

@@ -51,6 +51,9 @@ const MAX_SERVERS = 100;
 /** The invariants that the `edit` command violates, because it overwrites a server's state. */
 const STATE_INVARIANTS: readonly number[] = [INVARIANT.stability, INVARIANT.sameState];
 
+/** The reason that the trace gives for the loss of a dropped datagram. */
+const LOST_IN_TRANSIT = 'on the way';
+
 /** A line of output. `stamp` identifies the server's turn, and is null for a note of the story. */
 export interface Line {
   readonly text: string;
@@ -66,7 +69,7 @@ export class StoryActions {
   readonly #addBug: (correctClass: ReplicaClass) => ReplicaClass;
   #world: World | null = null;
   /** The features that the servers run with, such as leases or a key-value store. */
-  #kind: Kind = {};
+  #features: Kind = {};
   /** The initial voters; null if the members are fixed. */
   #initialVoters: readonly Uid[] | null = null;
   #preferredMaster: Uid | null = null;
@@ -103,7 +106,7 @@ export class StoryActions {
 
   /** Whether the servers run a key-value store. */
   get isStore(): boolean {
-    return this.#kind.store === true;
+    return this.#features.store === true;
   }
 
   /** How many lines the current command, or else the last one, has printed. */
@@ -166,15 +169,15 @@ export class StoryActions {
     this.#output.push({ text, stamp: null });
   }
 
-  /** Creates the world for a `cluster` command. `kind` is the text after the uids. */
-  createCluster(uids: string, kind: string, seed: string): void {
+  /** Creates the world for a `cluster` command. `options` is the text after the uids. */
+  createCluster(uids: string, options: string, seed: string): void {
     const cluster = uids.split(' ');
     if (cluster.length > MAX_SERVERS) {
       throw new Error(
         `the cluster is too large: expected at most ${MAX_SERVERS} servers, not ${cluster.length}`,
       );
     }
-    const clockRates = parseClockRates(kind, cluster);
+    const clockRates = parseClockRates(options, cluster);
     // The servers whose clocks are so slow that they may act as master after their lease has ended.
     const mayOutlastLease = serversThatMayOutlastLease({
       uids: cluster,
@@ -182,22 +185,22 @@ export class StoryActions {
       actions: [],
       faults: [],
     });
-    const leaderless = kind.includes('without a leader');
+    const leaderless = options.includes('without a leader');
     // Server names are a capital letter and optional digits, as in `with members A B2`.
     this.#initialVoters =
-      / with members((?: [A-Z]\d*)+)/.exec(kind)?.[1]?.trim().split(' ') ?? null;
-    this.#kind = {
+      / with members((?: [A-Z]\d*)+)/.exec(options)?.[1]?.trim().split(' ') ?? null;
+    this.#features = {
       leaderless,
-      store: leaderless || kind.includes('of stores'),
-      leases: kind.includes('with leases'),
+      store: leaderless || options.includes('of stores'),
+      leases: options.includes('with leases'),
       members: this.hasMembers,
-      journal: kind.includes('with journals'),
+      journal: options.includes('with journals'),
     };
     // `with leases for B` names the preferred master.
-    this.#preferredMaster = / for ([A-Z]\d*)/.exec(kind)?.[1] ?? null;
+    this.#preferredMaster = / for ([A-Z]\d*)/.exec(options)?.[1] ?? null;
     const write = (text: string, stamp: Stamp) => this.#output.push({ text, stamp });
-    const console = new ConsoleLines({ uids: cluster, verbose: false, paint: NO_COLOURS, write });
-    this.#endTurn = () => console.endTurn();
+    const terminal = new ConsoleLines({ uids: cluster, verbose: false, paint: NO_COLOURS, write });
+    this.#endTurn = () => terminal.endTurn();
     const invariants = createInvariants(cluster, clockRates, mayOutlastLease);
     this.#world = new World({
       uids: cluster,
@@ -208,10 +211,10 @@ export class StoryActions {
       overstayers: mayOutlastLease,
       // Datagrams stay in flight until a command delivers or drops them.
       byHand: true,
-      hasJournals: this.#kind.journal === true,
+      hasJournals: this.#features.journal === true,
       trace: (event) => {
         this.events.push(event);
-        console.show(event);
+        terminal.show(event);
         const violation = invariants.observe(event);
         if (violation !== null) this.#recordViolation(violation);
       },
@@ -242,9 +245,9 @@ export class StoryActions {
   }
 
   get #replicaClass(): ReplicaClass {
-    const { leaderless, leases } = this.#kind;
+    const { leaderless, leases } = this.#features;
     const correctClass = this.#addBug(
-      leaderless ? LeaderlessReplica : replicaClassForKind(this.#kind),
+      leaderless ? LeaderlessReplica : replicaClassForKind(this.#features),
     );
     if (!leases || this.#preferredMaster === null) return correctClass;
     return withPreferredMaster(correctClass as typeof MasterReplica, this.#preferredMaster);
@@ -252,7 +255,7 @@ export class StoryActions {
 
   /** Sets whether servers that start from now on use leases (mode `leases`) or not (`plain`). */
   switchMode(mode: string): void {
-    this.#kind = { ...this.#kind, leases: mode === 'leases' };
+    this.#features = { ...this.#features, leases: mode === 'leases' };
     this.#activeWorld.replicaClass = this.#replicaClass;
   }
 
@@ -263,7 +266,7 @@ export class StoryActions {
       throw new Error(
         `there is no bug named "${name}": \`npm run simulate -- --help\` lists the bugs`,
       );
-    if (describeClusterKind(bug) !== describeClusterKind(this.#kind)) {
+    if (describeClusterKind(bug) !== describeClusterKind(this.#features)) {
       const supported = `it can be injected in a cluster of ${describeClusterKind(bug)} only`;
       throw new Error(`the bug "${name}" does not apply to this cluster: ${supported}`);
     }
@@ -302,7 +305,9 @@ export class StoryActions {
   }
 
   drop(selector: string): void {
-    this.#takeFromNetwork(selector, (datagram) => this.#activeWorld.lose(datagram, 'on the way'));
+    this.#takeFromNetwork(selector, (datagram) =>
+      this.#activeWorld.lose(datagram, LOST_IN_TRANSIT),
+    );
   }
 
   /** Moves the matching datagrams from the network to the stash. */
@@ -345,7 +350,8 @@ export class StoryActions {
   }
 
   #fromClient(uid: Uid, message: ClientMessage, client?: string): void {
-    if (this.machine(uid).replica === null) this.#note('(nobody listens)');
+    const isServerDown = this.machine(uid).replica === null;
+    if (isServerDown) this.#note('(nobody listens)');
     this.#clients.recordRequest(client ?? null, message);
     if (client !== undefined) {
       this.#activeWorld.addClient(client, (_from, reply) => this.#clients.recordReply(reply));
@@ -358,7 +364,9 @@ export class StoryActions {
       this.#takeFromNetwork('all', (datagram) => this.#deliver(datagram));
     }
     if (this.#activeWorld.inFlight.length > 0) {
-      this.#note('(and so on: what is left stays in flight)');
+      this.#note(
+        `(stopped after ${this.expandedCommands.length} deliveries: the rest stay in flight)`,
+      );
     }
   }
 
@@ -425,7 +433,7 @@ export class StoryActions {
     if (!this.#isNetworkFull) return this.#activeWorld.runUntil(untilMs);
     const { length } = this.#activeWorld.inFlight;
     this.#note(
-      `(${length} datagrams are in flight: no time passes until some arrive, or are lost)`,
+      `(${length} datagrams are in flight: no time passes until some are delivered or dropped)`,
     );
   }
 
@@ -449,7 +457,7 @@ export class StoryActions {
   /** Puts the matching stashed datagrams back in flight. */
   unstash(selector: string): void {
     const selected = parseSelector(selector)(this.#stashed);
-    if (selected.size === 0) this.#note('(nothing like that was put aside)');
+    if (selected.size === 0) this.#note('(nothing like that is in the stash)');
     const { inFlight } = this.#activeWorld;
     const datagrams = this.#stashed.filter((_, index) => selected.has(index));
     inFlight.push(...checkCopyLimit(inFlight, datagrams));
@@ -465,12 +473,13 @@ export class StoryActions {
     this.machine(uid).loseDisk(parseCrashPoint(pointName));
   }
 
-  failSave(uid: Uid, pointName: string): void {
+  /** Makes a server's next save fail at the named step; by default, at the write. */
+  failSave(uid: Uid, stepName: string): void {
     const step = SAVE_STEPS.find(
-      (candidate) => candidate === (pointName === '' ? 'write' : pointName),
+      (candidate) => candidate === (stepName === '' ? 'write' : stepName),
     );
     if (step === undefined) {
-      throw new Error(`unknown save step "${pointName}": expected one of ${SAVE_STEPS.join(', ')}`);
+      throw new Error(`unknown save step "${stepName}": expected one of ${SAVE_STEPS.join(', ')}`);
     }
     this.machine(uid).failNextSave(step);
   }
@@ -495,6 +504,7 @@ export class StoryActions {
     if (this.#activeWorld.inFlight.length === 0) this.#note('nothing');
   }
 
+  /** Prints each server's current instance, its value or state digest, and whether it is master. */
   show(): void {
     for (const { uid, replica } of this.#activeWorld.machines.values()) {
       if (replica === null) {
@@ -514,8 +524,8 @@ function parseUids(text: string): readonly Uid[] {
 }
 
 /** Parses `… clocks A 0.5 C 2` into clock rates, in local milliseconds per true millisecond. */
-function parseClockRates(kind: string, cluster: readonly Uid[]): Readonly<Record<Uid, number>> {
-  const rates = [...kind.matchAll(/ ([A-Z]\d*) ([0-9.]+)/g)].map(([, uid = '', text = '']) => {
+function parseClockRates(options: string, cluster: readonly Uid[]): Readonly<Record<Uid, number>> {
+  const rates = [...options.matchAll(/ ([A-Z]\d*) ([0-9.]+)/g)].map(([, uid = '', text = '']) => {
     const rate = Number(text);
     if (!cluster.includes(uid))
       throw new Error(
@@ -534,7 +544,7 @@ function checkCopyLimit(
   added: readonly Datagram[],
 ): readonly Datagram[] {
   if (added.length === 0 || others.length + added.length <= MAX_COPIES) return added;
-  throw new Error(`too many copies: at most ${MAX_COPIES} datagrams may be in flight or put aside`);
+  throw new Error(`too many copies: at most ${MAX_COPIES} datagrams may be in flight or stashed`);
 }
 
 function parseCrashPoint(pointName: string): CrashPoint {

@@ -3,7 +3,8 @@
  * a story (a scripted simulation), the path of another file, or "Break it: …". A "Break it" listing
  * asks the reader to edit a file, run a story, and undo the edit.
  *
- * The `data-` attributes tell the page's script what to show in the code pane beside the text.
+ * The `data-` attributes tell the page's script what to show in the code pane beside the text. A
+ * click on a link with `data-show` opens its listing there.
  */
 import { posix } from 'node:path';
 import type { Block } from '@asciidoctor/core';
@@ -102,10 +103,10 @@ async function highlightExcerpt(lines: readonly string[], language: string): Pro
 function describeStory(path: string, lines: readonly string[], context: PageContext): Figure {
   context.stories.add(path);
   const numbers = findLineNumbers(path, lines, context);
-  const story = context.files.readLines(path);
+  const storyLines = context.files.readLines(path);
   const rows = lines.map((line, index) => {
     const number = numbers[index] ?? null;
-    if (number !== null && isOutputLine(story, number - 1)) {
+    if (number !== null && isOutputLine(storyLines, number - 1)) {
       const button = attributes({ type: 'button', class: 'line output', 'data-line': number });
       return `<button${button}>${renderOutputLine(line)}\n</button>`;
     }
@@ -122,9 +123,11 @@ function describeStory(path: string, lines: readonly string[], context: PageCont
 }
 
 /** Whether a line of a story is output, which runs from a `----` to the next blank line. */
-function isOutputLine(story: readonly string[], index: number): boolean {
-  const boundary = story.slice(0, index + 1).findLastIndex((line) => OUTPUT_BOUNDARY.test(line));
-  return boundary < index && story[boundary] === '----';
+function isOutputLine(storyLines: readonly string[], index: number): boolean {
+  const boundary = storyLines
+    .slice(0, index + 1)
+    .findLastIndex((line) => OUTPUT_BOUNDARY.test(line));
+  return boundary < index && storyLines[boundary] === '----';
 }
 
 /**
