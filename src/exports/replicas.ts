@@ -7,9 +7,10 @@ export * from '../beyond/leaderless/replicas.ts';
 export * from '../beyond/store/replicas.ts';
 export * from '../learn/simulation/replicas.ts';
 
-// `StoreSize` and `CallbackReads` restore removed methods, for backward compatibility. Insert these
-// mixins as superclasses of `LeaderlessReplica`, so that its existing subclasses inherit the
-// methods too.
+// For backward compatibility, two mixins restore members that were removed: `StoreSize` adds `size`
+// (the number of keys), and `CallbackReads` adds `readAt` (a quorum read with a callback). Insert
+// them as superclasses of `LeaderlessReplica`, so that its existing subclasses inherit the members
+// too.
 const Superclass: typeof LeaderlessReplica = Object.getPrototypeOf(LeaderlessReplica);
 const WithRemovedHooks = StoreSize(CallbackReads(Superclass));
 Object.setPrototypeOf(LeaderlessReplica, WithRemovedHooks);

@@ -58,7 +58,7 @@ const SENT_TEXTS: {
       : { before: 'please accept ', value },
   accepted: ({ proposalValue: value }) => ({ before: 'I accepted ', value }),
   sync_request: () => 'have I missed anything?',
-  // "It" is the receiver, which gets the sender's state.
+  // A catch-up sends this server's state to a lagging peer. "It" is that peer.
   catchup: (message) => ({ before: 'it is behind: ', ...currentValueText(message.currentValue) }),
   // A server that has lost its disk asks each peer for its open instance, before voting again.
   rejoin_request: () => 'I have lost my votes: what do you have open?',
@@ -78,8 +78,8 @@ const REPLY_TEXTS: {
   },
   reached: () => 'the chain has come this far here',
   refused: ({ why }) => `no: ${why}`,
-  status_report: () => 'how I am',
-  transferred: () => 'I am the master',
+  status_report: () => 'how I am', // the reply to a request for the server's status
+  transferred: () => 'I am the master', // confirms a requested change of master
 };
 
 /** Describes a message that is sent to a peer. */

@@ -3,13 +3,13 @@
  * lines.
  *
  * A large state in one line would block the server while it is encoded, and could exceed V8's
- * maximum string length. So the first line holds the state with its large lists and records
- * emptied, and the following lines fill them in. These lines have the same format as the *changes*
- * that later saves append to the journal.
+ * maximum string length. So the first line holds the state with its large lists and *records*
+ * (plain JSON objects) emptied, and the following lines fill them in. These lines have the same
+ * format as the *changes* that later saves append to the journal.
  *
  * A change uses `add` to append to a list, `set` to assign fields, and `in` to descend into a
  * field. Every line of a checkpoint but the last has the flag `isPart`, which means that more lines
- * follow. A *record* is a plain JSON object.
+ * follow.
  */
 import { isRecord } from '../../wire/shapes.ts';
 
@@ -35,10 +35,11 @@ type Deferred = readonly [path: readonly string[], value: object];
 /** Yields the contents of the lines of a checkpoint. */
 export function* checkpointLines(state: object, chunkBytes: number): Generator<object, void> {
   const deferred: Deferred[] = [];
-  let line: object = { state: stripLargeValues(state, [], chunkBytes / BYTES_PER_ENTRY, deferred) };
+  const maxEntriesPerList = chunkBytes / BYTES_PER_ENTRY;
+  let line: object = { state: stripLargeValues(state, [], maxEntriesPerList, deferred) };
   for (const [path, value] of deferred) {
     for (const change of changesToFill(value, chunkBytes / LINES_PER_CHUNK)) {
-      yield { isPart: true, ...line };
+      yield { isPart: true, ...line }; // not the last line, since `change` follows
       // Wraps the change in one `in` for each key of its path.
       line = path.reduceRight((inner, key) => ({ in: { [key]: inner } }), change);
     }

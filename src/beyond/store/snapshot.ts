@@ -4,9 +4,10 @@
  * A snapshot consists of JSON lines. The first line, the *header*, contains the instance number,
  * the state of the chain (the replicated log) and a digest. Each further line is a *piece* of the
  * state machine's data. So a busy server can write or read a snapshot a few lines at a time,
- * between other work. It reads into a new state that is separate from the live one. The text is
- * split into *parts* of equal length, and each part is sent in one `snapshot_chunk` message. The
- * text is ASCII, so no split falls inside a character.
+ * between other work. It reads into a new state that is separate from the live one.
+ *
+ * Regardless of its lines, the text is split into *parts* of equal length, and each part is sent in
+ * one `snapshot_chunk` message. The text is ASCII, so no split falls inside a character.
  */
 
 import type { ChainState } from '../../chain.ts';
@@ -131,6 +132,7 @@ export class SnapshotWriter {
 
 /** Parses the text of a snapshot incrementally into a new state. */
 export class SnapshotReader {
+  /** The server names that are valid in the header. */
   readonly #uids: KnownServers;
   readonly #state: StateBuilder;
   #header: SnapshotHeader | null = null;
@@ -168,6 +170,7 @@ export class SnapshotReader {
 
   #read(line: unknown): void {
     if (this.#header !== null) return this.#state.add(line);
+    // Only a later format has a `version` field. Report that, rather than an invalid header.
     if (isRecord(line)) checkVersion(line['version']);
     if (!isHeader(line, this.#uids))
       throw new Error(

@@ -10,16 +10,16 @@ export const RULE_DOC_PATHS = {
   promise: 'src/README.adoc#rule-promise',
   'highest-id': 'src/README.adoc#rule-highest-id',
   'unique-id': 'src/README.adoc#rule-unique-id',
-  save: 'src/README.adoc#rule-save',
-  roles: 'src/README.adoc#composable-paxos',
+  save: 'src/README.adoc#rule-save', // save state to disk before replying
+  roles: 'src/README.adoc#composable-paxos', // the proposer, acceptor and learner
   retry: 'src/README.adoc#resolution-strategy',
-  queue: 'src/README.adoc#update-queue',
+  queue: 'src/README.adoc#update-queue', // the queue of clients' values
   'catch-up': 'src/README.adoc#sync-strategy',
   chain: 'src/docs/wire-protocol.adoc#chain',
   digest: 'src/docs/wire-protocol.adoc#digest',
   datagrams: 'src/docs/wire-protocol.adoc#datagrams',
-  binary: 'src/docs/wire-protocol.adoc#binary',
-  program: 'src/learn/conformance/README.adoc#program',
+  binary: 'src/docs/wire-protocol.adoc#binary', // datagrams that are not JSON
+  program: 'src/learn/conformance/README.adoc#program', // what the tested program must do
 } as const;
 
 export type Rule = keyof typeof RULE_DOC_PATHS;

@@ -1,8 +1,8 @@
 /**
  * The state of the panel of the tutorial "Invent it". A protocol is defined by the answers to four
  * design questions. The panel lets the reader change each answer, model-checks the result, and
- * plays any counterexample. In the tutorial's example, the value to agree on is the customer who
- * gets the last seat.
+ * plays any counterexample. In the tutorial's example, the value to agree on is which of two
+ * customers, “plum” and “pear”, gets the last seat.
  *
  * A *design* is one set of answers, and a *decision* names one of the questions. Each answer has a
  * short *key*, such as `always`. A *screen* is what the page shows between two clicks. The *blame*
@@ -72,7 +72,10 @@ export class Panel implements Walkthrough {
     this.#onProgress = onProgress;
   }
 
-  /** Goes to a position such as `yes,always,one,own:2`. Returns false if it names no protocol. */
+  /**
+   * Goes to a position such as `yes,always,one,own:2`: the keys of the four answers, and the index
+   * of a screen. Returns false if the keys name no protocol.
+   */
   open(urlPosition: string): boolean {
     const [, name = '', index = '0'] = URL_POSITION.exec(urlPosition) ?? [];
     const design = parseDesign(name);
@@ -136,7 +139,8 @@ export class Panel implements Walkthrough {
     this.#replayScreens = [];
     if (original !== undefined) {
       const replay = play(buildProtocol(design), original.schedule);
-      const nextLabel = replay.ending === 'agreed' ? 'Try to break it' : 'See why';
+      const isOneValueChosen = replay.ending === 'agreed';
+      const nextLabel = isOneValueChosen ? 'Try to break it' : 'See why';
       const captions = { opening: '', takeaway: '', nextLabel };
       this.#replayScreens = replayScreens(original, replay, FULL_DETAIL, captions);
     }

@@ -5,10 +5,10 @@
  * command per delivery.
  *
  * The story uses the same seed, so the same timers fire at the same times. Faults that no story
- * command can express are removed from the schedule first. Others can be expressed only roughly:
- * for example, a story can make a server crash at a given point in its code, but only the next time
- * that the server gets there. So the story may end differently from the simulation. In that case
- * the result has a seed but no story.
+ * command can express are removed from the schedule first. Some other faults can be expressed only
+ * roughly: for example, a story can make a server crash at a given point in its code, but only the
+ * next time that the server gets there. So the story may end differently from the simulation. In
+ * that case the result has a seed but no story.
  */
 
 import type { MembersChange } from '../../beyond/store/messages.ts';
@@ -193,8 +193,8 @@ class StoryWriter {
         for (const to of event.to) {
           const { seq, server: from, message } = event;
           this.#inFlight.push({ from, to, seq, type: message.type });
-          const copies = (deliveryCounts.get(`${from}${to}${seq}`) ?? 0) - 1;
-          for (let copy = 0; copy < copies; copy += 1) this.#repeat(from, to, message.type);
+          const duplicates = (deliveryCounts.get(`${from}${to}${seq}`) ?? 0) - 1;
+          for (let copy = 0; copy < duplicates; copy += 1) this.#duplicate(from, to, message.type);
         }
       }
     }
@@ -204,19 +204,21 @@ class StoryWriter {
    * Pending `repeat` commands for duplicated datagrams. They are written right after the turn that
    * sent the original.
    */
-  #repeats: string[] = [];
+  #pendingRepeatCommands: string[] = [];
 
-  #repeat(from: Uid, to: Uid, type: string): void {
+  #duplicate(from: Uid, to: Uid, type: string): void {
     const sameRouteAndType = this.#inFlight.filter(
       (datagram) => datagram.from === from && datagram.to === to && datagram.type === type,
     );
-    this.#repeats.push(`repeat ${from}->${to} ${type} ${ordinal(sameRouteAndType.length)}`);
+    this.#pendingRepeatCommands.push(
+      `repeat ${from}->${to} ${type} ${ordinal(sameRouteAndType.length)}`,
+    );
     const [copied] = sameRouteAndType.slice(-1);
     if (copied !== undefined) this.#inFlight.push(copied);
   }
 
   #beginTurn(event: TraceEvent, crashInTurn: Crash | null): void {
-    this.#commands.push(...this.#repeats.splice(0));
+    this.#commands.push(...this.#pendingRepeatCommands.splice(0));
     this.#writeActionsUntil(event.at);
     this.#waitUntil(event.at);
     const crash = event.event === 'crash' ? event : crashInTurn;
@@ -228,8 +230,8 @@ class StoryWriter {
 
   /**
    * Writes the command that starts a server: `rejoin` if it has lost its disk, or else `start`. If
-   * the server's use of leases differs from the cluster's, `switch to` changes that setting before
-   * the start, and restores it afterwards.
+   * the server's use of leases differs from the cluster's, `switch to leases` or `switch to plain`
+   * (no leases) changes that setting before the start, and the other restores it afterwards.
    */
   #start({ server, layers: mixinNames }: EventOf<'start'>): void {
     const hasLeases = mixinNames.includes('MasterLeases');
@@ -239,6 +241,7 @@ class StoryWriter {
     this.#commands.push(`${this.#uidsWithLostDisk.delete(server) ? 'rejoin' : 'start'} ${server}`);
     if (!differsFromCluster) return;
     this.#commands.push(switchCommand(this.#hasLeases));
+    // `switch to` also resets the servers' class, so inject the bug again.
     if (this.#bugName !== null) this.#commands.push(`break ${this.#bugName}`);
   }
 

@@ -18,33 +18,37 @@ export function locateQuotation(
   lines: readonly string[],
 ): (number | null)[] | null {
   const indexes: (number | null)[] = quotation.map(() => null);
-  let from = 0;
+  let searchFrom = 0;
   for (const { offset, part } of splitAtElisions(quotation)) {
     const start = lines.findIndex((_, index) => {
-      return index >= from && part.every((line, n) => lines[index + n] === line);
+      return index >= searchFrom && part.every((line, n) => lines[index + n] === line);
     });
     if (start === -1) return null;
     for (const n of part.keys()) indexes[offset + n] = start + n;
-    from = start + 1;
+    searchFrom = start + 1;
   }
   return indexes;
 }
 
-/** Returns the runs of lines between elisions, without blank lines at their ends. */
+/**
+ * Splits a quotation into the parts between its elisions, without blank lines at their ends.
+ * `offset` is the index of a part's first line in the quotation.
+ */
 function splitAtElisions(quotation: readonly string[]): { offset: number; part: string[] }[] {
   const elisions = [...quotation.keys()].filter((index) => ELISION.test(quotation[index] ?? ''));
   return [-1, ...elisions].flatMap((elision, n) => {
-    const run = quotation.slice(elision + 1, elisions[n]);
-    const first = run.findIndex((line) => line !== '');
-    const last = run.findLastIndex((line) => line !== '');
-    return first === -1 ? [] : [{ offset: elision + 1 + first, part: run.slice(first, last + 1) }];
+    const section = quotation.slice(elision + 1, elisions[n]);
+    const first = section.findIndex((line) => line !== '');
+    const last = section.findLastIndex((line) => line !== '');
+    const part = section.slice(first, last + 1);
+    return first === -1 ? [] : [{ offset: elision + 1 + first, part }];
   });
 }
 
 /**
- * Returns the index of the line that an exercise asks the reader to edit: the line with `text` that
- * most closely follows a declaration of `name`. If `name` is not declared, it is the first line
- * with `text`. Returns null if there is no such line.
+ * Returns the index of the line that an exercise asks the reader to edit: the line that contains
+ * `text` and most closely follows a declaration of `name`, such as a function. If no such line
+ * follows a declaration, returns the first line that contains `text`, or null if there is none.
  */
 export function locateChange(text: string, name: string, lines: readonly string[]): number | null {
   let best: { index: number; distance: number } | null = null;

@@ -1,4 +1,7 @@
-/** Checks the user's protocol in a worker thread, with a watchdog against infinite loops. */
+/**
+ * Model-checks a consensus protocol that the user has written. The check runs in a worker thread,
+ * and a watchdog ends it if the user's code loops forever.
+ */
 import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { PROTOCOL_FUNCTIONS } from '../../learn/invent/own-protocol.ts';
@@ -69,7 +72,8 @@ export async function checkProtocolInWorker(
     terminate();
   });
   worker.on('message', (result: ProtocolCheckResult) => {
-    const areMoreChecksPlanned = result.kind === 'tried'; // neither an error nor the last check
+    // The worker runs a series of checks. The result of each but the last has the kind `tried`.
+    const areMoreChecksPlanned = result.kind === 'tried';
     isFinished = !areMoreChecksPlanned || violationOf(result) !== null;
     onResult(result);
     if (isFinished) terminate(); // a timer in the user's file would keep the thread alive
@@ -95,18 +99,18 @@ function startWatchdog(
   onResult: (result: ProtocolCheckResult) => void,
 ): () => void {
   const cpuMs = () => process.cpuUsage().user / MICROSECONDS_IN_MS;
-  let previousCalls = -1;
-  let sinceMs = cpuMs();
+  let previousCallCount = -1;
+  let lastProgressMs = cpuMs();
   const timer = setInterval(() => {
     const activity = progress[ACTIVITY_SLOT] ?? IDLE;
-    const currentCalls = progress[CALL_COUNT_SLOT] ?? 0;
-    if (currentCalls !== previousCalls || activity === IDLE) {
-      previousCalls = currentCalls;
-      sinceMs = cpuMs();
+    const callCount = progress[CALL_COUNT_SLOT] ?? 0;
+    if (callCount !== previousCallCount || activity === IDLE) {
+      previousCallCount = callCount;
+      lastProgressMs = cpuMs();
       return;
     }
     const isLoading = activity === LOADING;
-    if (cpuMs() - sinceMs < (isLoading ? MAX_LOAD_MS : maxCallMs)) return;
+    if (cpuMs() - lastProgressMs < (isLoading ? MAX_LOAD_MS : maxCallMs)) return;
     clearInterval(timer);
     const functionName = PROTOCOL_FUNCTIONS[activity];
     const line = functionName === undefined ? null : findDefinitionLine(functionName, path);

@@ -30,7 +30,7 @@ export interface Arrival {
   readonly body: Uint8Array;
   /** The server that sent it, or null if the sender is a client. */
   readonly peer: Uid | null;
-  /** The address for replies. */
+  /** The address for replies, whether the sender is a client or a server. */
   readonly client: ClientAddress;
   /** The sender's name in error reports: a uid or an address. */
   readonly source: string;
@@ -60,8 +60,8 @@ export interface TransportOptions extends Omit<AddressBookOptions, 'now'>, Trans
   readonly heardParts?: (peer: Uid) => void;
 }
 
-/** Maximum number of clients whose messages may arrive in fragments. */
-const MAX_CLIENTS = 32;
+/** The maximum number of clients for which fragmentation state is kept. The oldest is evicted. */
+const MAX_FRAGMENTING_CLIENTS = 32;
 
 export class UdpTransport {
   /** The servers' resolved addresses. */
@@ -75,7 +75,7 @@ export class UdpTransport {
   /** The smallest send buffer of the sockets. Some systems refuse to send a longer datagram. */
   maxDatagramBytes = Number.POSITIVE_INFINITY;
   readonly #peerFragmenter = new Fragmenter(() => performance.now());
-  readonly #clientFragmenter = new Fragmenter(() => performance.now(), MAX_CLIENTS);
+  readonly #clientFragmenter = new Fragmenter(() => performance.now(), MAX_FRAGMENTING_CLIENTS);
   #isClosed = false;
 
   constructor(servers: Cluster, options: TransportOptions) {
@@ -172,9 +172,9 @@ export class UdpTransport {
   }
 
   /**
-   * Opens the envelope of a received datagram: authenticates it and identifies its sender, or
-   * returns why it is rejected. Returns null if there is nothing to deliver, as for a handshake or
-   * an incomplete message.
+   * Unseals a received datagram: authenticates it and identifies its sender, or returns why it is
+   * rejected. Returns null if there is nothing to deliver, as for a handshake or an incomplete
+   * message.
    */
   open(bytes: Uint8Array, from: Address): Arrival | { source: string; rejected: string } | null {
     const { addressBook: book } = this;
@@ -183,15 +183,15 @@ export class UdpTransport {
     const source = serverAtAddress ?? address;
     const isAllowedSender = (name: string) =>
       book.has(name) || (serverAtAddress === null && isClientName(name));
-    const opened = this.#options.envelope.open(bytes, isAllowedSender);
-    if ('rejected' in opened) return { source, ...opened };
-    if ('answers' in opened) {
+    const unsealed = this.#options.envelope.open(bytes, isAllowedSender);
+    if ('rejected' in unsealed) return { source, ...unsealed };
+    if ('answers' in unsealed) {
       // This is a handshake. Send errors are ignored: the next datagram triggers the handshake
       // again.
-      for (const answer of opened.answers) this.#sendTo(from, answer, () => {});
+      for (const answer of unsealed.answers) this.#sendTo(from, answer, () => {});
       return null;
     }
-    const { from: name, body } = opened;
+    const { from: name, body } = unsealed;
     const client = name === null ? address : `${address}/${name}`;
     const peer = book.has(name ?? '') ? name : serverAtAddress;
     return this.#reassemble({ body, peer, client, source });

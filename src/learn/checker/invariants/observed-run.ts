@@ -118,7 +118,7 @@ export interface Voters {
   readonly bits: number;
   readonly count: number;
   readonly quorum: number;
-  /** The size of the cluster: the voters plus the members without a vote. */
+  /** The number of members of the cluster, with or without a vote. */
   readonly listeners: number;
 }
 
@@ -208,7 +208,7 @@ export class ObservedRun {
         this.#recordAcceptance(server, event.instanceNumber, event.proposalId, event.value);
         break;
       case 'chosen':
-        this.#trustAnnouncement(event.instanceNumber, event.value);
+        this.#trustReportOfChosen(event.instanceNumber, event.value);
         break;
       case 'advance': // the server has moved on to a later instance
         this.#onAdvance(server, event);
@@ -229,10 +229,11 @@ export class ObservedRun {
     const membership = chainBefore?.membership;
     let cached = this.#votersByMembership.get(membership);
     if (cached === undefined) {
-      const { voters, others } = splitByVotingRight(membership, this.initialMembers);
+      const { voters, others: nonVoters } = splitByVotingRight(membership, this.initialMembers);
       const bits = voters.reduce((mask, uid) => mask | (this.servers.get(uid)?.serverBit ?? 0), 0);
       const count = voters.length;
-      cached = { bits, count, quorum: quorumOf(count), listeners: count + others.length };
+      const clusterSize = count + nonVoters.length;
+      cached = { bits, count, quorum: quorumOf(count), listeners: clusterSize };
       this.#votersByMembership.set(membership, cached);
     }
     return cached;
@@ -329,7 +330,8 @@ export class ObservedRun {
     if (link === null) return;
     // The server that created the link must have received a request for it.
     const creator = this.servers.get(creatorOf(link));
-    for (const single of unbatchLink(link)) creator?.requestCounts.countUntracedRequest(single);
+    for (const innerLink of unbatchLink(link))
+      creator?.requestCounts.countUntracedRequest(innerLink);
   }
 
   #onSave(server: Server, event: EventOf<'save'>): void {
@@ -348,7 +350,7 @@ export class ObservedRun {
     server.instanceNumber = instanceNumber;
     server.chain = chain ?? chainBefore ?? chainAfter(server.chain, event);
     server.digest = digest;
-    if (link !== null && instanceNumber === from + 1) this.#trustAnnouncement(from, link);
+    if (link !== null && instanceNumber === from + 1) this.#trustReportOfChosen(from, link);
     this.#recordInstanceReached(instanceNumber, digest, server.chain);
     this.#forgetOldInstances();
   }
@@ -374,8 +376,8 @@ export class ObservedRun {
   }
 
   /**
-   * Counts the requests that a server receives. Each request allows the server to get its value
-   * chosen once, and the invariants compare the counts.
+   * Counts the requests that a server receives. Each request allows the requested value to be
+   * chosen once, so the invariants compare how often a value was requested and chosen.
    */
   #countRequest(
     { requestCounts }: Server,
@@ -403,7 +405,8 @@ export class ObservedRun {
     if (event.event === 'lease') {
       // Both requesting a lease (`wanted`) and giving it up early (`handing back`) propose a link.
       const proposesLeaseLink = status === 'wanted' || status === 'handing back';
-      if (proposesLeaseLink) requestCounts.leases.asked += 1;
+      const { leases: leaseRequestCounts } = requestCounts;
+      if (proposesLeaseLink) leaseRequestCounts.asked += 1;
       return;
     }
     // Servers propose the expiry of a lock themselves, so it counts as requested.
@@ -440,7 +443,7 @@ export class ObservedRun {
    * Trusts a server's report that a link is chosen, but only if the checker cannot count the votes
    * itself: some server is not traced, or the instance is forgotten.
    */
-  #trustAnnouncement(instanceNumber: number, link: Link): void {
+  #trustReportOfChosen(instanceNumber: number, link: Link): void {
     const instance = this.instances.at(instanceNumber);
     if (instance.chosen !== null || (this.areAllServersTraced && !instance.isForgotten)) return;
     this.#recordChosen(instance, link);
@@ -454,17 +457,18 @@ export class ObservedRun {
     if (chainBefore !== null) next.before ??= applyLink(chainBefore, link, instanceNumber);
     if (isForgotten) return;
     // The links of a batch count one by one.
-    this.newlyChosen = unbatchLink(link).map((single) => {
-      const isDuplicate = this.#linkIds.has(single.id);
+    this.newlyChosen = unbatchLink(link).map((innerLink) => {
+      const isDuplicate = this.#linkIds.has(innerLink.id);
       const chosenLink = {
         instanceNumber,
-        link: single,
+        link: innerLink,
         before: chainBefore,
         isAgain: isDuplicate,
       };
-      this.#linkIds.set(single.id, true);
-      if (!isDuplicate) this.servers.get(creatorOf(single))?.requestCounts.countChosen(single);
-      if (chainBefore !== null) chainBefore = applyLink(chainBefore, single, instanceNumber);
+      this.#linkIds.set(innerLink.id, true);
+      if (!isDuplicate)
+        this.servers.get(creatorOf(innerLink))?.requestCounts.countChosen(innerLink);
+      if (chainBefore !== null) chainBefore = applyLink(chainBefore, innerLink, instanceNumber);
       return chosenLink;
     });
   }

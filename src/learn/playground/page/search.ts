@@ -14,6 +14,7 @@ import { MINIMISING, type SearchProgress, startViolationSearch } from './search-
 interface Page {
   /** The settings of the current cluster, including which rule is disabled. */
   readonly choice: ClusterSettings;
+  /** The story that the page shows, and the current position in it. */
   readonly session: StorySession;
   /** Shows an error or a message as a notice. */
   readonly say: (error: unknown) => void;
@@ -27,8 +28,9 @@ export class ViolationSearch {
   readonly #app: Page;
   /** The progress, or null if no search is running. */
   progress: {
+    /** The seed that is being simulated. */
     readonly seed: number;
-    /** Whether this seed has violated an invariant, and its schedule is being minimised. */
+    /** True once this seed has violated an invariant, while its run is being minimised. */
     readonly hasFallen: boolean;
   } | null = null;
   #cancel = () => {};
@@ -44,7 +46,7 @@ export class ViolationSearch {
     this.stop();
     try {
       this.#cancel = startViolationSearch(bug.name, (progress) => this.#onProgress(progress));
-      this.progress = { seed: 1, hasFallen: false };
+      this.#setProgress({ seed: 1, isMinimising: false });
     } catch (error) {
       this.#showNotice(error);
     }
@@ -56,6 +58,10 @@ export class ViolationSearch {
     this.#cancel = () => {};
     this.progress = null;
     this.#requestRender();
+  }
+
+  #setProgress({ seed, isMinimising }: { seed: number; isMinimising: boolean }): void {
+    this.progress = { seed, hasFallen: isMinimising };
   }
 
   #showNotice(messageOrError: unknown): void {
@@ -73,8 +79,7 @@ export class ViolationSearch {
   #onProgress(progress: SearchProgress): void {
     // Only a search that is still running reports its current seed.
     if ('seed' in progress) {
-      const isMinimising = progress.kind === MINIMISING;
-      this.progress = { seed: progress.seed, hasFallen: isMinimising };
+      this.#setProgress({ seed: progress.seed, isMinimising: progress.kind === MINIMISING });
       return this.#requestRender();
     }
     this.stop();
@@ -96,7 +101,8 @@ export class ViolationSearch {
       return this.#showNotice(`${headline}: ${why}; this run cannot be replayed as a story`);
     const hasPlayed = await this.#playStory(story);
     if (!hasPlayed) return;
-    const violationPosition = firstViolation(app.session, 0);
+    const eventsToSkip = 0;
+    const violationPosition = firstViolation(app.session, eventsToSkip);
     if (violationPosition !== null) app.session.goTo(violationPosition);
     const { length } = app.session.script;
     this.#showNotice(`${headline}; this story of ${length} commands reproduces it`);

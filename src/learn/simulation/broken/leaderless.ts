@@ -16,6 +16,8 @@ import { FAULT } from '../fault-names.ts';
 import { SmallLeaderlessReplica } from '../replicas.ts';
 import { type Bug, defineBugs } from './layers.ts';
 
+const NO_INSTANCE = 0;
+
 type InstanceClass = typeof LeaderlessInstance;
 /** A mixin that adds the bug to a replica class of the simulator or of the model checker. */
 type BugMixin = (Base: Constructor<Leaderless>) => Constructor<Leaderless>;
@@ -39,12 +41,16 @@ function withInstances(addBug: (Base: InstanceClass) => InstanceClass): BugMixin
  * may not have executed it yet.
  */
 class ForgetfulConflictIndex extends ConflictIndex {
-  /** Records that a command was executed, and then forgets all instances. */
+  /**
+   * Records that a command was executed, and then forgets all executed commands. Returns the
+   * command's version, a number that orders it after the earlier commands that it conflicts with.
+   */
   override recordExecution(...args: Parameters<ConflictIndex['recordExecution']>): number {
     const version = super.recordExecution(...args);
-    // `resetToBarrier` replaces all executed instances by a single one, on which later commands
-    // depend. Number 0 means "no instance", so later commands get no dependency.
-    this.resetToBarrier({ number: 0, version });
+    // A *barrier* is a command that conflicts with all others, so depending on it replaces
+    // depending on everything executed before it. Resetting to a barrier that does not exist leaves
+    // later commands with no dependency on any executed one.
+    this.resetToBarrier({ number: NO_INSTANCE, version });
     return version;
   }
 }
@@ -97,7 +103,7 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   },
   {
     name: 'proposes-what-it-saw',
-    breaks: 'a server that recovers an instance proposes the command as it saw it',
+    breaks: 'a server that recovers an instance proposes only its own pre-accept reply',
     invariants: [INVARIANT.stability, INVARIANT.correctReplies, INVARIANT.sameExecutionOrder],
     breaking: withInstances(
       (Base) =>
