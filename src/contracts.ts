@@ -8,7 +8,8 @@
  *   - `Leases`      elects a master; by default `MasterLeases`
  *   - `Answers`     replies to clients; by default `ClientAnswers`
  *
- * The catch-up layer needs no contract, because none of these layers calls it.
+ * The layer that lets a lagging server catch up needs no contract, because none of these four
+ * layers calls its methods.
  *
  * This file contains only types. The contracts are declared classes because an interface cannot
  * have protected members.
@@ -30,7 +31,7 @@ import type { ReplicatedValue } from './replicated-value.ts';
  *   - `drive`     starts one round, and must call `prepare`. Start every round through it.
  */
 export declare class Resolution extends ReplicatedValue {
-  /** True while this server itself works on the open instance. */
+  /** True while this server runs a round in the open instance, or waits to retry one. */
   protected get isBusy(): boolean;
   /**
    * True if another server may have left a round unfinished. If so, an implementation must take
@@ -75,7 +76,10 @@ export declare class Queue extends ReplicatedValue {
   protected whenEmpty(callback: () => void): void;
 }
 
-/** A replica that elects a master. It also overrides `isMaster` and the related hooks. */
+/**
+ * A replica that elects a master. It also overrides the hooks that describe the master, such as
+ * `isMaster` and `master`.
+ */
 export declare class Leases extends ReplicatedValue {
   /** The holder of the lease that this server must still honour, or null. */
   protected get activeLeaseHolder(): Uid | null;

@@ -37,6 +37,7 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
     /** The effects of the latest requests, oldest first. */
     readonly #effects = new Map<RequestId, Effect>();
 
+    /** The cluster's name. Its suffix makes this server reject peers that do not run EPaxos. */
     override get cluster(): string {
       return `${clusterName(this.configuredServers, /* hasLeases */ false)} with no leader`;
     }
@@ -46,7 +47,8 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
       return false;
     }
 
-    // The HTTP server expects a log and a change feed. Both are empty here.
+    // The HTTP server expects a log, and a feed of changes that clients can watch. EPaxos has
+    // neither, so the next four members are stubs.
 
     /** The first instance whose changes a client can watch. */
     readonly watchableFrom = 1;
@@ -56,17 +58,20 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
       return null;
     }
 
+    /** Returns null, because there are no changes to list. */
     changesFrom(): null {
       return null;
     }
 
+    /** Ignores a subscription to changes. Returns an unsubscribe function that does nothing. */
     watch(): () => void {
       return () => {};
     }
 
     /**
-     * The lowest version at which a new request can take effect. It stands in for the log position
-     * in replies and request ids.
+     * The version that this server has reached: the lowest at which a new request can take effect.
+     * In Multi-Paxos, replies and request ids contain the current log position. In EPaxos they
+     * contain this version instead.
      */
     get reached(): number {
       // A barrier is a command that conflicts with all others, so every new command is ordered
@@ -83,8 +88,9 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
     }
 
     /**
-     * Sends a reply, with its log position replaced. A status report gets the highest instance
-     * number instead, and the reply to a ping, a read or a query gets the version `reached`.
+     * Sends a reply, after replacing the log position in its field `instanceNumber`. The reply to a
+     * ping, a read or a query gets the version that this server has reached. A status report gets
+     * the highest number of any EPaxos instance that this server knows of.
      */
     protected override reply(client: ClientAddress, message: Reply): void {
       switch (message.type) {
@@ -95,6 +101,7 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
         case 'status_report':
           return super.reply(client, {
             ...message,
+            // `highestInstances` has one entry for each server that owns instances.
             instanceNumber: Math.max(1, ...this.highestInstances),
           });
         default:

@@ -5,7 +5,9 @@
  *
  * The test plays the server's peers and its client. The *transcript* lists the messages between
  * them and the server. A *link* is an entry of the replicated log (the *chain*), and so the value
- * that one Paxos instance chooses. A *vote* is an `accepted` message.
+ * that one Paxos instance chooses. It is an update of the replicated value, a read, or a master
+ * lease. A link's id begins with the name of the server that created it. A *vote* is an `accepted`
+ * message.
  *
  * The checks see only the transcript, and have no clock. They also cannot tell in which order the
  * server sent two messages to different peers. So they rely on one fact alone: if the test received
@@ -31,7 +33,7 @@ import type {
 } from '../../messages.ts';
 import { formatId } from '../../trace/line-content.ts';
 import { shorten } from '../../trace/printable.ts';
-import { MAX_NUMBER_LEAP } from '../../trouble/plausibility.ts';
+import { MAX_NUMBER_LEAP as MAX_PROPOSAL_NUMBER_INCREASE } from '../../trouble/plausibility.ts';
 import { digestOf } from '../../wire/digest.ts';
 import { findPromiseRulingOutVote, isSameJson, knownChain, votesIn } from './knowledge.ts';
 import { Mistake } from './mistake.ts';
@@ -192,10 +194,11 @@ function checkProposalId(transcript: Transcript, request: PrepareOrAccept): Mist
     ...sentByServer(instanceMessages, 'prepare'),
     ...receivedByServer(instanceMessages, 'prepare'),
   ]);
-  if (proposalId.number > (highest?.message.proposalId.number ?? 0) + MAX_NUMBER_LEAP) {
+  const highestNumber = highest?.message.proposalId.number ?? 0;
+  if (proposalId.number > highestNumber + MAX_PROPOSAL_NUMBER_INCREASE) {
     const why =
       `${TESTED_UID} used proposal number ${proposalId.number}, but servers ignore a number more ` +
-      `than ${MAX_NUMBER_LEAP} above all earlier ones.\n` +
+      `than ${MAX_PROPOSAL_NUMBER_INCREASE} above all earlier ones.\n` +
       'Count up from the highest number that you have seen.';
     return new Mistake('datagrams', why);
   }
@@ -273,6 +276,7 @@ function checkOrigin(transcript: Transcript, accept: Accept, quorum: number): Mi
     return new Mistake('queue', why, [earlier]);
   }
   const chain = knownChain(transcript, instanceNumber, quorum);
+  // `latestUpdateIds` holds the id of each server's latest chosen update or read.
   if (chain?.latestUpdateIds[TESTED_UID] !== link.id) return null;
   const why =
     `${TESTED_UID} proposed link ${link.id} again, although it is already chosen.\n` +
@@ -280,7 +284,10 @@ function checkOrigin(transcript: Transcript, accept: Accept, quorum: number): Mi
   return new Mistake('queue', why, [earlier]);
 }
 
-/** Whether a client has asked for this link. A read changes nothing, so it needs no client. */
+/**
+ * Whether a client's request justifies this link. An update needs a client that sent its value. A
+ * read changes nothing, so it always passes. A lease never passes.
+ */
 function isRequested(transcript: Transcript, link: Link): boolean {
   if (!isUpdate(link)) return !isLease(link);
   return transcript.filter(isPropose).some(({ message }) => message.value === link.update);
@@ -294,7 +301,11 @@ function isPropose(
 
 // The learner and the chain.
 
-/** Checks that the server can know the chain that it reports, and that the chain is right. */
+/**
+ * Checks the state that the server reports: the result of applying the chain's links so far. The
+ * server must be able to know that state, and must report it correctly. A `catchup` message
+ * contains the state, and a `sync_request` only its digest.
+ */
 function checkChain(
   transcript: Transcript,
   message: CatchUpMessage | SyncRequest,

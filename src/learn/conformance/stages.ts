@@ -54,10 +54,10 @@ const TABLE: readonly (readonly [
   ['proposer', 'Adopt the link with the highest id', proposer.adoptHighest, FIVE_SERVERS],
   ['proposer', 'Use each id for one link', proposer.useIdOnce],
   ['chain', 'Get each value chosen once', proposer.chooseEachValueOnce],
-  ['chain', 'Apply reads and requests', learner.applyLinks],
+  ['chain', 'Apply reads; skip repeated writes', learner.applyLinks],
   ['catch-up', 'Help a server that is behind', catchUp.helpLaggingPeer],
   ['catch-up', 'Catch up, and never go back', catchUp.catchUpWhenBehind],
-  ['catch-up', 'Continue from a catch-up', catchUp.continueAfterCatchUp],
+  ['catch-up', 'Apply new links after catching up', catchUp.continueAfterCatchUp],
   ['network', 'Ignore what is not for you', catchUp.ignoreStrayDatagrams],
   ['optional', 'Reject invalid values', catchUp.rejectInvalidValues],
 ];
@@ -74,8 +74,9 @@ export const REQUIRED_STAGES = STAGES.filter(({ topic }) => topic !== 'optional'
 /** What a server can get wrong and still pass every stage. */
 export const BLIND_SPOTS: readonly string[] = [
   'a missing fsync, or a save that is not atomic: kill -9 is not a power cut',
-  'whether it polls its peers, or finishes the round of a dead proposer, by itself',
+  'whether it polls its peers to catch up, or finishes the round of a dead proposer',
   'a race between threads, or any order of messages that no stage produces',
   'a leak that shows only under a long load',
-  'whether it ignores messages of another cluster, or answers a rejoin_request',
+  'whether it ignores messages of another cluster',
+  'whether it answers a rejoin_request, which a peer sends after losing its disk',
 ];

@@ -7,7 +7,8 @@
  * second lane can be close to it. With more servers, all labels are on the right. The more lanes
  * there are, the narrower they get, and long labels are wrapped.
  *
- * In field names such as `wordsFrom`, *words* means labels.
+ * A row's label consists of one or more *captions*, each of which starts a new line. In field names
+ * such as `wordsFrom`, *words* means labels.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Caption, CaptionEmphasis, Icon } from './captions.ts';
@@ -93,7 +94,7 @@ export interface Layout {
   /** The height of the rows, without the legend, overview and lane headings. */
   readonly height: number;
   /** Returns the y of a row. A row outside the drawn range maps to the top or bottom edge. */
-  yOf(row: number): number;
+  yOf(rowNumber: number): number;
 }
 
 /** The range of row numbers to draw, inclusive. */
@@ -169,9 +170,9 @@ export function layOut(
   const last = rows.at(-1);
   const height = (last?.bottom ?? TOP_PX) + BOTTOM_PX;
   const byNumber = new Map(rows.map((placed) => [placed.row.number, placed]));
-  const yOf = (row: number) => {
-    if (row < rowRange.from) return 0;
-    return byNumber.get(row)?.y ?? height;
+  const yOf = (rowNumber: number) => {
+    if (rowNumber < rowRange.from) return 0;
+    return byNumber.get(rowNumber)?.y ?? height;
   };
   const arrows = diagram.arrows.flatMap((arrow) =>
     placeArrow(arrow, lanes, clientX ?? 0, byNumber, rowRange, sizePx),
@@ -324,17 +325,18 @@ function placeRows(
     const lane = lanes.find(({ uid }) => uid === row.uid);
     if (lane === undefined) continue;
     let foldY: number | null = null;
-    const followsPauseOrOmittedRows = row.silenceMs > 0 || row.repeats > 0;
+    const { silenceMs: pauseBeforeMs, repeats: omittedRowCount } = row;
+    const followsPauseOrOmittedRows = pauseBeforeMs > 0 || omittedRowCount > 0;
     if (followsPauseOrOmittedRows && placed.length > 0) {
       foldY = top + ZIGZAG_ROW_PX / 2;
       top += ZIGZAG_ROW_PX;
     }
     const { phrases: captions, asked: clientRequestLabel } = row;
     const hasLabel = captions.length > 0;
-    const middle = (hasLabel ? ROW_PX : EMPTY_ROW_PX) / 2;
-    const y = top + (clientRequestLabel === null ? 0 : REQUEST_LABEL_PX) + middle;
+    const halfHeightPx = (hasLabel ? ROW_PX : EMPTY_ROW_PX) / 2;
+    const y = top + (clientRequestLabel === null ? 0 : REQUEST_LABEL_PX) + halfHeightPx;
     const lines = placeLines(captions, lane, y, sizePx);
-    const bottom = y + middle + LINE_PX * Math.max(0, lines.length - 1);
+    const bottom = y + halfHeightPx + LINE_PX * Math.max(0, lines.length - 1);
     const time = hasLabel ? formatRunTime(diagram, row.atMs) : previousTime;
     placed.push({
       row,

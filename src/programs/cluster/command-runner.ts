@@ -34,6 +34,8 @@ const STATUS_LINE_COLUMNS = 79;
 /** The request options that allow or forbid trying another server if the first does not answer. */
 const WITH_FAILOVER = { mayMove: true } as const;
 const NO_FAILOVER = { mayMove: false } as const;
+/** The outcome of a request that was never sent, because no server could be reached. */
+const NOT_SENT = 'not asked';
 
 export class ClusterCommandRunner {
   readonly #cluster: LocalCluster;
@@ -93,6 +95,7 @@ export class ClusterCommandRunner {
         return this.#read(command.server, command.isLocal);
       case 'status':
         return this.#status(command.server === null ? this.#cluster.uids : [command.server]);
+      // A connection between two servers has two directions, which can be cut separately.
       case 'cut':
         this.#cluster.cut(command.directions);
         return this.#print('the connection is cut; "heal" restores it');
@@ -157,6 +160,7 @@ export class ClusterCommandRunner {
     );
   }
 
+  /** Reads the value. A local read asks only `server`, whose answer may be stale. */
   async #read(server: Uid, isLocal: boolean): Promise<void> {
     const request = { type: 'read', isLocal } as const;
     const options = { server, timeoutMs: TIMEOUT_MS, ...(isLocal ? NO_FAILOVER : WITH_FAILOVER) };
@@ -185,7 +189,7 @@ export class ClusterCommandRunner {
   ): Promise<string> {
     const result = await this.#sendRequest(request, options);
     if (result.outcome === 'answered') return formatClientReply(result.server, result.reply);
-    if (result.outcome === 'not asked') return 'no server has answered: the request was not sent';
+    if (result.outcome === NOT_SENT) return 'no server has answered: the request was not sent';
     const { lastWord: lastError } = result;
     if (result.outcome === 'refused') return `refused: ${lastError}`;
     return `after ${options.timeoutMs} ms ${timeoutText} (${lastError})`;

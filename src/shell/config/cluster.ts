@@ -19,7 +19,7 @@ export interface Address {
   readonly origin?: string;
 }
 
-/** The servers' addresses, sorted by uid. */
+/** The servers' addresses, sorted by uid (a server's name, such as `A`). */
 export type Cluster = ReadonlyMap<Uid, Address>;
 
 const MAX_SERVERS = 9;
@@ -151,10 +151,10 @@ export function splitAddress(formatted: string): Address {
 
 /** Returns an IP address in the canonical form that sockets report, or a name in lower case. */
 export function canonicalHost(host: string): string {
-  const version = isIP(host);
-  if (version === 0) return host.toLowerCase();
+  const ipVersion = isIP(host);
+  if (ipVersion === 0) return host.toLowerCase(); // not an IP address
   const [address = '', zone] = host.split('%');
-  const family = version === 6 ? 'ipv6' : 'ipv4';
+  const family = ipVersion === 6 ? 'ipv6' : 'ipv4';
   const shortest = new SocketAddress({ address, family }).address;
   return zone === undefined ? shortest : `${shortest}%${zone}`;
 }

@@ -35,6 +35,8 @@ export function lessonHeaderView(
   };
   // "Invent it" is the page on which the user designs a protocol step by step.
   const inventOption = h('option', { value: 'invent' }, 'Invent it');
+  // A shared run (see the Share button) is not one of the lessons, so it gets an option of its own.
+  const isSharedRun = !lessons.isBuiltIn;
   return [
     h('h1', 'Paxos playground'),
     h(
@@ -44,7 +46,7 @@ export function lessonHeaderView(
         { 'data-key': 'lesson', 'aria-label': 'lesson', onchange: onSelect },
         inventOption,
         ...options,
-        lessons.isBuiltIn ? null : h('option', { selected: true, disabled: true }, 'A shared run'),
+        isSharedRun ? h('option', { selected: true, disabled: true }, 'A shared run') : null,
       ),
       h('span.lesson-dots', { 'aria-hidden': 'true' }, ...progressDots),
     ),
