@@ -13,7 +13,7 @@ const REJECTED_HELP =
 
 /** Returns the body of `/metrics`. The metric names are stable, because dashboards use them. */
 export function formatMetrics(
-  { firstKept: oldestLoggedInstance, watchableFrom }: ServedReplica,
+  { firstKept: oldestLoggedInstance, watchableFrom: oldestWatchableInstance }: ServedReplica,
   status: StatusReply,
   { answered: responseCounts, connections, watchers, rejected }: HttpCounters,
   requestsInFlight: number,
@@ -32,7 +32,11 @@ export function formatMetrics(
       instanceNumber,
     ],
     ['paxos_first_kept_link', 'The oldest instance that is kept in the log.', oldestLoggedInstance],
-    ['paxos_watchable_from', 'The first instance whose changes can be watched.', watchableFrom],
+    [
+      'paxos_watchable_from',
+      'The first instance whose changes a client can still watch.',
+      oldestWatchableInstance,
+    ],
     ['paxos_is_master', '1 if this server is master.', isMaster],
     ['paxos_knows_master', '1 if this server knows of a master.', master === null ? 0 : 1],
     [

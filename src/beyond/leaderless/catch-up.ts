@@ -1,14 +1,20 @@
 /**
  * `Laggards`: a mixin layer with which a lagging EPaxos server catches up by snapshot transfer.
  *
- * A server that was away for a long time first asks for the instances that it lacks. A peer that
- * has compacted them answers with the first chunk of its snapshot, and the lagging server requests
- * the rest. Under load, new snapshots would replace the one in transfer, and the transfer would
- * never finish. So peers postpone compaction while a lagging server fetches a snapshot, or the
- * instances that follow it.
+ * A server that was away for a long time first asks for the instances that it lacks, by sending
+ * `prepare` for them. A peer that has compacted them answers with the first chunk of its snapshot,
+ * and the lagging server requests the rest. Under load, new snapshots would replace the one in
+ * transfer, and the transfer would never finish. So peers postpone compaction while a lagging
+ * server fetches a snapshot, or the instances that follow it.
  *
  * Every snapshot is taken at a *barrier*, a command that is ordered against all others (see
  * `compaction.ts`), and is identified by that barrier's instance number.
+ *
+ * The instance numbers are divided among the servers in turn. The server that an instance belongs
+ * to is its *owner*, and proposes its own commands there.
+ *
+ * This layer traces the messages that it handles with `traceIgnored`, even if it acts on them. The
+ * text is printed in the terminal: "I" is this server, and "it" is the sender.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
@@ -38,8 +44,8 @@ const MAX_LAG_MS = 1_000;
 /** Maximum number of instances, oldest first, that such an early recovery covers. */
 const MAX_EARLY_RECOVERIES = 100;
 /**
- * How many missing instances a lagging server tracks at a time for each owner (the server that
- * proposes in them). Tracking more would be wasted, since peers may have compacted them.
+ * How many missing instances a lagging server tracks at a time for each owner.
+ * Tracking more would be wasted, since peers may have compacted them.
  */
 const MAX_TRACKED_PER_OWNER = 1_000;
 
@@ -76,8 +82,8 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
     }
 
     /**
-     * Called when the server saves: returns the state to write to disk. Adds a partly received
-     * snapshot, in the field `next`.
+     * Called when the server saves: returns the state to write to disk. If a snapshot is being
+     * downloaded, the field `next` holds the part to save.
      */
     protected override get kept(): SavedInstances {
       const { prefixToSave } = this.#download;
@@ -111,17 +117,17 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
 
     #receiveProgress(from: Uid, message: Progress): void {
       const { instanceNumber, latest: highestInstances, snapshot: snapshotInstance } = message;
-      // This message causes no Paxos step, so the trace shows it as ignored. The text is the reason
-      // that the terminal prints.
       this.traceIgnored(instanceNumber, 'I know how far it is');
       this.#peerState(from).snapshotInstance = snapshotInstance;
       if (this.isReceivingSnapshot) return;
       const maxAhead = MAX_TRACKED_PER_OWNER * this.uids.length;
-      // Start tracking the peer's instances, so that this server learns their outcomes.
+      // Start tracking the instances known to the peer, so that this server learns their outcomes.
       this.trackInstancesUpTo(
-        highestInstances.map((number) =>
-          Math.min(number, this.executedInstances.contiguousPrefixEnd(number) + maxAhead),
-        ),
+        highestInstances.map((highest) => {
+          // This server has executed all of that owner's instances up to `executedUpTo`.
+          const executedUpTo = this.executedInstances.contiguousPrefixEnd(highest);
+          return Math.min(highest, executedUpTo + maxAhead);
+        }),
       );
       const isBehind = snapshotInstance !== 0 && !this.executedInstances.has(snapshotInstance);
       if (isBehind) this.#recoverEarly(snapshotInstance);

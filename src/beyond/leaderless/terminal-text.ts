@@ -35,7 +35,8 @@ export function describeLeaderlessMessage(message: Message): LineText | null {
     case 'commit':
       return { value: message.link, after: ' is chosen' };
     case 'writers_request': {
-      // Before a read, a server asks its peers for the instances that write this key or lock.
+      // Before a read, a server asks its peers for the instances that write what it is about to
+      // read: a key of the store, or one of the store's locks.
       const { place: keyOrLock } = message;
       return { before: `which instances change ${keyOrLock}?` };
     }
@@ -110,7 +111,7 @@ TEXT_PROVIDERS.push({
     layers.includes('Leaderless')
       ? { before: 'from disk: I know what I have promised and done' }
       : null,
-  // The texts for a sent message, for a trace event (in `words`), and for a link.
+  // The texts for a sent message, for a trace event, and for a link (the value of an instance).
   whenSent: describeLeaderlessMessage,
   ofEvent: (event) => (isLeaderlessEvent(event) ? { words: describeLeaderlessEvent(event) } : null),
   ofLink: (link, format) => (isEpaxosLink(link) ? formatEpaxosLink(link, format) : null),

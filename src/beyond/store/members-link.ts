@@ -83,11 +83,11 @@ function applyChange(chain: ChainState, link: MembersLink, instanceNumber: numbe
   if (previousChangeInstance !== latestChangeInstance) return chain; // another change came first
   // The chain records the id of each server's latest update. A removed server's name is never
   // reused, so its entry can be dropped.
-  const latest = Object.entries(chain.latestUpdateIds).filter(([uid]) =>
+  const remainingEntries = Object.entries(chain.latestUpdateIds).filter(([uid]) =>
     Object.hasOwn(members, uid),
   );
   const membership = { members, used: usedNames, since: instanceNumber, by: requestId };
-  return { ...chain, latestUpdateIds: Object.fromEntries(latest), membership };
+  return { ...chain, latestUpdateIds: Object.fromEntries(remainingEntries), membership };
 }
 
 /** Formats the members as text, sorted by name. The text is an input to the chain's digest. */

@@ -6,6 +6,7 @@
  * On that page, the user designs a consensus protocol by answering questions. The design then runs
  * through test scenarios (`TRIALS`). If it fails one, the page replays the counterexample frame by
  * frame. The base class keeps the design, the test results and the replay position in `panel`.
+ * Its `screen` is what the page currently shows.
  */
 import { explainWrongAnswer } from '../../learn/invent/blame.ts';
 import {
@@ -76,16 +77,18 @@ export class Inventing extends InventState {
    * question that was answered wrongly.
    */
   get hasHint(): boolean {
+    // Only a screen that asks a question offers answers.
     return this.fault !== null && this.screen.answers.length === 0;
   }
 
-  override open(protocolName: string): void {
-    super.open(protocolName === '' ? formatDesign(this.panel.design) : protocolName);
+  /** Opens a design, named as in the page's URL. An empty name reopens the current design. */
+  override open(designName: string): void {
+    super.open(designName === '' ? formatDesign(this.panel.design) : designName);
   }
 
   /** Changes an answer, and opens the new design. `goTo(0)` then shows its replay's first frame. */
-  override choose(decision: DesignDecision, key: string): void {
-    this.open(formatDesign({ ...this.panel.design, [decision]: key }));
+  override choose(decision: DesignDecision, answerKey: string): void {
+    this.open(formatDesign({ ...this.panel.design, [decision]: answerKey }));
   }
 
   /** Shows the frame of the replay with this index. */

@@ -54,6 +54,7 @@ class Router {
   readonly #invent: InventPage;
   /**
    * Lessons and exercises share one picture of the cluster. This says which of them is using it.
+   * It is also `'lesson'` while the tutorial or the expert view is open.
    */
   #lessonViewContent: 'lesson' | 'exercise' = 'lesson';
   /** The expert view. It is created lazily, so that the lessons start faster. */
@@ -168,6 +169,7 @@ class Router {
     }
   }
 
+  /** Shows "Invent it" at the position that a URL names, or for `''` where the user left off. */
   #showInvent(urlPosition: string): void {
     this.#lessonViewContent = 'lesson';
     this.#lessons.app.cancelAnimation();

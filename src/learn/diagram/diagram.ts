@@ -3,7 +3,9 @@
  * server, and arrows between the lanes. Layout and drawing happen elsewhere.
  *
  * A row is one *turn* of one server: all that one datagram or timer caused there. Turns with
- * nothing to show get no row, and neither do sync messages between servers that are caught up.
+ * nothing to show get no row, and neither do catch-up polls that get no answer.
+ *
+ * A killed server traces nothing, so its death appears as an extra turn without events.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -55,13 +57,13 @@ export interface Row {
   /** The row number, starting at 1. */
   readonly number: number;
   readonly uid: Uid;
-  /** The server's turn number; null for a kill, which the server cannot trace itself. */
+  /** The server's turn number; null if the row shows that the server was killed. */
   readonly turn: number | null;
   /** Milliseconds since the run began. */
   readonly atMs: number;
   /** How long nothing happened before this row. */
   readonly silenceMs: number;
-  /** How often the row before this one was repeated without any effect. */
+  /** How many identical repeats of the previous row are omitted before this row. */
   readonly repeats: number;
   /** The tooltip if this row's message arrived too late to have any effect; otherwise null. */
   readonly late: string | null;
@@ -274,8 +276,8 @@ class RowBuilder {
       return [{ turn, violation }];
     });
     const datagrams = turns.datagrams.filter(needsArrow);
-    for (const { sent: sendTurn, ended: arrivalTurn, end: outcome, message, to } of datagrams) {
-      for (const turn of outcome === 'arrived' ? [sendTurn, arrivalTurn] : [sendTurn]) {
+    for (const { sent: sendTurn, ended: endTurn, end: outcome, message, to } of datagrams) {
+      for (const turn of outcome === 'arrived' ? [sendTurn, endTurn] : [sendTurn]) {
         const candidate = turn === null ? undefined : candidates.get(turn);
         if (candidate === undefined) continue;
         candidate.hasArrow = true;
@@ -299,7 +301,7 @@ class RowBuilder {
   readonly rowOf = (turn: Turn): number => this.#rowNumbers.get(turn) ?? 1;
 
   /** Returns the row of a turn, or the previous row if the turn has none. */
-  #lastRowUntil(turn: Turn): number {
+  #rowAtOrBefore(turn: Turn): number {
     const number = this.rowOf(turn);
     return this.#turnsWithRow.has(turn) ? number : Math.max(1, number - 1);
   }
@@ -357,7 +359,7 @@ class RowBuilder {
 
   #buildArrow(datagram: Datagram): Arrow {
     const { message, from, to, sent: sendTurn, ended: endTurn } = datagram;
-    const toRow = this.#lastRowUntil(endTurn);
+    const toRow = this.#rowAtOrBefore(endTurn);
     const fromRow = sendTurn === null ? toRow : this.rowOf(sendTurn);
     const isSendUntraced = sendTurn === null && from !== null;
     const arrival = datagram.end === 'arrived' && isLate(endTurn) ? 'late' : datagram.end;
@@ -415,23 +417,25 @@ function needsArrow({ message, ended: endTurn, end: outcome }: Datagram): boolea
 /** Returns whether the message of this turn came too late to have any effect. */
 function isLate({ events }: Turn): boolean {
   // Such a turn has only two events: the receipt, and the server's reaction.
-  const [, decision, thirdEvent] = events;
-  if (decision === undefined || thirdEvent !== undefined) return false;
-  if (decision.event === 'ignore') return !isRefusal(decision);
-  if (decision.event !== 'count') return false;
+  const [, reaction, thirdEvent] = events;
+  if (reaction === undefined || thirdEvent !== undefined) return false;
+  // An ignored message is late, unless the server refused it: because of a lease, or because the
+  // server may not vote.
+  if (reaction.event === 'ignore') return !isRefusal(reaction);
+  if (reaction.event !== 'count') return false;
   // A `count` event tallies votes. A promise is late if the quorum was complete already. A learner
   // stops counting once a value is chosen, so an acceptance that leaves the count at 0 is late.
-  const { of: voteType, count, servers } = decision;
+  const { of: voteType, count, servers } = reaction;
   return voteType === 'promise' ? count >= quorumOf(servers) : count === 0;
 }
 
 /** Returns the tooltip for a row whose message came too late, or null. */
 function describeLateMessage(turn: Turn): string | null {
-  const [received, decision] = turn.events;
-  if (received?.event !== 'receive' || decision === undefined || !isLate(turn)) return null;
+  const [received, reaction] = turn.events;
+  if (received?.event !== 'receive' || reaction === undefined || !isLate(turn)) return null;
   const { message, from } = received;
   const id = 'proposalId' in message ? ` ${formatId(message.proposalId)}` : '';
-  const why = decision.event === 'ignore' ? decision.why : 'a quorum has been counted already';
+  const why = reaction.event === 'ignore' ? reaction.why : 'a quorum has been counted already';
   return `${message.type}${id} from ${from ?? 'a client'} comes too late: ${why}`;
 }
 
@@ -474,7 +478,7 @@ function buildTimelines(
   for (const turn of turns) {
     const { server: uid, events } = turn;
     const before = latest.get(uid)?.standing ?? NOT_STARTED_VIEW;
-    // A turn without events is an inferred kill.
+    // A turn without events means that the server was killed.
     const viewFromTrace =
       events.length === 0 ? viewAfterCrash(before) : events.reduce(viewAfterEvent, before);
     const view = viewWithMasterBelief(viewFromTrace, believesItIsMaster(turn, masterBeliefs));

@@ -3,7 +3,8 @@
  * functions for all servers and all schedules, in no particular order. Its verdict therefore means
  * nothing if a result depends on anything but the arguments, such as a module-level variable.
  *
- * A *memory* is the state of one acceptor, which `prepare` and `accept` take and return.
+ * A *memory* is the state of one acceptor, which `prepare` and `accept` take and return. Their
+ * `id` is the proposal number.
  */
 import type { AcceptorMemory, Protocol } from './checker.ts';
 import type { ProtocolFunctionName } from './own-protocol.ts';
@@ -59,7 +60,8 @@ export class RecordedProtocol implements Protocol {
    * caused them. Within each group, the newest call comes first.
    */
   takeNewCalls(): RecordedCall[] {
-    const isErrorOrRefusal = ({ answer }: RecordedCall) => [THROWS, 'null'].includes(answer);
+    const isErrorOrRefusal = ({ answer: resultText }: RecordedCall) =>
+      [THROWS, 'null'].includes(resultText);
     const calls = this.#newCalls
       .toReversed()
       .sort((a, b) => Number(isErrorOrRefusal(b)) - Number(isErrorOrRefusal(a)));
@@ -75,14 +77,14 @@ export class RecordedProtocol implements Protocol {
     const key = `${functionName} ${argsKey}`;
     const known = this.#results.get(key);
     if (known !== undefined) return known as Result;
-    let answer = THROWS;
+    let resultText = THROWS;
     try {
       const result = Reflect.apply(this.#protocol[functionName], this.#protocol, args);
-      answer = JSON.stringify(result);
+      resultText = JSON.stringify(result);
       this.#results.set(key, result);
       return result;
     } finally {
-      this.#newCalls.push({ functionName, args, answer });
+      this.#newCalls.push({ functionName, args, answer: resultText });
     }
   }
 }

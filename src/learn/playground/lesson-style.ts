@@ -2,6 +2,10 @@
  * The CSS of the lessons: an uncluttered layout with one column of text, one picture of the cluster
  * (the stage) and one main button. `pxToRem` converts each `px` length to `rem`; a length written
  * with an upper-case `PX` stays in pixels.
+ *
+ * The colours are CSS variables: `--ink` is for text, `--label` and `--quiet` for secondary text,
+ * `--guide` for borders, `--strong` for primary buttons and highlights, and `--trouble` for errors.
+ * `--hue` is a server's colour. `stage-style.ts` styles the picture itself (`.scene`).
  */
 import { pxToRem } from './px-to-rem.ts';
 

@@ -11,18 +11,24 @@ import { isMembersLink, type Roster } from '../../beyond/store/members-link.ts';
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import { eventsOfKind, type Goal, leaseWins, type RunState, serversOf } from './goal.ts';
+import {
+  eventsOfKind,
+  type Goal,
+  leaseWins as leaseAcquisitions,
+  type RunState,
+  serversOf,
+} from './goal.ts';
 
 const STORE_CLUSTER = 'cluster A B C of stores\n\nstart A B C\n\ndeliver all\n';
 const setupStory = (cluster: string, uids: string, ...commands: readonly string[]) =>
   [`cluster ${cluster}`, `start ${uids}`, 'deliver all', ...commands].join('\n\n');
-const CLUSTER_WITH_SPARE = setupStory(
+const CLUSTER_WITH_ONE_NON_MEMBER = setupStory(
   'A B C D with members A B C',
   'A B C D',
   'submit A hello',
   'deliver all',
 );
-const CLUSTER_WITH_THREE_SPARES = setupStory('A B C D E F with members A B C', 'A B C D E F');
+const CLUSTER_WITH_THREE_NON_MEMBERS = setupStory('A B C D E F with members A B C', 'A B C D E F');
 const CLUSTER_WITH_MASTER = setupStory(
   'A B C with leases with members A B C',
   'A B C',
@@ -80,8 +86,8 @@ function isBatchRecovered(
 }
 
 /**
- * Returns true if two servers gave the same answer to the same request, although a later update was
- * applied between the two answers.
+ * Returns true if two servers gave the same answer to the same request, although a later command
+ * was applied between the two answers.
  */
 function hasDeduplicatedAnswer({ events }: RunState): boolean {
   // A key-value server replies to a command with a message of type `answered`.
@@ -105,7 +111,8 @@ function hasDeduplicatedAnswer({ events }: RunState): boolean {
 }
 
 /**
- * Returns true if the event applies an update or a batch chosen after `earlierInstance`.
+ * Returns true if the event applies a client's command (an *update*), or a batch of commands, that
+ * was chosen after `earlierInstance`.
  */
 function isUpdateAfter(
   { link, instanceNumber }: EventOf<'advance'>,
@@ -166,7 +173,7 @@ export const STORE_GOALS: readonly Goal[] = [
     lesson:
       'A server that has lost its disk has forgotten its promises. A server with a new name has ' +
       'made no promises, so it can safely start with an empty disk.',
-    story: CLUSTER_WITH_SPARE,
+    story: CLUSTER_WITH_ONE_NON_MEMBER,
     isReached: (run) => {
       const hasLostDisk = eventsOfKind(run, 'crash').some(
         ({ server, lost: lostData }) => server === 'B' && lostData === 'disk',
@@ -215,11 +222,12 @@ export const STORE_GOALS: readonly Goal[] = [
     lesson:
       'The members of an instance are determined by the links chosen before it. So it is always ' +
       'clear who votes, and any change can be made in one step.',
-    story: CLUSTER_WITH_THREE_SPARES,
+    story: CLUSTER_WITH_THREE_NON_MEMBERS,
     isReached: (run) => {
       const changes = voterSets(run);
       const changeIndex = changes.findIndex((voters) => voters.join('') === 'DEF');
       const previousVoters = changeIndex === 0 ? 'ABC' : changes[changeIndex - 1]?.join('');
+      // `left`: the server was removed from the members, and may now shut down.
       const departedUids = new Set(
         eventsOfKind(run, 'members').flatMap(({ what, server }) =>
           what === 'left' ? [server] : [],
@@ -255,13 +263,13 @@ export const STORE_GOALS: readonly Goal[] = [
       'expire. Only then can the old master be removed.',
     story: CLUSTER_WITH_MASTER,
     isReached: (run) => {
-      const leaseGrants = leaseWins(run);
-      const [first] = leaseGrants;
+      const acquisitions = leaseAcquisitions(run);
+      const [first] = acquisitions;
       const removal = eventsOfKind(run, 'members').find(
         ({ what }) => what === 'removed' || what === 'left',
       );
       if (first === undefined || removal?.server !== first.server) return false;
-      const next = leaseGrants.find(({ server }) => server !== first.server);
+      const next = acquisitions.find(({ server }) => server !== first.server);
       const hasInjectedFault =
         eventsOfKind(run, 'crash').length > 0 ||
         eventsOfKind(run, 'stop').some(({ server }) => server !== first.server);

@@ -47,16 +47,16 @@ export async function runClusterProgram(
   args: readonly string[],
   configuredCluster: Cluster | null,
 ): Promise<void> {
-  const defaultServers = configuredCluster === null ? '3' : 'those of config.ts';
-  const examples = configuredCluster === null ? '' : START_HELP;
+  const defaultServers = configuredCluster === null ? '3' : 'the servers in config.ts';
+  const startExamples = configuredCluster === null ? '' : START_HELP;
   const command = addListenOptions(new Command(name))
-    .description('Starts a cluster in this terminal, with a prompt for values and faults.')
+    .description('Starts a cluster in this terminal, with a prompt to set values and cause faults.')
     .option('-n, --servers <N>', `how many servers, 1 to 9 (default: ${defaultServers})`)
     .option('--master', 'elect a master, which is then the only proposer')
     .option('--directory <DIR>', 'keep state and traces here, and reuse them on the next start')
     .option('--no-color', 'no colours')
     .option('-v, --verbose', 'make the servers print all events')
-    .addHelpText('after', HELP + examples);
+    .addHelpText('after', HELP + startExamples);
   // Suggests `--servers 5` if the user typed only `5`.
   const suggestCorrection = (argsWithTyposFixed: readonly string[]) => {
     const { operands, options, unknown } = classifyArguments(command, argsWithTyposFixed);
@@ -130,6 +130,7 @@ function formatConnectHint(
     preferredAddresses !== null &&
     formatAddresses(preferredAddresses) === formatAddresses(addresses)
   ) {
+    // In an installed package, the suggested command starts with `npx` instead of `npm run`.
     return rewriteCommandsForNpx(`in another terminal, try: npm run client ${uids[0]} hello`);
   }
   const why =

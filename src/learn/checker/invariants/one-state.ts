@@ -13,36 +13,36 @@ export const SAME_STATE: Invariant = {
   number: INVARIANT.sameState,
   name: 'One state',
   sentence:
-    'two servers at the same instance have the same chain, by its digest, ' +
-    'and the same state, if they are key-value stores',
+    'two servers at the same instance have the same chain digest and, ' +
+    'if they are key-value stores, the same state',
   paper: '"Paxos Made Simple", §3: the same commands in the same order make the same state',
   // Creates one check per kind of event. A check returns a description of the violation, or null.
   // `instances` holds what the checker has derived from the traces about each instance.
   watch({ instances }) {
-    const states = new StoreStateChecker();
-    /** Checks that the chain at an instance is the result of all links chosen before it. */
-    const check = (instanceNumber: number, digest: string) => {
+    const storeChecker = new StoreStateChecker();
+    /** Checks that a server's digest at an instance is the result of all links chosen before it. */
+    const checkDigest = (instanceNumber: number, digest: string) => {
       const expected = instances.at(instanceNumber).digest;
       if (expected === null || expected === digest) return null;
       const subject = `the server's chain before instance ${instanceNumber}`;
       return `${subject} has the digest ${digest}, but the chosen links give ${expected}`;
     };
     return {
-      start: ({ state }) => check(state.instanceNumber, digestOf(state)),
+      start: ({ state }) => checkDigest(state.instanceNumber, digestOf(state)),
       // A new trace file begins while the server is running.
-      resume: ({ state }) => check(state.instanceNumber, digestOf(state)),
-      save: ({ instanceNumber, digest }) => check(instanceNumber, digest),
+      resume: ({ state }) => checkDigest(state.instanceNumber, digestOf(state)),
+      save: ({ instanceNumber, digest }) => checkDigest(instanceNumber, digest),
       // The server moves to a later instance. After a catch-up, `chain` is the state that the
       // server received. Otherwise it is null.
       advance: ({ instanceNumber, chain, digest }) => {
         const computed = chain === null ? digest : digestOf(chain);
         if (computed !== digest)
           return `the server reports digest ${digest} for a chain whose digest is ${computed}`;
-        return check(instanceNumber, digest);
+        return checkDigest(instanceNumber, digest);
       },
       // Only key-value servers apply commands and take snapshots.
-      apply: (event) => states.checkApply(event),
-      snapshot: (event) => states.checkSnapshot(event),
+      apply: (event) => storeChecker.checkApply(event),
+      snapshot: (event) => storeChecker.checkSnapshot(event),
     };
   },
 };

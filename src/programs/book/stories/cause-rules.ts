@@ -12,15 +12,19 @@ import type { TraceEvent } from '../../../beyond/trace/events.ts';
 
 /**
  * The names of the server's methods that trace, send or execute what their caller has decided. The
- * search for a cause skips them on the call stack, unless one refuses something under an `if` of
- * its own. The grouping by topic has no effect.
+ * search for a cause skips these helpers on the call stack. The exception is a helper that itself
+ * tests a condition and then refuses, because that test is the cause. The grouping by topic has no
+ * effect.
  */
 const REPORTING_HELPERS: ReadonlySet<string> = new Set(
   Object.values({
+    // `turnAway` traces that a client's value is refused.
     tracing: ['ignore', '#trace', '#traceTimer', 'turnAway'],
     toPeers: ['sendToPeers', '#reply', '#sendNack', '#sendTo', 'sendCatchUp', 'requestFrom'],
     toClients: ['reply', 'refuseClient', '#replyValue', '#answerRequest'],
+    // `prepare` starts phase 1, and `lead` starts phase 2.
     rounds: ['prepare', 'lead', 'assumeLeadership'],
+    // The chain is the replicated log. `enter` and `jump` move the server to a later instance.
     chain: ['enter', '#apply', 'applyChosenLinks', 'jump'],
     queue: ['enqueue', 'dropQueuedLinks', 'dropAll'],
     forwarding: ['#forwarder', '#sendRequest', '#removeHead'],
@@ -97,8 +101,9 @@ const LINE_PATTERNS: Readonly<Record<string, RegExp>> = {
   backoff: /const delayMs =/,
   differs: /=== this\.digest\b/, // a peer's digest does not match ours
   'update queued': /\.enqueue\(/,
-  'update chosen': /\.countDone\(/,
+  'update chosen': /\.countDone\(/, // counts the queued updates that are now chosen
   'lease ours': /this\.#ownLease = /, // this server has acquired the lease
+  // After a disk loss, `safeInstance` computes the first instance in which the server may vote.
   'rejoin waiting': /\.safeInstance\(/,
 };
 

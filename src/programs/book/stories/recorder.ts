@@ -124,7 +124,7 @@ export function startRecording(outline: BundleOutline): void {
     };
     runTurn.call(this, recordedAction, onCompleted);
   };
-  // With a slow disk the event is emitted later, so the stack has to be captured here.
+  // A slow simulated disk delays the event, so the stack has to be captured here.
   Machine.prototype.trace = function (event) {
     if (event.event === 'receive') isClientTurn = event.from === null; // clients have no name
     const knownStack = event.event === 'fail' ? thrownAt : [];
