@@ -137,6 +137,7 @@ async function waitUntilApplied(replica: ServedReplica, instanceNumber: number):
       resolve();
     };
     const timeout = setTimeout(finish, APPLY_TIMEOUT_MS);
+    // The replica calls this listener whenever the store may have changed.
     const stopWatching = replica.watch(() => {
       setImmediate(() => replica.instanceNumber > instanceNumber && finish());
     });
@@ -167,12 +168,13 @@ function failureReasonOf(result: PoolResult): string {
 }
 
 /**
- * Runs a query, which is linearizable unless the request has `?local`. It uses the master's lease
- * or a quorum read, so it adds no entry to the log. Throws a `HttpError` if it gets no answer.
+ * Runs a *query*: a read-only command to the store. The result is linearizable unless the URL has
+ * `?local`. A linearizable query uses the master's lease or a quorum read, so it adds no entry to
+ * the log. Throws a `HttpError` if no server answers.
  */
 export async function runQuery(context: RequestContext, queryText: string): Promise<QueryReply> {
-  const { clients, patienceMs: timeoutMs, query, replica } = context;
-  const local = query.get('local') ?? 'false';
+  const { clients, patienceMs: timeoutMs, query: urlParameters, replica } = context;
+  const local = urlParameters.get('local') ?? 'false';
   if (!['', 'true', 'false'].includes(local))
     throw new HttpError(400, 'the query parameter "local" must be true or false');
   const isLocal = local !== 'false';
@@ -203,7 +205,7 @@ export async function queryStore(
 /** Reads the first undecided ("open") instance from an up-to-date server; null if none answers. */
 export async function queryOpenInstance(context: RequestContext): Promise<number | null> {
   try {
-    // Every reply names that instance, so the cheapest query (`size`) will do.
+    // Every reply names that instance, so a cheap query, for the store's size, will do.
     return (await runQuery(context, 'size')).instanceNumber;
   } catch (error) {
     if (error instanceof HttpError) return null;

@@ -68,7 +68,8 @@ function firstDivergence(
   );
   let state = model.initialState;
   for (const [index, { step, state: originalState }] of schedule.entries()) {
-    // `asked` lists the servers that say yes in phase 1.
+    // `asked` lists the servers that say yes in phase 1. A design has one quorum size for both
+    // phases.
     const hasQuorum = !isPrepareStep(step) || step.asked.length >= model.acceptQuorum;
     const next = hasQuorum ? model.applyStep(state, step) : null;
     const value = originalState.rounds[step.round]?.value;
@@ -86,12 +87,15 @@ function firstDivergence(
 const EXPLANATIONS: Readonly<Record<DesignDecision, Readonly<Record<string, string>>>> = {
   // When does a server say yes to a prepare?
   prepare: {
+    // "Always yes."
     yes: 'This yes is not a promise: the server goes on to accept what older proposals ask for.',
+    // "Yes to the first attempt, no to all others."
     first: 'If the first proposer goes down, nobody else may ever propose.',
   },
   // When does a server accept a proposal?
   accept: {
     always: 'The server said yes to a higher id, and accepts an older proposal all the same.',
+    // "Yes to my first value, no to any other value."
     first: 'Each server sticks to its first value, and the votes can be split for ever.',
     // "Yes, unless I promised a higher id."
     unless:
@@ -106,7 +110,9 @@ const EXPLANATIONS: Readonly<Record<DesignDecision, Readonly<Record<string, stri
   // Which value does the proposer propose?
   propose: {
     own: 'The proposer has heard of another value, which may be chosen already, and ignores it.',
-    accepted: 'The servers name two values, and the proposer continues with the older one.',
+    // "Any value that a server has accepted."
+    accepted:
+      'The servers report two accepted values, and the proposer continues with the older one.',
   },
 };
 

@@ -2,7 +2,8 @@
  * Formats the servers' replies for the client's output, as text or as JSON.
  *
  * The server's log consists of entries called *links*, each chosen in one numbered *instance* of
- * Paxos. A server replicates either a single value or a key-value store.
+ * Paxos. A server replicates either a single value or a key-value store. A *read* asks for the
+ * single value, and a *query* is a read-only command to the store.
  */
 
 import { formatUsage } from '../../beyond/store/memory.ts';
@@ -63,8 +64,8 @@ function formatChosen(server: Uid, { instanceNumber }: ChosenReply): string {
 }
 
 /**
- * Formats the result of a command to the key-value store. Leaderless (EPaxos) servers report the
- * command's version instead of an instance.
+ * Formats the result of a command to the key-value store. Leaderless (EPaxos) servers report,
+ * instead of an instance, the version that the command gave to the keys that it wrote.
  */
 function formatCommandResult(server: Uid, reply: AnsweredReply): string {
   const { answer, instanceNumber, isVersion = false } = reply;
@@ -174,8 +175,8 @@ function formatRejoin({ votesFrom, isStuck }: NonNullable<StatusReply['rejoin']>
 
 /** Returns the status rows for a key-value server's log, state and memory. */
 function formatLogRows(log: LogReport, instanceNumber: number): [string, string][] {
-  const { firstKept: oldestInstance, snapshotAt: snapshotInstance, digest, size } = log;
-  const state: [string, string][] = [['state', `${size}, digest ${digest}`]];
+  const { firstKept: oldestInstance, snapshotAt: snapshotInstance, digest, size: sizeText } = log;
+  const state: [string, string][] = [['state', `${sizeText}, digest ${digest}`]];
   if (log.usedBytes !== undefined && log.allowedBytes !== undefined) {
     state.push(['memory', `${formatUsage(log.usedBytes, log.allowedBytes)} used`]);
   }

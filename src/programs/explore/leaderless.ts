@@ -55,18 +55,17 @@ export function* leaderlessScenarios(
 ): Generator<readonly [string, LeaderlessScenario]> {
   // The key that each of A, B and C writes; null means that the server has no command.
   const keys = ['a', 'a', null];
-  const instanceOfA = 1;
-  // The value of `recovered`: which servers may run the recovery protocol, and for which instances.
+  const instanceOfA = 1; // the servers own instances in rotation, starting with A
+  // Allows the server `uid` to run the recovery protocol for A's instance.
   const recoveryBy = (uid: Uid) => ({ by: [uid], instances: [instanceOfA] });
   yield ['no crash, no recovery', { keys }];
   yield ['C recovers the command of A', { keys, recovered: recoveryBy('C') }];
   // C proposes only after it has executed the other two commands, so it must receive their commits.
   const lastProposer = 'C';
-  const commitReceivers = [lastProposer];
   const threeCommands = {
     keys: ['a', 'a', 'a'],
     late: lastProposer, // the server that delays its proposal
-    told: commitReceivers, // the servers that receive every message, commits included
+    told: [lastProposer], // the servers that receive every message; the others get only some
   };
   yield ['C also writes the key, after executing the commands of A and B', threeCommands];
   if (crashes === 0) return;

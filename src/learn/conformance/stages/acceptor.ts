@@ -60,11 +60,11 @@ export async function saveBeforeAnswering(peers: Peers): Promise<void> {
     const id = peers.nextId('B');
     session.breakDisk();
     await session.waitBriefly({
-      description: `silence, or a saved ${replyType}`,
-      rule: 'save',
+      description: `no reply, or a "${replyType}" reply that is sent only after a successful save`,
+      rule: 'save', // the Paxos rule under test: save the state before replying
       sendRequest: () =>
         replyType === 'promise' ? peers.sendPrepare(id) : peers.sendAccept({ id, link: PLUM_LINK }),
-      find: (recent) => sentByServer(recent, replyType).at(0),
+      find: (newTranscript) => sentByServer(newTranscript, replyType).at(0),
     });
     await session.restart();
     await sendLowerIds(peers, id);
@@ -73,7 +73,8 @@ export async function saveBeforeAnswering(peers: Peers): Promise<void> {
 
 /**
  * Sends prepares and accepts that the server must refuse, because their ids are just below the
- * given id, which belongs to B. For the id 5.B, it sends 4.A and then 5.A.
+ * given id, which belongs to B. Ids are ordered by number, then by server name: for the id
+ * (5, B), this function sends (4, A) and then (5, A).
  */
 function sendLowerIds(peers: Peers, { number }: ProposalId): Promise<void> {
   return peers.sendAndWaitUntilRead(() => {

@@ -17,8 +17,8 @@ const HEADER_HEIGHT_PX = 44;
 /** The left margin. */
 const MARGIN_PX = 16;
 /**
- * A message that is further right than this fraction of the last lane's x coordinate has its label
- * on the left.
+ * The label of the message in flight moves to its left side once the message is past this fraction
+ * of the distance from the left edge to the last lane.
  */
 const LABEL_FLIP_FRACTION = 0.6;
 /** The arrow of a message in flight ends at this fraction of the way to the receiver's lane. */
@@ -29,6 +29,7 @@ const FIRST_LANE_OFFSET_PX = 22;
 const LANE_HEADER = { centreY: 18, radius: 13, baselineY: 23 };
 /** The distance between a lane and a caption beside it. */
 const CAPTION_GAP_PX = { left: 12, right: 14 };
+/** The message types of phase 1 in Paxos, and of the pre-accept phase in EPaxos. */
 const FIRST_PHASE_TYPES = ['prepare', 'promise', 'nack', 'pre_accept', 'pre_accepted'];
 
 /** The state of a run: a snapshot of the cluster (in `stage`), and the trace events so far. */
@@ -76,7 +77,7 @@ export function lessonDiagramView(
       ),
     ];
   });
-  const earlierLabelProps = {
+  const hiddenRowsNoteProps = {
     x: width - 10,
     y: HEADER_HEIGHT_PX + 2,
     class: 'earlier',
@@ -84,7 +85,7 @@ export function lessonDiagramView(
   };
   const elements = [
     ...laneHeaders,
-    firstRow === 0 ? null : svgElement('text', earlierLabelProps, `↑ ${firstRow} earlier`),
+    firstRow === 0 ? null : svgElement('text', hiddenRowsNoteProps, `↑ ${firstRow} earlier`),
     ...arrows
       .filter(({ fromRow }) => fromRow >= firstRow)
       .flatMap((arrow) => arrowView(cluster, arrow, xOf, yOf, bottomY)),
@@ -123,24 +124,27 @@ function arrowView(
   const [x2, y2] = isInFlight
     ? [x1 + IN_FLIGHT_FRACTION * (xOf(to) - x1), bottomY]
     : [xOf(to), yOf(toRow)];
-  const hue = proposer === null ? 'var(--quiet)' : colourOf(cluster, proposer);
+  const colour = proposer === null ? 'var(--quiet)' : colourOf(cluster, proposer);
   // The arrows of the first phase are dashed.
-  const kind = FIRST_PHASE_TYPES.includes(type) ? 'arrow first-phase' : 'arrow';
+  const className = FIRST_PHASE_TYPES.includes(type) ? 'arrow first-phase' : 'arrow';
   // Curve an arrow that crosses a lane, so that it does not seem to end there.
   const crossesLane = Math.abs(cluster.uids.indexOf(from) - cluster.uids.indexOf(to)) > 1;
   const pathCommand = crossesLane ? `Q${x1 + (x2 - x1) * 0.7} ${y1 + (y2 - y1) * 0.3} ` : 'L';
   const line = svgElement('path', {
     d: `M${x1} ${y1}${pathCommand}${x2} ${y2}`,
-    class: kind,
-    stroke: hue,
+    class: className,
+    stroke: colour,
   });
   if (!isInFlight) return [line];
   const isNearRightEdge = x2 > xOf(cluster.uids.at(-1) ?? '') * LABEL_FLIP_FRACTION;
-  const here = { x: isNearRightEdge ? x2 - 10 : x2 + 10, y: y2 };
+  const labelPosition = { x: isNearRightEdge ? x2 - 10 : x2 + 10, y: y2 };
   return [
     line,
-    ...labelView('you are here', here, isNearRightEdge, { className: 'here', isBold: true }),
-    svgElement('circle', { cx: x2, cy: y2, r: 5, fill: hue }),
+    ...labelView('you are here', labelPosition, isNearRightEdge, {
+      className: 'here',
+      isBold: true,
+    }),
+    svgElement('circle', { cx: x2, cy: y2, r: 5, fill: colour }),
   ];
 }
 
@@ -175,7 +179,7 @@ function rowView(
   { x, y }: Point,
   width: number,
 ): Node[] {
-  const hue = colourOf(cluster, uid);
+  const colour = colourOf(cluster, uid);
   const lightShade = PALETTE.pale(cluster.uids.indexOf(uid));
   const isFailure = kind === 'trouble'; // a crash or a refusal
   const symbol =
@@ -187,13 +191,13 @@ function rowView(
           height: 12,
           rx: 2,
           fill: lightShade,
-          stroke: hue,
+          stroke: colour,
         })
       : svgElement('circle', {
           cx: x,
           cy: y,
           r: 4,
-          fill: isFailure ? 'var(--trouble)' : hue,
+          fill: isFailure ? 'var(--trouble)' : colour,
         });
   const isBold = kind === 'chosen';
   const textWidth = estimateTextWidth(caption, isBold);

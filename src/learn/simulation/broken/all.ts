@@ -32,7 +32,8 @@ export function findBug(name: string | undefined): Bug | null {
  * servers with master leases.
  */
 export function describeClusterKind(kind: Kind): string {
-  const isDatabase = kind.store === true || kind.leaderless === true;
-  // The bugs of key-value stores occur with or without a journal, so the description omits it.
-  return describeKind(isDatabase ? { ...kind, journal: false } : kind);
+  const isKeyValueStore = kind.store === true || kind.leaderless === true;
+  // The bugs of key-value stores occur with or without a journal (write-ahead log), so the
+  // description does not mention one.
+  return describeKind(isKeyValueStore ? { ...kind, journal: false } : kind);
 }

@@ -11,16 +11,19 @@ import { INVARIANT } from '../../checker/invariants/numbers.ts';
 import { SmallMembersStoreReplica } from '../replicas.ts';
 import { defineBugs } from './layers.ts';
 
+/** The cluster features that all these bugs need: changeable membership. */
+const REQUIRED_FEATURES = ['members'] as const;
+
 /**
  * The bugs, by the name that selects them on the command line. In the simulator, each bug must
  * cause a violation of one of its `invariants`. `store` and `leases` mark a bug that needs a
  * key-value store or master leases.
  */
-export const MEMBERSHIP_BUGS = defineBugs(['members'], {
+export const MEMBERSHIP_BUGS = defineBugs(REQUIRED_FEATURES, {
   'quorum-of-founders': {
     description: 'the quorum size is computed from the initial members, not the current ones',
     invariants: [INVARIANT.liveness, INVARIANT.adoptsAcceptedValue],
-    replicaClass: class QuorumOfFounders extends MembersReplica {
+    replicaClass: class UsesInitialQuorumSize extends MembersReplica {
       override get quorum(): number {
         return quorumOf(this.configuredServers.length);
       }
@@ -34,7 +37,7 @@ export const MEMBERSHIP_BUGS = defineBugs(['members'], {
       INVARIANT.liveness,
       INVARIANT.adoptsAcceptedValue,
     ],
-    replicaClass: class MembersOfYesterday extends MembersReplica {
+    replicaClass: class CachesVoters extends MembersReplica {
       #cachedMembers: VotersAndNonVoters | null = null;
 
       protected override get votersAndNonVoters(): VotersAndNonVoters {
@@ -85,7 +88,7 @@ export const MEMBERSHIP_BUGS = defineBugs(['members'], {
     description: 'the name of a removed server is given to a new one, with an empty disk',
     invariants: [INVARIANT.promisesOnlyGrow, INVARIANT.liveness],
     replicaClass: class NameGivenTwice extends MembersReplica {
-      /** The bug: `used` lists only the current members. It should also list all former ones. */
+      /** The bug: `used` should list every name ever used, but lists only the current members. */
       protected override get currentMembership() {
         const { members, of: latestChangeInstance } = super.currentMembership;
         return { members, of: latestChangeInstance, used: Object.keys(members) };
@@ -105,7 +108,7 @@ export const MEMBERSHIP_BUGS = defineBugs(['members'], {
   'change-without-asking': {
     description: 'a change is made without asking whether the new members are running',
     invariants: [INVARIANT.liveness],
-    replicaClass: class ChangesWithoutAsking extends MembersReplica {
+    replicaClass: class SkipsSafetyCheck extends MembersReplica {
       /** Considers every change safe. */
       protected override reasonChangeIsUnsafe(): null {
         return null;
@@ -113,9 +116,9 @@ export const MEMBERSHIP_BUGS = defineBugs(['members'], {
     },
   },
   'refuses-by-itself': {
-    description: 'a server refuses a change permanently, although it may not be up to date',
+    description: 'a server whose state may be stale refuses a change permanently',
     invariants: [INVARIANT.correctReplies],
-    replicaClass: class RefusesByItself extends MembersReplica {
+    replicaClass: class RefusesWhileStale extends MembersReplica {
       /** Refuses a change permanently, without first checking that this server is up to date. */
       protected override refusePermanently(
         client: ClientAddress,
