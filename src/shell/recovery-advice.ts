@@ -17,6 +17,7 @@ import { readRegularFile } from './storage/state-directory.ts';
 export interface AdviceOptions extends PlainOptions {
   /** Whether `--members` was given, so that servers can be added and removed. */
   readonly hasMembers?: boolean;
+  /** Whether `--leaderless` was given, which selects a variant of Paxos without a leader. */
   readonly isLeaderless?: boolean;
   /** The server named by `--join`. */
   readonly join?: Uid | null;
@@ -155,7 +156,10 @@ function hasLostState({ stateDirectory }: AdviceOptions, uid: Uid): boolean {
   );
 }
 
-/** Tests whether a JSON file exists and is more than a pointer to a journal. */
+/**
+ * Tests whether a JSON state file exists and holds a state. After a server has migrated to a
+ * journal (an append-only state file), its JSON file is only a pointer to that journal.
+ */
 export function hasJsonState(path: string): boolean {
   try {
     const bytes = readRegularFile(path, fs);

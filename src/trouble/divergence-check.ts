@@ -44,6 +44,7 @@ export class DivergenceCheck {
     const where = `${[...agreeing].sort().join(' and ')} in instance ${instance}`;
     const causes =
       'a server was started from the wrong directory or an old copy, or its disk is faulty';
+    // The message is printed after the name of this server, as in "server A stops: its state …".
     throw new FatalStateError(`its state differs from that of ${where}: ${causes}`);
   }
 }

@@ -129,7 +129,11 @@ function toRegisterOperation(
   return { ...common, value: isWrite ? writtenValue : readValue, return: endMs, outcome: 'ok' };
 }
 
-/** Converts a request to a store operation; null for local reads and multi-key requests. */
+/**
+ * Converts a request to a store operation. A store holds keys and named locks, and a *line* is the
+ * text of one command or query. Returns null for a local read, and for any request that is not
+ * about exactly one key or one lock.
+ */
 function toStoreOperation(
   request: PendingRequest,
   endMs: number,
@@ -148,6 +152,7 @@ function toStoreOperation(
   const queryResult = reply.type === 'found' ? reply.found : null;
   const answer = reply.type === 'answered' ? reply.answer : queryResult;
   const operation = { ...common, answer, return: endMs, outcome: 'ok' } as const;
+  // The checker needs the instance of a lock command, because fencing tokens are instance numbers.
   const isLockOperation = reply.type === 'answered' && parseLockLine(command) !== null;
   return isLockOperation ? { ...operation, instanceNumber: reply.instanceNumber } : operation;
 }

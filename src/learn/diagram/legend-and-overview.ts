@@ -2,7 +2,8 @@
  * Draws the top of a diagram: the legend, and an overview of the run on a linear time axis.
  *
  * Each server has a *lane* (its time line). A *stripe* on the lane shows the server's role. An
- * arrow has the colour (*hue*) of the server that made the proposal.
+ * arrow has the colour (*hue*) of the server that made the proposal. Below the overview, time runs
+ * downwards in numbered *rows*, each of which belongs to one server.
  */
 
 import type { Uid } from '../../composable-paxos.ts';

@@ -16,8 +16,8 @@ import { commandLine } from '../../shell/runtime/invocation.ts';
 import { UID } from '../../wire/shapes.ts';
 
 /** Flags that make a complete request without a further argument, as in `A --status`. */
-const QUERY_FLAGS = ['--status', '--watch', '--members', '--read'];
-/** Flags with which the client takes neither a value nor a query. */
+const STANDALONE_FLAGS = ['--status', '--watch', '--members', '--read'];
+/** Flags with which the client takes neither a value nor a query to a key-value store. */
 const NO_VALUE_FLAGS =
   '--status --watch --members --transfer --add --remove --replace --on-change'.split(' ');
 
@@ -103,9 +103,9 @@ export function parseServerOperand(
 function guessOperands(command: Command, server: Uid, first: string, second?: string): string[] {
   const flag = findOption(command, `--${first}`)?.long ?? '';
   if (flag === '--help') return [flag];
-  const isQueryFlag = QUERY_FLAGS.includes(flag);
-  const word = isQueryFlag ? flag : first;
+  const isStandaloneFlag = STANDALONE_FLAGS.includes(flag);
+  const word = isStandaloneFlag ? flag : first;
   if (second === undefined) return [server, word];
   if (isServer(second)) return [second, word];
-  return isQueryFlag ? [server, word, second] : [server, `${first} ${second}`];
+  return isStandaloneFlag ? [server, word, second] : [server, `${first} ${second}`];
 }

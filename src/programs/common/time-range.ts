@@ -12,7 +12,10 @@ const MARGIN_MS = 2_000;
  * before the first of those events.
  */
 export function extractTimeRange(stream: TraceStream, fromMs: number, toMs: number): RunWindow {
-  const range = new RunWindow(stream.uids, stream.tracedUids, stream.resumedStates);
+  // `tracedUids` are the servers that have a trace file. A trace that starts in the middle of the
+  // run supplies its server's initial state.
+  const { uids, tracedUids, resumedStates: initialStates } = stream;
+  const range = new RunWindow(uids, tracedUids, initialStates);
   let startMs: number | null = null;
   for (const event of stream.events()) {
     startMs ??= event.at;

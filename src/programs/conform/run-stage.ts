@@ -5,7 +5,7 @@
  * violation or a missing reply.
  */
 import { Mistake } from '../../learn/conformance/mistake.ts';
-import { Peers } from '../../learn/conformance/peers.ts';
+import { Peers as SimulatedPeers } from '../../learn/conformance/peers.ts';
 import { Session } from '../../learn/conformance/session.ts';
 import type { Stage } from '../../learn/conformance/stages.ts';
 import {
@@ -40,13 +40,14 @@ export async function runStage(stage: Stage, options: StageOptions): Promise<Sta
   const testbed = new UdpTestbed(options);
   const session = new Session(stage.uids, testbed, options.onEntry);
   testbed.onDatagram = (to, datagram, isFromServerPort) => {
+    // A mistake's first argument names the documented rule that the server has broken.
     if (isFromServerPort) session.receive(to, datagram);
     else session.fail(new Mistake('datagrams', WRONG_PORT));
   };
   try {
     await testbed.open(stage.uids);
     await testbed.start();
-    await stage.run(new Peers(session));
+    await stage.run(new SimulatedPeers(session));
   } catch (error) {
     if (!(error instanceof Mistake)) throw error;
     session.fail(error);

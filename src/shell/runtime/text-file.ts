@@ -55,8 +55,8 @@ export function readText(path: string): string {
 export function decodeTextFile(bytes: Uint8Array): string {
   let text: string;
   try {
-    const decoding = new ChunkDecoder();
-    text = decoding.decode(bytes) + decoding.end();
+    const decoder = new ChunkDecoder();
+    text = decoder.decode(bytes) + decoder.end();
   } catch {
     throw new Error(`${lineOfFirst('\ufffd', bytes)} is not UTF-8: save it in that encoding`);
   }
@@ -74,11 +74,11 @@ export async function* readStreamLines(
   stream: AsyncIterable<Uint8Array>,
   maxBytes = MAX_LINE_BYTES,
 ): AsyncGenerator<string> {
-  const decoding = new ChunkDecoder();
+  const decoder = new ChunkDecoder();
   let number = 1;
   let line = '';
   let bytes = 0;
-  let isAfterReturn = false; // a CR at the end of a piece may be half of a CRLF
+  let endedWithCr = false; // a CR at the end of a piece may be half of a CRLF
   function* splitLines(decode: () => string): Generator<string> {
     let text: string;
     try {
@@ -86,8 +86,8 @@ export async function* readStreamLines(
     } catch {
       throw new Error(`line ${number} is not UTF-8: save it in that encoding`);
     }
-    const parts = (isAfterReturn ? text.replace(/^\n/, '') : text).split(/\r\n?|\n/);
-    if (text !== '') isAfterReturn = text.endsWith('\r');
+    const parts = (endedWithCr ? text.replace(/^\n/, '') : text).split(/\r\n?|\n/);
+    if (text !== '') endedWithCr = text.endsWith('\r');
     for (const [index, part] of parts.entries()) {
       if (index > 0) {
         yield line;
@@ -103,9 +103,9 @@ export async function* readStreamLines(
     }
   }
   for await (const chunk of stream) {
-    for (const piece of splitAfterNewlines(chunk)) yield* splitLines(() => decoding.decode(piece));
+    for (const piece of splitAfterNewlines(chunk)) yield* splitLines(() => decoder.decode(piece));
   }
-  yield* splitLines(() => decoding.end());
+  yield* splitLines(() => decoder.end());
   if (line !== '') yield line;
 }
 

@@ -127,8 +127,9 @@ export class LessonPage {
   /** Handles the main button: takes the next step or, if the lesson is over, opens its exercise. */
   #advance(): void {
     const { app: lessons } = this;
-    const followUp = LESSON_FOLLOW_UPS[lessonSlug(lessons.name)];
-    if (lessons.lesson.isOver && followUp !== undefined) this.#callbacks.tryGoal(followUp.goal);
+    const { tryGoal: openExercise } = this.#callbacks;
+    const exerciseName = LESSON_FOLLOW_UPS[lessonSlug(lessons.name)]?.goal;
+    if (lessons.lesson.isOver && exerciseName !== undefined) openExercise(exerciseName);
     else lessons.advance();
   }
 
@@ -142,6 +143,7 @@ export class LessonPage {
     const step = isUnanswered ? 'Show me' : formatStepLabel(lesson.nextCommands);
     const label = lesson.isOver ? labelAtEnd : step;
     const isFirst = lesson.stepIndex === 0;
+    // A button's second argument is an id, used to restore the focus after a render.
     return [
       button('◀ Back', 'lesson-back', () => lessons.back(), {
         disabled: isFirst,

@@ -14,7 +14,8 @@ import { defineBugs } from './layers.ts';
 
 /**
  * The bugs, for clusters with master leases and a key-value store. Under the injected `faults`,
- * each bug must cause a violation of one of its `invariants`.
+ * each bug must cause a violation of one of its `invariants`. The invariant `stability` says that
+ * the value which a server announces as chosen really was chosen, and never changes.
  */
 export const SINGLE_LEARNER_BUGS = defineBugs(['leases', 'store'], {
   'chosen-under-any-id': {
@@ -23,8 +24,9 @@ export const SINGLE_LEARNER_BUGS = defineBugs(['leases', 'store'], {
     faults: [FAULT.messageLoss, FAULT.partitions, FAULT.lateDatagrams],
     replicaClass: class AnyId extends SmallMasterStoreReplica {
       /**
-       * Called when `chosen_id` or `accepted_id` arrives. The correct version returns the accepted
-       * value only if it was accepted under the message's instance and proposal id.
+       * Called when a message names a chosen or accepted proposal only by its id. The correct
+       * version returns the accepted value only if it was accepted under the message's instance and
+       * proposal id.
        */
       protected override linkAcceptedUnder(): Link | null {
         return this.acceptorState.acceptedValue;

@@ -66,6 +66,7 @@ export class OutputStacks {
     message: Message,
     next: TraceEvent | undefined,
   ): CodeLocation[] {
+    // If the handler traced no event, use the line at which it returned.
     if (next === undefined) return this.#causeFinder.findHandlerWithoutEvents(arrival);
     const isOutcome = isOutcomeOf(next.event, message.type) || next.event === 'reply';
     return isOutcome ? this.#causeFinder.findForEvent(next) : this.#causeFinder.findHandler(next);
