@@ -1,6 +1,6 @@
 /**
- * The model of one lock, for the linearizability checker. It is an independent implementation: it
- * shares only the parsing of answers with `locks.ts`.
+ * The model of one lock, for the linearizability checker. It is independent of the store's own
+ * implementation of locks (`locks.ts`), and shares only parsing functions with the store.
  *
  * Servers, not clients, propose the expiry of a lock, so servers appear in the history too: each
  * proposed expiry is an operation with an unknown outcome. In a valid history, only such an expiry
@@ -119,8 +119,8 @@ function applyAnswered(state: LockState, operation: LockOperation): LockState | 
   const token = parseLockToken(answer);
   if (token === null) return null;
   if (state.owner === null) {
-    const isNew = token > state.maxEarlierToken && (instance === null || token === instance);
-    return isNew
+    const isFreshToken = token > state.maxEarlierToken && (instance === null || token === instance);
+    return isFreshToken
       ? { owner, token, grantInstance: instance, maxEarlierToken: state.maxEarlierToken }
       : null;
   }
@@ -131,7 +131,9 @@ function applyAnswered(state: LockState, operation: LockOperation): LockState | 
 /** Returns the state after an operation with an unknown outcome, if it took effect. */
 function applyUnanswered(state: LockState, { verb, owner, number }: LockOperation): LockState {
   const isHeld = state.owner !== null;
-  if (verb === 'lock' && !isHeld) return { ...FREE, owner, maxEarlierToken: state.maxEarlierToken };
+  if (verb === 'lock' && !isHeld) {
+    return { owner, token: null, grantInstance: null, maxEarlierToken: state.maxEarlierToken };
+  }
   if (verb === 'lock') return state.owner === owner ? { ...state, grantInstance: null } : state;
   if (verb === 'expire') {
     // An expiry names the instance of the grant that it ends. The other commands name a token.

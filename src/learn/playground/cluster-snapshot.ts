@@ -30,8 +30,8 @@ export interface ServerSnapshot {
    */
   readonly condition: 'absent' | 'down' | 'paused' | 'asleep' | 'running';
   /**
-   * The point at which a scheduled crash will kill the server, such as `half a broadcast`. Null if
-   * no crash is scheduled.
+   * The point at which a scheduled crash will kill the server, such as `half a broadcast`
+   * (partway through sending a message to its peers). Null if no crash is scheduled.
    */
   readonly dies: string | null;
   readonly instanceNumber: number;
@@ -63,12 +63,12 @@ export interface ServerSnapshot {
 
 /**
  * A server's role in the cluster, as far as the server itself knows. A `passive` server follows the
- * replicated log but has no vote, or none yet. An `unknown` server is not a founding member, and
- * has not learned that it was added.
+ * replicated log but has no vote, or none yet. An `unknown` server is not one of the initial
+ * members, and has not learned that it was added.
  */
 export type Membership = 'voting' | 'passive' | 'removed' | 'unknown';
 
-/** A message that is in flight, or that is held back for later delivery. */
+/** A message that is in flight, or that a story command has held back for later delivery. */
 export interface InFlightMessage {
   /** Null if a client sent the message. */
   readonly from: Uid | null;

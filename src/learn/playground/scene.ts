@@ -1,8 +1,7 @@
 /**
  * A scene is the view model for the picture of the cluster: everything that the picture shows, as
- * plain data. `drawStage` in `page/stage-view.ts` draws it. Lessons, exercises and free play build
- * their scenes from a simulation, with `buildScene` in `scene-of-run.ts`. A page without a
- * simulation builds its own:
+ * plain data. `drawStage` in `page/stage-view.ts` draws it. A page that runs a simulation builds
+ * its scenes with `buildScene` in `scene-of-run.ts`. A page without a simulation builds its own:
  *
  *     const chain = [{ number: 1, isChosen: false, value: 'plum', id: '2.A' }];
  *     const servers = [{ ...IDLE_SERVER, uid: 'A', headline: 'wants “plum”', chain }];
@@ -68,7 +67,7 @@ export interface SceneMessage {
   readonly id: string;
   /** The instance, such as `#1`, or empty. */
   readonly instance: string;
-  /** The message's text in the first person, such as `please accept “plum”`. */
+  /** The message as a sentence that its sender would say, such as `please accept “plum”`. */
   readonly says: string;
   /** The shortest form of the payload, such as `"plum"`, or empty. */
   readonly carries: string;
@@ -99,7 +98,7 @@ export interface VoteGroup {
   readonly isQuorum: boolean;
 }
 
-/** One slot in the row of chosen values: an instance, as an observer of all servers sees it. */
+/** An instance as an observer of all servers sees it. It is drawn in the row of chosen values. */
 export interface ChosenSlot {
   readonly number: number;
   /**
@@ -110,7 +109,7 @@ export interface ChosenSlot {
 }
 
 export interface Scene {
-  /** The row of chosen values, in order. If not all slots fit, the oldest are left out. */
+  /** The row of chosen values, in order. If not all of them fit, the oldest are left out. */
   readonly chosen: readonly ChosenSlot[];
   /** The servers, which are drawn clockwise from the top. The first four get a colour each. */
   readonly servers: readonly SceneServer[];
@@ -121,8 +120,8 @@ export interface Scene {
   /** The groups of voters to highlight. At most two, since more would be hard to tell apart. */
   readonly groups: readonly VoteGroup[];
   /**
-   * The label of a group that has enough votes, such as `a quorum`. Empty until a lesson has taught
-   * that word.
+   * The label of a group that has enough votes, such as `a quorum`. It is empty in the first lesson
+   * until the lesson's text has introduced the word "quorum".
    */
   readonly enough: string;
   /** The cut connections, as pairs of sender and receiver. */

@@ -6,9 +6,10 @@
  *
  * Failover may take longer if the master is lost when only some servers have accepted a renewal. If
  * a promise reports that renewal to a candidate for master, Paxos forces the candidate to get it
- * chosen. All servers must then wait for the renewed lease to expire, too. A server starts its
- * lease timer when it learns that the renewal was chosen. Starting it when the renewal first
- * arrives would not help the servers that first receive the renewal from the candidate.
+ * chosen. All servers must then wait for the renewed lease to expire, too, because a server
+ * starts its lease timer when it learns that the renewal was chosen. Starting the timer earlier,
+ * when the renewal first arrives, would not avoid this wait: some servers first receive the renewal
+ * from the candidate.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -22,8 +23,10 @@ import { World } from './world.ts';
 const LOSS = {
   gracefulShutdown: 'it is stopped in good order',
   kill: 'it is killed',
-  killDuringRenewal: 'it is killed when half of its renewal is sent', // to only some peers
-  sendsToOnePeerOnly: 'it reaches one server, and hears none', // and receives nothing
+  /** The master dies after sending a lease renewal to only some of its peers. */
+  killDuringRenewal: 'it is killed when half of its renewal is sent',
+  /** The master can send to one peer, and receives from none. */
+  sendsToOnePeerOnly: 'it reaches one server, and hears none',
   connectedToOnePeer: 'it is connected to one server only',
 } as const;
 
@@ -88,7 +91,8 @@ export function measureFailoverMs(loss: MasterLoss, servers: number, seed: numbe
       machine.kill();
       break;
     case LOSS.killDuringRenewal:
-      machine.kill('half a broadcast'); // an idle master's next broadcast is a renewal
+      // Crash partway through the next broadcast, which for an idle master is a renewal.
+      machine.kill('half a broadcast');
       break;
     case LOSS.sendsToOnePeerOnly:
       world.network.setCuts([

@@ -1,4 +1,4 @@
-/** The HTTP server of the documentation site (`npm run book`). */
+/** The HTTP server of the *book*, the project's documentation site (`npm run book`). */
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { posix } from 'node:path';
 import { unescape as unescapeUrl } from 'node:querystring';
@@ -19,7 +19,8 @@ const HEADERS = {
   allow: 'GET, HEAD',
   'cache-control': 'no-store',
   'x-content-type-options': 'nosniff',
-  // The sources are delivered as scripts, which any other site could otherwise include.
+  // Pages load the project's source files as scripts. Without this header, any other site could
+  // load those scripts too.
   'cross-origin-resource-policy': 'same-origin',
 };
 
@@ -35,10 +36,12 @@ export function createBookServer(
   listenOptions: ListenOptions,
   onProblem: (problem: string) => void,
 ): Server {
+  // The site renders each page on request, from the current files under `root`.
   const site = new LiveSite(root, onProblem);
   return createServer(async (request, response) => {
     const reply = await answer(request, site, listenOptions).catch((error): Reply => {
-      const lines = [describeError(error), ...adviceOf(error), 'Once this is corrected, reload.'];
+      const suggestedFixes = adviceOf(error);
+      const lines = [describeError(error), ...suggestedFixes, 'Once this is corrected, reload.'];
       return { status: 500, body: lines.join('\n') };
     });
     response.writeHead(reply.status, { ...HEADERS, 'content-type': reply.type ?? PLAIN_TEXT });
@@ -51,6 +54,7 @@ async function answer(
   site: LiveSite,
   listenOptions: ListenOptions,
 ): Promise<Reply> {
+  // Reject a Host header that another site could control, to prevent DNS rebinding.
   if (!isOwnHost(headers.host ?? '', listenOptions)) {
     return {
       status: 403,

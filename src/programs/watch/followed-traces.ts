@@ -7,8 +7,8 @@
  *
  * A trace with an invalid line is excluded entirely. Skipping the line or stopping there would
  * treat an incomplete trace as complete: a value chosen with that server's vote would seem to lack
- * a quorum. The invariant checker already handles a server without a trace, and checks only what
- * the other traces show about it.
+ * a quorum. The invariant checker can handle a server without a trace: it then relies on what
+ * the other servers' traces show about that server.
  */
 import { type Stats, statSync } from 'node:fs';
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -18,7 +18,7 @@ import { LateServerError, TracedServers, TraceStream } from '../common/read-trac
 import { TraceError } from '../common/trace.ts';
 
 /** How long a trace may stay empty before a note is printed. */
-const EMPTY_NOTICE_AFTER_MS = 1_000;
+const EMPTY_NOTE_AFTER_MS = 1_000;
 
 /** The callbacks that receive the events and notes. */
 export interface TraceFollower {
@@ -33,7 +33,7 @@ export interface TraceFollower {
   ): void;
   /** Called for each event, in the order in which they happened. */
   take(event: TraceEvent): void;
-  /** Called with a remark for the user. */
+  /** Called with a note for the user. */
   note(message: string): void;
   /**
    * Called when a trace is excluded. Reading starts over, so discard all events received so far.
@@ -106,7 +106,8 @@ export class FollowedTraces {
         return true;
       }
       if (event === undefined) {
-        this.#reportRemarks(stream.remarks);
+        const { remarks: notes } = stream;
+        for (const note of notes) this.#reportOnce(note);
         return false;
       }
       this.#follower.take(event);
@@ -165,13 +166,9 @@ export class FollowedTraces {
     const emptyPaths = paths.join(', ');
     if (emptyPaths !== this.#emptyPaths) this.#emptySinceMs = this.#now();
     this.#emptyPaths = emptyPaths;
-    const isOverdue = this.#now() - this.#emptySinceMs > EMPTY_NOTICE_AFTER_MS;
+    const isOverdue = this.#now() - this.#emptySinceMs > EMPTY_NOTE_AFTER_MS;
     if (emptyPaths !== '' && isOverdue)
       this.#reportOnce(`waiting for the first event in ${emptyPaths}`);
-  }
-
-  #reportRemarks(remarks: readonly string[]): void {
-    for (const remark of remarks) this.#reportOnce(remark);
   }
 
   /** Passes a note to the follower, unless it was passed before. */

@@ -7,8 +7,10 @@
  * Any other sender is a client, and may only send client messages. A datagram between servers names
  * the sender's cluster, and is rejected if that cluster is a different one.
  *
- * `Turns` runs each event handler as one *turn*, and traces its events. The `PeerCheck` detects a
- * peer that has lost its disk, by a *storage id* that is appended to each datagram.
+ * `Turns` is the server's event loop: it runs each event handler as one *turn*, and traces its
+ * events. The `PeerCheck` detects a peer that has lost its disk, by a *storage id* that is appended
+ * to each datagram. A *probe* is a datagram that asks a peer only for an acknowledgement. A
+ * *release* is a version of this program, and is numbered separately from the protocol versions.
  */
 
 import type { KeyObject } from 'node:crypto';
@@ -105,7 +107,7 @@ const ACCEPT_OVERHEAD_BYTES = 512;
 const STARTUP_LOOKUP_TIMEOUT_MS = 1_000;
 /** A server that has not answered probes for this long is assumed to be down. */
 const PROBE_TIMEOUT_MS = 3_000;
-/** The first protocol version that supports fragments and probes (see `fragmentation.ts`). */
+/** The first protocol version that supports probes, and long messages split into fragments. */
 const FIRST_VERSION_WITH_FRAGMENTS = 2;
 
 /** Sends and receives the messages of one server over UDP. */
@@ -114,7 +116,8 @@ export class UdpMessenger implements Messenger {
   onOtherCluster: (source: string) => void = () => {};
   protected readonly transport: UdpTransport;
   readonly #uid: Uid;
-  readonly #servers: Cluster;
+  /** The address of each server, as listed in the cluster file. */
+  readonly #configuredAddresses: Cluster;
   readonly #turns: Turns;
   readonly #faults: NetworkFaults;
   readonly #isLoopbackOnly: boolean;
@@ -123,7 +126,7 @@ export class UdpMessenger implements Messenger {
   /** The messages that arrived before the server started. */
   readonly #earlyArrivals: Arrival[] = [];
   /** The cluster's name, cached because `receiver.cluster` rebuilds it on every call. */
-  #cluster: string | null = null;
+  #clusterName: string | null = null;
   #seq = 0;
   #isClosed = false;
   /** The membership whose addresses were last passed to the transport. */
@@ -145,7 +148,7 @@ export class UdpMessenger implements Messenger {
     options: MessengerOptions,
   ) {
     this.#uid = uid;
-    this.#servers = cluster;
+    this.#configuredAddresses = cluster;
     this.#listenAddresses = listenAddresses;
     this.#turns = turns;
     this.#faults = options.faults;
@@ -191,6 +194,7 @@ export class UdpMessenger implements Messenger {
     const messenger = new this(uid, cluster, listenAddresses, turns, options);
     const transport = messenger.transport;
     await transport.openSockets();
+    // `whyUnreachable` returns an error if no socket is open for the address's IP family.
     const bindError =
       listenAddresses[0] === undefined
         ? `server ${uid} has no address to listen on: its host resolves to none; pass --listen`
@@ -218,7 +222,7 @@ export class UdpMessenger implements Messenger {
   /** Starts delivering messages to `receiver`, one per turn, including those that came early. */
   deliverTo(receiver: Receiver): void {
     this.#receiver = receiver;
-    this.#cluster = receiver.cluster;
+    this.#clusterName = receiver.cluster;
     for (const arrival of this.#earlyArrivals.splice(0)) {
       setImmediate(() => this.#turns.run(() => this.#decodeAndDeliver(receiver, arrival)));
     }
@@ -239,7 +243,7 @@ export class UdpMessenger implements Messenger {
     this.applyMembership();
     this.#seq += 1;
     const seq = this.#seq;
-    const bytes = encodeDatagram(seq, message, this.#cluster, this.#peerCheck?.messageSuffix());
+    const bytes = encodeDatagram(seq, message, this.#clusterName, this.#peerCheck?.messageSuffix());
     this.#turns.trace({ event: 'send', to, seq, message });
 
     const dropped = to.filter(() => Math.random() < this.#faults.drop);
@@ -273,7 +277,7 @@ export class UdpMessenger implements Messenger {
     this.#isClosed = true;
   }
 
-  /** Returns whether this system can send an accept message with this link (log entry). */
+  /** Returns whether an accept message with this link (log entry) is short enough to send. */
   canCarry(link: Link): boolean {
     if (this.#isLoopbackOnly) return true;
     const { maxDatagramBytes: maxBytes } = this.transport;
@@ -294,8 +298,11 @@ export class UdpMessenger implements Messenger {
    */
   unheard(): readonly Uid[] {
     const members = this.#members;
-    const voters = members === null ? [...this.#servers.keys()] : Object.keys(members);
-    const silentPeers = voters.filter((uid) => uid !== this.#uid && !this.#peerVersions.has(uid));
+    const serverUids =
+      members === null ? [...this.#configuredAddresses.keys()] : Object.keys(members);
+    const silentPeers = serverUids.filter(
+      (uid) => uid !== this.#uid && !this.#peerVersions.has(uid),
+    );
     if (silentPeers.length === 0) return [];
     this.#firstProbeAtMs ??= performance.now();
     if (performance.now() > this.#firstProbeAtMs + PROBE_TIMEOUT_MS) return [];
@@ -334,7 +341,7 @@ export class UdpMessenger implements Messenger {
   #findStaleAddresses(members: Members): ReadonlyMap<Uid, string> {
     const ownUid = this.#uid;
     const chainAddress = members[ownUid]?.address;
-    const fileAddress = this.#servers.get(ownUid);
+    const fileAddress = this.#configuredAddresses.get(ownUid);
     const isUnchanged = [fileAddress, ...this.#listenAddresses].some(
       (candidate) => candidate && formatAddress(candidate) === chainAddress,
     );
@@ -343,8 +350,10 @@ export class UdpMessenger implements Messenger {
     const advice = `register with --add ${ownUid}=${address}`;
     const why = `moved: ${advice} (the membership has ${chainAddress})`;
     this.#turns.trace({ event: 'address', peer: ownUid, address, why });
-    const moved = Object.entries(members).filter(([uid]) => this.#servers.has(uid));
-    return new Map(moved.map(([uid, member]) => [uid, member.address]));
+    const configuredMembers = Object.entries(members).filter(([uid]) =>
+      this.#configuredAddresses.has(uid),
+    );
+    return new Map(configuredMembers.map(([uid, member]) => [uid, member.address]));
   }
 
   /** Traces the result of a DNS lookup. Does nothing until the server has started. */
@@ -400,6 +409,7 @@ export class UdpMessenger implements Messenger {
     if (arrival === null) return; // a handshake, or an incomplete message
     if ('rejected' in arrival) return this.#reject(arrival.source, arrival.rejected);
     const { peer, body } = arrival;
+    // `receiveControl` handles a query for storage ids or the reply to one, and then returns true.
     if (peer !== null && this.#peerCheck?.receiveControl(peer, body)) return;
     // Only a starting server asks for storage ids. If it were one of our peers, the line above
     // would have handled the query, so the sender belongs to another cluster.
@@ -414,13 +424,15 @@ export class UdpMessenger implements Messenger {
 
   #decodeAndDeliver(receiver: Receiver, arrival: Arrival): void {
     const { body, peer, client, source } = arrival;
-    const knownServers = receiver.knownServers ?? [...this.#servers.keys()];
-    const decoded = decodeDatagram(body, knownServers, this.#cluster);
+    const knownServers = receiver.knownServers ?? [...this.#configuredAddresses.keys()];
+    const decoded = decodeDatagram(body, knownServers, this.#clusterName);
     if ('rejected' in decoded) {
       const { rejected, asked: requestId } = decoded;
-      if (rejected.startsWith(UNKNOWN_TYPE) && this.#rejectForExtension(arrival, requestId)) return;
+      if (rejected.startsWith(UNKNOWN_TYPE) && this.#rejectIfMisconfigured(arrival, requestId))
+        return;
       if (decoded.isOtherCluster) this.onOtherCluster(source);
-      if (peer === null && requestId !== undefined) this.#refuse(client, requestId, rejected);
+      if (peer === null && requestId !== undefined)
+        this.#refuseAsRetryable(client, requestId, rejected);
       return this.#reject(source, rejected);
     }
 
@@ -438,17 +450,18 @@ export class UdpMessenger implements Messenger {
       return this.#reject(peer, `${message.type} is not a message between servers`);
     }
     this.recordSender(peer, body);
-    const conflict = this.#peerCheck?.admit(peer, body, message) ?? null;
-    if (conflict !== null) return this.#reject(peer, conflict);
+    const storageIdError = this.#peerCheck?.admit(peer, body, message) ?? null;
+    if (storageIdError !== null) return this.#reject(peer, storageIdError);
     this.#turns.trace({ event: 'receive', from: peer, seq, message });
     receiver.receive(peer, message);
   }
 
   /**
-   * Handles a message of an unknown type. If the message needs an extension that this server lacks,
-   * such as `--store`, rejects it with that explanation and returns true. Otherwise returns false.
+   * Handles a message of an unknown type. If it is a request that needs a flag that this server
+   * lacks, such as `--store`, or if it names a different cluster, rejects it with that explanation
+   * and returns true. Otherwise returns false.
    */
-  #rejectForExtension({ body, peer, client, source }: Arrival, requestId?: string): boolean {
+  #rejectIfMisconfigured({ body, peer, client, source }: Arrival, requestId?: string): boolean {
     const { type, cluster } = JSON.parse(new TextDecoder().decode(body));
     const refusal = EXTENSION_REQUEST_REFUSALS.get(type);
     if (refusal !== undefined && peer === null && requestId !== undefined) {
@@ -456,8 +469,8 @@ export class UdpMessenger implements Messenger {
       this.#reject(source, refusal);
       return true;
     }
-    if (this.#cluster === null || !isClusterName(cluster)) return false;
-    const mismatch = validateClusterName(cluster, this.#cluster);
+    if (this.#clusterName === null || !isClusterName(cluster)) return false;
+    const mismatch = validateClusterName(cluster, this.#clusterName);
     if (mismatch === null) return false;
     this.onOtherCluster(source);
     this.#reject(source, mismatch);
@@ -465,7 +478,7 @@ export class UdpMessenger implements Messenger {
   }
 
   /** Refuses a request as retryable: another server may run a version that understands it. */
-  #refuse(client: ClientAddress, requestId: string, rejected: string): void {
+  #refuseAsRetryable(client: ClientAddress, requestId: string, rejected: string): void {
     const why = `${NOT_UNDERSTOOD}: ${rejected}`;
     this.reply(client, { type: 'refused', requestId, why, master: null, isFinal: false });
   }

@@ -1,8 +1,9 @@
 /**
- * Invariant 10 (liveness): after the last fault, all running servers converge.
+ * Invariant 10 (liveness): after the last fault, all running servers converge. Reports call this
+ * invariant "Healing".
  *
- * The invariant also checks that no reconfiguration installs a membership whose quorum is down,
- * because such a cluster could never converge.
+ * The invariant also checks that a membership change is proposed only if a quorum of the new
+ * members is running, because otherwise the cluster could never converge.
  */
 import type { Invariant } from './invariant.ts';
 import { NewMembersChecker } from './new-members.ts';

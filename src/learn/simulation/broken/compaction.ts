@@ -35,7 +35,10 @@ class RecreatesOnSlowPath extends SmallLeaderlessReplica {
   }
 }
 
-/** In the simulator, each bug must cause a violation of one of its `invariants`. */
+/**
+ * The bugs, which need a cluster with the feature `leaderless`. In the simulator, each bug must
+ * cause a violation of one of its `invariants`.
+ */
 export const COMPACTION_BUGS = defineBugs(['leaderless'], {
   'forgets-what-others-lack': {
     description: 'a snapshot replaces instances that other servers may not know',
@@ -51,8 +54,8 @@ export const COMPACTION_BUGS = defineBugs(['leaderless'], {
     replicaClass: class ForgetsWhatOthersLack extends SmallLeaderlessReplica {
       /**
        * The instances that a snapshot replaces. A correct server includes only the instances up to
-       * the latest *barrier*, a command that is ordered against all others. The broken server
-       * includes every instance that it has executed.
+       * the latest *barrier*: a command before which all servers execute exactly the same commands.
+       * The broken server includes every instance that it has executed.
        */
       protected override get executedUpToBarrier(): ExecutedSet['serialized'] {
         return this.executedInstances.serialized;
@@ -87,6 +90,7 @@ export const COMPACTION_BUGS = defineBugs(['leaderless'], {
       }
     },
   },
+  // To "hurry" is to fall back to the slow path, here in an instance that was compacted.
   'hurries-where-it-forgot': {
     description: 'with --thrifty, a late reply recreates an instance that a snapshot has replaced',
     invariants: [

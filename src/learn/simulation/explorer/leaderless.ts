@@ -29,8 +29,8 @@ export interface LeaderlessScenario {
   /** One of these servers may recover one of these instances, once. */
   readonly recovered?: { readonly by: readonly Uid[]; readonly instances: readonly number[] };
   /**
-   * The servers that receive every message. The others receive only the messages that may cause a
-   * violation, which keeps the search small.
+   * The servers that receive every message. To keep the search small, the others receive no
+   * commits or nacks, and `accepted` messages only for their own proposals.
    */
   readonly told?: readonly Uid[];
   readonly maxStates?: number;
@@ -49,13 +49,13 @@ export interface LeaderlessExploration {
   readonly violation: { readonly why: string; readonly steps: readonly string[] } | null;
 }
 
-/** The choices and executions of all servers so far, and any violation that they show. */
+/** What the servers have chosen and executed so far, and any violation that this shows. */
 interface Facts {
   /**
    * Maps `#1 chosen` to the value chosen in instance 1, and `#1 version` to the version of the
    * store after executing that instance. All servers must agree on both.
    */
-  readonly all: ReadonlyMap<string, string>;
+  readonly results: ReadonlyMap<string, string>;
   readonly violation: string | null;
 }
 
@@ -74,7 +74,10 @@ interface Node {
   readonly recoveries: number;
 }
 
-/** What a step uses up: a server's one command, the one crash, or the one recovery. */
+/**
+ * The fields that a step changes when it uses up a limited action. A schedule allows one command
+ * per server, one crash and one recovery.
+ */
 type BudgetChange = Partial<Pick<Node, 'proposedMask' | 'crashes' | 'recoveries'>>;
 
 /** One server's handling of one input, such as a message. */
@@ -141,7 +144,7 @@ class Exploration {
     const search = new BreadthFirstSearch(first, keyOf, this.#maxStates);
     let fullyExecutedStates = 0;
     for (const node of search) {
-      const { all, violation: why } = this.#facts.items[node.facts] as Facts;
+      const { results, violation: why } = this.#facts.items[node.facts] as Facts;
       if (why !== null) {
         const steps = search.pathToCurrent((from) => this.#stepsFrom(from)).map(describeStep);
         const { states } = search.progress;
@@ -153,7 +156,8 @@ class Exploration {
         };
       }
       // Each command yields two facts: it is chosen, and it is executed.
-      if (all.size > 0 && all.size === 2 * countBits(node.proposedMask)) fullyExecutedStates += 1;
+      const isAllExecuted = results.size > 0 && results.size === 2 * countBits(node.proposedMask);
+      if (isAllExecuted) fullyExecutedStates += 1;
       for (const { to } of this.#stepsFrom(node)) search.add(to);
     }
     const { states, frontier } = search.progress;
@@ -170,7 +174,7 @@ class Exploration {
         const messages = this.#inboxes.items[inbox] ?? [];
         return messages
           .flatMap((message) =>
-            this.#variants(state, this.#servers.messages.items[message] as Input),
+            this.#possibleTurns(state, this.#servers.messages.items[message] as Input),
           )
           .filter(({ effect }) => {
             return effect.state !== state || effect.sent.length + effect.facts.length > 0;
@@ -182,7 +186,7 @@ class Exploration {
         yield this.#applyTurn(node, index, turn, {});
       }
       for (const [input, budgetChange] of this.#localInputs(node, index)) {
-        for (const turn of this.#variants(state, this.#servers.internInput(input))) {
+        for (const turn of this.#possibleTurns(state, this.#servers.internInput(input))) {
           if (mayCrash || turn.crashBeforeSave === NO_CRASH) {
             yield this.#applyTurn(node, index, turn, budgetChange);
           }
@@ -201,8 +205,8 @@ class Exploration {
     });
   }
 
-  /** Returns the variants of a turn: complete, or with a crash before each of its saves. */
-  #variants(state: number, input: Input): Turn[] {
+  /** Returns the ways to handle an input: completely, or with a crash before one of the saves. */
+  #possibleTurns(state: number, input: Input): Turn[] {
     const complete = this.#servers.effectOf(state, input);
     const interrupted = Array.from({ length: complete.saves }, (_, crashBeforeSave) => {
       return {
@@ -268,9 +272,9 @@ class Exploration {
   }
 
   #addFacts(factsId: number, { facts }: Effect): number {
-    const { all, violation } = this.#facts.items[factsId] as Facts;
+    const { results, violation } = this.#facts.items[factsId] as Facts;
     if (violation !== null) return factsId;
-    const merged = new Map(all);
+    const merged = new Map(results);
     for (const fact of facts) {
       // A fact is `#1 chosen VALUE` or `#1 version NUMBER`.
       const [, subject = '', value = ''] = /^(#\d+ \w+) (.*)$/.exec(fact) ?? [];
@@ -281,14 +285,14 @@ class Exploration {
       }
       merged.set(subject, value);
     }
-    return merged.size === all.size
+    return merged.size === results.size
       ? factsId
       : this.#internFacts(merged, findMissingDependency(merged));
   }
 
-  #internFacts(all: ReadonlyMap<string, string>, violation: string | null = null): number {
-    const text = `${[...all].map(String).sort().join(' ')} ${violation}`;
-    return this.#facts.numberOf(text, () => ({ all, violation }));
+  #internFacts(results: ReadonlyMap<string, string>, violation: string | null = null): number {
+    const text = `${[...results].map(String).sort().join(' ')} ${violation}`;
+    return this.#facts.numberOf(text, () => ({ results, violation }));
   }
 }
 
@@ -300,7 +304,8 @@ function countBits(mask: number): number {
   return mask.toString(2).replaceAll('0', '').length;
 }
 
-interface Chosen {
+/** The value chosen in an instance. */
+interface ChosenValue {
   /** The command, or null for a no-op. */
   readonly command: { readonly update: string } | null;
   /** The instances that it depends on. */
@@ -312,7 +317,7 @@ interface Chosen {
  * transitively. Returns a description of that violation, or null.
  */
 function findMissingDependency(facts: ReadonlyMap<string, string>): string | null {
-  const chosen = new Map<number, Chosen>();
+  const chosen = new Map<number, ChosenValue>();
   for (const [subject, value] of facts) {
     const [, number] = /^#(\d+) chosen$/.exec(subject) ?? [];
     if (number === undefined) continue;
@@ -343,7 +348,11 @@ function findMissingDependency(facts: ReadonlyMap<string, string>): string | nul
  * the search reaches an instance that is not chosen yet, because that instance may come to depend
  * on `to`.
  */
-function hasDependencyPath(chosen: ReadonlyMap<number, Chosen>, from: number, to: number): boolean {
+function hasDependencyPath(
+  chosen: ReadonlyMap<number, ChosenValue>,
+  from: number,
+  to: number,
+): boolean {
   const visited = new Set([from]);
   for (const number of visited) {
     if (number === to || !chosen.has(number)) return true;
@@ -363,7 +372,7 @@ function describeInput(input: Input): string {
   if (input.do === 'begin') return `proposes a write to ${input.key}`;
   if (input.do === 'hurry') return `falls back to the slow path in #${input.instanceNumber}`;
   if (input.do === 'receive') {
-    return `${input.message.type} #${input.message.instanceNumber} of ${input.from}`;
+    return `receives ${input.message.type} #${input.message.instanceNumber} from ${input.from}`;
   }
   return 'instanceNumber' in input ? `recovers #${input.instanceNumber}` : 'crashes';
 }
