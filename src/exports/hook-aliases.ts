@@ -9,7 +9,7 @@
  *
  * There are two groups of old names:
  *
- *   - The keys of `RENAMED` were given up before version 1.2, so a layer may use such a name for an
+ *   - The keys of `RENAMED` were replaced before version 1.2, so a layer may use such a name for an
  *     unrelated member. Such a member counts as a hook only if it calls `super` under the same
  *     name, or if the program has opted in by importing `old-hooks.ts`.
  *   - The names in `old-replica-members.ts` were renamed after 1.2, and always count as hooks.
@@ -63,7 +63,7 @@ export function addAliases(prototype: object): ReadonlySet<string> {
     if (!unrelatedNames.has(oldName)) addAlias(prototype, oldName, name);
   }
   if (prototype !== Hooks.prototype) {
-    for (const [oldName, name] of RENAMED_AFTER_1_2) addMemberAlias(prototype, oldName, name);
+    for (const [oldName, name] of RENAMED_AFTER_1_2) addUnwrappedAlias(prototype, oldName, name);
   }
   unrelatedNamesByPrototype.set(prototype, unrelatedNames);
   return unrelatedNames;
@@ -94,7 +94,7 @@ function addAlias(prototype: object, oldName: string, name: string): void {
 }
 
 /** Gives a prototype's own method or getter its other name, without wrapping it. */
-function addMemberAlias(prototype: object, oldName: string, name: string): void {
+function addUnwrappedAlias(prototype: object, oldName: string, name: string): void {
   const oldMember = Object.getOwnPropertyDescriptor(prototype, oldName);
   const member = Object.getOwnPropertyDescriptor(prototype, name);
   if (member === undefined) {
@@ -114,7 +114,8 @@ function addMemberAlias(prototype: object, oldName: string, name: string): void 
 
 /**
  * Throws if an old layer has a method whose name has since been given to a getter. The server would
- * read the function as the getter's value, and could then vote although it has lost its state.
+ * read the function as the getter's value. For example, `isAllowedToVote` would always be truthy,
+ * so a server that has lost its state could vote.
  */
 function checkHidesNoGetter(prototype: object, name: string): void {
   for (let parent = prototype; parent !== null; parent = Object.getPrototypeOf(parent)) {
@@ -150,7 +151,10 @@ function withAllArguments(method: Method, name: string): Method {
   };
 }
 
-/** Defines the getters `members` and `founders`, which only old layers still read. */
+/**
+ * Defines two getters that only old layers still read: `members` (the cluster's membership, null by
+ * default) and `founders` (the servers in the configuration file).
+ */
 export function addRemovedGetters(prototype: object): void {
   defineGetter(prototype, 'members', () => null);
   defineGetter(prototype, 'founders', function (this: { readonly configuredServers: unknown }) {
@@ -173,6 +177,6 @@ addRemovedGetters(Hooks.prototype);
 // `addAliases` misses fields, and classes that were never instantiated.
 // So the base class also forwards each old name to the current one.
 for (const [oldName, name] of RENAMED_AFTER_1_2) {
-  if (Object.hasOwn(Hooks.prototype, name)) addMemberAlias(Hooks.prototype, oldName, name);
+  if (Object.hasOwn(Hooks.prototype, name)) addUnwrappedAlias(Hooks.prototype, oldName, name);
   else defineForwardingProperty(Hooks.prototype, oldName, name);
 }

@@ -4,7 +4,8 @@
  * first: a missing flag, the file of another server, another version.
  *
  * A *storage id* identifies a saved state, so that peers notice if a server has lost its disk. A
- * state is *intact* if its checksum is valid.
+ * state is *intact* if its checksum is valid. A server keeps its state in a JSON file or in a
+ * *journal* (write-ahead log).
  *
  * The messages are about the server that prints them, so "its state file" is that server's.
  */
@@ -59,7 +60,7 @@ export function explainUnusableState(error: unknown, file: StateFile, options: O
   const missingFlag = state === null ? null : describeMissingFlag(state, options);
   if (missingFlag !== null) return failure(missingFlag, newClusterAdvice);
   if (error instanceof OtherClusterError) {
-    const origin = originOf(options.cluster);
+    const origin = originOf(options.cluster); // `config.ts` or the cluster file
     const fix = `To keep the data, list exactly the servers ${error.members} in ${origin} again.`;
     return failure(why, [fix], newClusterAdvice);
   }
@@ -109,8 +110,8 @@ export function adviceAfterStop(error: unknown, options: Options): string[] {
   }
   if (fs.existsSync(options.stateDirectory)) return [];
   return [
-    'The state directory was removed while the server ran. If a quorum of the other servers still',
-    'has its state, you can keep the data: start this server again, and follow the printed advice.',
+    'The state directory was removed while the server ran. You can keep the data if the servers',
+    'that still have their state form a quorum: start this server again, and follow its advice.',
     ...adviceToStartOver(options),
   ];
 }
@@ -119,15 +120,15 @@ export function adviceAfterStop(error: unknown, options: Options): string[] {
 export function adviceForOtherCluster(source: string, { uid, cluster }: Options): string[] {
   const sender = UID.test(source) ? `Server ${source}` : `The server at ${source}`;
   return [
-    `${sender} was started with other flags or servers, so ${uid} ignores it.`,
+    `${sender} was started with other flags or another server list, so ${uid} ignores it.`,
     `Restart all servers with the same list in ${originOf(cluster)}, and with the same`,
     'choice of --master, --store, --members and --leaderless.',
   ];
 }
 
 /** Returns the advice for a server that lost its state, once it knows when it may vote again. */
-export function adviceWhileRejoining({ uid, isMaster: usesLeases }: Options): string[] {
-  const when = usesLeases ? 'in about ten seconds' : 'after two more values are chosen';
+export function adviceWhileRejoining({ uid, isMaster: electsMaster }: Options): string[] {
+  const when = electsMaster ? 'in about ten seconds' : 'after two more values are chosen';
   return [`${uid} votes again ${when}. Keep the other servers running until then.`];
 }
 
@@ -143,7 +144,7 @@ export function adviceForStuckRejoin(options: Options): string[] {
 export function adviceForDisagreement(peer: Uid, uid: Uid, options: Options): string[] {
   return [
     `${options.uid} and ${peer} ignore each other: ${uid} has voted with two different states.`,
-    `To keep the data of one of them, see "Resolve a split brain" in ${RECOVERY_GUIDE}.`,
+    `To keep the data of one of the two servers, see "Resolve a split brain" in ${RECOVERY_GUIDE}.`,
     ...adviceToStartOver(options),
   ];
 }
@@ -174,13 +175,14 @@ function describeWrongOwner(state: Record<string, unknown>, { stateDirectory }: 
   const owner = String(state['uid']).slice(0, MAX_QUOTED_NAME_LENGTH);
   const isMisnamed = UID.test(owner) && !hasState(stateDirectory, owner);
   const advice = isMisnamed
-    ? `start that server, after you have changed the server name in the file name to ${owner}`
+    ? `rename the file so that it is named after ${owner}, then start that server`
     : 'start that server';
   return `it belongs to server ${JSON.stringify(owner)}: ${advice}, or choose another --state-dir`;
 }
 
 function describeMissingFlag(state: Record<string, unknown>, options: Options): string | null {
-  // `kept` holds the data that mixins save. Only a leaderless server has `instances` there.
+  // `kept` holds the data that mixins save. Only a server that runs the leaderless protocol
+  // (EPaxos) has `instances` there.
   const { kept: mixinState } = state;
   const isLeaderlessState = isRecord(mixinState) && isRecord(mixinState['instances']);
   if (isLeaderlessState && !options.isLeaderless) {
@@ -224,9 +226,9 @@ export function explainLostState(peer: Uid, options: Options): Failure {
 function adviceForWrongStorage(peer: Uid, options: Options): string[] {
   const { uid } = options;
   return [
-    `To begin a new cluster, first stop ${peer} and all other servers of the earlier one.`,
+    `To begin a new cluster, first stop ${peer} and all other servers of the old cluster.`,
     `To keep the data, start ${uid} with the state that it had before: from the same working`,
-    `directory, or with a --state-dir that has all its files, ${uid}.ids among them.`,
+    `directory, or with a --state-dir that has all its files, including ${uid}.ids.`,
     ...adviceToReplaceLostState(options, peer),
     ...adviceToStartOver(options),
   ];

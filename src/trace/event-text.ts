@@ -210,8 +210,8 @@ const EVENT_FORMATTERS: { readonly [Name in TraceEvent['event']]?: EventFormatte
       return instanceLineContent('rejoin', event, ...texts[step]);
     },
     /**
-     * A datagram was rejected. The text includes the sender only if `from` is a network address,
-     * because the line already shows a peer's name in another column.
+     * A datagram was rejected. `from` is a network address or a peer's name. The text omits a
+     * one-letter name, because the line already shows it in another column.
      */
     reject({ from, why }) {
       const isOneLetterName = from.length === 1;
@@ -291,6 +291,7 @@ function describeCount(event: EventOf<'count'>, cause: EventCause): LineContent 
   return line(`${tally} have accepted it`);
 }
 
+/** Describes why the server ignores a message or, without one, why it does nothing for now. */
 function describeIgnore(event: EventOf<'ignore'>, cause: EventCause): LineContent {
   if (cause === null || cause === 'own answer') {
     return instanceLineContent('quiet', event, `not now: ${event.why}`);
@@ -317,6 +318,7 @@ function isCatchUpMessage({ type }: Message): boolean {
 /** The label of the key-value store's answer to a quorum read. */
 const QUORUM_READ_ANSWER_LABEL = 'so far';
 
+/** Explains an ignored message. The *open* instance is the one that this server has reached. */
 function formatIgnoreReason(
   { instanceNumber: ownInstance, why }: EventOf<'ignore'>,
   messageLine: LineContent,
@@ -337,7 +339,7 @@ function formatIgnoreReason(
 function formatLease({ server, what: status, holder, lastsMs }: EventOf<'lease'>): string {
   const isMine = holder === server;
   switch (status) {
-    case 'wanted':
+    case 'wanted': // this server asks for the lease
       if (holder === null) return 'nobody is master: stand for it';
       return isMine
         ? 'put my lease to the vote'

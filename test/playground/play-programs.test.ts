@@ -41,7 +41,7 @@ suite('npm run story', { concurrency: true }, () => {
     assert.ok(printed.includes(`the story is in ${file}`));
     assert.ok(printed.includes(`${file} exists: choose another name`));
     assert.ok(printed.includes(`the story cannot be written to ${file}/below: `));
-    assert.match(printed, /save it where\? "save FILE"/);
+    assert.match(printed, /the file name is missing: "save FILE"/);
     assert.match(printed, /there is nothing to redo/);
     const saved = readFileSync(file, 'utf8');
     assert.match(saved, /^submit A x$/m);

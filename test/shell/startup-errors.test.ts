@@ -159,7 +159,7 @@ suite('The error of a server that cannot start from its saved state', () => {
     save(directory, { uid: 'B' });
     assert.match(
       start(directory, []),
-      /start that server, after you have changed the server name in the file name to B, or/,
+      /rename the file so that it is named after B, then start that server, or/,
     );
     new JsonStateFile(directory, 'B').save({ ...state, uid: 'B' });
     assert.match(start(directory, []), /"B": start that server, or choose another --state-dir$/);

@@ -3,8 +3,9 @@
  * reconfiguration.
  *
  * Servers speak in the first person. In a line about a message, "it" is the other server or the
- * value, and "here" is the instance that the line shows. A `LineText` is printed as its field
- * `before`, followed by its field `value`. Either field may be absent.
+ * value, and "here" is the instance that the line shows. A server's *open* instance is the first
+ * one whose chosen value it does not know. A `LineText` is printed as its field `before`, followed
+ * by its field `value`. Either field may be absent.
  */
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
@@ -60,9 +61,9 @@ export function describeStoreMessage(message: Message): LineText | null {
       return { value: message.query };
     case 'change':
       return { before: formatChange(message) };
-    case 'extent_request':
+    case 'extent_request': // a quorum read asks how far a peer has voted
       return { before: 'it reads by a quorum' };
-    case 'extent':
+    case 'extent': // the reading server must reach this instance before it answers its client
       return { before: 'we must come this far before we answer' };
     case 'links':
       return { before: formatLinkRange(message) };
@@ -217,7 +218,10 @@ function formatMemberList(voters: readonly Uid[], nonVoters: readonly Uid[]): st
   return nonVoters.length === 0 ? voters.join(' ') : `${voters.join(' ')} (${nonVoters.join(' ')})`;
 }
 
-/** Formats a requested membership change, such as "remove B, vote D". */
+/**
+ * Formats a requested membership change, such as "remove B, vote D". `vote` makes servers voters,
+ * `join` adds non-voters that will vote later, and `follow` adds permanent non-voters.
+ */
 function formatChange({ remove, vote, join, follow, isForced }: ChangeMessage): string {
   const actions: [string, readonly Uid[]][] = [
     ['remove', remove],

@@ -2,9 +2,9 @@
  * Renders a laid-out diagram as SVG: lanes and stripes first, then arrows, then text. Text has an
  * opaque background, so that arrows pass behind it.
  *
- * A *lane* is the vertical time line of one server. A *stripe* on the lane shows the server's role
- * during a span of rows. The *hue* of an arrow or icon is the colour of the server that made the
- * proposal.
+ * A *lane* is the vertical time line of one server. A *row* shows all that one datagram or timer
+ * caused at one server. A *stripe* on the lane shows the server's role during a span of rows. The
+ * *hue* of an arrow or icon is the colour of the server that made the proposal.
  *
  * The palette's fixed colours are `ink` (text), `quiet` (grey), `guide` (grid) and `trouble` (red).
  * `down` and `paleDown` are the greys of a server that is down. `pale` gives a light shade of a
@@ -179,7 +179,7 @@ function drawViolationTint({ rows, diagram, width }: Layout, palette: Palette): 
   });
 }
 
-/** The width of the stripe for each role. */
+/** The width of the stripe for each role. An `absent` server has not started yet. */
 const STRIPE_PX = { master: 11, candidate: 11, follows: 7, down: 13, idle: 0, absent: 0 } as const;
 
 function drawLanes(layout: Layout, palette: Palette): string[] {
@@ -222,7 +222,10 @@ function hueOf(uid: Uid | null, diagram: Diagram, palette: Palette): string {
   return uid === null ? palette.quiet : palette.hue(hueIndexOf(uid, diagram));
 }
 
-/** The style of an arrow: its width, its SVG dash pattern (empty if solid), and its arrowhead. */
+/**
+ * The style of an arrow: its width, its SVG dash pattern (empty if solid), and its arrowhead. A
+ * `full` arrowhead is a filled triangle.
+ */
 interface LineStyle {
   readonly width: number;
   readonly dash: string;
@@ -232,7 +235,7 @@ interface LineStyle {
 const DASHED = '5 3';
 const DOTTED = '1.5 3';
 const clientStyle = (dash: string, head: LineStyle['head']) => ({ width: 1.1, dash, head });
-/** The style of sync messages, and of any type that is not in `STYLE_GROUPS`. */
+/** The style of any message type that is not in `STYLE_GROUPS`, such as `sync_request`. */
 const DEFAULT_STYLE: LineStyle = { width: 1.2, dash: DOTTED, head: 'open' };
 
 /** The line styles, each with the message types that use it. */

@@ -21,7 +21,7 @@ type Formatter<Event> = (event: Event, events: readonly TraceEvent[]) => string 
 type EventFormatters = { readonly [Kind in TraceEvent['event']]?: Formatter<EventOf<Kind>> };
 
 function formatValue(link: Link): string {
-  // In the leaderless protocol (EPaxos), `placed` is the link's command, or null for a no-op.
+  // In the leaderless protocol (EPaxos), `placed` is the link's payload, or null for a no-op.
   if (isEpaxosLink(link) && link.placed === null) return 'a no-op';
   return withCurlyQuotes(formatShortValue(link)).replace(/^lease for/, 'a lease for');
 }
@@ -101,7 +101,7 @@ function describePromiseQuorum(
   const isLeaderless = events.some(
     (event) => event.event === 'accept' && isEpaxosLink(event.value),
   );
-  // A master, and the owner of a leaderless instance, propose without promises.
+  // A master proposes without promises, and so does an EPaxos server in its own instance.
   if (count === 0 || isLeaderless) return null;
   const start =
     count === 1 ? `${server} needs only its own promise` : `${server} has ${count} promises`;

@@ -49,8 +49,8 @@ const SMALL_STAGE_HEIGHT_PX = 340;
 const NARROW_SIZES = {
   card: { width: 168, height: 98 },
   widthFraction: 0.47,
-  minHeight: 54,
-  compactHeight: 66,
+  minHeightInTwoRows: 54,
+  heightInOneRow: 66,
   nextMessage: { width: 178, height: 46 },
 };
 /** The gap between the smallest cards. */
@@ -120,6 +120,7 @@ export function sceneArea(
   const stripHeight = stripHeightOf(stage, density);
   const top =
     stripHeight + (violationText === null || bannerReplacesLegend ? 0 : VIOLATION_BANNER_PX);
+  // A banner at the bottom gets the height of the taller legend.
   const bottom = bannerReplacesLegend ? LEGEND_PX.calm : LEGEND_PX[density];
   return {
     width: stage.width,
@@ -206,7 +207,7 @@ function layOutSimplified(scene: Scene, stage: Size): SceneLayout {
  * by side, with the message below them.
  */
 function narrowSizes({ width, height }: Size): Sizes {
-  const { nextMessage, card: maxCard, widthFraction, minHeight } = NARROW_SIZES;
+  const { nextMessage, card: maxCard, widthFraction, minHeightInTwoRows } = NARROW_SIZES;
   const card = {
     width: Math.min(maxCard.width, Math.floor(widthFraction * width)),
     height: maxCard.height,
@@ -214,14 +215,14 @@ function narrowSizes({ width, height }: Size): Sizes {
   const fitsSideBySide = 3 * card.width <= width && card.height + 2 * GAP_PX < height;
   if (fitsSideBySide) return { sizeClass: 'medium', card, nextMessage };
   const availableHeight = (height - nextMessage.height - 4 * GAP_PX) / 2;
-  if (availableHeight >= minHeight) {
+  if (availableHeight >= minHeightInTwoRows) {
     const shorterCard = { ...card, height: Math.min(card.height, availableHeight) };
     return { sizeClass: 'medium', card: shorterCard, nextMessage };
   }
   const compactWidth = Math.floor(width / 3) - COMPACT_GAP_PX;
   return {
     sizeClass: 'small',
-    card: { width: compactWidth, height: NARROW_SIZES.compactHeight },
+    card: { width: compactWidth, height: NARROW_SIZES.heightInOneRow },
     nextMessage: { ...nextMessage, width: compactWidth - COMPACT_GAP_PX },
   };
 }
@@ -297,12 +298,14 @@ function placeCutLabels(
     if (a === undefined || b === undefined) continue;
     const x = (a.x + b.x) / 2;
     const y = (a.y + b.y) / 2;
-    const side = Math.sign(Math.round(x - stage.width / 2));
-    const isNear =
+    const outwards = Math.sign(Math.round(x - stage.width / 2)); // -1 is left, 1 is right
+    const isBesideMessage =
       nextMessageBox !== null && Math.abs(nextMessageBox.y - y) < nextMessageBox.height;
-    const edge = isNear ? nextMessageBox.x + (side * nextMessageBox.width) / 2 : x;
-    const outer = side < 0 ? Math.min(x, edge) : Math.max(x, edge);
-    positions.set(endpoints.toSorted().join(''), { x: outer + CUT_LABEL_OFFSET_PX * side, y });
+    const messageEdgeX = isBesideMessage
+      ? nextMessageBox.x + (outwards * nextMessageBox.width) / 2
+      : x;
+    const outerX = outwards < 0 ? Math.min(x, messageEdgeX) : Math.max(x, messageEdgeX);
+    positions.set(endpoints.toSorted().join(''), { x: outerX + CUT_LABEL_OFFSET_PX * outwards, y });
   }
   return positions;
 }

@@ -17,8 +17,8 @@ import type { World } from './world.ts';
 
 /**
  * Tests whether `uid` is an initial member whose storage id every other server has recorded. A
- * server that is still waiting to become a member is exempt: it has received no datagram yet, and
- * the first one that it gets from any member will carry the id.
+ * server that is still waiting to become a member need not have recorded it: that server has
+ * received no datagram yet, and its first datagram from any member will carry the id of `uid`.
  */
 export function isKnownToAll(world: World, uid: Uid): boolean {
   const { machines, founders: initialMembers } = world;
@@ -38,8 +38,8 @@ export function createWipedMachine(world: World, uid: Uid): Machine {
     seed: `${world.seed}/wiped at ${world.nowMs}`,
     founders: initialMembers,
     replicaClass,
-    skippedSaveSteps,
-    hasJournals,
+    skippedSaveSteps, // steps, such as an fsync, that a deliberately broken server leaves out
+    hasJournals, // whether servers append to a write-ahead log instead of rewriting a state file
     get nowMs() {
       return world.nowMs;
     },
@@ -52,6 +52,7 @@ export function createWipedMachine(world: World, uid: Uid): Machine {
       }
     },
     carryToClient: (to, answer) => world.carryToClient(to, answer),
+    // Tells the sender of a rejected datagram which storage id is recorded for that sender.
     sendIdConflict: (rejected, storageIds) => world.sendIdConflict(rejected, storageIds),
     beforeSend: () => {},
     afterTurn: () => {}, // called after the server has handled a datagram or timer

@@ -1,6 +1,7 @@
 /**
  * The project files that the book (the documentation site) may show: pages, sources, stories and
- * images. Nothing else is served or published, and `Site.hasSource` narrows the sources further.
+ * images. Nothing else is served or published. A source file must also pass `Site.hasSource`,
+ * which accepts only code, stories and files that a page mentions.
  */
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';

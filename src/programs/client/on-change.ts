@@ -2,10 +2,10 @@
  * `--on-change KEY [-- COMMAND]`: prints the value of a key, or runs a command with it, once at the
  * start and then after each change.
  *
- * The client polls with reads that add no entry to the replicated log: it asks the master if there
- * is one, and otherwise a quorum of servers. Neither kind of read is stale, so the client never
- * reports an older value after a newer one. If the key changes several times between two polls, or
- * while the command runs, only the latest value is reported.
+ * The client polls with reads that bypass the replicated log: it asks the master if there is one,
+ * and otherwise a quorum of servers. Neither kind of read is stale, so the client never reports an
+ * older value after a newer one. If the key changes several times between two polls, or while the
+ * command runs, only the latest value is reported.
  */
 import { spawn } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -33,9 +33,12 @@ export async function watchKey(
   show: (keyState: KeyState) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  // The `entry` query returns the key's version and value.
+  // `entry KEY` asks the store for the key's version and value.
   const query = `entry ${quoteWord(key)}`;
-  let request: SessionRequest = { type: 'quorum_query', query };
+  const quorumRead: SessionRequest = { type: 'quorum_query', query };
+  // `isLocal` would allow a stale answer.
+  const masterRead: SessionRequest = { type: 'query', query, isLocal: false };
+  let request: SessionRequest = quorumRead;
   let lastEntry: string | null | undefined;
   let isUnreachable = false;
   const aborted = whenAborted(signal);
@@ -44,9 +47,9 @@ export async function watchKey(
     if (result === null) return;
     if (result.outcome === 'refused') {
       const { lastWord: reason } = result; // the server's reason for the refusal
-      if (request.type === 'query') throw new Failure(`refused permanently: ${reason}`);
+      if (request === masterRead) throw new Failure(`refused permanently: ${reason}`);
       // A cluster with a master refuses quorum reads, so read from the master instead.
-      request = { type: 'query', query, isLocal: false };
+      request = masterRead;
       continue;
     }
     const reply =

@@ -2,7 +2,8 @@
  * Model-checks a consensus protocol that a user has written as the functions `prepare`, `accept`,
  * `quorum` and `propose`. Runs the checks from the smallest to the largest, until one fails.
  *
- * A *schedule* is the sequence of steps that leads to a violation.
+ * A *scenario* configures one search, for example which servers propose and in which order. A
+ * *schedule* is the sequence of steps that leads to a violation.
  */
 import {
   type AcceptorMemory,
@@ -26,7 +27,7 @@ import {
   describeCounterexample,
   formatTranscriptLine,
 } from '../../learn/invent/transcript.ts';
-import { type Counterexample, TRIALS } from '../../learn/invent/trials.ts';
+import { type Counterexample, TRIALS as SMALL_SCENARIOS } from '../../learn/invent/trials.ts';
 import { formatVerdict } from '../../learn/invent/verdict.ts';
 import { type ProtocolCheckResult, violationOf } from './results.ts';
 import type { UserFile } from './user-file.ts';
@@ -47,13 +48,13 @@ export function* runChecks(file: UserFile): Generator<Result> {
 }
 
 /**
- * Runs the small models first, then checks the quorum sizes, then runs larger models if the
+ * Runs the small scenarios first, then checks the quorum sizes, then runs larger scenarios if the
  * protocol differs from Paxos, and finally tries every order of messages.
  */
 function* listResults(file: UserFile): Generator<Result> {
-  for (const smallScenario of TRIALS) yield checkScenario(file, smallScenario);
+  for (const scenario of SMALL_SCENARIOS) yield checkScenario(file, scenario);
   yield checkQuorums(file);
-  yield checkScenario(file, TWO_DIGIT_IDS);
+  yield checkScenario(file, TWO_DIGIT_IDS); // catches proposal ids that are compared as strings
   const comparison = compareWithPaxos(file.protocol);
   if (comparison.kind !== 'same') {
     for (const scenario of LARGER_SCENARIOS) yield checkScenario(file, scenario);
@@ -73,7 +74,7 @@ function checkScenario(file: UserFile, scenario: Scenario): Result {
     summary: summarizeSearch(states, isComplete),
     wrong: counterexample === null ? null : describeCounterexample(counterexample),
     notes: isLivenessFailure ? explainUnreachableQuorum(file.protocol) : [],
-    ...showCounterexample(file, counterexample),
+    ...formatCounterexample(file, counterexample),
   };
 }
 
@@ -98,7 +99,7 @@ function checkQuorums(file: UserFile): Result {
     summary: 'they intersect for 1 to 9 servers, and tolerate a crash from 3 servers on',
     wrong: problem?.description ?? null,
     notes: problem?.explanation ?? [],
-    ...showCounterexample(file, problem?.counterexample ?? null),
+    ...formatCounterexample(file, problem?.counterexample ?? null),
   };
 }
 
@@ -126,7 +127,7 @@ function summarizeSearch(states: number, isComplete: boolean): string {
 }
 
 /** Returns a counterexample's schedule as text, and the user's console output during it. */
-function showCounterexample(
+function formatCounterexample(
   file: UserFile,
   counterexample: Counterexample | null,
 ): Pick<Result, 'schedule' | 'output'> {
@@ -159,8 +160,8 @@ function* replayCounterexample(
   counterexample: Counterexample,
 ): Generator<void> {
   const { world: originalModel, down: crashedServer } = counterexample;
-  const { proposers, servers, firstId } = originalModel;
-  const model = new ClusterModel(protocol, proposers, { servers, firstId });
+  const { proposers, servers, firstId: firstProposalNumber } = originalModel;
+  const model = new ClusterModel(protocol, proposers, { servers, firstId: firstProposalNumber });
   let before = model.initialState;
   for (const { step, state } of counterexample.schedule) {
     model.applyStep(before, step);

@@ -1,8 +1,8 @@
 /// <reference lib="dom" />
 /**
  * Renders a server's *card*: its box in the picture of the cluster. A card shows the server's
- * status, the latest Paxos instances of its chain (the replicated log), and the votes it has
- * collected. `h` creates an HTML element.
+ * status, the latest Paxos instances of its chain (the replicated log), the votes it has
+ * collected, and short notes. `h` creates an HTML element.
  */
 import type { Instance, Scene, SceneServer, Votes } from '../scene.ts';
 import type { SceneLayout } from '../scene-layout.ts';
@@ -20,8 +20,9 @@ const MAX_INSTANCES_BY_SIZE = { wide: 2, large: 2, medium: 2, small: 2, narrow: 
 const MIN_HEIGHT_FOR_NOTES_PX = 64;
 
 /**
- * Renders a card. The picture (`scene`) may outline two groups of voters. `isInBothQuorums`
- * highlights a server that belongs to both. With `handlers`, the card is a button.
+ * Renders a card. The picture (`scene`) may outline two groups of voters, such as the quorums of
+ * two rounds. `isInBothQuorums` highlights a server that belongs to both. With `handlers`, the card
+ * is a button.
  */
 export function cardView(
   scene: Scene,
@@ -106,11 +107,11 @@ function instanceView(scene: Scene, { number, isChosen, value, id }: Instance): 
 /** Renders as many slots as there are servers. Each vote fills one slot with the voter's name. */
 function votesView(
   { servers, enough: quorumLabel }: Scene,
-  { label, by: voters, servers: serverCount, missing }: Votes,
+  { label, by: voters, servers: serverCount, missing: votesNeeded }: Votes,
 ): HTMLElement {
   const slots = Array.from({ length: serverCount }, (_, index) => {
     const uid = voters[index];
-    const isNeeded = uid === undefined && index < voters.length + missing;
+    const isNeeded = uid === undefined && index < voters.length + votesNeeded;
     const emptyClass = isNeeded ? 'slot needed' : 'slot';
     const className = uid === undefined ? emptyClass : 'slot full';
     return h(
@@ -119,8 +120,8 @@ function votesView(
       uid ?? '',
     );
   });
-  const missingText = missing === 1 ? 'one' : missing;
-  const title = missing === 0 ? quorumLabel : `needs ${missingText} more`;
+  const neededText = votesNeeded === 1 ? 'one' : votesNeeded;
+  const title = votesNeeded === 0 ? quorumLabel : `needs ${neededText} more`;
   return h('span.votes', h('small', label), h('span.slots', { title }, ...slots));
 }
 
