@@ -6,9 +6,9 @@
  * Every server therefore records when the current master's *term* began: the Paxos instance, which
  * is the same on all servers, and the local monotonic time at which the server learned of the term.
  * A timely lease renewal continues the term. A new holder, or a gap between two leases, starts a
- * new one. After a pause or a catch-up, a server may find a new lease with the same holder. It
- * cannot tell whether there was a gap, so it reports the term's first instance as unknown. The
- * protocol does not use any of this.
+ * new one. After it was paused or has caught up, a server may find a new lease with the same
+ * holder. It cannot tell whether there was a gap, so it reports the term's first instance as
+ * unknown. The protocol does not use any of this.
  */
 
 import { isLease, type Link, type LinkId } from '../chain.ts';
@@ -58,7 +58,8 @@ export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base
       const mayChangeLease = link === null || isLease(link);
       super.advanced(link);
       if (!mayChangeLease || termContinues) return;
-      // If the holder is the same, only the holder itself can be sure that there was a gap.
+      // If the holder is unchanged, only that server can be sure that there was a gap between its
+      // two leases.
       const isStartKnown = link !== null && (!isSameHolder || lease?.holder === this.uid);
       this.#term = this.#newTerm(isStartKnown ? this.instanceNumber - 1 : null);
     }

@@ -1,5 +1,6 @@
 /** Compatibility entry point: everything that `client-session.ts` exported in earlier releases. */
-// registers the store's requests, which a session can also send
+// Imported for its side effect: it registers the key-value store's message types, so that a session
+// can send those requests too.
 import '../beyond/store/messages.ts';
 import { ClientSession as CurrentClientSession } from '../client/session.ts';
 
@@ -7,7 +8,7 @@ export type { MembersChange as Change } from '../beyond/store/messages.ts';
 export * from '../client/session.ts';
 
 export class ClientSession extends CurrentClientSession {
-  /** Sends a request, and retries until it has an outcome. The former name of `inquire`. */
+  /** Sends a request to the cluster, with retries. The former name of `inquire`. */
   ask(...args: Parameters<CurrentClientSession['inquire']>): void {
     this.inquire(...args);
   }

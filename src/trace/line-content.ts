@@ -1,7 +1,7 @@
 /**
- * Builds the content of a terminal line: everything after the time, the server and the message's
- * direction. For example, `promise 3.A #3 2 of 3: I LEAD` consists of a *verb* (`promise`), a
- * proposal id (`3.A`), an instance (`#3`) and a text that explains the event.
+ * Builds the content of a terminal line: everything after the time, the server and the arrow that
+ * names a message's sender or receiver. For example, `promise 3.A #3 2 of 3: I LEAD` consists of a
+ * *verb* (`promise`), a proposal id (`3.A`), an instance (`#3`) and a text that explains the event.
  */
 import type { ProposalId } from '../composable-paxos.ts';
 import type { LineText, LineTone, StyledText } from '../wire/text-providers.ts';
@@ -20,7 +20,7 @@ export interface LineContent {
   readonly isChatter: boolean;
 }
 
-/** Formats a proposal id, as in `3.A`. */
+/** Formats a proposal id: `3.A` is proposal number 3 of server A. */
 export function formatId({ number, uid }: ProposalId): string {
   return `${number}.${uid}`;
 }
@@ -90,7 +90,7 @@ export function isVerboseOnlyLine(content: LineContent): boolean {
   return content.isChatter;
 }
 
-/** Builds the content of a line from the text that an extension has registered for an event. */
+/** Builds the content of a line from an event's text, tone and verbosity. */
 export function styledLineContent(
   verb: string,
   event: { readonly instanceNumber: number; readonly proposalId?: ProposalId },

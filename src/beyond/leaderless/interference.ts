@@ -7,9 +7,9 @@
  * `store/client-table.ts`). Two copies of one request thus interfere, and only the first has an
  * effect.
  *
- * All locks share one more conflict key, because their number is limited (see `store/locks.ts`).
- * Commands that acquire or release a lock change that number. If they had no common order, each
- * server could give the last free slot for a lock to a different client.
+ * All locks share one more conflict key, because the store limits the number of locks (see
+ * `store/locks.ts`). Commands that acquire or release a lock change the number of locks. If they
+ * had no common order, each server could give the last free slot for a lock to a different client.
  *
  * A *barrier* is a command that interferes with all others. It changes nothing, but every command
  * known so far comes before it, and every new one comes after it. So all servers have the same
@@ -28,7 +28,7 @@ import { type Command, isBarrier } from './links.ts';
 
 export { isBarrier };
 
-/** Creates a barrier. It is encoded as a read of nothing. */
+/** Creates a barrier. In the log, it has the same form as a read entry, which changes nothing. */
 export function createBarrier(id: LinkId): Command {
   return { read: null, id };
 }
@@ -38,10 +38,11 @@ export function firstConflictKeyOf(text: string): string {
   return queryConflictKey(text) ?? commandConflictKeys(text)[0] ?? '';
 }
 
-/** Returns the conflict keys of a command or a batch. The command must not be a barrier. */
+/** Returns the conflict keys of a command or a batch of commands. Do not pass a barrier. */
 export function conflictKeysOf(command: Command): ReadonlySet<string> {
   const keys = new Set<string>();
-  // A link holds the text of a store command in `update`, and its client's request id in `request`.
+  // `unbatchLink` splits a batch into *links* (log entries). A link holds the text of a store
+  // command in `update`, and its client's request id in `request`.
   for (const link of unbatchLink(command)) {
     if (!('update' in link)) continue;
     for (const key of commandConflictKeys(link.update)) keys.add(key);

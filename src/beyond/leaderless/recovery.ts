@@ -135,7 +135,7 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
       this.#recoveryWindow.onInstanceClosed(instanceNumber);
     }
 
-    /** A randomized timeout after which this server recovers a silent instance. */
+    /** A randomized timeout after which this server recovers an instance that has no activity. */
     protected get recoveryTimeoutMs(): number {
       return RECOVERY_TIMEOUT_MS * (1 + this.environment.random());
     }
@@ -188,7 +188,7 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
     #checkTimeouts(now: number): void {
       if (now - this.#lastHeartbeatAtMs >= HEARTBEAT_INTERVAL_MS) {
         this.#lastHeartbeatAtMs = now;
-        this.onHeartbeatTimer();
+        this.onHeartbeatTimer(); // announces the latest instances that this server knows of
       }
       const stalled: number[] = [];
       for (const number of this.uncommittedInstances.slice(0, MAX_INSTANCES_PER_CHECK)) {
@@ -198,6 +198,7 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
         else if (timeout.request === null) stalled.push(number);
         else this.#retransmit(number, timeout.request);
       }
+      // If no recovery is due or in flight, reset the limit on concurrent recoveries.
       if (stalled.length === 0) this.#recoveryWindow.resetIfIdle();
       this.#recoverAll(stalled.slice(0, this.#recoveryWindow.freeSlots));
     }
@@ -221,14 +222,15 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     #retransmit(number: number, request: PrepareOrAccept | PreAccept): void {
-      // A promise means that a recovery has superseded the pre-accept. If that recovery stalls,
-      // this server starts a new one.
+      // If this server has answered a prepare with a promise, a recovery has superseded the
+      // pre-accept. If that recovery stalls, this server starts a new one.
       const isPreempted =
         request.type === 'pre_accept' && this.getOrCreateInstance(number).hasPromised;
       if (isPreempted) return this.#setRecoveryTimeout(number);
       this.#recoveryWindow.onRetransmitted(number);
       this.#setDeadline(number, RETRANSMIT_MS, request);
       if (request.type === 'pre_accept') this.fallBackToSlowPath(number);
+      // If the slow path has begun, its accept has replaced the pre-accept in `#timeouts`.
       if (this.#timeouts.get(number)?.request === request) this.sendToPeers(request);
     }
   };

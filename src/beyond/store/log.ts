@@ -7,11 +7,11 @@
  * `log-sender.ts` sends them to a lagging server, and `log-receiver.ts` applies them there.
  *
  * Without compaction the log would grow forever, even if the state machine stays small. A
- * *snapshot* holds the state machine's state at some instance. It also holds the protocol's own
- * state (`chain`): the master's lease, and which requests have taken effect. A snapshot replaces
- * all links before it. So a server periodically takes one and drops its oldest links. The trigger
- * is a number of links or of bytes, whichever is reached first, because a few large values use as
- * much memory as many small ones.
+ * *snapshot* holds the state machine's state at some instance. It also holds the *protocol state*,
+ * which the code calls `chain`: the master's lease, and which requests have taken effect. A
+ * snapshot replaces all links before it. So a server periodically takes one and drops its oldest
+ * links. The trigger is a number of links or of bytes, whichever is reached first, because a few
+ * large values use as much memory as many small ones.
  *
  * Taking a snapshot is instant: the state's data is immutable, so a reference is enough.
  * Serializing it takes time, so the server writes a few lines per turn of the event loop and does
@@ -20,10 +20,11 @@
  * Two rules:
  *
  *   1. *An older snapshot is never installed.* Clients have already seen what the server applied.
- *   2. *No link is dropped before the snapshot is durable.* Snapshot and links are one state on
- *      disk, and one save replaces both. After a crash the disk has the old snapshot with all links
- *      since, or the new one with the rest. A large snapshot would make that save slow. So its text
- *      is saved incrementally next to the old one, and the last save only switches between the two.
+ *   2. *No link is dropped before the snapshot is durable.* One atomic save replaces both the
+ *      snapshot and the links. After a crash the disk has either the old snapshot or the new one,
+ *      with all links after that snapshot. A large snapshot would make that save slow. So the new
+ *      snapshot's text is saved incrementally while the old snapshot is kept, and the last save
+ *      only switches between the two.
  */
 
 import { type ChainState, EMPTY_CHAIN, type Link, type RequestId } from '../../chain.ts';
@@ -56,7 +57,8 @@ import {
 export const KEEP_LINKS = 10_000;
 
 /**
- * The number of blocks into which `KEEP_LINKS` links are divided (see `link-list.ts`). Blocks
+ * The number of blocks into which `KEEP_LINKS` links are divided. Links are stored in fixed-length
+ * *blocks*, so that a save need only copy the last, unfilled one (see `link-list.ts`). Blocks
  * should be short: when one becomes full, the journal (write-ahead log) writes all its links again.
  */
 const BLOCK_COUNT = 400;
@@ -79,7 +81,8 @@ const CHARACTERS_PER_STEP = 64_000;
 const STEP_PAUSE_MS = 1;
 
 /**
- * The saved log: a snapshot, all links chosen after it, and possibly some before it. The field
+ * The saved log: a snapshot, all links chosen after it, and possibly some before it. The links are
+ * in the inherited fields: full blocks in `blocks`, and the remainder in `links`. The field
  * names are part of the format on disk, and cannot change.
  */
 export interface LogOnDisk extends LinkBlocks {
@@ -88,7 +91,7 @@ export interface LogOnDisk extends LinkBlocks {
   readonly written?: Snapshot;
   /** The beginning of a snapshot that this server is still downloading. */
   readonly read?: Snapshot;
-  /** The instance of the first link; it may be before that of the snapshot. */
+  /** The instance number of the oldest saved link. The snapshot may already include that link. */
   readonly first: number;
 }
 
@@ -114,7 +117,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return budgetBytes(MEMORY_BUDGETS.links, this.environment);
     }
 
-    /** The number of characters of a snapshot in one datagram. */
+    /** The length of a *part* of a snapshot's text: the characters that one datagram carries. */
     protected get partLength(): number {
       return MAX_PART_BYTES;
     }
@@ -145,7 +148,10 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return this.#snapshot.instanceNumber;
     }
 
-    /** The digest of chain and state. Servers at the same instance must agree on it. */
+    /**
+     * A hash of the protocol state and the state machine. Servers at the same instance must agree
+     * on it.
+     */
     override get digest(): string {
       return combineDigests(super.digest, this.stateDigest);
     }
@@ -155,7 +161,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return this.#isRunning;
     }
 
-    // Hooks for the mixins that extend this one and build a state from the links.
+    // Hooks for the mixins that extend this one and build a state machine from the links.
 
     /** Applies the link chosen in this instance. Also called during replay at startup. */
     protected apply(_link: Link, _instanceNumber: number): void {}
@@ -175,8 +181,8 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     }
 
     /**
-     * Returns the current state as JSON values (*pieces*), one per line of a snapshot. Later
-     * changes must not affect the result.
+     * Returns the state machine's state as JSON values (*pieces*), one per line of a snapshot.
+     * Later changes must not affect the result.
      */
     protected captureStatePieces(): Iterable<unknown> {
       return [];
@@ -187,7 +193,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return NO_STATE;
     }
 
-    /** The digest of the state: eight hexadecimal digits. */
+    /** The hash of the state machine's state: eight hexadecimal digits. */
     protected get stateDigest(): string {
       return NO_STATE.digest;
     }
@@ -350,10 +356,10 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
 
     /** Validates a saved log. Throws if it is malformed or does not end at the current instance. */
     #validate(saved: unknown): LogOnDisk {
-      const { knownServers: uids } = this;
+      const { knownServers: validServerNames } = this;
       const { snapshot, first, blocks, links } = isRecord(saved) ? saved : {};
       const isListOfLinks = (list: unknown) =>
-        Array.isArray(list) && list.every((link) => isLink(link, uids));
+        Array.isArray(list) && list.every((link) => isLink(link, validServerNames));
       const isValid =
         isSnapshot(snapshot) &&
         Array.isArray(blocks) &&
@@ -365,6 +371,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return saved as LogOnDisk;
     }
 
+    /** Traces a snapshot event. `reading` means that a download from the peer `from` has begun. */
     protected traceSnapshot(
       what: 'taken' | 'restored' | 'reading' | 'installed',
       instanceNumber: number,
@@ -378,14 +385,14 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
 
 export type Log = InstanceType<ReturnType<typeof Log<Constructor<ReplicatedValue>>>>;
 
-// The caller puts the name of the state file before these two messages.
+// The caller puts the name of the state file before these two messages, so "it" is that file.
 const INVALID_LOG_MESSAGE =
   'its log is malformed, or does not end right before the saved instance number';
 const NOT_A_STORE_MESSAGE =
   'it was written without --store, so it has no key-value store: omit that flag';
 
 export const WRONG_INSTANCE_MESSAGE =
-  'the snapshot is corrupt: its header names another instance than it was saved or sent under';
+  'the snapshot is corrupt: the instance number in its header is not the expected one';
 
 /** The empty state, used when no other mixin builds a state from the log. */
 const NO_STATE: StateBuilder = {

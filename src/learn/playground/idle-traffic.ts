@@ -48,5 +48,6 @@ export function isIdle({ cards: servers, flights: inFlight, hasLeases }: Cluster
     ({ round: ownProposalId, waiting: queueLength, promisedId }) =>
       ownProposalId !== null || queueLength > 0 || promisedId !== null,
   );
+  // A cluster with master leases is never idle, because leases must be renewed.
   return !hasLeases && !hasWorkInProgress && instances.size <= 1 && inFlight.length === 0;
 }

@@ -1,6 +1,6 @@
 /** Goals (exercises that the playground checks) for the leaderless protocol, EPaxos. */
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
-import { commands, eventsOfKind, type Goal } from './goal.ts';
+import { eventsOfKind, type Goal, commands as storyCommands } from './goal.ts';
 
 export const LEADERLESS_GOALS: readonly Goal[] = [
   {
@@ -12,8 +12,8 @@ export const LEADERLESS_GOALS: readonly Goal[] = [
       'chosen so that each depends on the other.',
     hints: [
       'Give “set color red” to A and “set color blue” to B, before you deliver anything.',
-      'Let A and B ask each other before either has an answer. Deliver nothing to C, which would ' +
-        'put one command first.',
+      'Deliver A’s pre-accept to B and B’s to A, before any answer. Deliver nothing to C, which ' +
+        'would order one command before the other.',
       'A and B wait for C for half a second. Let time pass, and they go on without C.',
     ],
     lesson:
@@ -21,7 +21,7 @@ export const LEADERLESS_GOALS: readonly Goal[] = [
       'commands of a cycle in the order of their instance numbers.',
     // The script that sets up the cluster.
     story: 'cluster A B C without a leader\n\nstart A B C\n\ndeliver all\n',
-    solution: commands(
+    solution: storyCommands(
       'submit A set color red; submit B set color blue',
       'deliver A->B pre_accept; deliver B->A pre_accept',
       'deliver B->A pre_accepted; deliver A->B pre_accepted; wait 600',

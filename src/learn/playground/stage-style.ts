@@ -1,11 +1,14 @@
 /**
- * The CSS of the picture of the cluster, shared by lessons, exercises and free play. The picture
- * (the *stage*) shows the chosen values, a card for each server, and the messages in flight.
+ * The CSS of the picture of the cluster, shared by lessons, exercises and free play (a simulation
+ * without a task). The picture (the *stage*) shows the chosen values, a card for each server, and
+ * the messages in flight.
  *
  * The colours are CSS variables:
  *
  * - `--hue` is a server's colour, `--pale` a pale form of it, and `--onHue` the text on it.
  * - `--ink` is for text, `--label` and `--quiet` for secondary text, and `--guide` for borders.
+ * - `--background`, `--panel` and `--paleDown` (for a server that is not running) are backgrounds.
+ * - `--hue0` is the first colour of the servers' palette.
  * - `--good` marks chosen values, and `--trouble` faults and violations.
  *
  * `pxToRem` converts `px` lengths to `rem`. Lengths inside an SVG are written as uppercase `PX`,
@@ -62,11 +65,13 @@ export const STAGE_STYLE = pxToRem(`
 .connection .cut-label { fill: var(--trouble); font-size: 13PX; text-anchor: middle;
   paint-order: stroke;
   stroke: var(--panel); stroke-width: 5; }
+/* A "group" outlines the servers that have accepted, or promised, the same proposal. */
 .connections .group { fill: var(--hue); stroke: var(--hue); stroke-linejoin: round; opacity: 0.13; }
 .connections .group rect { stroke: none; }
 .connections .group.promised { opacity: 0.08; }
 .arrow-shaft { fill: none; stroke: var(--hue); stroke-width: 2.5; }
 .arrowhead { fill: var(--hue); }
+/* A small symbol for a message in flight. An "answer" is the reply to an EPaxos pre-accept. */
 .message-marker { fill: var(--hue); stroke: var(--hue); stroke-width: 1.2; opacity: 0.75; }
 .message-marker:is(.prepare, .promise, .nack, .pre-accept, .answer) { fill: var(--background); }
 button:is(.server, .chip, .next-message, .more) { min-height: 0; }
@@ -78,6 +83,7 @@ button:is(.server, .chip, .next-message, .more) { min-height: 0; }
 .server.master { border-color: var(--hue); background: var(--pale); }
 .server.shared { border-color: var(--ink); box-shadow: 0 0 0 5px
   color-mix(in srgb, var(--ink) 22%, transparent); }
+/* An "absent" server was never started. The machine of one that is "asleep" is suspended. */
 .server:is(.down, .absent, .paused, .asleep) { border-style: dashed; border-color: var(--quiet);
   background: repeating-linear-gradient(135deg, var(--background) 0 7px,
   var(--paleDown) 7px 14px); }
@@ -89,6 +95,7 @@ button:is(.server, .chip, .next-message, .more) { min-height: 0; }
 .server.lit { outline: 3px solid var(--hue); }
 .headline { display: flex; gap: 7px; align-items: center; min-width: 0; flex: none; }
 .headline b { overflow: hidden; text-overflow: ellipsis; white-space: nowrap; flex: 1; }
+/* The "tag" shows the server's name. */
 .tag { flex: none; min-width: 20px; text-align: center; border-radius: 12px; font-weight: bold;
   border: 2px solid var(--hue); background: var(--hue); color: var(--onHue); line-height: 1.1; }
 .down .tag, .absent .tag { opacity: 0.6; }
@@ -108,6 +115,7 @@ button:is(.server, .chip, .next-message, .more) { min-height: 0; }
 .instance i span { display: inline; }
 .client-value, .next-message b, .chip b { color: color-mix(in srgb, var(--hue) 82%, var(--ink)); }
 .client-value { white-space: nowrap; }
+/* Votes: one slot per server. A vote makes a slot "full". A quorum requires the "needed" ones. */
 .votes { display: block; flex: none; min-width: 0; }
 .server small, .notes { display: block; font-size: 11px; color: var(--label); overflow: hidden;
   text-overflow: ellipsis; white-space: nowrap; }
@@ -131,6 +139,7 @@ button:is(.server, .chip, .next-message, .more) { min-height: 0; }
 .medium .chain { grid-auto-flow: row; gap: 2px; }
 .medium .instance { display: flex; gap: 5px; }
 .medium .instance i { flex: none; }
+/* "marks" is the legend's entry for the message markers. */
 :is(.medium, .small) ~ .legend .marks { display: none; }
 :is(.small, .narrow) .server { font-size: 11px; padding: 4px 6px; gap: 2px; border-radius: 8px; }
 :is(.small, .narrow) :is(.votes, .instance i span) { display: none; }

@@ -2,8 +2,10 @@
  * The data for the playground's timeline: a slider over a simulated run, with one row per server
  * that shows when the server was down, idle, proposing or master.
  *
- * The run executes a script of *items*, such as commands. While an item executes, snapshots of the
- * cluster are taken, called *moments*. A `Position` names an item and one of its moments.
+ * The run executes a script of *items*: simulator commands and paragraphs of text. While an item
+ * executes, snapshots of the cluster are taken, called *moments*. A *step* is an executed item with
+ * its moments. In a `Position`, `item` is the number of items executed, and `moment` is the index
+ * of a moment in the last of them.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { ServerSnapshot } from './cluster-snapshot.ts';

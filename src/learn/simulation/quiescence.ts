@@ -15,7 +15,8 @@ import { compareProposalIds, type Uid } from '../../composable-paxos.ts';
 export const QUIET_FOR_MS = 21_000;
 /**
  * The time allowed to become quiescent. It covers the largest cluster (9 servers), in which each
- * server in turn may wait out a backoff and then run a round that finds nothing to propose.
+ * server in turn may wait out a backoff and then run phase 1, only to find that it has no value to
+ * propose.
  */
 export const QUIET_WITHIN_MS = 180_000;
 
@@ -48,7 +49,7 @@ export class Quiescence {
   observe(event: TraceEvent): void {
     switch (event.event) {
       case 'send':
-        if (this.#isRound(event)) this.#lastRoundEvents.set(event.server, event);
+        if (this.#isRoundMessageForWork(event)) this.#lastRoundEvents.set(event.server, event);
         break;
       case 'advance': // the server has applied a chosen link (log entry)
         if (event.link !== null && !isLease(event.link))
@@ -80,13 +81,14 @@ export class Quiescence {
 
   #noteLease({ server, what, holder }: EventOf<'lease'>): void {
     const isRequestingOrReleasing = what === 'wanted' || what === 'handing back';
-    // A master whose lease expires while it asks for the next one keeps asking.
+    // A master whose lease expires while it requests a renewal is still requesting a lease.
     const hasOwnLeaseExpired = what === 'over' && holder === server;
     if (isRequestingOrReleasing) this.#leaseProposers.add(server);
     else if (!hasOwnLeaseExpired) this.#leaseProposers.delete(server);
   }
 
-  #isRound({ server, message }: EventOf<'send'>): boolean {
+  /** Tests whether a proposer sends this message in a round that is not for a lease. */
+  #isRoundMessageForWork({ server, message }: EventOf<'send'>): boolean {
     if (message.type === 'prepare') return !this.#leaseProposers.has(server);
     if (message.type === 'accept') return !isLease(message.proposalValue);
     return message.type === 'pre_accept'; // the first message of an EPaxos round

@@ -12,18 +12,18 @@ import { type ProposalId, quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Reply } from '../../messages.ts';
 import { chainAfter, effectsOf } from '../../trace/fold.ts';
 
-/** The initial record of a server. */
+/** The initial record of a server. In the comments on its fields, "it" is that server. */
 const NEW_SERVER = {
   isRunning: false,
   hasRun: false,
   hasLeases: false,
-  /** Whether it has lost its disk and not yet regained its vote. */
+  /** Whether it has lost its disk, and may not yet act as an acceptor again. */
   hasLostDisk: false,
   /** The sequence number of its last datagram. */
   seq: 0,
   /** The value of `seq` when it last started. */
   seqAtStart: 0,
-  /** The round for which it has a quorum of promises, or null. */
+  /** The id of the proposal for which it has completed phase 1, or null. */
   leads: null as ProposalId | null,
   lastEventAt: 0,
   /** The time at which its lease expires; 0 if it is not master. */
@@ -32,16 +32,16 @@ const NEW_SERVER = {
   instanceNumber: 1,
   /** The last turn in which it received a client message. */
   askedIn: -1,
-  /** The last turn in which it answered a read that went through the chain. */
+  /** The last turn in which it replied to a linearizable read, other than immediately. */
   answeredReadIn: -1,
   // Only for servers that run the key-value store:
   /** The length of its queue of values to propose. */
   waiting: 0,
-  /** Whether it is receiving a snapshot. */
+  /** Whether it is downloading a peer's snapshot. */
   isReading: false,
-  /** Whether it has installed another server's snapshot. */
+  /** Whether it has jumped ahead in the log by installing a peer's snapshot. */
   hasJumped: false,
-  /** Whether it has taken a snapshot. */
+  /** Whether it has taken a snapshot of its own state. */
   hasTaken: false,
   /** Whether a peer has sent it the links that it had missed. */
   hasReadLinks: false,
@@ -64,9 +64,9 @@ export function isImmediateReply({ turn }: EventOf<'reply'>, record: ServerRecor
   return turn === lastClientMessageTurn;
 }
 
-/** How long after the expiry of its lease a silent server still counts as master. */
+/** A server stops counting as master if it traces no event for this long after its lease ends. */
 const LEASE_EXPIRY_GRACE_MS = 500;
-/** A master that is silent for longer than this must have been suspended. */
+/** A master that traces no event for longer than this must have been suspended. */
 const MAX_MASTER_SILENCE_MS = 6_000;
 
 /** The record of an instance. */
@@ -93,7 +93,7 @@ export class RunRecord {
   chosenUpTo = 0;
   readonly #servers = new Map<Uid, ServerRecord>();
   readonly #instances = new Map<number, InstanceRecord>();
-  /** The chain before each instance that a server has reached. */
+  /** For each instance that a server has reached, the state after applying all earlier links. */
   readonly #chains = new Map<number, ChainState>();
   /** For each request, the master at the time it was first received. */
   readonly #firstMasters = new Map<RequestId, Uid | null>();
@@ -127,8 +127,9 @@ export class RunRecord {
   }
 
   /**
-   * Tests whether the event sends a prepare from a new proposer in its instance, and thereby brings
-   * the number of proposers there to `proposerCount`.
+   * Tests whether the event starts a *duel* of `proposerCount` competing proposers: it sends a
+   * prepare from a new proposer, which brings the number of proposers in its instance to that
+   * count.
    */
   isDuel({ message, server }: EventOf<'send'>, proposerCount: number): boolean {
     if (message.type !== 'prepare') return false;
@@ -186,6 +187,7 @@ export class RunRecord {
       case 'chosen':
         this.instance(event.instanceNumber).isLearned = true;
         return;
+      // The server has moved on to a later instance.
       case 'advance':
         return this.#onAdvance(event, record);
       case 'start':
@@ -204,11 +206,13 @@ export class RunRecord {
         record.reignsUntil = 0;
         if (event.event === 'crash' && event.lost === 'disk') record.hasLostDisk = true;
         return;
+      // A server that lost its disk is rejoining. With `voting`, it is an acceptor again.
       case 'rejoin':
         if (event.what === 'voting') record.hasLostDisk = false;
         return;
       case 'lease':
         return this.#onLease(event, record);
+      // A client's value has a new status in the server's queue.
       case 'update':
         record.waiting = event.waiting;
         return;
@@ -259,8 +263,13 @@ export class RunRecord {
     record.instanceNumber = instanceNumber;
     record.leads = null;
     this.chosenUpTo = Math.max(this.chosenUpTo, instanceNumber - 1);
-    const effects = link === null ? [] : effectsOf(link, instanceNumber - 1, before);
-    for (const effect of effects) if ('request' in effect) this.appliedValues.add(effect.update);
+    // A link may hold several writes. Those that repeat an earlier request are not applied.
+    const appliedWrites = link === null ? [] : effectsOf(link, instanceNumber - 1, before);
+    for (const write of appliedWrites) {
+      if (!('request' in write)) continue; // it has no request id
+      const { update: value } = write;
+      this.appliedValues.add(value);
+    }
   }
 
   #onLease({ at, what, holder, server, lastsMs }: EventOf<'lease'>, record: ServerRecord): void {

@@ -21,7 +21,7 @@ While the book is served, edit a source file: the open page shows your change, r
 (scripted run) that it shows, and reports whether the output still matches.
 
 The files that --output writes need no server: open index.html in a browser. That build fails if a
-link is dead, or if a quotation or a story no longer matches the source.
+link is dead, or if a code excerpt or a story's output no longer matches the source.
 
 Examples:
   npm run book
@@ -58,7 +58,7 @@ await runProgram(async (args) => {
 function checkIsCheckout(): void {
   if (PROJECT.split(sep).includes('node_modules')) {
     throw new FailureWithAdvice('the book needs a checkout, and this is an installed package', [
-      'To read the book, clone the repository, run npm ci in it, and run its script "book".',
+      'To read the book, clone the repository, run npm ci in it, and run the npm script "book".',
     ]);
   }
   const missing = DEVELOPMENT_DEPENDENCIES.filter((name) => !isInstalled(name));

@@ -93,6 +93,7 @@ export class DemoCluster {
   async runClient(uid: Uid, ...args: readonly string[]): Promise<void> {
     const quote = (arg: string) => (arg.includes('"') ? `'${arg}'` : JSON.stringify(arg));
     const quotedArgs = args.map((arg) => (arg.startsWith('-') ? arg : quote(arg)));
+    // In an installed package, the command is shown as `npx multi-paxos client …`.
     narrate(rewriteCommandsForNpx(`$ node --import tsx client.ts ${uid} ${quotedArgs.join(' ')}`));
     const client = this.#spawnProgram('client.ts', ...this.#clusterFlags(), uid, ...args);
     await this.#processes.get(client);

@@ -48,10 +48,11 @@ export class StoreDemo {
     await this.#cluster.runClient('B', '--read', 'get color');
     await this.#cluster.runClient('C', 'add visits 1', '--wait');
     await this.#cluster.runClient('A', 'add visits 1', '--wait');
+    // A compare-and-swap, which fails because the colour is not red.
     await this.#cluster.runClient('B', 'swap color red green', '--wait');
     await this.#cluster.runClient('C', '--read', 'keys');
 
-    await printHeading('The same over HTTP: each server has an HTTP port, and accepts any request');
+    await printHeading('The same over HTTP: every server serves reads and writes on its HTTP port');
     await this.#http('A', 'GET', 'color');
     await this.#http('B', 'PUT', 'color', 'green');
     await this.#http('C', 'GET', 'color');
@@ -125,12 +126,12 @@ export class StoreDemo {
       const client = new AsyncClient(network);
       while (this.#writeCount < finalWriteCount) {
         this.#writeCount += 1;
-        const value = `set key-${this.#writeCount % KEY_COUNT} ${this.#writeCount}`;
+        const command = `set key-${this.#writeCount % KEY_COUNT} ${this.#writeCount}`;
         const options = { server, timeoutMs: TIMEOUT_MS, ...WITH_FAILOVER };
-        const result = await client.sendRequest({ type: 'request', value }, options);
+        const result = await client.sendRequest({ type: 'request', value: command }, options);
         if (result.outcome !== 'answered') {
           const { lastWord: lastError } = result;
-          throw new Failure(`the write "${value}" was not confirmed: ${lastError}`);
+          throw new Failure(`the write "${command}" was not confirmed: ${lastError}`);
         }
         const { reply } = result;
         if (reply.type === 'answered')

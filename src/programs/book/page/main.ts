@@ -14,28 +14,30 @@ import { setUpSearch } from './search-dialog.ts';
 import { applyTheme, setUpThemeButton } from './theme.ts';
 
 /**
- * Matches a URL fragment that is meant for the playground: one of its keywords, or `name=value`.
- * Chat programs may percent-encode the `=` once (%3D) or repeatedly (%253D).
+ * Matches a URL fragment that is meant for the playground (the site's interactive simulator): one
+ * of its keywords, or `name=value`. Chat programs may percent-encode the `=` once (%3D) or
+ * repeatedly (%253D).
  */
 const PLAYGROUND_FRAGMENT = /=|%(?:25)*3D|^(?:free|play|lessons|invent)$/i;
 
 const { classList, dataset } = document.documentElement;
 applyTheme();
+// The *pane* shows source code beside the text. Some pages start with it open, in a wide window.
 classList.toggle('pane-open', classList.contains('has-code') && WIDE_WINDOW.matches);
 
 document.addEventListener('DOMContentLoaded', () => {
   addCopyButtons();
   linkFileNames();
   centreDiagrams();
-  indentWrappedLines(selectAll('figure.quotation .line'));
+  indentWrappedLines(selectAll('figure.quotation .line')); // in excerpts of source files
   setUpThemeButton();
   setUpNavigation();
   setUpSearch();
-  // The pane shows source code beside the text.
   const pane = new Pane();
   openFragment(pane);
   addEventListener('hashchange', () => openFragment(pane));
-  // Only the local documentation server adds a version. A published page does not watch for edits.
+  // Live reload: `version` is the version of the project's files from which this page was built.
+  // Only the local documentation server sets it, so a published page does not watch for edits.
   if (dataset['version'] !== undefined) void watchForEdits(Number(dataset['version']), pane);
 });
 
