@@ -47,6 +47,7 @@ export const isMs = (value: unknown): value is number =>
   typeof value === 'number' && value >= 0 && value <= MAX_MS;
 const isPositive = (value: unknown): value is number => isCount(value) && value > 0;
 
+// A `Shape` is a type guard. Its argument `uids` holds the server names that a value may contain.
 const isUidList = isListOf(isUid, Number.POSITIVE_INFINITY, (uid) => uid);
 /** One server or more, each once. */
 export const isUids: Shape<readonly Uid[]> = (value, uids): value is readonly Uid[] =>
@@ -75,6 +76,7 @@ withExpectedText('the fields of a chain', isChain);
 withExpectedText('the state of a server', isState);
 withExpectedText('a prepare or accept message', isPrepareOrAccept);
 
+// The `isLarge*` validators use the limit for numbers in traces, which is higher than in messages.
 const instanceFields = { instanceNumber: isLargePositiveInteger };
 const proposalFields = { ...instanceFields, proposalId: isLargeProposalId };
 /** `servers` is the number of voters, and `count` is how many of them have answered. */

@@ -6,6 +6,10 @@
  * is a command that changes nothing, but is ordered against all others, so that all servers have
  * the same state when they execute it.
  *
+ * Servers own instances in rotation: of three servers, the first owns 1, 4, 7 and so on. Two
+ * commands *interfere* if they share a *conflict key*, such as a key or a lock of the key-value
+ * store.
+ *
  * Through `Instances`, this class extends the Multi-Paxos core `ReplicatedValue`, but does not use
  * that core's log. The core handles one undecided instance at a time, and this class handles many.
  * In each instance it answers messages, counts votes and saves its state before it sends. Mixins
@@ -63,9 +67,9 @@ type CommitEvent = ReplicaEvent & { event: 'chosen' | typeof EPAXOS_EVENT.commit
 export class Leaderless extends Instances {
   /** The instances that this server knows of and has not executed. */
   readonly #unexecuted = new Set<number>();
-  /** Tracks which instances touch each key or lock, to find a command's dependencies. */
+  /** Tracks which instances touch each conflict key, to find a command's dependencies. */
   protected readonly conflictIndex = new ConflictIndex();
-  #order = new ExecutionOrder((number) => this.#isScheduled(number));
+  #order = new ExecutionOrder((number) => this.#isExecutedOrReady(number));
   /** The strongly connected components of the dependency graph that are ready, in order. */
   #readyComponents: GraphComponent[] = [];
   #isExecuting = false;
@@ -87,13 +91,13 @@ export class Leaderless extends Instances {
    * executes those that are ready. Called after a start and after installing a snapshot.
    */
   protected resumeExecution(): void {
-    this.#order = new ExecutionOrder((number) => this.#isScheduled(number));
+    this.#order = new ExecutionOrder((number) => this.#isExecutedOrReady(number));
     for (const [number, { chosen }] of [...this.instancesInMemory]) {
       const isExecuted = this.executedInstances.has(number);
       if (!isExecuted && chosen !== null) this.#executeWhenReady(number, chosen);
       if (!isExecuted) continue;
       this.#removeFromUnexecuted(number);
-      // The snapshot covers this instance, so its outcome is no longer needed.
+      // The snapshot covers this instance, so this server need not learn its chosen value.
       if (chosen === null) this.discardInstance(number);
     }
     this.#resumeWaitingWork();
@@ -427,6 +431,7 @@ export class Leaderless extends Instances {
     if (!isBarrier(commandOf(link))) return yield* link.after;
     for (const last of link.after) {
       const step = this.uids.length;
+      // Skip the instances that are in the executed prefix of the owner of `last`.
       const firstUnexecuted = this.executedInstances.contiguousPrefixEnd(last) + step;
       for (let next = firstUnexecuted; next <= last; next += step) {
         if (next !== number) yield next;
@@ -443,7 +448,7 @@ export class Leaderless extends Instances {
     this.executeCommitted(number, command, version);
   }
 
-  #isScheduled(number: number): boolean {
+  #isExecutedOrReady(number: number): boolean {
     return (
       this.executedInstances.has(number) ||
       this.#readyComponents.some((component) => component.includes(number))

@@ -97,6 +97,8 @@ export class FullServer extends PlainServer<ServerOptions> {
     const hasSavedMembers =
       stored !== null && (serverToJoin !== null || isRecord(stored['membership']));
     if (!hasSavedMembers) return super.findMembers(file, listenAddress);
+    // A saved state's `members` are the cluster's initial voters (`founders`). Its `membership`
+    // holds the current members, once they have changed.
     const { members: initialVoters } = stored;
     return { founders: Array.isArray(initialVoters) ? initialVoters : [], cluster };
   }

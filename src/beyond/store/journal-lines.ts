@@ -39,7 +39,10 @@ export interface ListChange {
   readonly cut?: readonly (readonly [index: number, count: number])[];
   /** The entries that were appended. */
   readonly add?: readonly unknown[];
-  /** Changes inside entries, by index. Only a checkpoint uses this, to fill nested values. */
+  /**
+   * Changes inside entries, by index. Only a checkpoint uses this, to spread a large entry over
+   * several lines.
+   */
   readonly in?: Record<string, StateChange>;
 }
 
@@ -278,11 +281,11 @@ function parseLine(
       checksum: _,
       entry: storedLineNumber,
       state,
-      isPart = false,
+      isPart: checkpointContinues = false,
       ...change
     } = JSON.parse(text);
     return storedLineNumber === lineNumber
-      ? { entry: lineNumber, state, change, isPart, checksum }
+      ? { entry: lineNumber, state, change, isPart: checkpointContinues, checksum }
       : null;
   } catch {
     return null; // not UTF-8, or not JSON

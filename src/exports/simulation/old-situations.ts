@@ -5,7 +5,10 @@
  */
 import { SituationCounter } from '../../learn/simulation/situations.ts';
 
-/** The old label of each coverage point that was reworded, by its current label. */
+/**
+ * Maps the current label of each reworded coverage point to its old label. Both mean the same, so
+ * read the keys: the old labels are kept verbatim only for callers that still look them up.
+ */
 export const OLD_LABELS: Readonly<Record<string, string>> = {
   'a nack after phase 1 succeeded': 'a nack at quorum',
   'a nack to a master that skipped phase 1': 'a nack to the reserved number',
@@ -47,6 +50,7 @@ export const OLD_LABELS: Readonly<Record<string, string>> = {
   'a batch adopted by another server': 'a batch finished by another server',
   'a successful compare-and-swap': 'a change of what still was as it had been read',
   'a successful add': 'a sum',
+  // The rest concerns leaderless mode (EPaxos). An instance's *owner* is its command leader.
   'a no-op chosen': 'an instance closed with nothing',
   'a snapshot installed after an absence': 'a snapshot for a server that was away',
   'a crash after installing a snapshot': 'a crash after a snapshot of another server',
@@ -54,6 +58,8 @@ export const OLD_LABELS: Readonly<Record<string, string>> = {
   'a late reply for a compacted instance': 'a late answer in a forgotten instance',
   'a late reply to the owner of a compacted instance':
     'a late answer to the owner of a forgotten instance',
+  // Snapshots are taken at a *barrier*, a command that conflicts with all others. Here the server
+  // knows of a chosen no-op that is not among that barrier's dependencies.
   'a snapshot taken while a no-op outside its barrier is known':
     'a snapshot beside an instance that was closed with nothing after its moment',
 };

@@ -32,7 +32,7 @@ export function formatVerdict(protocol: Protocol, comparison: Comparison): strin
       'or to run real servers with your rules, see src/learn/invent/README.adoc.',
     ];
   }
-  const bounds =
+  const checkedConfigurations =
     comparison.kind === 'same'
       ? ['3 servers with up to 4 rounds, and quorum sizes for 1 to 9 servers.']
       : [
@@ -41,7 +41,7 @@ export function formatVerdict(protocol: Protocol, comparison: Comparison): strin
         ];
   return [
     'Verdict: no violation found. That is not a proof. The checks above cover at most',
-    ...bounds,
+    ...checkedConfigurations,
     '',
     ...describeDifference(comparison, sizes),
   ];

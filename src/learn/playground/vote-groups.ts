@@ -60,7 +60,7 @@ export function findVoteGroups(
   const shown = [...ordered.filter(isAccepted), ...shownPromiseGroups].slice(-MAX_GROUPS);
   return shown.map((group) => ({
     ...group,
-    isQuorum: largestAgreement(votes, group.label) >= quorumOf(uids.length),
+    isQuorum: maxVotesUnderOneId(votes, group.label) >= quorumOf(uids.length),
   }));
 }
 
@@ -68,7 +68,7 @@ export function findVoteGroups(
  * Returns the largest number of servers that cast the vote `label` under one proposal id.
  * Acceptances of the same value under different ids do not add up to a quorum.
  */
-function largestAgreement(votes: readonly Vote[], label: string): number {
+function maxVotesUnderOneId(votes: readonly Vote[], label: string): number {
   const serversById = new Map<string, Set<Uid>>();
   for (const { id, uid } of votes.filter((vote) => vote.label === label)) {
     const key = id === null ? '' : formatId(id);
@@ -78,8 +78,8 @@ function largestAgreement(votes: readonly Vote[], label: string): number {
 }
 
 /**
- * Returns the promises and acceptances of the latest active instance. In a leaderless cluster,
- * returns the pre-accepts of all instances instead.
+ * Returns the promises and acceptances of the latest instance that has votes. In a leaderless
+ * cluster, returns the pre-accepts of all instances instead.
  */
 function latestVotes(events: readonly TraceEvent[]): readonly Vote[] {
   // A *turn* is a server's handling of one message. In the turn in which a server learns that a

@@ -20,10 +20,11 @@ command cannot check that each value reported as chosen was accepted by a quorum
 client, or that each answered request is in the replicated log.
 
 A history lists the requests of clients and the answers that they received. All its files together
-are checked for linearizability, as operations on one register that was empty at first. A line is
+are checked for linearizability, as operations on one register that was empty at first.
+Each line of a history describes one operation:
   {"client":"c1","op":"write","value":"x","call":12,"return":13.5,"outcome":"ok"}
 with op write or read, times in ms, and outcome ok, unknown (return: null) or refused. For a
-key-value store, a line has a command or query on one key, and its answer, instead of op and value:
+key-value store, replace op and value with "line" (a command or query on one key) and "answer":
   {"client":"c1","line":"add n 1","answer":"3","call":12,"return":13.5,"outcome":"ok"}
 
 With --store, the files are traces or state files of key-value servers, or directories with such

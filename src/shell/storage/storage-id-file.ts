@@ -27,11 +27,11 @@ const isIdRecord = isObjectOf({
   id: isStringMatching(new RegExp(`^${STORAGE_ID}$`)),
   /** Whether a state has been saved under this id. */
   hasState: isBoolean,
-  /** Whether this server voted before it had an id. If so, peers may have no id for it. */
+  /** Whether this server may have voted before it had a storage id. */
   predatesId: isBoolean,
   /** The peers that ran an earlier release, and so sent this server messages without an id. */
   olderPeers: isListOf(isUid),
-  /** The id that is recorded for each peer. */
+  /** Each peer's id; `UNKNOWN_ID` if the peer has a state but has never sent its id. */
   peers: isRecordByUid(isStringMatching(new RegExp(`^(?:${STORAGE_ID}|${UNKNOWN_ID})$`))),
 });
 

@@ -37,7 +37,7 @@ export const CORRECT_REPLIES: Invariant = {
   // `run` holds the facts that the checker has derived from the traces so far.
   watch(run) {
     const effects = new RequestEffects(run);
-    const changes = new MembershipChangeChecker(run);
+    const membershipChecker = new MembershipChangeChecker(run);
     /** The number of client values in each server's queue; null if unknown. */
     const queueOf = perServer(run, () => ({ waiting: 0 as number | null }));
     /**
@@ -61,11 +61,11 @@ export const CORRECT_REPLIES: Invariant = {
         return effects.recordInitialState(event);
       },
       receive: ({ message }) => {
-        if (message.type === 'change') changes.recordRequest(message);
+        if (message.type === 'change') membershipChecker.recordRequest(message);
         return null;
       },
       choose: (chosenLink) => {
-        changes.recordChosen(chosenLink);
+        membershipChecker.recordChosen(chosenLink);
         return (
           checkChosenOnce(chosenLink) ??
           effects.checkChosen(chosenLink) ??
@@ -80,18 +80,19 @@ export const CORRECT_REPLIES: Invariant = {
       },
       reply: ({ message }, server) => {
         if (!run.areAllServersTraced) return null;
+        // A refusal is *final* if it tells the client that a retry is pointless.
         if (message.type === 'refused' && message.isFinal && refusalCheckOf(server).isEnabled) {
-          return changes.checkRefusal(message.requestId, server);
+          return membershipChecker.checkRefusal(message.requestId, server);
         }
         // The reply `changed` confirms a membership change.
         if (message.type !== 'changed') return effects.checkReply(message);
-        return changes.checkSuccessReply(message.requestId, message.instanceNumber);
+        return membershipChecker.checkSuccessReply(message.requestId, message.instanceNumber);
       },
       // With the step `left`, a removed server reports that it may shut down. That is true only
       // after a quorum of the new members has saved the membership change.
       members: ({ what: step }, { chain }) => {
         const { since: changeInstance = 0 } = chain.membership ?? {};
-        return step === 'left' ? changes.checkSavedByNewQuorum(changeInstance) : null;
+        return step === 'left' ? membershipChecker.checkSavedByNewQuorum(changeInstance) : null;
       },
     };
   },
@@ -208,6 +209,7 @@ class RequestEffects {
   /** Checks a reply to a client. Returns the problem, or null. */
   checkReply(message: Reply): string | null {
     if (message.type === 'value') return this.#checkRead(message);
+    // Both replies confirm a request. A key-value store sends `answered`, which adds the result.
     if (message.type !== 'chosen' && message.type !== 'answered') return null;
     const { requestId, instanceNumber } = message;
     const effectInstance = this.#effects.get(requestKeyOf(requestId));

@@ -50,7 +50,7 @@ export const ONE_MASTER: Invariant = {
 
 /** How long a master relies on one lease, by its own clock. */
 const MAX_TERM_MS = HOLDER_WINDOW_MS;
-/** The slowest clock with which leases still work, in local seconds per second. */
+/** The slowest clock with which leases still work, in local seconds per real second. */
 const MIN_CLOCK_RATE = 0.95;
 const NEVER = Number.NEGATIVE_INFINITY;
 
@@ -144,7 +144,7 @@ class MasterTracker {
 
   /**
    * Checks that a server which is not master proposes only a lease, or a value adopted in phase 1.
-   * What counts is whether the server was master when it won phase 1: it reads its clocks then, and
+   * What counts is whether the server was master when it won phase 1: it checks its lease then, and
    * may retransmit the same proposal after its lease has ended.
    */
   checkProposal(server: Server, id: ProposalId, link: Link): string | null {
@@ -166,8 +166,8 @@ class MasterTracker {
     if (master === null) return null;
     this.#hasWarned = true;
     const modes = `server ${master.uid} runs with master leases and server ${server.uid} without`;
-    const warning = `${modes}: guarantees about masters and reads need one mode on all servers`;
-    this.#run.warnings.push(warning);
+    const risk = 'guarantees about masters and reads hold only if all servers or none use leases';
+    this.#run.warnings.push(`${modes}: ${risk}`);
     return null;
   }
 

@@ -36,7 +36,10 @@ export class RequestCounter {
     return this.#countsByValue.hasEvicted;
   }
 
-  /** Returns the counts for a value; undefined if it was not requested or is fully answered. */
+  /**
+   * Returns the counts for a value. Returns undefined if it was not requested, if every request for
+   * it was chosen and reported, or if its counts were evicted.
+   */
   countsOfValue(value: string): ValueCounts | undefined {
     return this.#countsByValue.get(value);
   }
@@ -65,7 +68,7 @@ export class RequestCounter {
     else if (isUpdate(link) || isMembersLink(link)) this.countRequest(linkKey(link));
   }
 
-  /** Counts that a link was chosen, unless it is a value that was never requested. */
+  /** Counts that a link was chosen. Ignores a value for which no request is on record. */
   countChosen(link: Link): void {
     const counts = this.countsOfLink(link);
     if (counts !== undefined && (counts.asked > 0 || isLease(link))) counts.chosen += 1;

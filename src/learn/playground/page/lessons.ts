@@ -35,7 +35,7 @@ export class LessonsState {
   lesson: Lesson;
   /** The index of the open lesson in `stories`. */
   index = 0;
-  /** Whether the servers' terminal lines are shown. */
+  /** Whether the page shows the lines that the servers print to their terminals. */
   areLinesShown = false;
   /** A message for the user, such as that a lesson was not found. Empty if there is none. */
   notice = '';
@@ -44,7 +44,7 @@ export class LessonsState {
   readonly #completed: Set<string>;
   /** Identifies the step that is being animated, so that a cancelled one stops. Null if none is. */
   #animationToken: symbol | null = null;
-  /** The number of presses that arrived during the animation. */
+  /** The number of presses of the main button that are waiting for an animation to end. */
   #queuedPresses = 0;
   /** Whether a lesson was opened since the page was loaded. */
   #hasBegun = false;

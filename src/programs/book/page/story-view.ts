@@ -183,12 +183,13 @@ export class StoryView {
     const [cause, ...callers] = buttons;
     if (cause === undefined) {
       this.#code.unmark();
-      const reason = 'Simulated faults have none, and neither do most events of parts II and III.';
+      const reason =
+        'That is normal for simulated faults, and most events in parts II and III of the project.';
       this.#callStack.replaceChildren(h('p', `No line of code is known for this event. ${reason}`));
       return;
     }
-    const through = callers.length === 0 ? [] : [h('span', 'called through'), ...callers];
-    this.#callStack.replaceChildren(h('span', 'Decided in'), cause, ...through);
+    const calledFrom = callers.length === 0 ? [] : [h('span', 'called from'), ...callers];
+    this.#callStack.replaceChildren(h('span', 'Decided in'), cause, ...calledFrom);
     cause.click();
   }
 }
