@@ -54,6 +54,7 @@ Examples:
   const names = [...programFiles.keys()];
   const suggestion = closestName(name.replace(/\.ts$/, ''), names);
   const corrected = ['multi-paxos', suggestion, ...args.map(shellQuote)].join(' ');
-  const advice = suggestion === null ? `, only ${names.join(', ')}` : `; try: ${corrected}`;
+  const advice =
+    suggestion === null ? `; the programs are: ${names.join(', ')}` : `; try: ${corrected}`;
   process.exitCode = printFatalError(new UsageError(`there is no program "${name}"${advice}`));
 }

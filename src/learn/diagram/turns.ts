@@ -1,7 +1,7 @@
 /**
  * Groups trace events into *turns* (all that one datagram or timer caused at one server), and
- * matches each received datagram with its sending. Diagrams are built from the result. A turn's
- * position is its place in the order of events.
+ * matches each received datagram with the event that sent it. Diagrams are built from the result. A
+ * turn's position is its place in the order of events.
  */
 
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
@@ -83,13 +83,13 @@ class TurnGrouper {
   readonly #restartsAfterKill: {
     readonly uid: Uid;
     /** The server's last turn before the kill, and the turn in which it restarted. */
-    readonly last: Turn | null;
-    readonly start: Turn;
+    readonly lastTurn: Turn | null;
+    readonly startTurn: Turn;
   }[] = [];
 
   add(event: TraceEvent): void {
     if (event.event === 'lost') return this.#recordLoss(event);
-    const before = this.#incarnations.get(event.server);
+    const previousIncarnation = this.#incarnations.get(event.server);
     if (event.event === 'start') this.#beginIncarnation(event);
     const turn = this.#turnOf(event);
     turn.events.push(event);
@@ -98,15 +98,15 @@ class TurnGrouper {
     incarnation.lastTurn = turn;
     if (event.event === 'send') return this.#recordSend(event, turn);
     if (event.event === 'receive') return this.#recordReceive(event, turn);
-    if (event.event === 'start') this.#recordRestart(event, before, turn);
+    if (event.event === 'start') this.#recordRestart(event, previousIncarnation, turn);
     if (!['stop', 'crash', 'fail'].includes(event.event)) return;
     incarnation.hasEnded = true;
     this.#downtimes.push({ uid: event.server, from: turn.position, to: Number.POSITIVE_INFINITY });
   }
 
   result(): Turns {
-    const kills = this.#restartsAfterKill.map(({ uid, last, start }) =>
-      this.#inferKill(uid, last, start),
+    const kills = this.#restartsAfterKill.map(({ uid, lastTurn, startTurn }) =>
+      this.#inferKill(uid, lastTurn, startTurn),
     );
     const turns = [...this.#turns, ...kills].sort((a, b) => a.position - b.position);
     for (const { event, to, turn, isSettled } of this.#sent) {
@@ -136,11 +136,15 @@ class TurnGrouper {
     this.#incarnations.set(server, { number: number + 1, lastTurn: null, hasEnded: false });
   }
 
-  #recordRestart({ server: uid }: TraceEvent, before: Incarnation | undefined, start: Turn): void {
+  #recordRestart(
+    { server: uid }: TraceEvent,
+    previous: Incarnation | undefined,
+    startTurn: Turn,
+  ): void {
     const downtime = this.#downtimes.findLast((entry) => entry.uid === uid);
-    if (downtime !== undefined) downtime.to = Math.min(downtime.to, start.position);
-    if (before === undefined || before.hasEnded) return;
-    this.#restartsAfterKill.push({ uid, last: before.lastTurn, start });
+    if (downtime !== undefined) downtime.to = Math.min(downtime.to, startTurn.position);
+    if (previous === undefined || previous.hasEnded) return;
+    this.#restartsAfterKill.push({ uid, lastTurn: previous.lastTurn, startTurn });
   }
 
   #isDown(uid: Uid, { position }: Turn): boolean {
@@ -182,7 +186,8 @@ class TurnGrouper {
     const { server, seq } = event;
     const ended = this.#turns.at(-1);
     for (const to of event.to) {
-      // Skip a loss that the receiver traced: its `seq` does not refer to a send by `server`.
+      // `seq` is the sender's sequence number. If `server` is the receiver, `seq` therefore does
+      // not identify one of its own sends, and the loss is skipped.
       const sent = to === server ? undefined : this.#sentByKey.get(datagramKey(server, seq, to));
       if (sent === undefined || ended === undefined) continue;
       sent.isSettled = true;
@@ -197,18 +202,18 @@ class TurnGrouper {
    * If the server missed datagrams, the kill is placed just after the first of them was sent.
    * Otherwise it is placed just before the restart.
    */
-  #inferKill(server: Uid, last: Turn | null, start: Turn): Turn {
+  #inferKill(server: Uid, lastTurn: Turn | null, startTurn: Turn): Turn {
     const missed = this.#sent.find(
       ({ to, turn, isSettled }) =>
         to === server &&
         !isSettled &&
-        turn.position > (last?.position ?? -1) &&
-        turn.position < start.position,
+        turn.position > (lastTurn?.position ?? -1) &&
+        turn.position < startTurn.position,
     );
     // The half step places the kill between two traced turns.
-    const position = missed === undefined ? start.position - 0.5 : missed.turn.position + 0.5;
-    this.#downtimes.push({ uid: server, from: Math.floor(position), to: start.position });
-    return { position, at: missed?.turn.at ?? start.at, server, events: [] };
+    const position = missed === undefined ? startTurn.position - 0.5 : missed.turn.position + 0.5;
+    this.#downtimes.push({ uid: server, from: Math.floor(position), to: startTurn.position });
+    return { position, at: missed?.turn.at ?? startTurn.at, server, events: [] };
   }
 }
 

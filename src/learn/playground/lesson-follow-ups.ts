@@ -5,8 +5,8 @@
 
 export interface LessonFollowUp {
   /**
-   * The exercise's id in URLs, which is the name of a goal in `goals.ts`. Reaching the goal leads
-   * to the next lesson, so no two lessons may share a goal.
+   * The name of the exercise's *goal*: its definition in `goals.ts`. URLs use this name too.
+   * Solving the exercise leads to the next lesson, so no two lessons may share a goal.
    */
   readonly goal: string;
   /** The file and anchor of the section, such as `README.adoc#algorithm`. */
@@ -51,7 +51,7 @@ export const LESSON_FOLLOW_UPS: Readonly<Record<string, LessonFollowUp>> = {
     heading: 'Broken on purpose',
   },
   'the-next-value': {
-    goal: 'next-value',
+    goal: 'next-value', // get two values chosen, one after the other
     section: 'src/README.adoc#replicated-value',
     heading: 'what must a server do to be safe?',
   },
@@ -61,12 +61,12 @@ export const LESSON_FOLLOW_UPS: Readonly<Record<string, LessonFollowUp>> = {
     heading: 'what if a server has missed something?',
   },
   'a-master': {
-    goal: 'one-round-trip',
+    goal: 'one-round-trip', // get a value chosen without a prepare
     section: 'src/README.adoc#master-strategy',
     heading: 'can it be faster?',
   },
   'the-master-dies': {
-    goal: 'new-master',
+    goal: 'new-master', // make a second server become master
     section: 'src/README.adoc#old-lease',
     heading: 'How long a lease binds',
   },
@@ -79,7 +79,8 @@ export const LESSON_FOLLOW_UPS: Readonly<Record<string, LessonFollowUp>> = {
 
 /**
  * The exercises in which a rule of Paxos is switched off form a series: forgotten promises, then a
- * quorum of one, then a stale master. Maps the name of each goal to the name of the next.
+ * quorum of one, then a stale master (one that trusts an expired lease). Maps the name of each goal
+ * to the name of the next.
  */
 export const NEXT_GOAL_BY_GOAL: Readonly<Record<string, string>> = {
   'broken-word': 'two-values', // after forgotten promises, a quorum of one

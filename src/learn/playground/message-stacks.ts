@@ -43,6 +43,7 @@ const DETAILS: readonly Detail[] = [
 
 /** A stack that has a size but no position yet. */
 interface SizedStack extends Size {
+  /** The sending server, or null for a client. */
   readonly from: Uid | null;
   readonly to: Uid;
   /** Oldest first. */
@@ -70,12 +71,12 @@ export interface StackLayout {
 }
 
 /**
- * Lays out everything between the cards. `cuts` lists the cut connections, as pairs of sender and
- * receiver. `cards` has the centre of each card.
+ * Lays out everything between the cards. `cutConnections` lists the disconnected pairs of sender
+ * and receiver. `cards` has the centre of each card.
  */
 export function layOutMessageStacks(
   messages: readonly SceneMessage[],
-  cuts: Scene['cuts'],
+  cutConnections: Scene['cuts'],
   cards: ReadonlyMap<Uid, Point>,
   cardSize: Size,
   picture: Size,
@@ -89,7 +90,7 @@ export function layOutMessageStacks(
     if (areaOf(sized) > freeArea) continue;
     const stacks = placeStacks(sized, obstacles, place);
     if (stacks.length < routes.length) continue;
-    const cutLabels = placeCutLabels(cuts, cards, [...obstacles, ...stacks], place);
+    const cutLabels = placeCutLabels(cutConnections, cards, [...obstacles, ...stacks], place);
     return { piles: stacks, isBrief: detail.isBrief, others: null, cuts: cutLabels };
   }
   return layOutCrowded(routes, picture, obstacles, place);
@@ -109,12 +110,12 @@ function layOutCrowded(
   place: PlaceLabel,
 ): StackLayout {
   // A label without a sender and a receiver is placed near the centre.
-  const at = place({ from: '', to: '', ...OVERFLOW_COUNTER_SIZE }, obstacles);
-  const occupied = at === null ? obstacles : [...obstacles, at];
+  const counterBox = place({ from: '', to: '', ...OVERFLOW_COUNTER_SIZE }, obstacles);
+  const occupied = counterBox === null ? obstacles : [...obstacles, counterBox];
   const sized = routes.map((messages) => measureStack(messages, MIN_DETAIL, picture));
   const stacks = placeStacks(sized, occupied, place);
   const messages = routes.slice(stacks.length).flat();
-  const overflow = at === null ? null : { messages, at };
+  const overflow = counterBox === null ? null : { messages, at: counterBox };
   return { piles: stacks, isBrief: true, others: overflow, cuts: new Map() };
 }
 
@@ -171,13 +172,13 @@ function areaOf(boxes: readonly Size[]): number {
 }
 
 function placeCutLabels(
-  cuts: Scene['cuts'],
+  cutConnections: Scene['cuts'],
   cards: ReadonlyMap<Uid, Point>,
   obstacles: readonly Box[],
   place: PlaceLabel,
 ): ReadonlyMap<string, Box> {
   const placed = new Map<string, Box>();
-  for (const [from, to] of cuts) {
+  for (const [from, to] of cutConnections) {
     const endpoints = [from, to].toSorted();
     const [a, b] = endpoints.map((uid) => cards.get(uid));
     if (a === undefined || b === undefined || placed.has(endpoints.join(''))) continue;

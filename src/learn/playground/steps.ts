@@ -15,7 +15,7 @@ import { formatSceneMessage } from './scene.ts';
 import { momentsOf, type Position, type StorySession } from './story-session.ts';
 
 /** The notice for a step that has nothing to do. */
-const IDLE_NOTICE = 'no message is in flight: give a value to a server, or crash one';
+const IDLE_NOTICE = 'no message is in flight: submit a value to a server, or crash a server';
 
 /** What the next step does. */
 interface NextStep {
@@ -55,9 +55,10 @@ export function describeNextStep(session: StorySession): NextStep {
 
 /** Returns true if the session shows the middle of a command, and not its end. */
 function hasLaterMomentInItem(session: StorySession): boolean {
-  const { known: itemResults } = session;
+  // The result of each item that was ever executed, even if the user has since stepped back.
+  const { known: allItemResults } = session;
   const { executedCount, momentIndex } = positionOf(session);
-  const currentResult = itemResults[executedCount - 1];
+  const currentResult = allItemResults[executedCount - 1];
   return momentIndex < (currentResult?.moments.length ?? 1) - 1;
 }
 

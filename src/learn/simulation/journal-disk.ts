@@ -1,7 +1,9 @@
 /**
  * A simulated disk with a journal (write-ahead log), modelled byte by byte, with fault injection.
  *
- * A save appends a line and fsyncs. A journal that has grown too long is *rewritten* to a new file.
+ * A save appends a line and fsyncs. A journal that has grown too long is *rewritten* to a new file,
+ * which starts with a *checkpoint*: the whole state, in one or more lines.
+ *
  * During a rewrite, each save also writes and fsyncs a piece of the new file. The last piece is
  * followed by a rename and an fsync of the directory. As in a real journal, space is preallocated
  * as a run of zeros, and later lines overwrite these zeros. The zeros are fsynced together with the
@@ -115,11 +117,12 @@ export class JournalDisk implements VirtualDisk {
       : stateAt(this.#durableFile, this.#durableFile.syncedOffset);
   }
 
-  /** A description of the contents, for display. */
+  /** A description of the journal, for display. It also mentions a rewrite in progress. */
   get words(): string {
     const description = this.#file === null ? 'no journal' : describeJournal(this.#file.bytes);
     if (this.#temporary === null) return description;
-    return `${description}; beside it the beginning of a new one`;
+    const rewriteInProgressText = 'beside it the beginning of a new one';
+    return `${description}; ${rewriteInProgressText}`;
   }
 
   /**
@@ -163,18 +166,21 @@ export class JournalDisk implements VirtualDisk {
     this.#pendingRenames = [];
   }
 
-  /** Simulates a power cut. Returns what was lost: `nothing`, a `save`, or the whole `file`. */
+  /**
+   * Simulates a power cut. Returns what was lost: `nothing`, an unsynced `save`, or `file` if the
+   * journal still exists but no longer holds a state.
+   */
   powerCut(fraction: number): DiskLoss {
     const before = this.#latestState;
-    // `fraction` is a random number from 0 to 1. The integer part of `survivors` is the number of
+    // `fraction` is a random number from 0 to 1. The integer part of `scaled` is the number of
     // renames that survive. Its fractional part decides how the file is torn.
-    const survivors = fraction * (this.#pendingRenames.length + 1);
-    const file = this.#pendingRenames[Math.floor(survivors) - 1] ?? this.#durableFile;
+    const scaled = fraction * (this.#pendingRenames.length + 1);
+    const file = this.#pendingRenames[Math.floor(scaled) - 1] ?? this.#durableFile;
     if (file !== this.#file) this.#count('a new journal lost');
     this.#durableFile = file;
     this.#pendingRenames = [];
     this.#temporary = null;
-    if (file !== null) this.#tear(file, survivors % 1);
+    if (file !== null) this.#tear(file, scaled % 1);
     if (this.#latestState === before) return 'nothing';
     return this.#latestState === null && file !== null ? 'file' : 'save';
   }
@@ -197,8 +203,8 @@ export class JournalDisk implements VirtualDisk {
     const random = new Random('sectors', fraction);
     const torn = bytes.slice();
     const hasLostData = file.end > syncedOffset && this.#loseUnsynced(torn, file, fraction, random);
-    const isOverZeros = syncedFileSize > syncedOffset;
-    if (hasLostData && isOverZeros) this.#count('a line lost that was written over zeros');
+    const wasPreallocated = syncedFileSize > syncedOffset;
+    if (hasLostData && wasPreallocated) this.#count('a line lost that was written over zeros');
     const minLength = Math.max(syncedFileSize, dataLength(torn));
     const length = random.pick([
       minLength,
@@ -233,8 +239,8 @@ export class JournalDisk implements VirtualDisk {
       const missing = overlappingSectors(syncedOffset, end).filter(() =>
         random.chance(SECTOR_LOSS_PROBABILITY),
       );
-      const last = sectorStart(offset - 1);
-      for (const sector of missing.length > 0 ? missing : [last]) {
+      const fallbackSector = sectorStart(offset - 1);
+      for (const sector of missing.length > 0 ? missing : [fallbackSector]) {
         bytes.fill(0, Math.max(syncedOffset, sector), Math.min(end, sector + SECTOR_BYTES));
       }
       this.#count('a line with some sectors missing');
@@ -337,13 +343,13 @@ export class JournalDisk implements VirtualDisk {
   }
 
   /**
-   * Preallocates space if a line of `bytes` bytes does not fit, and returns whether that was
+   * Preallocates space if a line of `lineLength` bytes does not fit, and returns whether that was
    * needed. A `fraction` below 1 simulates an interruption: only that share is allocated.
    */
-  #preallocate(bytes: number, fraction: number): boolean {
+  #preallocate(lineLength: number, fraction: number): boolean {
     const file = this.#file;
-    if (file === null || file.end + bytes <= file.bytes.length) return false;
-    const zeros = new Uint8Array(Math.ceil(fraction * (bytes + PREALLOCATION_BYTES)));
+    if (file === null || file.end + lineLength <= file.bytes.length) return false;
+    const zeros = new Uint8Array(Math.ceil(fraction * (lineLength + PREALLOCATION_BYTES)));
     const isLonger = file.end + zeros.length > file.bytes.length;
     if (isLonger) file.bytes = concatBytes(file.bytes.subarray(0, file.end), zeros);
     return true;
@@ -373,7 +379,7 @@ export class JournalDisk implements VirtualDisk {
   }
 }
 
-/** Describes a journal, for example "a journal of 3 lines, and 12 bytes of another one". */
+/** Describes a journal: its number of complete lines, and the size of a torn last line, if any. */
 function describeJournal(bytes: Uint8Array): string {
   let lines = 0;
   let validBytes = 0;
@@ -383,7 +389,7 @@ function describeJournal(bytes: Uint8Array): string {
       validBytes = endsAt;
     }
   } catch (error) {
-    return `a journal, and ${error instanceof Error ? error.message : error}`;
+    return `an unreadable journal: ${error instanceof Error ? error.message : error}`;
   }
   const tornBytes = dataLength(bytes) - validBytes;
   const tornText = tornBytes > 0 ? `, and ${tornBytes} bytes of another one` : '';
@@ -440,9 +446,9 @@ function concatBytes(a: Uint8Array, b: Uint8Array): Uint8Array {
   return result;
 }
 
-/** Returns the state after the last line that ends within the first `bytes` bytes. */
-function stateAt({ states }: JournalBytes, bytes: number): ServerState | null {
-  return states.findLast(({ endsAt }) => endsAt <= bytes)?.state ?? null;
+/** Returns the state after the last line that ends at or before `offset`. */
+function stateAt({ states }: JournalBytes, offset: number): ServerState | null {
+  return states.findLast(({ endsAt }) => endsAt <= offset)?.state ?? null;
 }
 
 function withFlippedBit(bytes: Uint8Array, bit: number): Uint8Array {
@@ -454,11 +460,12 @@ function withFlippedBit(bytes: Uint8Array, bit: number): Uint8Array {
 /** Broken on purpose: treats a corrupt line as torn, and drops it and everything after it. */
 function withoutCorruptLine(bytes: Uint8Array): Uint8Array {
   let validBytes = 0;
-  let hasCompleteState = false;
+  let isCheckpointComplete = false;
   try {
-    for (const { endsAt, isPart: isPartialState } of readJournalEntries(bytes)) {
-      hasCompleteState ||= !isPartialState;
-      if (hasCompleteState) validBytes = endsAt;
+    // A journal holds no state until the last line of its checkpoint.
+    for (const { endsAt, isPart: checkpointContinues } of readJournalEntries(bytes)) {
+      isCheckpointComplete ||= !checkpointContinues;
+      if (isCheckpointComplete) validBytes = endsAt;
     }
     return bytes;
   } catch {

@@ -43,16 +43,19 @@ const NUMBER_KEYS = ['n0', 'n1'] as const;
  */
 const LOCK_NAMES = ['l0', 'l1'] as const;
 const MIN_LOCK_MS = 300;
-const LOCK_RANGE_MS = 12_000;
+/** A lock's lifetime exceeds the minimum by a random amount below this. */
+const LOCK_SPREAD_MS = 12_000;
 const FENCED_KEY = 'w0';
-/** Keys for writes that are conditional on a version. No model here checks them. */
+/**
+ * Keys for conditional writes, which depend on the key's version: the instance of its last change.
+ */
 const VERSIONED_KEYS = ['v0', 'v1'] as const;
 const KEYS = [...REGISTER_KEYS, ...TEXT_KEYS, ...NUMBER_KEYS];
 
 /** Returns the store command for a fire-and-forget value of a schedule. */
 export function toStoreCommand(value: string): string {
   const hash = hashText(value) >>> 0;
-  // Three values in four set a register key. The rest test conditions and quoting.
+  // Three values in four set a register key. The rest test conditions, quoting and non-ASCII text.
   if (hash % 4 > 0) return `set ${REGISTER_KEYS[hash % 3]} ${quoteWord(value)}`;
   // Half of the remaining values, one in eight overall, become conditional writes.
   if (hash % 8 > 0) {
@@ -62,7 +65,10 @@ export function toStoreCommand(value: string): string {
   return `set "${pick(TEXT_KEYS, hash)}" ${JSON.stringify(`${value} é`)}`;
 }
 
-/** Picks a version condition, so that some writes succeed and some fail. */
+/**
+ * Picks the condition of a write, so that some writes succeed and some fail: the key must exist
+ * (`any`), must not exist (`none`), or must have one of the listed versions.
+ */
 function pickCondition(hash: number): string {
   const acceptableVersions = '1,2,3,4,5,6,7,8,9';
   return ['any', 'none', acceptableVersions][hash % 3] ?? 'any';
@@ -81,9 +87,10 @@ export class StoreWorkload {
 
   /**
    * Translates a schedule's operation into a store command or query. `seed` determines the random
-   * choices, such as the key. If `hasQuorumReads` is true, some reads are quorum reads. If `owner`
-   * names a lock owner, the result may be a lock operation. The caller's history must then also
-   * include the commands with which the servers expire locks.
+   * choices, such as the key. If `hasQuorumReads` is true, some reads are quorum reads, which
+   * consult a quorum instead of adding a log entry. If `owner` names a lock owner, the result may
+   * be a lock operation. The caller's history must then also include the commands with which the
+   * servers expire locks.
    */
   toStoreRequest(
     operation: RegisterOperation,
@@ -94,9 +101,8 @@ export class StoreWorkload {
     this.#operationCount += 1;
     const hash = hashText(seed) >>> 0;
     if (operation.type === 'request') {
-      // One write in five concerns a lock. Lock operations use the remainders 7 and 8, which would
-      // otherwise reach the `default` case of `#keyCommand`. So they do not make its other cases
-      // rarer.
+      // One write in five concerns a lock. `#keyCommand` also selects by `hash % 10`, and has no
+      // case of its own for 7 or 8, so locks do not make `add`, `swap` or `delete` any rarer.
       const isLockOperation = owner !== null && (hash % 10 === 7 || hash % 10 === 8);
       const { value } = operation;
       const command = isLockOperation
@@ -137,7 +143,7 @@ export class StoreWorkload {
     const tokens = this.#tokens.get(name) ?? [];
     // Use the latest token three times in four, and otherwise the oldest.
     const token = tokens.at(hash % 64 < 48 ? -1 : 0);
-    const forMs = MIN_LOCK_MS + (hash % LOCK_RANGE_MS);
+    const forMs = MIN_LOCK_MS + (hash % LOCK_SPREAD_MS);
     if (token === undefined) return `lock ${name} ${owner} ${forMs}`;
     switch (Math.floor(hash / 64) % 6) {
       case 0:
@@ -197,7 +203,8 @@ export class StoreModel {
 
   /**
    * Applies a chosen link and returns the commands that took effect. Call it once for each link, in
-   * order. Like a real store, it deduplicates requests with a client table.
+   * order. Like a real store, it deduplicates requests with a client table, which holds each
+   * client's latest request.
    */
   apply(link: Link, instanceNumber: number): readonly (UpdateLink | UpdateWithRequestId)[] {
     if (!this.#states.has(1)) this.#states.set(1, [...this.#machine.snapshot()]);
@@ -226,7 +233,8 @@ export class StoreModel {
   /** Returns the result of a query on the state before this instance. */
   queryAt(query: string, instanceNumber: number): string | null {
     const machine = new KeyValue();
-    for (const piece of this.#states.get(instanceNumber) ?? []) machine.restore(piece);
+    const snapshot = this.#states.get(instanceNumber) ?? [];
+    for (const piece of snapshot) machine.restore(piece);
     return machine.query(query);
   }
 }

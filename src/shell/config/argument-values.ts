@@ -16,9 +16,9 @@ const HOME = /^(?:~|\$HOME|\$\{HOME\}|%USERPROFILE%)(?=$|[/\\])/;
 const HOME_OF_USER = /^~[\w.-]+[/\\]/;
 
 /**
- * Trims a path and expands a leading `~` or `$HOME`. A path that exists exactly as written is
- * returned unchanged, with a warning: an earlier run may have saved a server's state there. Throws
- * a `UsageError` for `~user/`.
+ * Trims a path and expands a leading `~` or `$HOME`. If the unexpanded path exists (say, a
+ * directory that is really named `~`), warns and returns it unchanged: an earlier run may have
+ * saved a server's state there. Throws a `UsageError` for `~user/`.
  */
 export function expandPath(input: string): string {
   const path = input.trim();
@@ -39,7 +39,7 @@ export function expandPath(input: string): string {
 /**
  * Expands a path from the command line. `npm run` starts a program in the root of the package, so a
  * relative path is tried in two places: first the directory in which the user typed the command,
- * and then the root.
+ * and then the package root.
  */
 export function locatePath(input: string): string {
   const path = expandPath(input);
@@ -72,7 +72,7 @@ export function normalizeValues(command: Command): readonly string[] {
       if (PROGRAM_PLACEHOLDER.test(option.flags)) return expandPath(text);
       if (!PATH_PLACEHOLDER.test(option.flags)) return text.trim();
       if (text.trim() === '' && source === 'cli') {
-        throw new UsageError(`${option.long} needs a path, and got an empty one`);
+        throw new UsageError(`${option.long} needs a path, but its value is empty`);
       }
       // A default may come from config.ts, and is relative to the project.
       return source === 'cli' ? locatePath(text) : expandPath(text);

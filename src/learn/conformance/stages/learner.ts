@@ -3,7 +3,7 @@
  * *links*). `peers` simulates A and B, the two peers of the server under test. `PLUM_LINK`,
  * `PEAR_LINK` and `FIG_LINK` are sample links that set the value to "plum", "pear" and "fig".
  *
- * A server shows what it has learned only in a `catchup` message, so these tests keep asking for
+ * A server shows what it has learned only in a `catchup` message, so these tests repeatedly request
  * its chain. `safety-checks.ts` checks every reply.
  */
 import type { Link } from '../../../chain.ts';
@@ -16,11 +16,11 @@ const FIRST_INSTANCE = 1;
 export async function countVotes(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('A');
   const { number } = peers.nextId('A');
-  // Three votes for one link, but no quorum: one is a duplicate, and one has another id.
-  const first = { id: { number, uid: 'A' }, link: PLUM_LINK };
+  // Three votes for one link, but no quorum: one is a duplicate, and one has another proposal id.
+  const proposal = { id: { number, uid: 'A' }, link: PLUM_LINK };
   await peers.sendAndWaitUntilRead(() => {
-    peers.sendAccepted('A', first);
-    peers.sendAccepted('A', first);
+    peers.sendAccepted('A', proposal);
+    peers.sendAccepted('A', proposal);
     peers.sendAccepted('B', { id: { number, uid: 'B' }, link: PLUM_LINK });
     peers.requestServerChain('B');
   });
@@ -38,6 +38,7 @@ export async function openNextInstance(peers: Peers): Promise<void> {
   const first = await peers.proposeUntilAccepted('A', PLUM_LINK);
   await peers.makeChosen(first);
   await peers.sendAndWaitUntilRead(() => {
+    // These three messages arrive late: their instance is already decided.
     peers.sendPrepare(peers.nextId('B'), FIRST_INSTANCE);
     peers.sendAccepted('A', first, FIRST_INSTANCE);
     peers.sendAccepted('B', first, FIRST_INSTANCE);
@@ -60,6 +61,8 @@ export async function openNextInstance(peers: Peers): Promise<void> {
 
 /** The server must apply reads and client requests to its chain, and skip repeated requests. */
 export async function applyLinks(peers: Peers): Promise<void> {
+  // A request id consists of the client, the earliest instance that could contain the request, and
+  // the client's request counter. A link id names the server that created the link.
   const request = (client: number, counter: number) =>
     requestId({ client, sinceInstance: FIRST_INSTANCE, counter });
   const links: readonly Link[] = [
