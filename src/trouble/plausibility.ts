@@ -9,10 +9,10 @@ import type { PeerMessage } from '../messages.ts';
 type ProposalMessage = Extract<PeerMessage, { readonly proposalId: ProposalId }>;
 
 /**
- * The maximum by which a proposal number may exceed the highest one seen in its instance. A number
- * grows by one for each refused round, which costs a round trip, a save and a backoff. A million
- * such rounds in one instance take days, and a server that missed them can wait for the next
- * instance.
+ * The largest plausible jump (*leap*) of a proposal number above the highest one seen in its
+ * instance. A number grows by one for each refused round, which costs a round trip, a save and a
+ * backoff. A million such rounds in one instance take days, and a server that missed them can wait
+ * for the next instance.
  */
 export const MAX_NUMBER_LEAP = 2 ** 20;
 /**
@@ -24,6 +24,8 @@ export const MAX_INSTANCE_LEAP = 2 ** 36;
 
 /** The prefix of the reason that a server prints when it ignores an implausible message. */
 export const IMPLAUSIBLE_PREFIX = 'not believed';
+const INSTANCE_TOO_FAR_AHEAD = `${IMPLAUSIBLE_PREFIX}: too far an instance`;
+const PROPOSAL_NUMBER_TOO_HIGH = `${IMPLAUSIBLE_PREFIX}: too high a number`;
 
 /** Returns the highest proposal number in a message. */
 export function highestNumberIn(message: ProposalMessage): number {
@@ -53,7 +55,7 @@ export class PlausibilityCheck {
    */
   whyImplausible(message: PeerMessage, openInstance: number, highestNumber: number): string | null {
     if (message.instanceNumber > openInstance + MAX_INSTANCE_LEAP) {
-      return `${IMPLAUSIBLE_PREFIX}: too far an instance`;
+      return INSTANCE_TOO_FAR_AHEAD;
     }
     if (message.instanceNumber !== openInstance || !('proposalId' in message)) return null;
     if (openInstance !== this.#instanceNumber) this.#exceededLimit = 0;
@@ -61,6 +63,6 @@ export class PlausibilityCheck {
     const limit = Math.max(highestNumber, this.#exceededLimit) + MAX_NUMBER_LEAP;
     if (highestNumberIn(message) <= limit) return null;
     this.#exceededLimit = limit;
-    return `${IMPLAUSIBLE_PREFIX}: too high a number`;
+    return PROPOSAL_NUMBER_TOO_HIGH;
   }
 }

@@ -29,7 +29,7 @@ import {
 const NAME_PATTERN = /^[!#-~]{1,64}$/;
 /**
  * Do not reword: servers may store this text in the replicated state, as the answer to a command,
- * so all releases must agree on it.
+ * so all software versions must agree on it.
  */
 export const INVALID_LOCK_NAME_MESSAGE =
   'the name of a lock, or an owner, has 1 to 64 printable ASCII characters';
@@ -166,7 +166,7 @@ export function validateLockArguments(words: readonly string[]): string | null {
 
 /**
  * Validates a lock duration in milliseconds. Returns an error message or null. Do not reword the
- * message: it may be stored in the replicated state, so all releases must agree on it.
+ * message: it may be stored in the replicated state, so all software versions must agree on it.
  */
 export function validateLockDuration(word: string): string | null {
   const ms = parseSafeInteger(word) ?? 0;
@@ -176,7 +176,7 @@ export function validateLockDuration(word: string): string | null {
 
 /**
  * The message for a token that is not a positive integer. Do not reword: the text may be stored in
- * the replicated state, so all releases must agree on it.
+ * the replicated state, so all software versions must agree on it.
  */
 export const INVALID_TOKEN_MESSAGE =
   'a token is the number that the answer to lock has told, like 17';

@@ -5,6 +5,8 @@
  * In the model checker, one step sends a prepare to a whole quorum, and only steps that succeed are
  * explored. A playback also records refusals. So if a schedule made one protocol fail, a playback
  * can show which of its requests an improved protocol refuses.
+ *
+ * A playback uses one quorum size, the model's `acceptQuorum`, for both prepares and accepts.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import {
@@ -61,12 +63,12 @@ export interface Playback {
 /** Extracts the schedule from a counterexample of the model checker. */
 export function scheduleOf({
   world: model,
-  schedule,
+  schedule: pathToFailure,
   down: crashedServer,
 }: Counterexample): Schedule {
   return {
     proposers: model.proposers,
-    steps: schedule.map(({ step }) => step),
+    steps: pathToFailure.map(({ step }) => step),
     crashedServer,
   };
 }
@@ -160,18 +162,19 @@ class Player {
   /** Sends each server a prepare until a quorum has promised. The proposer is asked last. */
   #prepare(round: number, servers: readonly Uid[]): void {
     const { number, uid } = this.#model.idOfRound(round);
-    const start = this.#state;
+    const stateBeforePrepares = this.#state;
     const promisers: Uid[] = [];
     for (const server of servers.toSorted((a, b) => Number(a === uid) - Number(b === uid))) {
       // `memories` holds each acceptor's state. `prepare` returns the new state, or null to refuse.
       const { memories, rounds } = this.#state;
       const memory = this.#model.protocol.prepare(memories[server] as AcceptorMemory, number);
-      const after = memory && { memories: { ...memories, [server]: memory }, rounds };
-      this.#record('prepare', round, server, after);
-      if (after !== null) promisers.push(server);
+      const nextState = memory && { memories: { ...memories, [server]: memory }, rounds };
+      this.#record('prepare', round, server, nextState);
+      if (nextState !== null) promisers.push(server);
       if (promisers.length === this.#model.acceptQuorum) {
-        const proposed = this.#model.applyStep(start, { round, asked: promisers.toSorted() });
-        return this.#record('propose', round, uid, proposed);
+        const prepareStep = { round, asked: promisers.toSorted() };
+        const stateAfterProposal = this.#model.applyStep(stateBeforePrepares, prepareStep);
+        return this.#record('propose', round, uid, stateAfterProposal);
       }
     }
     this.#record('blocked', round, uid, this.#state);
@@ -202,11 +205,11 @@ class Player {
     }
   }
 
-  /** Appends an event. `after` is null if the server refuses. */
-  #record(kind: PlaybackEvent['kind'], round: number, server: Uid, after: State | null): void {
+  /** Appends an event. `nextState` is null if the server refuses. */
+  #record(kind: PlaybackEvent['kind'], round: number, server: Uid, nextState: State | null): void {
     const before = this.#state;
-    this.#state = after ?? before;
-    const isRefused = after === null;
+    this.#state = nextState ?? before;
+    const isRefused = nextState === null;
     this.#events.push({
       kind,
       round,

@@ -42,6 +42,7 @@ export function serversThatMayOutlastLease({
     // `LEASE_WINDOW_MS`. The holder's clock is too slow if it uses up that margin.
     return rateOf(uid) < (HOLDER_WINDOW_MS / LEASE_WINDOW_MS) * Math.min(...fastest);
   };
+  // Whether the server's wall clock is set back during, or close to, a sleep or pause.
   const missesClockChange = (uid: Uid) =>
     actions.some((action) => isUnnoticedClockChange(action, actions, faults) && action.uid === uid);
   return new Set(uids.filter((uid) => isTooSlow(uid) || missesClockChange(uid)));
@@ -57,7 +58,8 @@ export function createInvariants(
   mayOutlastLease: ReadonlySet<Uid>,
 ): Invariants {
   const tracedUids = uids;
-  const resumedStates = [] as const;
+  const resumedStates = [] as const; // none, because no trace begins in the middle of a run
+  // The checker calls the servers that may outlast their leases `overstayers`.
   const clocks = { rates: clockRates, overstayers: mayOutlastLease };
   return new Invariants(uids, tracedUids, resumedStates, clocks);
 }

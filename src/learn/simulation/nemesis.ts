@@ -8,11 +8,18 @@
  *
  * A *schedule* is the list of timed actions for one run. A *story* is a text script that replays a
  * run command by command: see `story/story.ts`. The `World` is the simulated cluster.
+ *
+ * A crash has a `point`: the place where the process dies, such as a step of a save. The process
+ * first passes that place `skip` times unharmed.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
-import { type Clients, firstInstanceRequestId, type ScheduledOperation } from './clients.ts';
+import {
+  type Clients,
+  firstInstanceRequestId as createRequestId,
+  type ScheduledOperation,
+} from './clients.ts';
 import type { CrashPoint, Machine, ReplicaClass } from './machine.ts';
 import { loseDiskIfAllowed, MembersClients } from './members-clients.ts';
 import { type Action, isClientOperation, type PermanentFault, type Schedule } from './schedule.ts';
@@ -35,7 +42,7 @@ type ActionType = Action['do'];
 interface Handler<TAction extends Action> {
   /** Returns the equivalent story command, or a short description if there is none. */
   readonly format: (action: TAction) => string;
-  /** Set if no trace event shows the action, so a story must include its command when it is due. */
+  /** Set if no trace event shows the action. A story then takes its command from the schedule. */
   readonly isUntraced?: true;
   /** Returns the story command that ends the action. */
   readonly formatEnd?: (action: TAction) => string;
@@ -79,6 +86,7 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
   'lose disk': {
     format: ({ uid, point }) => `lose disk ${uid}${formatCrashPoint(point)}`,
     begin: (nemesis, action) => {
+      // If the members can change, another server may lose its disk instead, or none.
       if (nemesis.hasChangingMembers) return loseDiskIfAllowed(nemesis.world, action.uid);
       const { uid, point, skip: occurrencesToSkip } = action;
       if (!nemesis.hasQuorumWithout(uid)) return;
@@ -159,8 +167,8 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
     ...NETWORK_FAULT,
   },
   delay: {
-    format: ({ links: connections, lateMs }) =>
-      `up to ${Math.round(lateMs)} ms late: ${formatConnections(connections)}`,
+    format: ({ links: connections, lateMs: maxDelayMs }) =>
+      `up to ${Math.round(maxDelayMs)} ms late: ${formatConnections(connections)}`,
     ...NETWORK_FAULT,
   },
   // Temporary network conditions, such as loss or duplication.
@@ -213,6 +221,7 @@ export interface RunParticipants {
   readonly own: ReplicaClass;
   /** The same replica with master leases toggled, for the duration of a `switch` action. */
   readonly other: ReplicaClass;
+  /** Whether the servers run the key-value store, and so expect commands instead of values. */
   readonly isStore: boolean;
   readonly clients: Clients | null;
 }
@@ -221,6 +230,7 @@ export interface RunParticipants {
 export class Nemesis {
   readonly world: World;
   readonly participants: RunParticipants;
+  /** The clients that request membership changes. */
   readonly membersClients: MembersClients;
   /** Permanent faults that begin when their server next leads a round. */
   readonly pendingPermanentFaults = new Map<Uid, PermanentFault>();
@@ -266,6 +276,7 @@ export class Nemesis {
     if (isLostForever) this.permanentFaults.set(uid, { how: 'down', point: 'now', skip: 0 });
     // Repair a corrupt disk by restoring the state that was saved last.
     if (event.event === 'fail') machine.disk.mend();
+    // Do not restart a server that exited because it is no longer a member.
     if (event.event === 'stop' && machine.hasLeft) return;
     this.world.later(this.#downMs.get(uid) ?? DEFAULT_DOWN_MS, () => this.#start(uid));
   }
@@ -303,6 +314,10 @@ export class Nemesis {
     wiped.start();
   }
 
+  /**
+   * Starts a server on its real disk, unless it is permanently down or paused. `rejoin` is a normal
+   * start, except that it adds `--rejoin` if the server has lost its state.
+   */
   #start(uid: Uid): void {
     this.world.wipedMachines.get(uid)?.kill();
     this.world.wipedMachines.delete(uid);
@@ -340,7 +355,7 @@ export class Nemesis {
   /** Asks server `uid` to transfer the lease to `to`. No client waits for the answer. */
   transfer(uid: Uid, to: Uid): void {
     this.#transferCount += 1;
-    const requestId = firstInstanceRequestId(TRANSFER_CLIENT, this.#transferCount);
+    const requestId = createRequestId(TRANSFER_CLIENT, this.#transferCount);
     this.world.sendFromClient(NO_REPLY_ADDRESS, uid, { type: 'transfer', requestId, to });
   }
 
@@ -454,7 +469,7 @@ function connectionsCutBy(uid: Uid, fault: PermanentFault, uids: readonly Uid[])
       return inbound;
     case 'mute': // sends nothing
       return outbound;
-    case 'heard by one':
+    case 'heard by one': // receives nothing, and reaches only the server `fault.by`
       return [...inbound, ...outbound.filter(([, other]) => other !== fault.by)];
     default:
       return [];

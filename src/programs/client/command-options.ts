@@ -9,7 +9,10 @@ import { UsageError } from '../../shell/runtime/failure.ts';
 import type { LockedTask } from './hold.ts';
 import type { KeyWatch } from './on-change.ts';
 
-/** The raw values of `--hold NAME`, `--for MS`, `--on-change KEY` and `--wait`. */
+/**
+ * The raw values of `--hold NAME`, `--for MS` and `--on-change KEY`, and of `--wait` (wait until a
+ * proposed value is chosen), which conflicts with them.
+ */
 export interface ChildCommandFlags {
   readonly hold?: string;
   readonly for?: string;
@@ -23,7 +26,7 @@ export type ChildCommandTask =
 
 const DEFAULT_LOCK_MS = 30_000;
 const DEFAULT_LOCK_TEXT = `(default: ${DEFAULT_LOCK_MS})`;
-/** The shortest lifetime of a lock. With less, the client would have no time to renew the lock. */
+/** The shortest duration of a lock. With less, the client would have no time to renew the lock. */
 const MIN_LOCK_MS = 1_000;
 /** Matches `--hold` and `--on-change`, alone or followed by `=VALUE`. */
 const COMMAND_FLAG = /^--(?:hold|on-change)(?:=|$)/;
@@ -56,12 +59,12 @@ export function splitAtChildCommand(
  * one, and `hasOtherAction` tells whether it has a flag such as `--read`.
  */
 export function parseChildCommandTask(
-  { hold: name, for: lifetimeText, onChange: key, wait }: ChildCommandFlags,
+  { hold: name, for: durationText, onChange: key, wait }: ChildCommandFlags,
   command: readonly string[] | null,
   value: string | undefined,
   hasOtherAction: boolean,
 ): ChildCommandTask | null {
-  if (name === undefined && lifetimeText !== undefined)
+  if (name === undefined && durationText !== undefined)
     throw new UsageError('--for requires --hold');
   if (name === undefined && key === undefined) return null;
   if (name !== undefined && key !== undefined) {
@@ -81,21 +84,21 @@ export function parseChildCommandTask(
     );
   }
   if (command === null || command.length === 0) throw new UsageError(HOLD_NEEDS_COMMAND);
-  return parseHoldTask(name ?? '', lifetimeText, command);
+  return parseHoldTask(name ?? '', durationText, command);
 }
 
 function parseHoldTask(
   name: string,
-  lifetimeText: string | undefined,
+  durationText: string | undefined,
   command: readonly string[],
 ): ChildCommandTask {
   if (!isLockName(name)) {
     const why = 'a lock name must be 1 to 64 printable ASCII characters, without spaces or quotes';
     throw new UsageError(`${why}, not ${JSON.stringify(name)}`);
   }
-  const lifetimeMs =
-    lifetimeText === undefined
+  const durationMs =
+    durationText === undefined
       ? DEFAULT_LOCK_MS
-      : parseWholeNumber('--for', lifetimeText, MIN_LOCK_MS, MAX_LOCK_MS);
-  return { kind: 'hold', name, forMs: lifetimeMs, command };
+      : parseWholeNumber('--for', durationText, MIN_LOCK_MS, MAX_LOCK_MS);
+  return { kind: 'hold', name, forMs: durationMs, command };
 }

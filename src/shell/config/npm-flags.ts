@@ -47,9 +47,9 @@ export function checkNpmFlags(command: Command, args: readonly string[]): void {
   if (npmScript() === null || !process.env['npm_config_user_agent']?.startsWith('npm/')) return;
   // A user's own script may read such variables on purpose.
   if (!isScriptOfThisPackage()) return;
-  const passed = args.map((arg) => findOption(command, arg.split('=')[0] ?? ''));
+  const receivedOptions = args.map((arg) => findOption(command, arg.split('=')[0] ?? ''));
   const swallowed = swallowedFlags(command).filter(({ option }) => {
-    return option === undefined || !passed.includes(option);
+    return option === undefined || !receivedOptions.includes(option);
   });
   if (swallowed.length === 0) return;
   const flags = swallowed.map(({ flag }) => flag);
@@ -63,13 +63,13 @@ export function checkNpmFlags(command: Command, args: readonly string[]): void {
 function swallowedFlags(command: Command): readonly SwallowedFlag[] {
   const settings = readNpmSettings();
   const flags = command.options.flatMap(({ long }) => long ?? []);
-  const found = new Map<string, string | null>();
+  const valueByFlag = new Map<string, string | null>();
   for (const flag of flags) {
     const expectedSettings = Object.entries(ABBREVIATIONS[flag] ?? {});
     const isSet = expectedSettings.every(
       ([name, value]) => process.env[`npm_config_${name}`] === value,
     );
-    if (isSet && expectedSettings.some(([name]) => settings.has(name))) found.set(flag, null);
+    if (isSet && expectedSettings.some(([name]) => settings.has(name))) valueByFlag.set(flag, null);
   }
   for (const [name, value] of settings) {
     // npm writes false as an empty string, so `false` was inherited from the environment.
@@ -78,14 +78,15 @@ function swallowedFlags(command: Command): readonly SwallowedFlag[] {
     const typedFlag =
       FLAG_BY_EXPANDED_SETTING[name] ??
       `--${value === '' ? 'no-' : ''}${name.replaceAll('_', '-')}`;
+    // The setting may also come from a word with one dash: a negative number, or a short flag.
     const isNumber = /^[0-9]+$/.test(name);
-    const short = isNumber ? `-${name}` : findOption(command, `-${name}`)?.long;
+    const singleDashMatch = isNumber ? `-${name}` : findOption(command, `-${name}`)?.long;
     const similarFlag = value === 'true' ? closestName(typedFlag, flags) : null;
-    const flag = flags.includes(typedFlag) ? typedFlag : (short ?? similarFlag);
-    if (flag !== null) found.set(flag, value === 'true' || value === '' ? null : value);
+    const flag = flags.includes(typedFlag) ? typedFlag : (singleDashMatch ?? similarFlag);
+    if (flag !== null) valueByFlag.set(flag, value === 'true' || value === '' ? null : value);
   }
-  return [...found.keys()].sort().map((flag) => {
-    return { flag, option: findOption(command, flag), value: found.get(flag) ?? null };
+  return [...valueByFlag.keys()].sort().map((flag) => {
+    return { flag, option: findOption(command, flag), value: valueByFlag.get(flag) ?? null };
   });
 }
 
@@ -123,14 +124,14 @@ function withFlagsRestored(args: readonly string[], flags: readonly SwallowedFla
     const [valueIndex, otherIndex] = candidatesFor(flag, args);
     if (valueIndex !== undefined && otherIndex === undefined) valueIndexes.set(flag, valueIndex);
   }
-  const taken = new Set(valueIndexes.values());
-  const isCertain = taken.size === flagsMissingValue.length;
+  const usedIndexes = new Set(valueIndexes.values());
+  const isCertain = usedIndexes.size === flagsMissingValue.length;
   const restored = flags.flatMap((flag) => {
     if (!flag.option?.required) return [flag.flag];
-    const found = isCertain ? args[valueIndexes.get(flag) ?? -1] : undefined;
-    return [flag.flag, flag.value ?? found ?? placeholderOf(flag)];
+    const valueFromArgs = isCertain ? args[valueIndexes.get(flag) ?? -1] : undefined;
+    return [flag.flag, flag.value ?? valueFromArgs ?? placeholderOf(flag)];
   });
-  const others = args.filter((_, index) => !taken.has(index));
+  const others = args.filter((_, index) => !usedIndexes.has(index));
   if (isCertain) return [...others, ...restored];
   return args.length > flagsMissingValue.length ? ['…', ...restored] : restored;
 }
@@ -146,14 +147,14 @@ function candidatesFor(flag: SwallowedFlag, args: readonly string[]): readonly n
   const wantsPath = /^(?:FILES?|DIR)$/.test(placeholder);
   // The placeholder for a server is `UID`, or an example name such as `B`.
   const wantsServer = /^(?:UID|[A-E])$/.test(placeholder);
-  // The tests are in order of preference: the first one that any argument passes is used.
-  let tests = [isNumber, isWord];
-  if (wantsPath) tests = [isPath, isWord];
-  if (wantsServer) tests = [isServer];
-  const matches = tests.map((fits) => args.flatMap((arg, index) => (fits(arg) ? index : [])));
+  // The predicates are in order of preference: the first one that any argument passes is used.
+  let predicates = [isNumber, isWord];
+  if (wantsPath) predicates = [isPath, isWord];
+  if (wantsServer) predicates = [isServer];
+  const matches = predicates.map((fits) => args.flatMap((arg, index) => (fits(arg) ? index : [])));
   const best = matches.find(({ length }) => length > 0) ?? [];
   // Skip the first server name: it is the program's positional argument.
-  return best.length > 1 && tests[0] === isServer ? best.slice(1) : best;
+  return best.length > 1 && predicates[0] === isServer ? best.slice(1) : best;
 }
 
 /** Returns the name of a flag's value in capitals: FILE for `--cluster <FILE>`. */

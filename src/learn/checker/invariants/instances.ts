@@ -20,7 +20,10 @@ export interface Proposal {
 
 export interface Instance {
   readonly number: number;
-  /** Whether some events of this instance are missing from the traces, or were evicted. */
+  /**
+   * Whether this record may be incomplete: the instance was evicted from memory, or the traces
+   * begin too late to show all its events.
+   */
   readonly isForgotten: boolean;
   readonly proposals: Proposal[];
   /** The first link that a quorum has accepted under one id. */
@@ -29,7 +32,7 @@ export interface Instance {
    * The state of the chain before this instance, computed from the chosen links; null if unknown.
    */
   before: ChainState | null;
-  /** The hash of that chain; null until a server has reached this instance. */
+  /** The hash of the chain before this instance; null until a server has reached this instance. */
   digest: string | null;
 }
 
