@@ -32,6 +32,7 @@ await runProgram(async (args) => {
   parseArguments(command, args);
   const runs = parseWholeNumber('--runs', command.opts()['runs'], 1, MAX_RUNS);
 
+  // Each row's label completes the heading, as in "seconds without a master, if it is killed".
   const labelWidth = Math.max(...MASTER_LOSSES.map(({ length }) => length));
   const formatRow = (name: string, cells: readonly string[]) =>
     name.padEnd(labelWidth) + cells.map((cell) => cell.padStart(COLUMN_WIDTH)).join('');

@@ -1,7 +1,8 @@
 /**
  * A pool of client sessions inside the server. Each HTTP request is executed by a session that acts
  * like the command-line client, with the same request ids and the same redirection to the master.
- * Messages to the local replica bypass the network.
+ * Messages to the local replica bypass the network. The *voters* are the servers that count towards
+ * a quorum.
  */
 import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
@@ -188,6 +189,7 @@ export class ClientPool {
     return new Promise((resolve) => {
       const server = this.#pickServer(mayFailOver);
       const currentInstance = this.#getCurrentInstance();
+      // The session's option `reached` is an instance that the cluster is known to have reached.
       const options = { server, timeoutMs, mayMove: mayFailOver, reached: currentInstance };
       // Sends the request, and retries until it has an outcome.
       pooled.session.inquire(request, options, (outcome) => {

@@ -41,6 +41,7 @@ export function simulateOutages(options: OutageOptions): boolean {
       console.log(`to repeat this run: ${command}`);
       return false;
     }
+    // Both times count from the end of the outage. The first write is the first confirmed one.
     const { capacity, resumedMs: firstWriteMs, drainedMs: backlogGoneMs } = recovery;
     console.log(
       `  capacity ${Math.round(capacity)}/s; first write after ${formatSeconds(firstWriteMs)}, ` +
@@ -55,11 +56,12 @@ export function simulateOutages(options: OutageOptions): boolean {
 }
 
 function describeOutage({ saveMs, workload, cause, lastsMs: durationMs }: Outage): string {
-  const { keys, isMixed } = workload;
-  const operations = isMixed ? 'mixed operations' : 'writes';
+  const { keys, isMixed: hasReads } = workload;
+  const operations = hasReads ? 'mixed operations' : 'writes';
   const keyCount = keys === 1 ? '1 key' : `${keys} keys`;
-  const where = keys === null ? '' : ` on ${keyCount}`;
-  return `${saveMs} ms per save, ${operations}${where}, ${cause} for ${durationMs / 1_000} s`;
+  const isSingleValue = keys === null;
+  const onKeys = isSingleValue ? '' : ` on ${keyCount}`;
+  return `${saveMs} ms per save, ${operations}${onKeys}, ${cause} for ${durationMs / 1_000} s`;
 }
 
 function formatSeconds(ms: number): string {

@@ -6,6 +6,8 @@
  *
  * `peers.prepareUntilPromised(X)` has peer X send prepares until the server promises, and returns
  * the promised id. After `peers.autoReplyAs(X)`, X answers like a correct acceptor.
+ * `session.expect` waits until `find` returns a result. If that never happens, the user is shown
+ * `description` and the section of the documentation that `rule` names.
  */
 import type { Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId, type Uid } from '../../../composable-paxos.ts';
@@ -29,6 +31,7 @@ export async function proposeValue(peers: Peers): Promise<void> {
   await session.expect({
     description: `an "accepted" from ${TESTED_UID} to B, since an "accept" is not a vote`,
     rule: 'roles',
+    // A `catchup` carries the server's state, so it also tells B the result.
     find: () =>
       sentByServer(session.transcript, 'accepted', 'catchup').find(({ peer }) => peer === 'B'),
   });

@@ -16,13 +16,18 @@ const PLUM_OUTLINE = 'M0-20C14-27 26-14 26 2C26 17 14 27 0 27S-26 17-26 2C-26-14
 const MOUTHS = { happy: 'M-8 11Q0 20 8 11', waiting: 'M-6 14H6', sad: 'M-8 17Q0 8 8 17' };
 type Mood = keyof typeof MOUTHS;
 
+/** Returns CSS variables that colour a customer like the server that takes its booking. */
+function customerColours(name: string): string {
+  return hueVariables(SERVER_LIST, PROPOSER_BY_VALUE.get(name) ?? '');
+}
+
 /** Draws the customer with this name, centred on the origin before `transform`. */
 function customer(name: string, mood: Mood, transform: string): SVGElement {
   const isPear = name === 'pear';
   const top = isPear ? -30 : -20;
   return svgElement(
     'g.customer',
-    { transform, style: hueVariables(SERVER_LIST, PROPOSER_BY_VALUE.get(name) ?? '') },
+    { transform, style: customerColours(name) },
     svgElement('path.stem', { d: `M0 ${top + 2}q0-8 5-12` }),
     svgElement('path.body', { d: isPear ? PEAR_OUTLINE : PLUM_OUTLINE }),
     svgElement('circle.eye', { cx: -8, cy: 2, r: 2.8 }),
@@ -88,10 +93,7 @@ function server(uid: Uid, x: number, y: number): SVGElement {
 function booking(name: string, x: number): SVGElement {
   return svgElement(
     'g.booking',
-    {
-      transform: `translate(${x} 0)`,
-      style: hueVariables(SERVER_LIST, PROPOSER_BY_VALUE.get(name) ?? ''),
-    },
+    { transform: `translate(${x} 0)`, style: customerColours(name) },
     svgElement('path.bubble', {
       d: 'M-46 8H46q10 0 10 10V32q0 10-10 10H8L0 51L-8 42H-46q-10 0-10-10V18q0-10 10-10Z',
     }),

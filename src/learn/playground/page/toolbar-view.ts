@@ -1,7 +1,8 @@
 /// <reference lib="dom" />
 /**
  * Renders the toolbar of the expert view (the playground's page with all controls): the playback
- * controls and the cluster settings. `app` is the page's state, and `h` creates an HTML element.
+ * controls and the cluster settings. `app` is the page's state, `app.say` shows a notice, and `h`
+ * creates an HTML element.
  */
 
 import { ALL_BUGS, findBug } from '../../simulation/broken/all.ts';
@@ -77,7 +78,7 @@ export function clusterSettingsView(app: ExpertState): HTMLElement[] {
     { length: MAX_SERVERS },
     (_, index) => [`${index + 1}`, `${index + 1} server${index === 0 ? '' : 's'}`] as const,
   );
-  const kinds = [
+  const modeOptions = [
     ['plain', 'without master'],
     ['leases', 'with master'],
     ['store', 'key-value store, no master'],
@@ -90,16 +91,16 @@ export function clusterSettingsView(app: ExpertState): HTMLElement[] {
   ] as const;
   const featureNames = ['store', 'leaderless', 'leases', 'members'] as const;
   const features = featureNames.filter((name) => settings[name]).join(' ');
-  const kind = features === '' ? 'plain' : features;
-  const rules = [
-    ['', 'all rules on'],
-    ...ALL_BUGS.map(({ name }) => [name, `broken: ${name}`] as const),
+  const mode = features === '' ? 'plain' : features;
+  const bugOptions = [
+    ['', 'no bug'],
+    ...ALL_BUGS.map(({ name }) => [name, `bug: ${name}`] as const),
   ] as const;
   return [
     rerenderingSelect(app, 'servers', 'how many servers', counts, `${settings.servers}`, (value) =>
       app.startCluster({ ...settings, broken: null, servers: Number(value) }),
     ),
-    rerenderingSelect(app, 'leases', 'with or without a master', kinds, kind, (value) => {
+    rerenderingSelect(app, 'leases', 'cluster mode', modeOptions, mode, (value) => {
       app.startCluster({
         ...settings,
         store: value.includes('store'),
@@ -112,8 +113,8 @@ export function clusterSettingsView(app: ExpertState): HTMLElement[] {
     rerenderingSelect(
       app,
       'rules',
-      'which rule is broken',
-      rules,
+      'injected bug',
+      bugOptions,
       settings.broken?.name ?? '',
       (value) => app.startCluster({ ...settings, broken: findBug(value) }),
     ),

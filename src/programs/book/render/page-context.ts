@@ -21,11 +21,11 @@ export class PageContext {
   readonly sources = new Set<string>();
   readonly stories = new Set<string>();
   readonly images = new Set<string>();
-  /** Dead links, stale quotations and markup errors. */
+  /** Dead links, code excerpts that no longer match their source files, and markup errors. */
   readonly problems = new Set<string>();
   /**
-   * Whether the page has a listing for the code pane beside the text: a quotation of a source file,
-   * a story, or a "Break it" exercise.
+   * Whether the page has a listing for the code pane beside the text: an excerpt of a source file,
+   * a story, or an exercise that asks the reader to break the code and run a story.
    */
   hasCode = false;
 
