@@ -24,7 +24,7 @@ import { isCount, MAX_NUMBER } from '../../wire/fields.ts';
 import { isIntegerBetween, isListOf, isObjectOf, isRecord } from '../../wire/shapes.ts';
 import type {} from '../store/events.ts'; // declares the event types that this file traces
 import { digestOf } from '../store/links.ts';
-import { budgetBytes, linkBytes, MEMORY_BUDGETS } from '../store/memory.ts';
+import { budgetBytes, linkBytes as commandMemoryBytes, MEMORY_BUDGETS } from '../store/memory.ts';
 import { MAX_PART_BYTES, MAX_VOTERS } from '../store/messages.ts';
 import {
   combineDigests,
@@ -61,9 +61,9 @@ const MAX_BYTES_FACTOR = 4;
 const COPIES_PER_COMMAND = 3;
 
 /**
- * *Progress* runs from 0, just after a barrier, to 1, when the next one is due. A query that scans
- * all keys also causes a barrier, which may come early. If the progress is still below this value,
- * a barrier starts no snapshot.
+ * *Progress* runs from 0, just after a barrier, to 1, when the next one is due. Barriers are also
+ * proposed for other reasons, such as a query of all keys. If the progress is still below this
+ * value when a barrier executes, the server takes no snapshot there.
  */
 const MIN_PROGRESS_FOR_SNAPSHOT = 1 / 2;
 /**
@@ -102,8 +102,9 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
     #partialSnapshot: Snapshot | null = null;
     /**
      * The instances that every server executes before our latest barrier. The inherited set
-     * `executedInstances` can be larger: it also has no-ops that the barrier does not depend on.
-     * A no-op is not ordered, so peers may not know of those.
+     * `executedInstances` can be larger: it may also have instances that were committed as no-ops
+     * and that the barrier does not depend on. A peer may execute the barrier without knowing of
+     * those instances.
      */
     readonly #executedUpToBarrier = new ExecutedSet(this.uids.length);
     /** The contents of `#executedUpToBarrier` when the current snapshot was taken. */
@@ -131,7 +132,8 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
      */
     get #maxBytesPerBarrier(): number {
       const snapshotLength = this.#snapshot === null ? 0 : snapshotTextLength(this.#snapshot);
-      return Math.max(budgetBytes(MEMORY_BUDGETS.links, this.environment), snapshotLength / 2);
+      const { links: logMemoryBudget } = MEMORY_BUDGETS;
+      return Math.max(budgetBytes(logMemoryBudget, this.environment), snapshotLength / 2);
     }
 
     /** The progress towards the next barrier: 0 just after the last one, and 1 when one is due. */
@@ -197,7 +199,8 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
 
     /** Proposes a barrier. Returns false if it would have too many dependencies. */
     protected proposeBarrier(): boolean {
-      return this.proposeCommand(createBarrier(this.newLinkId())) !== null;
+      const commandId = this.newLinkId();
+      return this.proposeCommand(createBarrier(commandId)) !== null;
     }
 
     // Persistence.
@@ -250,7 +253,7 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
      */
     protected override executeCommitted(number: number, command: Command, version: number): void {
       super.executeCommitted(number, command, version);
-      const bytes = COPIES_PER_COMMAND * linkBytes(command);
+      const bytes = COPIES_PER_COMMAND * commandMemoryBytes(command);
       this.#instancesSinceBarrier += 1;
       this.#bytesSinceBarrier += bytes;
       this.#bytesSinceSnapshot += bytes;
@@ -279,9 +282,9 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
      */
     get #shouldProposeBarrier(): boolean {
       const servers = this.uids.length;
-      // The ranks rotate with the instance number of the last barrier.
-      const rank =
-        (this.ownIndex - (this.conflictIndex.lastBarrier.number % servers) + servers) % servers;
+      // The instance number of the last executed barrier decides which server has rank 0.
+      const indexOfRankZero = this.conflictIndex.lastBarrier.number % servers;
+      const rank = (this.ownIndex - indexOfRankZero + servers) % servers;
       return this.#barrierProgress >= 1 + rank * PROGRESS_PER_RANK && !this.#hasProposedBarrier;
     }
 
@@ -386,6 +389,7 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
     protected installSnapshot(builder: LeaderlessStateBuilder, snapshot: Snapshot): void {
       const { done: executed, floor: barrier } = builder;
       this.markExecuted(executed);
+      // `conflictIndex` computes the dependencies of new commands. They now start at this barrier.
       this.conflictIndex.resetToBarrier(barrier);
       this.#snapshot = snapshot;
       this.#executedUpToBarrier.merge(executed);
@@ -429,12 +433,17 @@ function isSavedInstances(saved: unknown): saved is SavedInstances {
   return (snapshot === null || isSnapshot(snapshot)) && isRecord(instances);
 }
 
-/** Allows 0 and negative numbers, which `ExecutedSet` uses for a server with nothing executed. */
-const isNumberList = isListOf(isIntegerBetween(-MAX_VOTERS, MAX_NUMBER));
+/**
+ * Validates the instance numbers in an `ExecutedSet`. The set marks a server whose first instance
+ * is not yet executed with 0 or a negative number.
+ */
+const isInstanceNumberList = isListOf(isIntegerBetween(-MAX_VOTERS, MAX_NUMBER));
 
 function isSerializedExecutedSet(value: unknown): value is SerializedExecutedSet {
   return (
-    Array.isArray(value) && value.length === 2 && value.every((list) => isNumberList(list, []))
+    Array.isArray(value) &&
+    value.length === 2 &&
+    value.every((list) => isInstanceNumberList(list, []))
   );
 }
 

@@ -5,9 +5,9 @@
  *
  * Here `if 17` requires that the key has version 17. Each quoted *part* may have the same
  * conditions as a standalone command. All conditions are checked before anything changes. `check
- * KEY if VERSION` only checks a version, and `held NAME TOKEN` checks a lock. A transaction is one
- * command in one log entry, and servers apply entries one after the other. So no client ever sees
- * half of a transaction, and no lock is needed.
+ * KEY if VERSION` only checks a version, and `held NAME TOKEN` checks a lock's fencing token. A
+ * transaction is one command in one log entry, and servers apply entries one after the other. So no
+ * client ever sees half of a transaction, and no lock is needed.
  */
 import { formatResult, parseResult } from './results.ts';
 import { quoteWord, splitWords } from './state-machine.ts';
@@ -33,6 +33,7 @@ export interface TransactionPart {
  */
 export function parseTransaction(line: string): readonly (TransactionPart | null)[] | null {
   if (!line.startsWith('all ')) return null;
+  // A line with bad quoting is treated as a transaction with one empty, and thus invalid, part.
   return parseTransactionParts((splitWords(line) ?? ['all', '']).slice(1));
 }
 

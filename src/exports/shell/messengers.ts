@@ -26,7 +26,7 @@ declare module '../../shell/net/udp-messenger.ts' {
   interface UdpMessenger {
     /**
      * Connects the witness to this messenger. If this server has no state file, also asks the peers
-     * whether they have seen it vote. Resolves to a peer that has, or else to null.
+     * whether they have a record that it once saved state. Resolves to such a peer, or to null.
      * @deprecated Servers now compare the ids of their saved states: see `checkPeersWith`.
      */
     callWitness(witness: Witness, peers: readonly Uid[]): Promise<Uid | null>;
@@ -83,7 +83,10 @@ export class LocalMessenger extends UdpMessenger {
     return this.listener;
   }
 
-  /** Called before a datagram is sent or read. The old name of `applyMembership`. */
+  /**
+   * The old name of `applyMembership`, the hook for membership changes. Called before a datagram is
+   * sent or read.
+   */
   protected moves(): void {}
 
   /**
@@ -155,7 +158,7 @@ UdpMessenger.prototype.callWitness = async function (witness, peers) {
     },
   });
   // Only a new server, one that has never saved state here, needs to ask its peers whether they
-  // have seen it vote.
+  // have a record of an earlier state.
   if (!witness.isNew) return null;
   return witness.ask(peers, (to, datagram) => this.sendDatagram(to, datagram), {
     addressOf: (uid) => this['transport'].addressOf(uid),

@@ -4,7 +4,8 @@
  * last seat.
  *
  * A `Playback` is a run that the reader steps through. In its states, `memories` holds each
- * acceptor's state, and `rounds` holds each proposal attempt, or null if it has not begun.
+ * acceptor's state, and `rounds` holds each proposal attempt, or null if it has not begun. An
+ * event's `round` is an index into `rounds`.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/line-content.ts';
@@ -70,7 +71,7 @@ export function describeEvent(
     case 'accept':
       return event.isRefused ? describeRefusal(model, event) : describeVote(model, event);
     case 'blocked':
-      return describeBlocked(model, server, detail);
+      return describeMissingQuorum(model, server, detail);
     case 'crash':
       return event.stateBefore.rounds.every((round) => round === null)
         ? `${server} goes down.`
@@ -78,7 +79,7 @@ export function describeEvent(
   }
 }
 
-function describeBlocked(model: ClusterModel, server: Uid, detail: DetailLevel): string {
+function describeMissingQuorum(model: ClusterModel, server: Uid, detail: DetailLevel): string {
   const reply = detail.showsPrepare && !detail.showsPromises ? 'an answer' : 'a yes';
   return `${server} needs ${reply} from ${model.acceptQuorum} servers, and cannot get that many.`;
 }
@@ -93,6 +94,7 @@ function describePrepare(model: ClusterModel, event: PlaybackEvent, detail: Deta
     const earlier = idOfNumber(model, promised);
     const promisedTo = showsIds ? formatId(earlier) : earlier.uid;
     const reason = `it has already ${showsPromises ? 'said yes to' : 'answered'} ${promisedTo}`;
+    // A proposer that refuses its own request cannot count itself towards its quorum.
     const refusal = showsPromises ? 'says no' : 'refuses to answer';
     return `${server} ${isProposer ? 'cannot count itself' : refusal}: ${reason}.`;
   }
@@ -102,8 +104,11 @@ function describePrepare(model: ClusterModel, event: PlaybackEvent, detail: Deta
   return `${server} says yes to ${formatId(id)}, and has accepted ${report}.`;
 }
 
-function formatAccepted(model: ClusterModel, { id, value }: Accepted, showsIds: boolean): string {
-  return showsIds ? `“${value}” under ${formatId(idOfNumber(model, id))}` : `“${value}”`;
+function formatAccepted(model: ClusterModel, accepted: Accepted, showsIds: boolean): string {
+  const { id: proposalNumber, value } = accepted;
+  return showsIds
+    ? `“${value}” under ${formatId(idOfNumber(model, proposalNumber))}`
+    : `“${value}”`;
 }
 
 function describeProposal(
@@ -130,8 +135,8 @@ function describeVote(model: ClusterModel, event: PlaybackEvent): string {
     return `${vote}: ${acceptedBy.length} of the ${model.acceptQuorum} votes needed.`;
   }
   const chosenBefore = model.chosenValues(stateBefore);
-  const repeat = chosenBefore.includes(value) ? ' again' : ' too';
-  const chosen = chosenBefore.length === 0 ? 'chosen' : `chosen${repeat}`;
+  const againOrToo = chosenBefore.includes(value) ? ' again' : ' too';
+  const chosen = chosenBefore.length === 0 ? 'chosen' : `chosen${againOrToo}`;
   return `${vote}. Now “${value}” is ${chosen}, by ${formatNameList(acceptedBy)}.`;
 }
 

@@ -15,8 +15,9 @@ export function runningServers({ cards: servers }: ClusterSnapshot): readonly Se
 }
 
 /**
- * Returns the messages in flight, except for sync requests that would change nothing. Messages to
- * running servers come before those to other servers. Within each part, the oldest comes first.
+ * Returns the messages in flight, except for sync requests (which ask a peer whether it is ahead)
+ * that would change nothing. Messages to running servers come before those to other servers. Within
+ * each part, the oldest comes first.
  */
 export function messagesToDeliver(cluster: ClusterSnapshot): readonly InFlightMessage[] {
   const running = runningServers(cluster).map(({ uid }) => uid);
@@ -43,8 +44,8 @@ export function serversWithWork(cluster: ClusterSnapshot): readonly ServerSnapsh
     } = server;
     // Only leaderless (EPaxos) servers have this list, because they run several instances at once.
     if (unchosenInstances !== undefined) return unchosenInstances.length > 0 || queueLength > 0;
-    const hasOpenValue = ownProposalId !== null || queueLength > 0 || acceptedId !== null;
-    return needsMaster || hasOpenValue || instanceNumber < latestInstance;
+    const hasUnfinishedProposal = ownProposalId !== null || queueLength > 0 || acceptedId !== null;
+    return needsMaster || hasUnfinishedProposal || instanceNumber < latestInstance;
   });
 }
 

@@ -82,16 +82,16 @@ const MAX_OUTAGE_SECONDS = 15;
 /** Generates the outage run for a seed. */
 export function generateOutage(kind: ClusterKind, seed: number, servers: number): Outage {
   const random = new Random(seed, 'outage');
-  const isDatabase = kind.store === true || kind.leaderless === true;
+  const isKeyValueStore = kind.store === true || kind.leaderless === true;
   const integerBetween = (min: number, max: number) => min + random.below(max - min + 1);
-  const keys = random.pick([1, 10, 1_000]);
+  const keyCount = random.pick([1, 10, 1_000]);
   return {
     seed,
     uids: [...'ABCDEFGHI'].slice(0, servers),
     saveMs: integerBetween(MIN_SAVE_MS, MAX_SAVE_MS),
     workload: {
       clients: CLIENT_COUNT,
-      keys: isDatabase ? keys : null,
+      keys: isKeyValueStore ? keyCount : null,
       isMixed: random.chance(0.5), // whether reads are mixed in with the writes
     },
     cause: random.pick(OUTAGE_CAUSES),
@@ -130,7 +130,10 @@ class OutageRun {
   readonly #resumeWithinMs: number;
   /** The simulator: its clock, its network and the servers' machines. */
   readonly #world: World;
-  /** The clients. Their `backlog` is the number of offered operations that have no answer yet. */
+  /**
+   * The clients. `offer` adds operations, each of which starts when a client is idle. `backlog` is
+   * the number of offered operations that have no answer yet.
+   */
   readonly #load: Load;
   #failure: string | null = null;
 
@@ -150,7 +153,7 @@ class OutageRun {
         const violation = invariants.observe(event);
         if (violation !== null) onViolation(violation.invariant, violation.why);
       },
-      // `wrong` reports the violations that only the simulator can see, such as an unsynced disk.
+      // `wrong` reports the violations that the trace does not show.
       wrong: onViolation,
     });
     this.#load = new Load(this.#world, workload, (why) => this.#fail(`a client failed: ${why}`));

@@ -15,9 +15,10 @@ import { type JsonLine, type JsonLinesFormat, JsonLinesReader } from './json-lin
 export const EVENTS_BEFORE_START = ['start', 'resume', 'fail', 'lost', 'reject', 'address'];
 
 const TRACE_FORMAT: JsonLinesFormat = {
+  // How messages refer to the file, and to the program that writes it.
   name: 'the trace',
   writer: 'server',
-  // Recognises the first line after a restart.
+  // Recognises the first line that a server writes after it starts or restarts.
   begins: mayFollowTornLine,
 };
 
@@ -176,7 +177,8 @@ export class TraceIterator implements Iterator<TraceEvent> {
         return this.#requestReread('was replaced');
       this.#pendingFiles = [this.path];
     }
-    // Lines may have been written between the last read and the rotation.
+    // Lines may have been written between the last read and the rotation. `end` returns a last
+    // line that is valid but lacks its newline.
     const line = file.next() ?? file.end();
     if (line !== null) this.#bufferEvent(line);
     return line !== null || this.#openNext();
@@ -216,7 +218,10 @@ function listTraceFiles(path: string): string[] {
   return [path];
 }
 
-/** Collects the names of all servers in a trace. Old traces do not list the cluster's members. */
+/**
+ * Collects the names of all servers in a trace. Only the oldest trace format needs this, because
+ * its events do not list the cluster's members.
+ */
 function readServers(path: string): readonly Uid[] {
   const uids = new Set<Uid>();
   for (const { value } of new JsonLinesReader(TRACE_FORMAT, path).all()) {

@@ -3,6 +3,8 @@
  * Draws a scene (see `scene.ts`), which is the picture of the cluster, into an element called the
  * stage. The caller makes servers, connections and messages interactive by supplying attributes and
  * listeners for their elements. `h` creates an HTML element.
+ *
+ * Each server is drawn as a box, its *card*. The *strip* above the scene shows the chosen values.
  */
 import type { Uid } from '../../../composable-paxos.ts';
 import type { Box, Size } from '../geometry.ts';
@@ -123,7 +125,7 @@ function nextMessageView(
   { message, ...box }: Box & { readonly message: SceneMessage },
   handlers: StageHandlers,
 ): HTMLElement {
-  const { type, id, instance, says: text, from, to } = message;
+  const { type, id: proposalId, instance, says: text, from, to } = message;
   return buttonOrDiv(
     handlers.message?.(message),
     {
@@ -132,7 +134,7 @@ function nextMessageView(
       'data-to': to,
       style: `${positionStyle(box)};${proposerHueStyle(scene, message)}`,
     },
-    h('b', `${formatMessageRoute(message)}  ${type} ${id}`),
+    h('b', `${formatMessageRoute(message)}  ${type} ${proposalId}`),
     h('span', instance === '' ? null : `${instance}: `, colouredTextView(scene, text)),
   );
 }
@@ -173,7 +175,7 @@ function chipView(
   omitsPayloads: boolean,
   handlers: StageHandlers,
 ) {
-  const { name, type, id, instance, carries: payload, to } = message;
+  const { name, type, id: proposalId, instance, carries: payload, to } = message;
   const isNext = scene.next === name;
   return buttonOrDiv(
     handlers.message?.(message),
@@ -186,7 +188,7 @@ function chipView(
     },
     h('span.to', `${formatMessageRoute(message)} `),
     `${type} `,
-    id === '' ? null : h('b', `${id} `),
+    proposalId === '' ? null : h('b', `${proposalId} `),
     omitsPayloads ? null : `${instance} ${payload}`.trim(),
   );
 }

@@ -48,6 +48,7 @@ function withRewrittenCommands(rewrite: (command: string, machine: KeyValue) => 
       return super.apply(rewrite(command, this), instanceNumber);
     }
   }
+  // The correct replica, except that it uses the state machine above.
   return class OtherMachineReplica extends SmallStoreReplica {
     protected override createMachine(): StateMachine {
       return new RewritingMachine();
@@ -55,7 +56,10 @@ function withRewrittenCommands(rewrite: (command: string, machine: KeyValue) => 
   };
 }
 
-/** In the simulator, each bug must cause a violation of one of its `invariants`. */
+/**
+ * The bugs, which all need a cluster with the `store` feature. In the simulator, each bug must
+ * cause a violation of one of its `invariants`.
+ */
 export const LOCK_BUGS = defineBugs(['store'], {
   'lock-ends-by-local-clock': {
     description: 'each server ends a lock when its own clock says so, without a log entry',
