@@ -88,6 +88,7 @@ export function knownChain(
   quorum: number,
 ): ChainState | null {
   if (instanceNumber === 1) return EMPTY_CHAIN;
+  // A peer's `catchup` message contains the state before its instance. `chainOf` extracts it.
   const [catchUp] = receivedByServer(inInstance(transcript, instanceNumber), 'catchup');
   if (catchUp !== undefined) return chainOf(catchUp.message);
 

@@ -30,8 +30,9 @@ import {
 /** A stage needs a few hundred datagrams at most. A server that sends more is in a loop. */
 export const MAX_DATAGRAMS = 3_000;
 /**
- * The values of the first byte that mark a datagram as binary (not JSON). A server that starts with
- * an empty disk sends a *storage query*, which asks a peer: "do you know me from an earlier run?"
+ * A first byte from `min` to `max` marks a datagram as binary (not JSON), and gives its type. Two
+ * types matter here. A server that starts with an empty disk sends a *storage query*, which asks a
+ * peer: "do you know me from an earlier run?" The peer answers with a *storage reply*.
  */
 export const CONTROL_BYTES = { min: 1, storageQuery: 4, storageReply: 5, max: 6 } as const;
 /** The second byte of a storage reply that means "no, I do not know you". */
@@ -44,6 +45,14 @@ const ENTRIES_BEFORE_WAIT = 2;
 const MAX_DATAGRAM_COLUMNS = 200;
 /** The cluster in this test runs without master leases. */
 const HAS_LEASES = false;
+
+/** The rules that a session cites in a `Mistake`. Each names a section of the documentation. */
+const RULE = {
+  retryDelays: 'retry',
+  binaryDatagrams: 'binary',
+  datagramFormat: 'datagrams',
+  howToRunServer: 'program',
+} as const satisfies Record<string, Rule>;
 
 /** A wait for the server under test. */
 export interface Wait {
@@ -119,7 +128,8 @@ export class Session {
     this.#record({ kind: 'received', peer: from, message });
     const cluster = isPeerMessage(message) ? clusterName(this.uids, HAS_LEASES) : null;
     const trailer = from === CLIENT ? '' : storageIdTrailerOf(from);
-    this.#testbed.send(from, encodeDatagram(this.#transcript.length, message, cluster, trailer));
+    const sequenceNumber = this.#transcript.length;
+    this.#testbed.send(from, encodeDatagram(sequenceNumber, message, cluster, trailer));
   }
 
   /** Sends a datagram that is not a valid message. The transcript shows its description. */
@@ -137,7 +147,8 @@ export class Session {
       const why =
         `${TESTED_UID} floods its peers: it has sent more than ${MAX_DATAGRAMS} datagrams ` +
         'in this stage. Wait before you send a message again.';
-      return this.fail(new Mistake('retry', why, this.#transcript.slice(-MAX_FLOOD_EVIDENCE)));
+      const evidence = this.#transcript.slice(-MAX_FLOOD_EVIDENCE);
+      return this.fail(new Mistake(RULE.retryDelays, why, evidence));
     }
     const [firstByte = 0] = datagram;
     if (firstByte === CONTROL_BYTES.storageQuery) {
@@ -180,8 +191,8 @@ export class Session {
     const hasSentMessage = this.#transcript.some(({ kind }) => kind === 'sent');
     const why = `${failure?.why}\nExpected: ${expectation.description}.`;
     // If the server has exited or never sent anything, show the documentation on how to run a
-    // server (the rule `program`).
-    const rule = failure?.isRunning && hasSentMessage ? expectation.rule : 'program';
+    // server.
+    const rule = failure?.isRunning && hasSentMessage ? expectation.rule : RULE.howToRunServer;
     throw new Mistake(rule, why, evidence);
   }
 
@@ -227,13 +238,13 @@ export class Session {
       'reply only in answer to a storage query (the byte 4), and always send the bytes 5 0 ' +
       '("I do not know you"): any other reply keeps a new server from starting.';
     const evidence = withoutRepeats(this.#transcript.filter(({ kind }) => kind === 'bytes'));
-    this.fail(new Mistake('binary', why, evidence));
+    this.fail(new Mistake(RULE.binaryDatagrams, why, evidence));
   }
 
   #reject(datagram: Uint8Array, reason: string): void {
     const text = shorten(new TextDecoder().decode(datagram).trimEnd(), MAX_DATAGRAM_COLUMNS);
     const why = `A server would reject this datagram of ${TESTED_UID}: ${reason}\n${text}`;
-    this.fail(new Mistake('datagrams', why));
+    this.fail(new Mistake(RULE.datagramFormat, why));
   }
 
   #record(entry: TranscriptEntry): void {
@@ -249,18 +260,18 @@ function withoutRepeats(entries: Transcript): Transcript {
 }
 
 /**
- * Returns the trailer that a real server appends to its datagrams. Here it has a made-up id for the
- * peer's own disk, and no disk ids of other servers.
+ * Returns the trailer that a real server appends to its datagrams. The trailer lists *storage ids*:
+ * random ids of the servers' saved states, by which peers notice a lost disk. Here it has a made-up
+ * id for the sender, and no ids of other servers.
  */
 function storageIdTrailerOf(uid: Uid): string {
   const id = uid.toLowerCase().repeat(8);
-  // `predatesId` and `olderPeers` concern disks from releases that had no disk ids.
   return encodeStorageIds({
     uid,
     id,
-    hasState: true,
-    predatesId: false,
-    olderPeers: [],
+    hasState: true, // the sender has saved a state on disk
+    predatesId: false, // the sender did not vote before it had a storage id
+    olderPeers: [], // no peer has run a software version without storage ids
     peers: {},
   });
 }

@@ -2,6 +2,9 @@
  * Finds the event at which a user's change to a consensus protocol prevents a failure. It compares
  * two *playbacks* of the same schedule (order of events): the original, which failed under the old
  * protocol, and the replay under the changed protocol.
+ *
+ * Each event belongs to a *round*: one proposer's attempt to get a value chosen. The sentences
+ * returned here are shown to the user, and "Before" in them means "under the old protocol".
  */
 import { completesQuorum, type Playback, type PlaybackEvent } from './playback.ts';
 
@@ -38,6 +41,7 @@ function describeDifference(
     if (kind === 'propose') return `Before, ${server} did not get this far.`;
     return completesQuorum(replay.model, event) ? 'Before, this vote never took place.' : null;
   }
+  // The value that was proposed in this round under the old protocol.
   const oldValue = old.stateAfter.rounds[round]?.value;
   if (old.isRefused !== isRefused) {
     if (old.isRefused) return `Before, ${server} refused here.`;

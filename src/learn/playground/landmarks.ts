@@ -31,9 +31,11 @@ function landmarkIndices(
       .filter((index) => index >= 0)
       .sort((a, b) => a - b);
   }
+  // A server emits `advance` when it moves on to a later instance.
+  const eventName = landmark === 'chosen' ? 'chosen' : 'advance';
   const seenInstances = new Set<number>();
   return events.flatMap((event, index) => {
-    const isLandmark = event.event === (landmark === 'chosen' ? 'chosen' : 'advance');
+    const isLandmark = event.event === eventName;
     if (!isLandmark || !('instanceNumber' in event) || seenInstances.has(event.instanceNumber))
       return [];
     seenInstances.add(event.instanceNumber);

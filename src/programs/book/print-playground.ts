@@ -1,7 +1,7 @@
 /**
- * Prints the playground's HTML for the documentation site. This runs in a child process, because
- * the build loads the Paxos sources, and a user's edits may have broken them. The optional argument
- * is a preview image's URL.
+ * Prints the playground's HTML for the documentation site (the *book*). This runs in a child
+ * process, because the build loads the Paxos sources, and a user's edits may have broken them. The
+ * optional argument is a preview image's URL.
  */
 import { SAME_DIRECTORY_BOOK_URL } from '../../learn/playground/site-paths.ts';
 import { describeError } from '../../shell/runtime/failure.ts';
@@ -9,7 +9,8 @@ import { describeError } from '../../shell/runtime/failure.ts';
 try {
   // Import dynamically, so that a syntax error is caught below and printed without a stack trace.
   const { buildPlayground } = await import('../play/build.ts');
-  process.stdout.write(await buildPlayground(process.argv[2] ?? null, SAME_DIRECTORY_BOOK_URL));
+  const previewImageUrl = process.argv[2] ?? null;
+  process.stdout.write(await buildPlayground(previewImageUrl, SAME_DIRECTORY_BOOK_URL));
 } catch (error) {
   console.error(describeError(error));
   process.exitCode = 1;

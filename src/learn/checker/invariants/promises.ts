@@ -25,7 +25,7 @@ export const PROMISES_ONLY_GROW: Invariant = {
     /** The last instance in which each server promised or accepted, across restarts. */
     const lastVoteOf = perServer(run, () => ({ instanceNumber: 0 }));
 
-    /** Checks that a rejoining server votes only in instances in which it has never voted. */
+    /** Checks that a rejoining server resumes voting only after the last instance it voted in. */
     const checkRejoin = (server: Server) => {
       const { votesFrom, instanceNumber, promisedId } = server.disk;
       const lastVote = lastVoteOf(server);
@@ -95,7 +95,7 @@ function checkMayVote(run: ObservedRun, { uid, serverBit, disk }: Server, instan
   );
 }
 
-/** Checks that no server name is reused: the new server would lack the old one's promises. */
+/** Checks that no server name (uid) is reused: the new server would lack the old one's promises. */
 function checkNameReuse(
   { initialMembers }: ObservedRun,
   { link, before: chainBefore, isAgain: isDuplicate }: ChosenLink,
