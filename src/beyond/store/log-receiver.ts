@@ -6,9 +6,9 @@
  * links are applied in instance order. When all have arrived, the server asks for more.
  *
  * If the peer no longer has the links, the server downloads a snapshot instead, with a sliding
- * window: it requests several parts (also called chunks) at once, and more as they
- * arrive. It retransmits unanswered requests. After a few attempts it starts over with another
- * peer, because the first may have crashed, taken a newer snapshot, or sent an invalid part.
+ * window: it requests several chunks at once, and more as they arrive. It retransmits unanswered
+ * requests. After a few attempts it starts over with another peer, because the first may have
+ * crashed, taken a newer snapshot, or sent an invalid chunk.
  *
  * A server without a state machine catches up with a `catchup` message: it copies a peer's latest
  * value and skips the links in between. A key-value store must apply every link, so it ignores that
@@ -30,7 +30,7 @@ import type { LogSender } from './log-sender.ts';
 import type { LinksMessage, SnapshotChunk } from './messages.ts';
 import { SnapshotDownload } from './snapshot-download.ts';
 
-/** The number of `links` messages after which the state is saved: half a sliding window. */
+/** The number of applied `links` messages after which the state is saved. */
 const MESSAGES_PER_SAVE = 8;
 /**
  * The limit on buffered out-of-order messages, as a multiple of `maxDatagramsInFlight`. Two peers
@@ -192,9 +192,10 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       const { wrong: error, head: completedHeader } = outcome;
       if (error !== undefined) return this.#rejectSnapshot(from, error);
       if (completedHeader !== undefined) return this.#install(incoming, completedHeader.chain);
-      // Saving the download in steps keeps each save short.
-      if (this.#download.markForSaveIfDue(this.charactersPerStep)) this.save();
-      this.#requestParts(incoming);
+      // Save whenever enough new text has arrived, which keeps each save short.
+      const minUnsavedCharacters = this.charactersPerStep;
+      if (this.#download.markForSaveIfDue(minUnsavedCharacters)) this.save();
+      this.#requestChunks(incoming);
     }
 
     /**
@@ -211,6 +212,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
         text.length > snapshotLength
       )
         return;
+      // The chunks fill a new, empty state. `knownServers` are the valid server names.
       this.#download.begin(from, chunk, this.createStateBuilder(), this.knownServers);
       const senderInstance = Math.max(this.#progress.senderInstance, instanceNumber);
       const { highestReportedInstance: previousHighest } = this.#progress;
@@ -219,8 +221,8 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       this.traceSnapshot('reading', instanceNumber, from, null); // the download has begun
     }
 
-    /** Requests as many parts as may be in flight, and repeats requests without an answer. */
-    #requestParts(incoming: IncomingSnapshot): void {
+    /** Requests as many chunks as may be in flight, and repeats requests without an answer. */
+    #requestChunks(incoming: IncomingSnapshot): void {
       const { from } = incoming;
       const requestAt = (offset: number): PeerMessage => {
         return {
@@ -239,8 +241,9 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     #install(incoming: IncomingSnapshot, chain: ChainState): void {
       const { from, instanceNumber, state } = incoming;
       // If the beginning of the snapshot is on disk, save the rest too, however short it is.
-      const minCharacters = 0;
-      if (incoming.isPartlySaved && this.#download.markForSaveIfDue(minCharacters)) this.save();
+      const minUnsavedCharacters = 0;
+      if (incoming.isPartlySaved && this.#download.markForSaveIfDue(minUnsavedCharacters))
+        this.save();
       // Reuse the object that was saved. The journal (write-ahead log) detects changes by object
       // identity, so it will not write the text again.
       const snapshot = this.#download.prefixToSave ?? incoming.parsedPrefix;
@@ -251,7 +254,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       this.requestFrom(from); // the sender may have links after its snapshot
     }
 
-    /** Handles an invalid snapshot part: reports it, and tries the next peer after a delay. */
+    /** Handles an invalid snapshot chunk: reports it, and tries the next peer after a delay. */
     #rejectSnapshot(from: Uid, why: string): void {
       // This makes `isCatchingUp` false.
       this.#progress = { ...this.#progress, lastReceivedAtMs: Number.NEGATIVE_INFINITY };

@@ -11,8 +11,8 @@
  */
 
 /**
- * Matches a version of a key: the instance of its latest change, like 17. If one instance changes a
- * key several times, the later versions are 17.2, 17.3 and so on.
+ * Matches a version of a key: the Paxos instance that chose its latest change, like 17. If one
+ * instance changes a key several times, the later versions are 17.2, 17.3 and so on.
  */
 export const KEY_VERSION_PATTERN = '[1-9][0-9]{0,15}(?:\\.[1-9][0-9]{0,15})?';
 
@@ -24,8 +24,10 @@ const FIELD_PATTERNS = {
   owner: '[!#-~]+',
   token: '[0-9]+',
   count: '[0-9]+',
+  // The duration of a lock, and the instance in which the lock was acquired or last renewed.
   ms: '[0-9]+',
   since: '[0-9]+',
+  // The position of the command that failed in a transaction, and that command's result.
   part: '[0-9]+',
   why: '.*',
 } as const;
@@ -55,11 +57,11 @@ const TEMPLATES = {
   held: 'held by {owner}, token {token}',
   /** No client holds the lock. */
   notHeld: 'the lock is not held',
-  /** The answer to a `lock` query. */
+  /** The answer to the query `lock`, which asks who holds a lock. */
   heldFor: 'held by {owner}, token {token}, for {ms} ms since instance {since}',
   /** The limit on the number of locks is reached. */
   manyLocks: '{count} locks are held already',
-  /** An `expire` came too late: the lock was renewed, or has a new holder. */
+  /** An `expire` command did not release a lock, because it was renewed or has a new holder. */
   renewed: 'renewed or taken meanwhile',
   /** A failed transaction: command number `part` failed, with the result `why`. */
   part: 'part {part}: {why}',

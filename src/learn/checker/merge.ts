@@ -40,12 +40,12 @@ class Source {
     this.#trace = trace;
   }
 
-  get next(): TraceEvent | undefined {
+  get nextEvent(): TraceEvent | undefined {
     return this.#buffer[this.#consumed];
   }
 
   /** The number of buffered events that are not consumed yet. */
-  get readAhead(): number {
+  get bufferedCount(): number {
     return this.#buffer.length - this.#consumed;
   }
 
@@ -104,15 +104,15 @@ export class Merge {
   next(): TraceEvent | undefined {
     let isAnyExhausted = false;
     for (const source of this.#sources) {
-      if (source.next === undefined && !this.#read(source)) isAnyExhausted = true;
+      if (source.nextEvent === undefined && !this.#read(source)) isAnyExhausted = true;
     }
     const ready = this.#earliest((event) => !this.#mustWaitForSend(event));
     const source = ready ?? this.#earliest(() => true);
-    const event = source?.next;
+    const event = source?.nextEvent;
     if (source === null || event === undefined) return undefined;
     // If a trace has no more events yet, or a send is missing, an earlier event may still appear.
-    const mayWait = isAnyExhausted || ready === null;
-    if (mayWait && this.#isSafeToEmit?.(event) === false) return undefined;
+    const mayMissEarlierEvent = isAnyExhausted || ready === null;
+    if (mayMissEarlierEvent && this.#isSafeToEmit?.(event) === false) return undefined;
     // Note the first datagram whose sender's trace ends before the send.
     if (this.#findTruncatedSender(event) !== null) this.firstReceiveWithoutSend ??= event;
     source.take();
@@ -139,7 +139,7 @@ export class Merge {
     let earliest: Source | null = null;
     let atMs = Number.POSITIVE_INFINITY;
     for (const source of this.#sources) {
-      const event = source.next;
+      const event = source.nextEvent;
       if (event === undefined || event.at >= atMs || !predicate(event)) continue;
       earliest = source;
       atMs = event.at;
@@ -158,12 +158,12 @@ export class Merge {
     if (this.#bufferedSends.has(key)) return true;
     const source = this.#sourceByServer.get(event.from);
     if (source === undefined || this.#emittedSends.has(key)) return false;
-    while (source.readAhead < MAX_READ_AHEAD && this.#read(source)) {
+    while (source.bufferedCount < MAX_READ_AHEAD && this.#read(source)) {
       if (this.#bufferedSends.has(key)) return true;
     }
     if (this.#isSafeToEmit !== null) return !this.#isSafeToEmit(event);
     // The send is in no trace. If the sender's trace was cut off, emit its remaining events first.
-    return this.#findTruncatedSender(event)?.next !== undefined;
+    return this.#findTruncatedSender(event)?.nextEvent !== undefined;
   }
 
   /** Returns the sender's trace if it ends before the send of this datagram, or else null. */
@@ -178,7 +178,7 @@ export class Merge {
     // A lower sequence number proves nothing, because the sender may have restarted after the end
     // of its trace. In that case we know that the send is missing only if all of the sender's
     // events were emitted, and `#emittedSends` has never evicted an entry.
-    const isSendMissing = source.next === undefined && !this.#emittedSends.hasEvicted;
+    const isSendMissing = source.nextEvent === undefined && !this.#emittedSends.hasEvicted;
     return isSendMissing ? source : null;
   }
 }

@@ -109,9 +109,9 @@ interface Configuration {
   /** The operations in flight that are already linearized. */
   readonly linearized: Set<Operation>;
   /** How many writes with unknown outcomes are used, for each value that is still to be read. */
-  readonly unknownUsed: Map<string | null, number>;
+  readonly unknownWritesUsed: Map<string | null, number>;
   /** The head of the linked list of the register's changes. Used to explain a failure. */
-  readonly latest: RegisterChange;
+  readonly latestChange: RegisterChange;
   /** Whether a later read needs a value that no remaining write can provide. */
   readonly isDeadEnd: boolean;
 }
@@ -137,8 +137,8 @@ class Sweep {
       value: null,
       overwrittenMs: Number.NEGATIVE_INFINITY,
       linearized: new Set(),
-      unknownUsed: new Map(),
-      latest: { value: null, forcedBy: null, previous: null },
+      unknownWritesUsed: new Map(),
+      latestChange: { value: null, forcedBy: null, previous: null },
       isDeadEnd: false,
     },
   ];
@@ -169,11 +169,11 @@ class Sweep {
         this.#onCall(operation);
         continue;
       }
-      const [first] = this.#configurations;
+      const [configurationBefore] = this.#configurations;
       this.#onReturn(operation);
       if (this.#configurations.length > 0) continue;
       if (!this.#isExhaustive) throw new UndecidedError();
-      return this.#explain(operation, first?.latest ?? null);
+      return this.#explain(operation, configurationBefore?.latestChange ?? null);
     }
     return null;
   }
@@ -228,7 +228,7 @@ class Sweep {
     const stats = this.#statsFor(value);
     stats.readsNotYetReturned -= 1;
     if (stats.readsNotYetReturned > 0) return;
-    for (const { unknownUsed } of configurations) unknownUsed.delete(value);
+    for (const { unknownWritesUsed } of configurations) unknownWritesUsed.delete(value);
   }
 
   /** Linearizes the operation that is returning now, and returns the resulting configurations. */
@@ -256,8 +256,8 @@ class Sweep {
     const { value } = returning;
     const isDeadEnd =
       from.isDeadEnd || (value !== from.value && this.#isUnobtainable(from.value, to));
-    const latest = { value, forcedBy: returning, previous: from.latest };
-    return { ...to, value, overwrittenMs: atMs, latest, isDeadEnd };
+    const latestChange = { value, forcedBy: returning, previous: from.latestChange };
+    return { ...to, value, overwrittenMs: atMs, latestChange, isDeadEnd };
   }
 
   /**
@@ -268,16 +268,16 @@ class Sweep {
     const { value } = returning;
     const pending = this.#pendingWithValue(value, from).filter(({ call }) => call <= atMs);
     const reads = pending.filter(({ op }) => op === 'read');
-    const [first] = pending.filter(({ op }) => op === 'write').sort(byReturn);
-    const writer = returning.op === 'write' ? returning : first;
+    const [firstToReturn] = pending.filter(({ op }) => op === 'write').sort(byReturn);
+    const writer = returning.op === 'write' ? returning : firstToReturn;
     if (writer !== undefined)
       return { ...from, linearized: new Set([...from.linearized, ...reads, writer]) };
 
-    const count = from.unknownUsed.get(value) ?? 0;
+    const count = from.unknownWritesUsed.get(value) ?? 0;
     const unknownCall = this.#statsFor(value).unknownWriteCallsMs[count];
     if (unknownCall === undefined || unknownCall > atMs) return null;
-    const unknownUsed = new Map(from.unknownUsed).set(value, count + 1);
-    return { ...from, linearized: new Set([...from.linearized, ...reads]), unknownUsed };
+    const unknownWritesUsed = new Map(from.unknownWritesUsed).set(value, count + 1);
+    return { ...from, linearized: new Set([...from.linearized, ...reads]), unknownWritesUsed };
   }
 
   /** Returns the operations in flight with this value that are not linearized yet. */
@@ -298,7 +298,7 @@ class Sweep {
     const { writesNotYetCalled, unknownWriteCallsMs } = this.#statsFor(value);
     if (
       writesNotYetCalled > 0 ||
-      unknownWriteCallsMs.length > (configuration.unknownUsed.get(value) ?? 0)
+      unknownWriteCallsMs.length > (configuration.unknownWritesUsed.get(value) ?? 0)
     )
       return false;
     if (this.#pendingWithValue(value, configuration).some(({ op }) => op === 'write')) return false;
@@ -345,8 +345,8 @@ class Sweep {
    * before the last overwrite, so that a read can use them in either place.
    */
   #hasEnoughUnknownWrites(candidate: Configuration, other: Configuration): boolean {
-    for (const [value, count] of candidate.unknownUsed) {
-      if (count <= (other.unknownUsed.get(value) ?? 0)) continue;
+    for (const [value, count] of candidate.unknownWritesUsed) {
+      if (count <= (other.unknownWritesUsed.get(value) ?? 0)) continue;
       const { unknownWriteCallsMs, readsNotYetReturned } = this.#statsFor(value);
       const lastNeededCallMs = unknownWriteCallsMs[count + readsNotYetReturned - 1];
       if (lastNeededCallMs === undefined || lastNeededCallMs > candidate.overwrittenMs)
@@ -358,15 +358,15 @@ class Sweep {
   /**
    * Explains a failure. It is always a read that fails, because a write can always be linearized.
    */
-  #explain(read: Operation, latest: RegisterChange | null): string {
+  #explain(read: Operation, latestChange: RegisterChange | null): string {
     const value = quote(read.value);
     let overwrite: RegisterChange | null = null;
-    let step = latest;
-    while (step !== null && step.value !== read.value) {
-      overwrite = step;
-      step = step.previous;
+    let change = latestChange;
+    while (change !== null && change.value !== read.value) {
+      overwrite = change;
+      change = change.previous;
     }
-    if (step !== null && overwrite !== null) return this.#explainStale(read, step, overwrite);
+    if (change !== null && overwrite !== null) return this.#explainStale(read, change, overwrite);
 
     const writes = this.#history.filter(
       (operation) => operation.op === 'write' && operation.value === read.value,

@@ -140,10 +140,11 @@ function formatProposal(event: {
 /** Captions a promise. If a server makes a promise to itself, it is starting a round. */
 function captionPromise(event: EventOf<'promise'>, turn: readonly TraceEvent[]): Caption {
   if (event.to === event.server) return plain(`prepares ${formatProposal(event)}`);
-  const answer = turn.find(isPromise)?.message as Promised | undefined;
-  const { lastAcceptedId = null, lastAcceptedValue = null } = answer ?? {};
+  const promise = turn.find(isPromise)?.message as Promised | undefined;
+  const { lastAcceptedId = null, lastAcceptedValue = null } = promise ?? {};
   const before = `promises ${formatProposal(event)}`;
   if (lastAcceptedId === null || lastAcceptedValue === null) return plain({ before });
+  // The promise reports the proposal that the server has already accepted: `has 1.B` and a value.
   return plain({ before: `${before}, has ${formatId(lastAcceptedId)} `, value: lastAcceptedValue });
 }
 
@@ -155,8 +156,8 @@ function isPromise(event: TraceEvent): event is EventOf<'send'> {
 function captionRefuse(event: EventOf<'refuse'>): Caption {
   const { to, server, promisedId } = event;
   const promised = formatId(promisedId);
-  if (to === server) return plain(`skips ${formatProposal(event)}, promised ${promised}`);
-  return plain(`refuses ${formatProposal(event)}, promised ${promised}`);
+  const action = to === server ? 'refuses its own proposal' : 'refuses';
+  return plain(`${action} ${formatProposal(event)}, promised ${promised}`);
 }
 
 /** Captions an acceptance. Skips the server's own proposals, which `captionSend` captions. */
@@ -188,6 +189,7 @@ function captionSend(
 function captionUpdate(event: EventOf<'update'>, turn: readonly TraceEvent[]): Caption | null {
   const { what: change, value, waiting: queueLength, why } = event;
   switch (change) {
+    // A queued value gets a caption only if it must wait, instead of starting a round at once.
     case 'queued': {
       const startsRound = turn.some(({ event: name }) => name === 'promise' || name === 'lead');
       if (startsRound) return null;
@@ -209,14 +211,14 @@ function captionUpdate(event: EventOf<'update'>, turn: readonly TraceEvent[]): C
 function captionForward(event: EventOf<'forward'>): Caption | null {
   const { what: step, value, to, server, why } = event;
   switch (step) {
-    case 'held':
+    case 'held': // the value must wait for a master, or for earlier values
       return muted({ before: 'holds ', value, after: `: ${why}` });
     case 'sent':
       return to === server ? null : muted({ before: 'forwards ', value, after: ` to ${to}` });
     case 'chosen':
       return null;
     default:
-      return error({ before: 'gives up ', value, after: `: ${why}` });
+      return error({ before: 'gives up forwarding ', value, after: `: ${why}` });
   }
 }
 
@@ -252,6 +254,7 @@ function captionOther(event: TraceEvent, turn: readonly TraceEvent[]): Caption |
       return captionSnapshot(event);
     case 'crash':
       return alarm(`CRASH${describeCrashPoint(event)}: ${describeCrashLoss(event)}`);
+    // The server stops itself, because it cannot continue safely.
     case 'fail':
       return alarm(`FAILS: ${event.why}`);
     case 'stop':
@@ -307,12 +310,15 @@ function captionTimer({ why }: EventOf<'timer'>, turn: readonly TraceEvent[]): C
   return muted(sentType === undefined || isNew ? why : `no quorum yet: ${sentType} again`);
 }
 
-/** Captions a successful phase 1. Returns null for a master, which skips that phase. */
+/**
+ * Captions a successful phase 1. In `2 of 3: LEADS 2.A`, two of three servers have promised, so the
+ * proposer may start phase 2. Returns null for a master, which skips phase 1.
+ */
 function captionLead(event: EventOf<'lead'>): Caption | null {
-  const { proposalId, count: promiseCount, servers, bound: adoptedValue } = event;
+  const { proposalId, count: promiseCount, servers: serverCount, bound: adoptedValue } = event;
   if (promiseCount === 0) return null;
   const adoption = adoptedValue === null ? '' : ', adopts a value';
-  return strong(`${promiseCount} of ${servers}: LEADS ${formatId(proposalId)}${adoption}`);
+  return strong(`${promiseCount} of ${serverCount}: LEADS ${formatId(proposalId)}${adoption}`);
 }
 
 /** Captions a catch-up. An advance by one log entry is covered by the `chosen` caption. */
@@ -341,12 +347,13 @@ function captionLease(event: EventOf<'lease'>): Caption | null {
     case 'wanted': // the server requests the lease
       if (isHolder) return plain('asks for its lease again');
       if (holder === null) return plain('no master: asks for the lease');
+      // Another server held the lease, and this server now asks to become master.
       return plain(`lease of ${holder} over: asks for it`);
     case 'handing back':
       return plain('hands its lease back');
     case 'ours': // the server has acquired the lease
       return strong(`MASTER for ${(durationMs / 1_000).toFixed(1)} s`);
-    case 'unknown': // the server does not know how old the lease is
+    case 'unknown': // the server does not know when the lease began
       return muted(isHolder ? 'its lease may be over' : `${holder} may be master: waits`);
     case 'over':
       if (isHolder) return strong('lease over: NO LONGER MASTER');
@@ -395,7 +402,7 @@ function describeCrashLoss({ lost }: EventOf<'crash'>): string {
     case 'save':
       return 'memory and the latest save lost';
     case 'file':
-      return 'memory lost, and the file is empty';
+      return 'memory lost, and the state file is empty';
     case 'disk':
       return 'memory and disk lost';
     default:
@@ -403,6 +410,7 @@ function describeCrashLoss({ lost }: EventOf<'crash'>): string {
   }
 }
 
-function describeCrashPoint({ where }: EventOf<'crash'>): string {
-  return where === 'now' ? '' : ` at ${where}`;
+/** Names the point at which a simulation injected the crash. `now` means no particular point. */
+function describeCrashPoint({ where: crashPoint }: EventOf<'crash'>): string {
+  return crashPoint === 'now' ? '' : ` at ${crashPoint}`;
 }

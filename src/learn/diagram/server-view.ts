@@ -4,7 +4,7 @@
  * state as a coloured stripe on the server's time line, and in the side panel.
  */
 
-import { chainOf } from '../../beyond/store/links.ts';
+import { chainOf as chainStateOf } from '../../beyond/store/links.ts';
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import { type ChainState, EMPTY_CHAIN, type Link } from '../../chain.ts';
 import type { AcceptorState, ProposalId, Uid } from '../../composable-paxos.ts';
@@ -113,7 +113,7 @@ function applyEvent(before: ServerView, event: TraceEvent): ServerView {
       return before.condition === 'absent' ? fromSavedState(event.state) : before;
     case 'stop':
     case 'crash':
-    case 'fail':
+    case 'fail': // the server has stopped itself, because it cannot continue safely
       return viewAfterCrash(before);
     case 'save':
       return { ...before, ...acceptorFields(event) };
@@ -156,7 +156,7 @@ function fromSavedState(state: ServerState): ServerView {
     ...NOT_STARTED_VIEW,
     condition: 'idle',
     ...acceptorFields(state),
-    chain: chainOf(state),
+    chain: chainStateOf(state),
   };
 }
 
@@ -195,8 +195,8 @@ function afterLease(before: ServerView, event: EventOf<'lease'>): ServerView {
     case 'theirs': // another server has acquired it
       return { ...before, holder };
     case 'unknown':
-      // The age of the lease is unknown, so the server no longer relies on its own lease. Another
-      // server's lease still counts.
+      // The server does not know when the lease began, as after a restart. It then does not rely on
+      // its own lease, but another server's lease still counts.
       return { ...before, holder: holder === server ? null : holder };
     case 'wanted': // this server requests the lease
       return { ...before, holder: before.holder === server ? server : null };

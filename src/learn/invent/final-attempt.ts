@@ -36,7 +36,7 @@ export function simulateFinalAttempt(
   const promisedBy = survivors.filter((uid) => {
     return model.protocol.prepare(state.memories[uid] as AcceptorMemory, id.number) !== null;
   });
-  const withoutProposal = {
+  const phase1Result = {
     down: crashedServer,
     up: survivors,
     id,
@@ -44,15 +44,16 @@ export function simulateFinalAttempt(
     value: null,
     acceptedBy: [],
   };
-  if (promisedBy.length < model.prepareQuorum) return withoutProposal;
+  if (promisedBy.length < model.prepareQuorum) return phase1Result;
   // Add the extra round as null, which marks a round that has not begun.
   const beforePrepare = { ...state, rounds: [...state.rounds, null] };
   const promiseQuorum = promisedBy.slice(0, model.prepareQuorum);
+  // Run phase 1. `asked` lists the servers whose promises the proposer receives.
   const afterPrepare = extendedModel.applyStep(beforePrepare, { round, asked: promiseQuorum });
-  if (afterPrepare === null) return withoutProposal;
+  if (afterPrepare === null) return phase1Result;
   const acceptedBy = survivors.filter(
     // `applyStep` returns null if the server refuses.
     (acceptor) => extendedModel.applyStep(afterPrepare, { round, acceptor }) !== null,
   );
-  return { ...withoutProposal, value: afterPrepare.rounds[round]?.value ?? null, acceptedBy };
+  return { ...phase1Result, value: afterPrepare.rounds[round]?.value ?? null, acceptedBy };
 }

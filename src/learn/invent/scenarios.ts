@@ -19,7 +19,7 @@ import type { Counterexample, Trial } from './trials.ts';
 /**
  * One configuration of the model checker. `proposers` has one letter per round: `ABA` means A, then
  * B, then A again. `isOneDown` adds the check that a value can still be chosen with any one server
- * down.
+ * down. `firstId` is the proposal number of the first round; each later round adds 1.
  */
 export type Scenario = Trial & ModelOptions;
 
@@ -122,13 +122,14 @@ export function runScenario(protocol: Protocol, scenario: Scenario): ScenarioOut
  * names of the servers get the same key, which makes five servers small enough to search.
  */
 function createStateKey(model: ClusterModel, usesSymmetry: boolean): (state: State) => string {
-  const shortKeys = new Map<string, number>();
+  // Numbers each distinct acceptor state, to keep the keys short.
+  const acceptorStateNumbers = new Map<string, number>();
   return ({ memories, rounds }) => {
     const servers = model.servers.map((uid) => {
       const key = memoryKey(memories[uid] as AcceptorMemory);
-      if (!shortKeys.has(key)) shortKeys.set(key, shortKeys.size);
+      if (!acceptorStateNumbers.has(key)) acceptorStateNumbers.set(key, acceptorStateNumbers.size);
       const votes = rounds.map((round) => (round?.acceptedBy.includes(uid) ? 'y' : 'n'));
-      return `${shortKeys.get(key)}${votes.join('')}`;
+      return `${acceptorStateNumbers.get(key)}${votes.join('')}`;
     });
     if (usesSymmetry) servers.sort();
     return `${servers.join('')} ${rounds.map((round) => round?.value).join()}`;

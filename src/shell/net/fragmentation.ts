@@ -37,7 +37,7 @@ const PROBE_INTERVAL_MS = 1_000;
 const LEGACY_PROBE_INTERVAL_MS = 10_000;
 /** How long an acknowledged probe counts as proof that datagrams of its length arrive. */
 const PROBE_RESULT_TTL_MS = 60_000;
-/** After this much silence a peer may have restarted, possibly with another version. */
+/** After this much silence a peer may have restarted, possibly with another release. */
 const SILENCE_MS = 1_000;
 /** The maximum number of fragments per message. The longest valid message needs fewer. */
 const MAX_FRAGMENTS = 64;
@@ -101,8 +101,8 @@ export class Fragmenter {
   }
 
   /**
-   * Sends a message with `sendDatagram`, in fragments if it is too long for the network or for this
-   * system.
+   * Sends a message with `sendDatagram`, in fragments if it is too long for the network or for the
+   * operating system.
    */
   send(
     to: string,
@@ -170,8 +170,9 @@ export class Fragmenter {
       return { whole: addFragment(peer, number, index, count, fragment), answer: null };
     }
     // This is an acknowledgement, whose number field holds the length of the probe.
-    if (number >= peer.maxAckedBytes || now >= peer.maxAckedAtMs + PROBE_RESULT_TTL_MS) {
-      peer.maxAckedBytes = number;
+    const ackedBytes = number;
+    if (ackedBytes >= peer.maxAckedBytes || now >= peer.maxAckedAtMs + PROBE_RESULT_TTL_MS) {
+      peer.maxAckedBytes = ackedBytes;
       peer.maxAckedAtMs = now;
     }
     return { whole: null, answer: null };
@@ -233,21 +234,21 @@ function withHeader(
 /** Stores a fragment. Returns the reassembled message if it is now complete, and otherwise null. */
 function addFragment(
   { incomplete }: Peer,
-  number: number,
+  messageNumber: number,
   index: number,
   count: number,
   fragment: Uint8Array,
 ): Uint8Array | null {
   if (index >= count || count > MAX_FRAGMENTS || fragment.length > SAFE_DATAGRAM_BYTES) return null;
-  const fragments = incomplete.get(number) ?? new Array(count).fill(undefined);
+  const fragments = incomplete.get(messageNumber) ?? new Array(count).fill(undefined);
   if (fragments.length !== count) return null;
   fragments[index] = fragment;
-  incomplete.set(number, fragments);
+  incomplete.set(messageNumber, fragments);
   if (fragments.includes(undefined)) {
     const [oldest] = incomplete.keys();
     if (incomplete.size > MAX_INCOMPLETE && oldest !== undefined) incomplete.delete(oldest);
     return null;
   }
-  incomplete.delete(number);
+  incomplete.delete(messageNumber);
   return Buffer.concat(fragments as Uint8Array[]);
 }

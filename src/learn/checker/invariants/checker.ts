@@ -19,7 +19,7 @@ import { LeaderlessInvariants, type LeaderlessViolation } from './one-order.ts';
 export interface Violation {
   /** The number of the invariant. */
   readonly invariant: number;
-  /** What the invariant requires. */
+  /** The statement of the invariant, in one sentence. */
   readonly sentence: string;
   /** The violating event; null if an end-of-run check failed. */
   readonly event: TraceEvent | null;
@@ -66,13 +66,17 @@ export class Invariants {
   readonly #uids: readonly Uid[];
   /** The separate checker for EPaxos, which has no single log. Null in a Multi-Paxos run. */
   #leaderless: LeaderlessInvariants | null = null;
-  /** The checks for each kind of event, causes first. */
+  /**
+   * The checks for each kind of event, causes first. Two keys are not events: the `choose` checks
+   * run when a log entry is chosen, and the `end` checks at the end of the run.
+   */
   readonly #checks: ReadonlyMap<string, readonly Check[]>;
 
   /**
    * `uids` are all servers of the cluster, and `traced` those whose events will be observed. If a
-   * server is not traced, the checks that need its events are skipped. They check that a quorum
-   * accepted a value, that a client requested the value, and that a reply agrees with the log.
+   * server is not traced, the checks that need its events are skipped. These are the checks that a
+   * quorum accepted a value, that a client requested the value, and that a reply agrees with the
+   * log.
    *
    * `resumed` holds the initial states of traces that begin in the middle of a run. What happened
    * before these states is not checked. `clocks` describes the servers' clock drift, which is known
@@ -106,10 +110,10 @@ export class Invariants {
     const isStart = event.event === 'start' || event.event === 'resume';
     // `layers` names the server's mixins. The mixin `Leaderless` implements EPaxos.
     if (isStart && event.layers.includes('Leaderless')) {
-      const { areAllServersTraced, hasTraceGap } = this.#run;
+      const { areAllServersTraced, hasTraceGap: beganMidRun } = this.#run;
       this.#leaderless ??= new LeaderlessInvariants(
         this.#uids,
-        areAllServersTraced && !hasTraceGap,
+        areAllServersTraced && !beganMidRun,
       );
     }
     if (this.#leaderless !== null)

@@ -47,6 +47,10 @@ function checkAgainstDisk(message: Prepare | Promised | Accepted, disk: DiskStat
   return describeUnsaved(message, `says accepted ${saved}, not ${reported}`);
 }
 
+/**
+ * Describes a violation, as in `the server sends promise 2.A in instance 1 before saving its state:
+ * the disk says promised 1.B`. `diskContents` is the text after `the disk`.
+ */
 function describeUnsaved(message: Prepare | Promised | Accepted, diskContents: string): string {
   const { type, proposalId, instanceNumber } = message;
   const sent = `${type} ${formatOptionalId(proposalId)} in instance ${instanceNumber}`;

@@ -4,18 +4,19 @@ import type { LessonFollowUp } from '../lesson-follow-ups.ts';
 import { SAME_DIRECTORY_BOOK_URL, sitePathOf } from '../site-paths.ts';
 import { h as createElement } from './dom.ts';
 
-/** Renders a paragraph that refers to a section of the book. */
+/** Renders a paragraph that refers to a `section` of the book, such as `README.adoc#algorithm`. */
 export function bookReferenceView({
   section,
   heading,
 }: Pick<LessonFollowUp, 'section' | 'heading'>) {
   const [file] = section.split('#');
-  // The `data-book` attribute of the body holds the book's base URL.
+  // The `data-book` attribute of the body holds the book's base URL. That URL is
+  // `SAME_DIRECTORY_BOOK_URL` if this page is published in the same site as the book.
   const isSameSite = document.body.dataset['book'] === SAME_DIRECTORY_BOOK_URL;
   const label = isSameSite ? `“${heading}”` : `“${heading}” in ${file}`;
   const href = bookUrlOf(section);
   const reference = href === null ? label : createElement('a', { href, target: '_blank' }, label);
-  return createElement('p.quiet', 'Read on in the book: ', reference);
+  return createElement('p.quiet', 'Read more in the book: ', reference);
 }
 
 /** Renders a link to the book's first page, for a header. Returns null if the URL is unknown. */

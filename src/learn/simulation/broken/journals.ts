@@ -4,7 +4,9 @@
  * names by which the simulator's flag `--break` selects a bug. `description` says what the bug
  * does.
  *
- * The journal has one line per save. A line is *torn* if a crash interrupted its write.
+ * The journal has one line per save. A line is *torn* if a crash interrupted its write. The
+ * file is preallocated with zeros, which later lines overwrite. Compaction replaces the journal
+ * with a new file.
  */
 
 import { INVARIANT } from '../../checker/invariants/numbers.ts';
@@ -12,7 +14,10 @@ import { JOURNAL_STEP } from '../disk.ts';
 import { FAULT } from '../fault-names.ts';
 import { defineBugs } from './layers.ts';
 
-/** Under the injected `faults`, each bug must cause a violation of one of its `invariants`. */
+/**
+ * The bugs for a cluster with the feature `journal`. Under the injected `faults` (by default, any),
+ * each bug must cause a violation of one of its `invariants`.
+ */
 export const JOURNAL_BUGS = defineBugs(['journal'], {
   'said-before-sync': {
     description: 'a server acts on a line of the journal before the line is fsynced',
