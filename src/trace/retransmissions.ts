@@ -19,7 +19,7 @@ const ANSWERS: Readonly<Record<string, readonly string[]>> = {
   prepare: ['promise'],
   accept: ['accepted', 'accepted_id'],
   pre_accept: ['pre_accepted'],
-  rejoin_request: ['rejoin_answer'],
+  rejoin_request: ['rejoin_answer'], // sent by a server that has lost its disk
 };
 const RETRANSMITTED_TYPES = new Set(Object.entries(ANSWERS).flat(2));
 /** A turn that has only these events has changed nothing. */
@@ -59,8 +59,8 @@ export class RetransmissionFilter {
   readonly #counts = new RecentMap<string, MessageCount>(REMEMBERED_MESSAGES);
   /** This turn's events, held back in case it is only a retransmission; null once it is shown. */
   #held: TraceEvent[] | null = [];
-  /** Whether this turn contains a retransmission that should be hidden. */
-  #hasRepeat = false;
+  /** Whether this turn has an event to hide, such as a retransmission that was shown before. */
+  #hasRedundantEvent = false;
   /**
    * The sequence number of the last hidden datagram. If a later turn reports that datagram as lost,
    * the report is hidden too.
@@ -78,9 +78,11 @@ export class RetransmissionFilter {
   show(event: TraceEvent): void {
     const count =
       event.event === 'send' || event.event === 'receive' ? this.#countMessage(event) : null;
-    const isRepeat = this.#isFutile(event) || (count !== null && count.times > MAX_TIMES_SHOWN);
-    this.#hasRepeat ||= isRepeat || (event.event === 'lost' && event.seq === this.#hiddenSeq);
-    if (this.#isVerbose || !(isRepeat || ROUTINE_EVENTS.has(event.event))) this.#release();
+    const isRedundant = this.#isFutile(event) || (count !== null && count.times > MAX_TIMES_SHOWN);
+    this.#hasRedundantEvent ||=
+      isRedundant || (event.event === 'lost' && event.seq === this.#hiddenSeq);
+    if (this.#isVerbose || !(isRedundant || ROUTINE_EVENTS.has(event.event)))
+      this.#showHeldEvents();
     if (this.#held === null) this.#lines.show(event);
     else this.#held.push(event);
 
@@ -90,21 +92,21 @@ export class RetransmissionFilter {
 
   /** Ends the turn. The caller must call this after each one. */
   endTurn(): void {
-    if (!this.#hasRepeat) this.#release();
+    if (!this.#hasRedundantEvent) this.#showHeldEvents();
     this.#hiddenSeq =
       this.#held?.findLast((event) => event.event === 'send')?.seq ?? this.#hiddenSeq;
     this.#held = [];
-    this.#hasRepeat = false;
+    this.#hasRedundantEvent = false;
     this.#lines.endTurn();
   }
 
   /** Shows the events that were held, and lets the rest of the turn through. */
-  #release(): void {
+  #showHeldEvents(): void {
     for (const event of this.#held ?? []) this.#lines.show(event);
     this.#held = null;
   }
 
-  /** Returns true for a step of a first phase that cannot succeed without the missing servers. */
+  /** Returns true for a step of phase 1 that cannot succeed without the missing servers. */
   #isFutile(event: TraceEvent): boolean {
     if (this.#missing === null) return false;
     // The first message from a missing server is always shown.
@@ -149,8 +151,9 @@ export class RetransmissionFilter {
     if (provesQuorum(event) || event.event === 'advance') this.#missing = null;
   }
 
+  /** Prints `text` after the label `quorum`, so that it reads "quorum none" or "quorum back". */
   #showQuorumLine(event: TraceEvent, text: string, tone: LineTone): void {
-    this.#release();
+    this.#showHeldEvents();
     this.#lines.showLine(event, textLineContent('quorum', text, tone));
   }
 }

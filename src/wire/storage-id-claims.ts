@@ -35,6 +35,7 @@ const NEWLINE = 0x0a;
  */
 export const STORAGE_ID = '(?:[0-9a-f]{8}|r[1-9][0-9]{0,15})';
 const NAME = '[A-Z][0-9]{0,4}';
+/** One `NAME=ID` field. `UNKNOWN_ID` means that the peer has a state, but has never sent its id. */
 const PEER = `${NAME}=(?:${STORAGE_ID}|${UNKNOWN_ID})`;
 /** Captures the name, the id, the `p` flag, the older peers, and the list of `,NAME=ID` entries. */
 const CLAIM = new RegExp(`^(${NAME}),(${STORAGE_ID}?),(p?)((?:${NAME}){0,9})((?:,${PEER}){0,9})$`);

@@ -34,17 +34,18 @@ export class SnapshotDownload<State extends StateBuilder = StateBuilder> {
   }
 
   /**
-   * Starts a new download, discarding any other. `state` is the empty state that the snapshot
-   * will fill. The caller must still pass the chunk `first` to `addChunk`.
+   * Starts a new download, discarding any other. `stateBuilder` is empty, and receives the
+   * snapshot's contents. `knownServers` are the server names that are valid in the snapshot. The
+   * caller must still pass `firstChunk` to `addChunk`.
    */
   begin(
     from: Uid,
-    first: SnapshotChunk,
-    state: State,
+    firstChunk: SnapshotChunk,
+    stateBuilder: State,
     knownServers: KnownServers,
   ): IncomingSnapshot<State> {
     this.discard();
-    this.#incoming = new IncomingSnapshot(from, first, state, knownServers);
+    this.#incoming = new IncomingSnapshot(from, firstChunk, stateBuilder, knownServers);
     return this.#incoming;
   }
 

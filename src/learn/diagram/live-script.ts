@@ -6,9 +6,9 @@
  * server. The script applies each new version of the page, which arrives as a server-sent event,
  * and scrolls to the newest row unless the user has scrolled up.
  *
- * A browser opens at most six connections to one server across all tabs, and each live page keeps
- * one open. So once a second tab has been opened, a hidden tab disconnects, and reconnects when it
- * becomes visible again.
+ * A browser opens at most six connections to one web server across all tabs, and each live page
+ * keeps one open. So once a second tab has been opened, a hidden tab disconnects, and reconnects
+ * when it becomes visible again.
  *
  * `LivePage` is embedded in the page as source text. So is `DiagramPage`, the script that every
  * diagram has.
@@ -23,7 +23,7 @@ class LivePage {
   #isFollowing = true;
   #events: EventSource | null = null;
   #hasEnded = false;
-  /** A channel to the other tabs that show this server's page. */
+  /** A channel to the other tabs that show this web server's page. */
   readonly #tabChannel = new BroadcastChannel('live pages');
   /** True until another tab has announced itself. */
   #isOnlyTab = true;
@@ -102,7 +102,7 @@ class LivePage {
     const oldRows = page.data.rows;
     const wasFollowing = this.#isFollowing;
     const anchor = wasFollowing ? null : this.#firstVisibleRow();
-    // No row is selected before the first update.
+    // The selected row is the one under the cursor. There is none before the first update.
     const isFirstUpdate = page.selectedIndex < 0;
     const wasLastSelected = page.selectedIndex === oldRows.length - 1;
     const selectedRow = (oldRows[page.selectedIndex]?.number ?? 0) + page.rowsBefore;

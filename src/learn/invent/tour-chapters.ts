@@ -10,7 +10,12 @@
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Protocol, Step } from './checker.ts';
-import { answerOf, buildProtocol, type DesignDecision, NAIVE_DESIGN } from './designs.ts';
+import {
+  buildProtocol,
+  type DesignDecision,
+  NAIVE_DESIGN,
+  answerOf as selectedOption,
+} from './designs.ts';
 import { type DetailLevel, FULL_DETAIL } from './narration.ts';
 import type { Schedule } from './playback.ts';
 import type { Screen } from './screens.ts';
@@ -74,7 +79,7 @@ const accept = (round: number, acceptor: Uid): Step => ({ round, acceptor });
  * `ruleFor('quorum', 'majority')` has only a `quorum` function, which requires a majority.
  */
 function ruleFor(decision: DesignDecision, key: string): Partial<Protocol> {
-  return { [decision]: answerOf({ ...NAIVE_DESIGN, [decision]: key }, decision).decide };
+  return { [decision]: selectedOption({ ...NAIVE_DESIGN, [decision]: key }, decision).decide };
 }
 
 const MAJORITY_QUORUM = ruleFor('quorum', 'majority');
@@ -332,7 +337,8 @@ const HIGHEST_ID: Chapter = {
       key: 'lowest',
       label: 'The one with the lowest id: first come, first served',
       rules: {
-        propose: (ownValue, found) => found.toSorted((a, b) => a.id - b.id)[0]?.value ?? ownValue,
+        propose: (ownValue, accepted) =>
+          accepted.toSorted((a, b) => a.id - b.id)[0]?.value ?? ownValue,
       },
       detail: FULL_DETAIL,
       takeaway: '“plum” came first, but it had only one vote when “pear” was chosen.',
@@ -341,9 +347,9 @@ const HIGHEST_ID: Chapter = {
       key: 'own',
       label: 'Neither: they conflict, so A proposes its own value',
       rules: {
-        propose: (ownValue, found) => {
-          const values = new Set(found.map(({ value }) => value));
-          return values.size === 1 ? (found[0]?.value ?? ownValue) : ownValue;
+        propose: (ownValue, accepted) => {
+          const values = new Set(accepted.map(({ value }) => value));
+          return values.size === 1 ? (accepted[0]?.value ?? ownValue) : ownValue;
         },
       },
       detail: FULL_DETAIL,

@@ -109,6 +109,7 @@ function pickChange(world: World, random: Random): MembersChange | null {
   const isForced = random.chance(0.2);
   const pickOne = (uids: readonly Uid[]) => (uids.length === 0 ? [] : [random.pick(uids)]);
   // A change must give the address of a new server, but not of a server that is already joining.
+  // The simulated network ignores addresses, so placeholders will do.
   const pickNewServer = () => placeholderAddresses(pickOne(candidates));
   const withoutAddresses = (uids: readonly Uid[]) =>
     Object.fromEntries(uids.map((uid) => [uid, null]));

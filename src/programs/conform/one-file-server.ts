@@ -35,7 +35,7 @@ const MAX_VALUE_BYTES = 32_768;
 /** Only a master may use this proposal number, so our rounds start above it. */
 const RESERVED_NUMBER = 1;
 /**
- * A one-byte datagram from a peer with an empty disk. It asks: "Do you know me from before?"
+ * A one-byte datagram, in which a peer with an empty disk asks if we know it from an earlier run.
  */
 const STORAGE_QUERY = 4;
 /** The reply "no". Without a reply, the peer waits half a second before it starts. */
@@ -110,7 +110,7 @@ function answer(from: string, proposalId: Id, link: Link | null): void {
 
 // The learner.
 
-/** The servers that have accepted each proposal of the open instance. */
+/** The servers that have accepted each proposal of the current instance. */
 const voters = new Map<string, Set<string>>();
 
 function countVote(from: string, { number, uid }: Id, link: Link): void {
@@ -127,7 +127,7 @@ const queue: Link[] = [];
 /** The round for which we collect promises; null if there is none. */
 let round: { id: Id; ownLink: Link; promises: Map<string, Vote> } | null = null;
 /** The proposal number that the latest nack reported. Our next round starts above it. */
-let highestRefusal = 0;
+let latestNackNumber = 0;
 let retryMs = RETRY_MS;
 let retryTimer: NodeJS.Timeout | undefined;
 
@@ -142,7 +142,7 @@ function startRound(): void {
   retryTimer = setTimeout(startRound, retryMs * (1 + Math.random()));
   retryMs = Math.min(2 * retryMs, MAX_RETRY_MS); // on a slow network, promises need more time
   // Our own promise is saved before the prepare leaves, so no id is used again after a crash.
-  const number = Math.max(highestRefusal, state.promisedId?.number ?? RESERVED_NUMBER) + 1;
+  const number = Math.max(latestNackNumber, state.promisedId?.number ?? RESERVED_NUMBER) + 1;
   round = { id: { number, uid: me }, ownLink, promises: new Map() };
   send([me, ...peers], { type: 'prepare', proposalId: round.id });
 }
@@ -164,7 +164,7 @@ function countPromise(from: string, proposalId: Id, vote: Vote): void {
 /** Returns the chain after one more link. A request that is repeated takes effect only once. */
 function apply({ id, update, request }: Link): Chain {
   const chain = structuredClone(state.chain);
-  chain.latestUpdateIds[id.slice(0, id.indexOf('-'))] = id; // an id begins with its server's name
+  chain.latestUpdateIds[id.slice(0, id.indexOf('-'))] = id; // an id is SERVER-RANDOM-COUNTER
   if (request !== undefined) {
     // A request id is CLIENT-SINCE-COUNTER. The request was not chosen before the instance SINCE.
     const [client = '', since, counter] = request.split('-');
@@ -190,7 +190,7 @@ function openInstance(instanceNumber: number, chain: Chain): void {
   );
   voters.clear();
   round = null;
-  highestRefusal = 0;
+  latestNackNumber = 0;
   retryMs = RETRY_MS;
   if (chain.latestUpdateIds[me] === queue[0]?.id) queue.shift();
   startRound();
@@ -219,7 +219,7 @@ function receive(from: string, message: Message): void {
   else if (type === 'accept') answer(from, message.proposalId, message.proposalValue);
   else if (type === 'accepted') countVote(from, message.proposalId, message.proposalValue);
   else if (type === 'promise') countPromise(from, message.proposalId, message);
-  else if (type === 'nack') highestRefusal = message.promisedProposalId.number;
+  else if (type === 'nack') latestNackNumber = message.promisedProposalId.number;
 }
 
 /** Sends a message to these servers, in order. One to this server itself is handled at once. */

@@ -33,7 +33,8 @@ export const ADOPTS_ACCEPTED_VALUE: Invariant = {
     const proposerOf = perServer(run, () => new ProposerChecker(run));
     return {
       start: (_, server) => proposerOf(server).reset(),
-      // The trace continues in a new file. If events are missing, the current round is unknown.
+      // The trace continues in a new file. After a `gap` (missing events), the current round is
+      // unknown.
       resume: (_, server) => (server.lastStartKind === 'gap' ? proposerOf(server).reset() : null),
       // A server begins a round by promising to itself.
       promise: ({ to, instanceNumber, proposalId }, server) =>
@@ -95,7 +96,10 @@ class ProposerChecker {
     return null;
   }
 
-  /** Starts a round. The proposer's own promise is the first, and counts like the others. */
+  /**
+   * Starts a round. The proposer's own promise is the first, and counts like the others. It reports
+   * what the proposer has accepted according to `disk`, its saved state.
+   */
   beginRound({ disk, serverBit }: Server, instanceNumber: number, id: ProposalId): null {
     const isSameInstance = disk.instanceNumber === instanceNumber;
     const highestAcceptedId = isSameInstance ? disk.acceptedId : null;

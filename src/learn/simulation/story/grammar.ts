@@ -10,7 +10,10 @@ import { type Machine, placeholderAddresses } from '../machine.ts';
 import type { StoryActions } from './actions.ts';
 import { unescapeStoryValue } from './escaping.ts';
 
-/** A feature that a cluster must have for a command to be offered as a completion. */
+/**
+ * A feature that a cluster must have for a command to be offered as a completion: key-value stores,
+ * master leases, membership changes, or servers that save without a journal (write-ahead log).
+ */
 export type Trait = 'stores' | 'leases' | 'members' | 'no journals';
 
 /** One command of a story. */
@@ -31,8 +34,7 @@ export interface Command {
    *
    *   - `UP`, `DOWN`, `NEW`, `PAUSED`, `ASLEEP`: a server in that state. `ANY`: any server.
    *   - `FLIGHT`: a datagram in flight. `KEPT`: one that `keep` or `hold back` has stored.
-   *   - `LINK`: a network connection, like `A->B` (not a link of the chain). `CUT`: a connection
-   *     that is cut.
+   *   - `LINK`: a network connection, like `A->B`. `CUT`: a connection that is cut.
    *   - `POINT`: a place in the server's code at which it can crash. `STEP`: a step of a save.
    *   - `RULE`: the name of a deliberate bug.
    */
@@ -113,7 +115,7 @@ const SETUP_COMMANDS: readonly Command[] = [
 const CLIENT_COMMANDS: readonly Command[] = [
   {
     usage: 'submit A hello',
-    does: "a client's value arrives at A (in it `\\u202e` is that character, `\\\\` is `\\`)",
+    does: "a client's value arrives at A (it may contain escapes like `\\u202e` and `\\\\`)",
     pattern: /^submit ([A-Z]\d*) (.+)$/,
     act: (story, uid, value) => story.submit(uid, value),
     offers: ['submit UP …'],
@@ -198,7 +200,7 @@ const NETWORK_COMMANDS: readonly Command[] = [
   ),
   {
     usage: 'bring back …',
-    does: 'puts datagrams that were put aside in flight again: duplicates, or very late',
+    does: 'puts matching datagrams from `keep` or `hold back` in flight again',
     pattern: /^bring back (.+)$/,
     act: (story, selector) => story.unstash(selector),
     offers: ['bring back KEPT'],
@@ -241,7 +243,7 @@ const NETWORK_COMMANDS: readonly Command[] = [
   },
   {
     usage: 'wait 1000',
-    does: 'this many milliseconds pass (`wait 0.5`: half of one)',
+    does: 'lets this many milliseconds pass; fractions such as 0.5 are allowed',
     pattern: /^wait ([0-9]+(?:\.[0-9]+)?)$/,
     act: (story, ms) => story.wait(Number(ms)),
     offers: ['wait 100', 'wait 1000'],
@@ -265,6 +267,7 @@ const NETWORK_COMMANDS: readonly Command[] = [
 const MACHINE_COMMANDS: readonly Command[] = [
   {
     usage: 'crash A [at POINT] [with power cut]',
+    // `rename` is a step of a save. At `half a broadcast`, a message has gone to only some peers.
     does: 'kills A now, or when it next reaches POINT, such as `rename` or `half a broadcast`',
     pattern: /^crash ([A-Z]\d*)(?: at ([a-z ]+?))?( with power cut)?$/,
     act: (story, uid, point, powerCut) => story.crash(uid, point, powerCut),
@@ -291,7 +294,7 @@ const MACHINE_COMMANDS: readonly Command[] = [
   ),
   {
     usage: 'edit A hello',
-    does: 'puts another value into the file of A, which is down',
+    does: 'replaces the value in the state file of A, which must be down',
     pattern: /^edit ([A-Z]\d*) (.+)$/,
     act: (story, uid, value) => story.edit(uid, unescapeStoryValue(value)),
     offers: ['edit DOWN …'],
