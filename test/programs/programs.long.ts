@@ -321,7 +321,7 @@ test('simulate --break exits with 1 if the injected bug causes no violation', as
     '1',
   );
   assert.equal(code, 1);
-  assert.match(stdout, /^1 seeds, no violation/m);
+  assert.match(stdout, /^1 seed, no violation/m);
   assert.match(stdout, /^the injected bug caused no violation: try more seeds/m);
 });
 
