@@ -128,8 +128,13 @@ export function adviceForOtherCluster(source: string, { uid, cluster }: Options)
 
 /** Returns the advice for a server that lost its state, once it knows when it may vote again. */
 export function adviceWhileRejoining({ uid, isMaster: electsMaster }: Options): string[] {
-  const when = electsMaster ? 'in about ten seconds' : 'after two more values are chosen';
-  return [`${uid} votes again ${when}. Keep the other servers running until then.`];
+  if (electsMaster) {
+    return [`${uid} votes again in about ten seconds. Keep the other servers running until then.`];
+  }
+  return [
+    `${uid} votes again after two more values are chosen. Keep the other servers running, and`,
+    'if the cluster is idle, send two values to one of them with the client.',
+  ];
 }
 
 /**
@@ -226,10 +231,10 @@ export function explainLostState(peer: Uid, options: Options): Failure {
 function adviceForWrongStorage(peer: Uid, options: Options): string[] {
   const { uid } = options;
   return [
-    `To begin a new cluster, first stop ${peer} and all other servers of the old cluster.`,
     `To keep the data, start ${uid} with the state that it had before: from the same working`,
     `directory, or with a --state-dir that has all its files, including ${uid}.ids.`,
     ...adviceToReplaceLostState(options, peer),
+    `If you meant to begin a new cluster: ${peer} is still running with the state of the old one.`,
     ...adviceToStartOver(options),
   ];
 }

@@ -265,7 +265,7 @@ function formatMaster(
 /** Formats how long the master has held its lease, as far as the reporting server knows. */
 function formatTerm({ since, forMs: durationMs }: MasterTermReport): string {
   const sinceText = since === null ? '' : `since instance ${since}, `;
-  return `${sinceText}for ${formatDuration(durationMs)} or longer`;
+  return `${sinceText}elected at least ${formatDuration(durationMs)} ago`;
 }
 
 function formatMasterBriefly(server: Uid, { hasLeases, master, reign: term }: StatusReply): string {
