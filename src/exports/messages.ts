@@ -24,7 +24,7 @@ export {
   type AddressesByUid as Places,
   type AnsweredReply,
   type ChangeMessage,
-  /** The reply to a query, with the result that was found. */
+  /** The reply that carries the result of a query. */
   type FoundReply,
   isAddress,
   type LinksMessage,
@@ -36,9 +36,11 @@ export {
   MAX_NON_VOTERS,
   /** @deprecated Use `MAX_NON_VOTERS`. */
   MAX_NON_VOTERS as MAX_OTHERS,
+  /** The size limit for one chunk of a snapshot, or for the links in one datagram. */
   MAX_PART_BYTES,
   /** @deprecated Use `MAX_PART_BYTES`. */
   MAX_PART_BYTES as MAX_PART,
+  /** The maximum number of server names that a cluster can use in its lifetime. */
   MAX_USED_NAMES,
   /** @deprecated Use `MAX_USED_NAMES`. */
   MAX_USED_NAMES as MAX_USED,
@@ -61,6 +63,7 @@ export {
   type QuorumReadReport as ExtentReply,
   /** @deprecated Use `QuorumReadReport`. */
   type QuorumReadReport as Extent,
+  /** Matches the text of a snapshot: lines of printable ASCII. */
   SNAPSHOT_TEXT,
   type SnapshotChunk,
   type SnapshotRequest,

@@ -18,7 +18,7 @@ const instanceFields = { instanceNumber: isLargePositiveInteger };
 // `isLink` accepts a log entry of any kind. The casts narrow only the static type.
 /** Validates the value of an instance: a command with its dependencies. */
 const isEpaxosLinkField = isLink as Shape<never> as Shape<EpaxosLink>;
-const isCommand = isLink as Shape<never> as Shape<Command>;
+const isCommandField = isLink as Shape<never> as Shape<Command>;
 
 export const LEADERLESS_EVENT_SCHEMAS = {
   /** The server has answered a pre-accept, the first message about a proposed command. */
@@ -36,14 +36,18 @@ export const LEADERLESS_EVENT_SCHEMAS = {
   /** The server has executed a command, or a batch of commands. */
   [EPAXOS_EVENT.executed]: {
     ...instanceFields,
-    /** A number that all servers agree on, and that grows with each change of a key. */
+    /**
+     * The command's logical timestamp, on which all servers agree. It becomes the version of the
+     * keys that the command writes.
+     */
     version: isCount,
-    value: isCommand,
+    value: isCommandField,
     /** The request id of each command that took effect, or null if no client waits for it. */
     requests: isListOf(orNull(isRequestId)),
     /**
-     * The results of those commands. A barrier (a command that changes nothing and is ordered
-     * against all others) has the hash of the state as its result.
+     * The results of those commands. For a barrier, the result is the hash of the state. A barrier
+     * is an internal command that changes nothing and marks the point for a snapshot: all servers
+     * execute the same commands before it.
      */
     answers: isListOf<string>(isText),
   },

@@ -1,9 +1,12 @@
 /**
  * "Did you mean" suggestions for invalid commands and queries, based on common typing mistakes.
  *
+ * A *command* changes the key-value store, and a *query* only reads it. The command-line client
+ * sends a query with `--read`, and waits for a command's result with `--wait`.
+ *
  * A correction is only shown, never executed. Corrections are computed only when a server validates
- * a client's input. They are never added to the state machine's answers, because those are
- * replicated and must not differ between releases.
+ * a client's input. They are never added to the state machine's answers (results), because those
+ * are replicated and must not differ between releases.
  */
 import { COMMANDS, validateCommand } from './commands.ts';
 import { QUERIES, validateQuery } from './queries.ts';
@@ -31,7 +34,10 @@ const TRAILING_CONDITION = new RegExp(String.raw`\sif(?:\s+${VERSIONS}?$|$|-toke
 const BEFORE_LAST_ARGUMENT = /^(?:set\s+(?:"[^"]*"|\S+)|get|entry|keys|delete)\s+/;
 /** Matches text in single or typographic quotes, and captures the text. */
 const WRONGLY_QUOTED = /(?<=\s)['‘“„]([^'‘’“”„]*)['’”“](?=\s|$)/g;
-/** The verbs that a part of a transaction (`all …`) can begin with. */
+/**
+ * The verbs that a part of a transaction (`all …`) can begin with. `check` tests a key's version,
+ * and `held` tests a lock.
+ */
 const PART_VERBS = ['set', 'delete', 'check', 'held'];
 
 /** Each correction continues from the result of the previous ones. */
@@ -43,7 +49,7 @@ const MISTAKES: readonly Mistake[] = [
   { reason: 'separate the key and the value with a space, not =', correct: withoutEquals },
   { reason: 'use straight double quotes, not single or curly ones', correct: withStraightQuotes },
   { reason: 'a closing quote is missing', correct: withClosingQuote },
-  { reason: NEEDS_QUOTES, correct: withQuotedText },
+  { reason: NEEDS_QUOTES, correct: withQuotedLastArgument },
   { reason: 'put each command of a transaction in double quotes', correct: withQuotedParts },
 ];
 
@@ -91,7 +97,8 @@ function withCorrection(parserMessage: string, line: string, validate: Validator
 }
 
 /**
- * Appends the example to the reason, if both fit in an answer. A truncated example would be wrong.
+ * Appends the example to the reason, if both fit within the length limit of a server's answer. A
+ * truncated example would be wrong.
  */
 function withExample(reason: string, example: string): string {
   const message = `${reason}; try: ${example}`;
@@ -152,7 +159,7 @@ function withClosingQuote(line: string): string {
 /**
  * Quotes a trailing key or value that contains spaces, leaving any condition outside the quotes.
  */
-function withQuotedText(line: string): string {
+function withQuotedLastArgument(line: string): string {
   const start = BEFORE_LAST_ARGUMENT.exec(line)?.[0];
   if (start === undefined) return line;
   const rest = line.slice(start.length);
@@ -171,8 +178,11 @@ function withQuotedParts(line: string): string {
   const isUnquoted = PART_VERBS.includes(words[0]?.toLowerCase() ?? '');
   const parts = isUnquoted ? groupByVerbs(words) : words;
   const corrected = parts.map((part) => {
-    const isSimple = ['set', 'delete'].includes(parseVerb(part));
-    return (isSimple ? findCorrection(part, validateCommand)?.line : null) ?? withLowerCase(part);
+    const isStandaloneCommand = ['set', 'delete'].includes(parseVerb(part));
+    return (
+      (isStandaloneCommand ? findCorrection(part, validateCommand)?.line : null) ??
+      withLowerCase(part)
+    );
   });
   return ['all', ...corrected.map(quoteWord)].join(' ');
 }

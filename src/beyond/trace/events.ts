@@ -7,7 +7,7 @@
  * extend it, and its I/O events in `wire/events.ts`. This file combines their schema tables, and
  * validates events against them.
  */
-import '../register-all.ts';
+import '../register-all.ts'; // registers the messages and events of all optional features
 import { REJOIN_EVENTS } from '../../trouble/rejoin-strategy.ts';
 import { ENVIRONMENT_EVENTS, type TraceEvent } from '../../wire/events.ts';
 import { isCount } from '../../wire/fields.ts';
@@ -17,11 +17,13 @@ import { ANY_UID, type Fields, isRecord, isUid, validateFields } from '../../wir
 import * as leaderless from '../leaderless/events.ts';
 import * as store from '../store/events.ts';
 
+/** Builds the event that records a durable save of a server's state. */
 export { savedEvent } from '../../wire/digest.ts';
 export type {
   DiskLoss,
   EnvironmentEvent,
   EventOf,
+  /** The fields that every event has: when and where it happened. */
   Stamp,
   TraceEvent,
 } from '../../wire/events.ts';

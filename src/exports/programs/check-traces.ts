@@ -1,6 +1,7 @@
 /**
- * Compatibility entry point for `node/check-traces.ts` of earlier releases. Its `checkTraces`
- * returned only the violation.
+ * Compatibility entry point for `node/check-traces.ts` of earlier releases. There, `checkTraces`
+ * checked the invariants on the servers' traces and returned the violation itself. The current
+ * function returns an object that contains the violation.
  */
 import type { Violation } from '../../learn/checker/invariants/checker.ts';
 import {

@@ -1,6 +1,10 @@
 /**
  * The content of a server's card (its box in the picture of the cluster) for the leaderless
  * protocol, EPaxos: the server's latest commands, and the votes that it has collected.
+ *
+ * Each command has its own numbered *instance*. Its first phase is the *pre-accept*, which collects
+ * its dependencies, and its second phase is the *accept*. A `ServerSnapshot` is a server's state at
+ * one moment.
  */
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
@@ -23,7 +27,10 @@ function commandIn(link: Link): Link | null {
   return 'placed' in link ? link.placed : link;
 }
 
-/** Returns the latest commands that a server has seen, sorted by instance number. */
+/**
+ * Returns the latest commands that a server has seen, sorted by instance number. Its card shows
+ * them in place of a chain.
+ */
 export function leaderlessChain(
   { unfinished: unchosenInstances = [] }: Pick<ServerSnapshot, 'unfinished'>,
   serverEvents: readonly TraceEvent[],

@@ -93,6 +93,7 @@ async function writeThroughEach(
 ): Promise<RoundTrips> {
   // Only the events that are traced from now on belong to these writes.
   const eventCounts = new Map(cluster.uids.map((uid) => [uid, cluster.eventsOf(uid).length]));
+  // With `--wait`, a client waits for the result of its command.
   await Promise.all(uids.map((uid) => cluster.runClient(uid, commandFor(uid), '--wait')));
   const events = cluster.uids.map((uid) => cluster.eventsOf(uid).slice(eventCounts.get(uid)));
   return new Map(uids.map((uid) => [uid, countRoundTrips(uid, cluster.uids, events)]));

@@ -1,6 +1,9 @@
 /**
- * Loads the file with the user's protocol, checks that its four functions are pure, and collects
- * their console output.
+ * Loads the file with the user's protocol, checks that its functions (`prepare`, `accept`, `quorum`
+ * and `propose`) are pure, and collects their console output.
+ *
+ * A model checker runs the protocol in many *schedules* (sequences of protocol steps), and gives a
+ * *verdict* on it. A function's *answer* is its return value.
  */
 import nodeModule from 'node:module';
 import { pathToFileURL } from 'node:url';
@@ -16,7 +19,7 @@ import {
   RecordedProtocol,
   repeatCall,
 } from '../../learn/invent/recorded-protocol.ts';
-import { ACTIVITY_SLOT, CALL_COUNT_SLOT, IDLE } from './results.ts';
+import { CALL_COUNT_SLOT, IDLE, ACTIVITY_SLOT as RUNNING_FUNCTION_SLOT } from './results.ts';
 import type { Capture, FakeInputs, UserGlobals } from './user-globals.ts';
 
 /**
@@ -74,11 +77,11 @@ export class UserFile {
    */
   constructor(modules: Modules, globals: UserGlobals, progress: Int32Array) {
     const wrapCall = <T>(functionName: ProtocolFunctionName, call: () => T): T => {
-      progress[ACTIVITY_SLOT] = PROTOCOL_FUNCTIONS.indexOf(functionName);
+      progress[RUNNING_FUNCTION_SLOT] = PROTOCOL_FUNCTIONS.indexOf(functionName);
       progress[CALL_COUNT_SLOT] = (progress[CALL_COUNT_SLOT] ?? 0) + 1;
       const { lines } = globals.startCapture();
       const answer = call();
-      progress[ACTIVITY_SLOT] = IDLE;
+      progress[RUNNING_FUNCTION_SLOT] = IDLE;
       this.#onOutput?.(functionName, lines);
       return answer;
     };
@@ -117,8 +120,8 @@ export class UserFile {
   }
 
   /**
-   * Returns the console output of a schedule (a sequence of protocol steps), with each line's step
-   * and function. `replay` must call the protocol as the schedule does, and yield after each step.
+   * Returns the console output of a schedule, with each line's step and function. `replay` must
+   * call the protocol as the schedule does, and yield after each step.
    */
   outputOf(replay: (protocol: Protocol) => Iterable<void>): string[] {
     const output: string[] = [];

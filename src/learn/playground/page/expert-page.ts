@@ -3,8 +3,9 @@
  * The expert page: the playground with all its controls. This file lays out the page's parts and
  * handles its keyboard shortcuts. `app` is the page's state, and `app.changed` requests a render.
  *
- * The *stage* (`#stage`) is the picture of the cluster. `app.stage` is not that element: it is the
- * state of the cluster that the picture shows. `h` creates an HTML element.
+ * The *stage* is the picture of the cluster. The state that it shows is `app.stage`, which this
+ * file calls `cluster`. `h` creates an HTML element. An element's `data-key` attribute identifies
+ * it across renders; it is the second argument of `button`.
  */
 
 import { formatServerStatus } from '../labels.ts';
@@ -18,13 +19,13 @@ import { ExpertState, type NamedStory } from './expert-state.ts';
 import { sizeOf } from './lengths.ts';
 import { stageMenuHandlers } from './menus.ts';
 import {
+  optionsView as diagramOptionsView,
   diagramView,
   handleListKey,
   highlightTurn,
-  linesView,
-  optionsView,
   scrollToCurrentRow,
-  tabsView,
+  linesView as terminalLinesView,
+  tabsView as terminalTabsView,
 } from './run-view.ts';
 import { scenarioPickerView, sideView } from './side-view.ts';
 import { drawStage } from './stage-view.ts';
@@ -69,6 +70,13 @@ export function createExpertPage(stories: readonly NamedStory[]): ExpertPage {
 /** The diagram is this much narrower than its container, to avoid a horizontal scroll bar. */
 const DIAGRAM_SLACK_PX = 2;
 
+/** Matches a message in flight on the stage. */
+const MESSAGE_SELECTOR = '.chip';
+/** The CSS class of the buttons that submit a value to a server. */
+const SUBMIT_BUTTON_CLASS = 'asker';
+/** The CSS class of the buttons that put a held-back message in flight again. */
+const HELD_BACK_BUTTON_CLASS = 'kept';
+
 /** Matches text inputs, which need every key. Drop-down lists and sliders need only arrow keys. */
 const TEXT_INPUTS = 'textarea, input:not([type=checkbox], [type=range])';
 
@@ -96,7 +104,7 @@ export class ExpertPage {
   readonly #terminal = elementById('log');
   readonly #input = elementById('value') as HTMLInputElement;
   readonly #timeline: TimelineView;
-  /** The key of the element whose menu is open, or null. */
+  /** The `data-key` of the element whose menu is open, or null. */
   #menuAnchorKey: string | null = null;
   #dialog: string | null = null;
 
@@ -138,11 +146,11 @@ export class ExpertPage {
     const { stage: cluster } = app;
     const uids = cluster?.uids ?? [];
     replaceContentIfChanged(this.#diagramOptions, [uids.join(), app.diagramFilter], () =>
-      optionsView(app),
+      diagramOptionsView(app),
     );
-    this.#renderRun();
+    this.#renderDiagramAndTerminal();
     replaceContentIfChanged(this.#terminalTabs, [uids.join(), terminalServerFilter], () =>
-      tabsView(app),
+      terminalTabsView(app),
     );
     this.#renderDialog();
   }
@@ -184,7 +192,7 @@ export class ExpertPage {
     this.#menuAnchorKey = anchorKey;
     // The focused element may be gone, such as a delivered message. Focus the next message then.
     if (!hadFocus || stage.contains(document.activeElement)) return;
-    const firstMessage = stage.querySelector<HTMLElement>('.chip');
+    const firstMessage = stage.querySelector<HTMLElement>(MESSAGE_SELECTOR);
     (firstMessage ?? stage).focus({ preventScroll: true });
   }
 
@@ -226,13 +234,16 @@ export class ExpertPage {
       ...(running.length === 0 ? [] : [h('span', { 'aria-hidden': 'true' }, 'give the value to')]),
       ...running.map(({ uid }) =>
         button(uid, `submit ${uid}`, () => app.runCommand(`submit ${uid} ${app.valueToSubmit}`), {
-          class: 'asker',
+          class: SUBMIT_BUTTON_CLASS,
           'aria-label': `Give the value to ${uid}`,
         }),
       ),
+      // This button runs the text in the input field as a story command.
       button('as a command', 'command', () => app.runInputAsCommand()),
       ...heldBack.map(({ name }) =>
-        button(`Bring back ${name}`, `held back ${name}`, () => bringBack(name), { class: 'kept' }),
+        button(`Bring back ${name}`, `held back ${name}`, () => bringBack(name), {
+          class: HELD_BACK_BUTTON_CLASS,
+        }),
       ),
     );
     for (const notice of document.querySelectorAll('.notice')) {
@@ -240,7 +251,7 @@ export class ExpertPage {
     }
   }
 
-  #renderRun(): void {
+  #renderDiagramAndTerminal(): void {
     const app = this.app;
     const { events } = app.session;
     const widthPx = Math.floor(sizeOf(this.#diagram).width) - DIAGRAM_SLACK_PX;
@@ -271,7 +282,7 @@ export class ExpertPage {
     replaceContentIfChanged(
       this.#terminal,
       terminalDependencies,
-      () => linesView(app),
+      () => terminalLinesView(app),
       () => {
         this.#terminal.scrollTop = this.#terminal.scrollHeight;
       },
@@ -302,6 +313,7 @@ export class ExpertPage {
     u: () => this.app.undo(),
     y: () => this.app.redo(),
     n: () => this.app.nextParagraph(),
+    // Jump to a chosen value, a new Paxos instance, or a violation of an invariant.
     c: () => this.app.jump('chosen'),
     i: () => this.app.jump('instance'),
     v: () => this.app.jump('violation'),
