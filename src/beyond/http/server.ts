@@ -191,7 +191,8 @@ export class HttpServer {
     // position, or null (unknown) on a server that is not the master and so may lag behind.
     const getCurrentInstance = () => {
       const replica = this.#replica;
-      // Leaderless mode has no log, and uses the store's version counter as the position.
+      // Leaderless mode has no log. Every server reports a version instead: the lowest at which a
+      // new request can take effect.
       const leaderlessPosition = replica?.reached;
       return leaderlessPosition ?? (replica?.master === uid ? replica.instanceNumber : null);
     };
@@ -589,7 +590,9 @@ export class HttpServer {
 
 /**
  * Tests whether a replica has the methods that the routes use. It checks only for `changesFrom`,
- * which reads the changes for `/watch`: a replica with that method also has the others.
+ * which reads the changes for `/watch`. A replica with that method also has the others, except that
+ * a leaderless replica lacks `linkIdAt`. Only `/watch` calls it, and leaderless mode refuses that
+ * route.
  */
 function isServable(replica: ReplicatedValue): replica is ReplicatedValue & ServedReplica {
   return 'changesFrom' in replica;

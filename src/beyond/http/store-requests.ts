@@ -170,7 +170,7 @@ function failureReasonOf(result: PoolResult): string {
 /**
  * Runs a *query*: a read-only command to the store. The result is linearizable unless the URL has
  * `?local`. A linearizable query uses the master's lease or a quorum read, so it adds no entry to
- * the log. Throws a `HttpError` if no server answers.
+ * the log. Throws a `HttpError` if `local` has an invalid value, or if no server returns a result.
  */
 export async function runQuery(context: RequestContext, queryText: string): Promise<QueryReply> {
   const { clients, patienceMs: timeoutMs, query: urlParameters, replica } = context;

@@ -10,8 +10,8 @@
  * Every snapshot is taken at a *barrier*, a command that is ordered against all others (see
  * `compaction.ts`), and is identified by that barrier's instance number.
  *
- * The instance numbers are divided among the servers in turn. The server that an instance belongs
- * to is its *owner*, and proposes its own commands there.
+ * Instances are assigned to the servers in rotation. Each server is the *owner* of its instances,
+ * and proposes its own commands in them.
  *
  * This layer traces the messages that it handles with `traceIgnored`, even if it acts on them. The
  * text is printed in the terminal: "I" is this server, and "it" is the sender.

@@ -46,8 +46,8 @@ export const LEADERLESS_EVENT_SCHEMAS = {
     requests: isListOf(orNull(isRequestId)),
     /**
      * The results of those commands. For a barrier, the result is the hash of the state. A barrier
-     * is an internal command that changes nothing and marks the point for a snapshot: all servers
-     * execute the same commands before it.
+     * is an internal command that changes nothing. All servers execute the same commands before it,
+     * so a server can take a snapshot there, or answer a query of all keys.
      */
     answers: isListOf<string>(isText),
   },

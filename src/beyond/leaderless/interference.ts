@@ -28,7 +28,7 @@ import { type Command, isBarrier } from './links.ts';
 
 export { isBarrier };
 
-/** Creates a barrier. In the log, it has the same form as a read entry, which changes nothing. */
+/** Creates a barrier. It is encoded like a read in the Multi-Paxos log, which changes nothing. */
 export function createBarrier(id: LinkId): Command {
   return { read: null, id };
 }

@@ -431,7 +431,7 @@ export class Leaderless extends Instances {
     if (!isBarrier(commandOf(link))) return yield* link.after;
     for (const last of link.after) {
       const step = this.uids.length;
-      // Skip the instances that are in the executed prefix of the owner of `last`.
+      // The owner of `last` has every `step`-th instance. Start at the first unexecuted one.
       const firstUnexecuted = this.executedInstances.contiguousPrefixEnd(last) + step;
       for (let next = firstUnexecuted; next <= last; next += step) {
         if (next !== number) yield next;

@@ -23,7 +23,10 @@ import {
 export class IncomingSnapshot<State extends StateBuilder = StateBuilder> {
   /** The server that sends the snapshot. */
   readonly from: Uid;
-  /** The snapshot is the state after applying all log entries before this Paxos instance. */
+  /**
+   * In Multi-Paxos, the snapshot is the state after all log entries before this instance. In
+   * EPaxos, this is the instance of the barrier at which the snapshot was taken.
+   */
   readonly instanceNumber: number;
   /** The new state that the parts are parsed into. */
   readonly state: State;
