@@ -170,7 +170,7 @@ export class SnapshotReader {
 
   #read(line: unknown): void {
     if (this.#header !== null) return this.#state.add(line);
-    // Only a later format has a `version` field. Report that, rather than an invalid header.
+    // Check the version first, so that a newer format is not reported as an invalid header.
     if (isRecord(line)) checkVersion(line['version']);
     if (!isHeader(line, this.#uids))
       throw new Error(

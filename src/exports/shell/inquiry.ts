@@ -26,7 +26,10 @@ const QUERY_INTERVAL_MS = 100;
 const PROBE_INTERVAL_MS = 1_000;
 /** The minimum wait for a peer that is not running, in case it is just starting. */
 const MIN_WAIT_MS = 300;
-/** `MIN_WAIT_MS` is raised to this many times the slowest round trip so far, if that is longer. */
+/**
+ * On a slow network, the wait for a peer that is not running grows to this many times the slowest
+ * round trip so far, up to `SILENT_TIMEOUT_MS`.
+ */
 const GRACE_ROUND_TRIPS = 4;
 /** The timeout for a silent peer, whose machine is down or unreachable. */
 const SILENT_TIMEOUT_MS = 5_000;

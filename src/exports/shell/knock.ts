@@ -16,9 +16,8 @@ import { type Address, isLoopback } from '../../shell/config/cluster.ts';
 import { familyOf } from '../../shell/net/udp-socket.ts';
 
 /**
- * The probe's only byte. It must not be 4 or 5, because those values mark the datagrams with which
- * a starting server asks its peers whether it has lost its state file, and their answers
- * (`witness.ts`).
+ * The probe's only byte. It must not be 4 or 5, because `witness.ts` uses those values: 4 asks a
+ * peer whether it has a record that the sender once saved state, and 5 marks the answer.
  */
 const PROBE = Uint8Array.of(6);
 

@@ -6,8 +6,8 @@
 import { SituationCounter } from '../../learn/simulation/situations.ts';
 
 /**
- * Maps the current label of each reworded coverage point to its old label. Both mean the same, so
- * read the keys: the old labels are kept verbatim only for callers that still look them up.
+ * The old label of each reworded coverage point, keyed by its current label. The old labels are
+ * kept verbatim for callers that still look them up.
  */
 export const OLD_LABELS: Readonly<Record<string, string>> = {
   'a nack after phase 1 succeeded': 'a nack at quorum',

@@ -131,8 +131,8 @@ function toRegisterOperation(
 
 /**
  * Converts a request to a store operation. A store holds keys and named locks, and a *line* is the
- * text of one command or query. Returns null for a local read, and for any request that is not
- * about exactly one key or one lock.
+ * text of one command or query. Returns null for a local read, and for any request that the models
+ * of a key and of a lock do not cover, such as a transaction or the query `entry`.
  */
 function toStoreOperation(
   request: PendingRequest,

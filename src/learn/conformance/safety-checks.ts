@@ -5,7 +5,7 @@
  *
  * The test plays the server's peers and its client. The *transcript* lists the messages between
  * them and the server. A *link* is an entry of the replicated log (the *chain*), and so the value
- * that one Paxos instance chooses. It is an update of the replicated value, a read, or a master
+ * that one Paxos instance chooses. A link is an update of the replicated value, a read, or a master
  * lease. A link's id begins with the name of the server that created it. A *vote* is an `accepted`
  * message.
  *

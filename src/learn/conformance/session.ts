@@ -271,7 +271,7 @@ function storageIdTrailerOf(uid: Uid): string {
     id,
     hasState: true, // the sender has saved a state on disk
     predatesId: false, // the sender did not vote before it had a storage id
-    olderPeers: [], // no peer has run a software version without storage ids
+    olderPeers: [], // the sender has had no message from a release without storage ids
     peers: {},
   });
 }

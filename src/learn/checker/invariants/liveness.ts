@@ -2,8 +2,8 @@
  * Invariant 10 (liveness): after the last fault, all running servers converge. Reports call this
  * invariant "Healing".
  *
- * The invariant also checks that a membership change is proposed only if a quorum of the new
- * members is running, because otherwise the cluster could never converge.
+ * The invariant also checks that a change of the voters is proposed only if a quorum of the new
+ * voters is running, because otherwise the cluster could never converge.
  */
 import type { Invariant } from './invariant.ts';
 import { NewMembersChecker } from './new-members.ts';

@@ -42,7 +42,7 @@ export const STABILITY: Invariant = {
     return {
       chosen: ({ instanceNumber, value }) => checkReportedAsChosen(instanceNumber, value),
       // The server has entered `instanceNumber` by applying `link`, the value of the previous
-      // instance. `link` is null if the server skipped instances to catch up.
+      // instance. `link` is null if the server caught up by copying a peer's state.
       advance: ({ instanceNumber, link }) =>
         (link === null ? null : checkReportedAsChosen(instanceNumber - 1, link)) ??
         checkEnteredInstance(instanceNumber),
