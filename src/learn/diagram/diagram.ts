@@ -5,7 +5,8 @@
  * A row is one *turn* of one server: all that one datagram or timer caused there. Turns with
  * nothing to show get no row, and neither do catch-up polls that get no answer.
  *
- * A killed server traces nothing, so its death appears as an extra turn without events.
+ * A killed process cannot trace its own crash. If a server restarts and its trace does not show how
+ * the previous process ended, the kill is inferred, and appears as an extra turn without events.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -57,7 +58,7 @@ export interface Row {
   /** The row number, starting at 1. */
   readonly number: number;
   readonly uid: Uid;
-  /** The server's turn number; null if the row shows that the server was killed. */
+  /** The server's turn number; null if the row shows an inferred kill, which has no events. */
   readonly turn: number | null;
   /** Milliseconds since the run began. */
   readonly atMs: number;

@@ -94,8 +94,8 @@ function describePrepare(model: ClusterModel, event: PlaybackEvent, detail: Deta
     const earlier = idOfNumber(model, promised);
     const promisedTo = showsIds ? formatId(earlier) : earlier.uid;
     const reason = `it has already ${showsPromises ? 'said yes to' : 'answered'} ${promisedTo}`;
-    // A proposer that refuses its own request cannot count itself towards its quorum.
     const refusal = showsPromises ? 'says no' : 'refuses to answer';
+    // A proposer that refuses its own request cannot count itself towards its quorum.
     return `${server} ${isProposer ? 'cannot count itself' : refusal}: ${reason}.`;
   }
   const report = accepted === null ? 'nothing' : formatAccepted(model, accepted, showsIds);

@@ -231,7 +231,7 @@ class StoryWriter {
   /**
    * Writes the command that starts a server: `rejoin` if it has lost its disk, or else `start`. If
    * the server's use of leases differs from the cluster's, `switch to leases` or `switch to plain`
-   * (no leases) changes that setting before the start, and the other restores it afterwards.
+   * (no leases) changes that setting before the start, and a second `switch to` then restores it.
    */
   #start({ server, layers: mixinNames }: EventOf<'start'>): void {
     const hasLeases = mixinNames.includes('MasterLeases');

@@ -2,9 +2,9 @@
  * The content of a server's card (its box in the picture of the cluster) for the leaderless
  * protocol, EPaxos: the server's latest commands, and the votes that it has collected.
  *
- * Each command has its own numbered *instance*. Its first phase is the *pre-accept*, which collects
- * its dependencies, and its second phase is the *accept*. A `ServerSnapshot` is a server's state at
- * one moment.
+ * Each command has its own numbered *instance*. The first phase, *pre-accept*, collects the
+ * command's dependencies. The second phase, *accept*, is needed only if the first phase does not
+ * get the command chosen (the slow path).
  */
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';

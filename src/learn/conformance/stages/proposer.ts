@@ -7,7 +7,8 @@
  * `peers.prepareUntilPromised(X)` has peer X send prepares until the server promises, and returns
  * the promised id. After `peers.autoReplyAs(X)`, X answers like a correct acceptor.
  * `session.expect` waits until `find` returns a result. If that never happens, the user is shown
- * `description` and the section of the documentation that `rule` names.
+ * `description` and the section of the documentation that `rule` names. If the server has exited or
+ * has never sent anything, the section on how to run a server is shown instead.
  */
 import type { Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId, type Uid } from '../../../composable-paxos.ts';

@@ -238,7 +238,6 @@ export class ExpertPage {
           'aria-label': `Give the value to ${uid}`,
         }),
       ),
-      // This button runs the text in the input field as a story command.
       button('as a command', 'command', () => app.runInputAsCommand()),
       ...heldBack.map(({ name }) =>
         button(`Bring back ${name}`, `held back ${name}`, () => bringBack(name), {

@@ -373,7 +373,8 @@ export class ExpertState {
   }
 
   /**
-   * Jumps to the end of a turn (a server's handling of one message or timer), given by its id.
+   * Jumps to the end of a turn (a server's handling of one message or timer). `turnId` is what
+   * `turnIdOf` returns for the turn's events.
    */
   goToTurn(turnId: string): void {
     const last = this.session.allEvents.findLastIndex((event) => turnIdOf(event) === turnId);
