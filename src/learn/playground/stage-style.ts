@@ -65,7 +65,7 @@ export const STAGE_STYLE = pxToRem(`
 .connection .cut-label { fill: var(--trouble); font-size: 13PX; text-anchor: middle;
   paint-order: stroke;
   stroke: var(--panel); stroke-width: 5; }
-/* A "group" outlines the servers that have accepted, or promised, the same proposal. */
+/* A "group" outlines the servers that accepted the same value, or promised the same id. */
 .connections .group { fill: var(--hue); stroke: var(--hue); stroke-linejoin: round; opacity: 0.13; }
 .connections .group rect { stroke: none; }
 .connections .group.promised { opacity: 0.08; }

@@ -78,8 +78,8 @@ function maxVotesUnderOneId(votes: readonly Vote[], label: string): number {
 }
 
 /**
- * Returns the promises and acceptances of the latest instance that has votes. In a leaderless
- * cluster, returns the pre-accepts of all instances instead.
+ * Returns the promises and acceptances of the instance that got the most recent vote. In a
+ * leaderless cluster, returns the pre-accepts of all instances instead.
  */
 function latestVotes(events: readonly TraceEvent[]): readonly Vote[] {
   // A *turn* is a server's handling of one message. In the turn in which a server learns that a

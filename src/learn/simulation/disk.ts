@@ -107,7 +107,7 @@ export function mayVote({ votesFrom, instanceNumber }: ServerState): boolean {
   return votesFrom !== null && votesFrom <= instanceNumber;
 }
 
-/** What a power cut leaves of a file that was renamed but never fsynced: an empty state. */
+/** The invalid contents that a power cut leaves in a file that was renamed but never fsynced. */
 const TORN_CONTENT = {};
 
 /** A state file: its contents, and whether they survive a power cut. */

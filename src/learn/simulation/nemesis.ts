@@ -9,8 +9,8 @@
  * A *schedule* is the list of timed actions for one run. A *story* is a text script that replays a
  * run command by command: see `story/story.ts`. The `World` is the simulated cluster.
  *
- * A crash has a `point`: the place where the process dies, such as a step of a save. The process
- * first passes that place `skip` times unharmed.
+ * A crash has a `point`: the place where the process dies, such as a step of a save. Unless the
+ * point is `now`, the process first passes that place `skip` times unharmed.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';

@@ -28,7 +28,7 @@ export class ViolationSearch {
   readonly #app: Page;
   /** The progress, or null if no search is running. */
   progress: {
-    /** The seed that is being simulated. */
+    /** The seed that the search reported last. It does not report every seed. */
     readonly seed: number;
     /** True once this seed has violated an invariant, while its run is being minimised. */
     readonly hasFallen: boolean;

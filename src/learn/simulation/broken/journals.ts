@@ -5,8 +5,8 @@
  * does.
  *
  * The journal has one line per save. A line is *torn* if a crash interrupted its write. The
- * file is preallocated with zeros, which later lines overwrite. Compaction replaces the journal
- * with a new file.
+ * file is preallocated with zeros, which later lines overwrite. A journal that has grown too long
+ * is rewritten to a new file.
  */
 
 import { INVARIANT } from '../../checker/invariants/numbers.ts';
