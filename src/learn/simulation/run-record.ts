@@ -23,7 +23,7 @@ const NEW_SERVER = {
   seq: 0,
   /** The value of `seq` when it last started. */
   seqAtStart: 0,
-  /** The id of the proposal for which it has completed phase 1, or null. */
+  /** The id of the proposal for which it has begun phase 2, or null. */
   leads: null as ProposalId | null,
   lastEventAt: 0,
   /** The time at which its lease expires; 0 if it is not master. */
@@ -180,7 +180,7 @@ export class RunRecord {
       }
       case 'accept':
         return this.#onAccept(event);
-      // The server has completed phase 1.
+      // The server begins phase 2. A master may have skipped phase 1.
       case 'lead':
         record.leads = event.proposalId;
         return;

@@ -41,7 +41,8 @@ export function simulateOutages(options: OutageOptions): boolean {
       console.log(`to repeat this run: ${command}`);
       return false;
     }
-    // Both times count from the end of the outage. The first write is the first confirmed one.
+    // Both times count from the end of the outage. `firstWriteMs` ends with the first confirmation
+    // of a write that was submitted after the outage began.
     const { capacity, resumedMs: firstWriteMs, drainedMs: backlogGoneMs } = recovery;
     console.log(
       `  capacity ${Math.round(capacity)}/s; first write after ${formatSeconds(firstWriteMs)}, ` +

@@ -18,7 +18,7 @@ const TRACE_FORMAT: JsonLinesFormat = {
   // How messages refer to the file, and to the program that writes it.
   name: 'the trace',
   writer: 'server',
-  // Recognises the first line that a server writes after it starts or restarts.
+  // Recognises the first line after a start or restart, or the `crash` event of a killed server.
   begins: mayFollowTornLine,
 };
 

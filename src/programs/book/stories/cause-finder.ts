@@ -110,7 +110,7 @@ export class CauseFinder {
     const stack = origin.stack();
     if (event.event === 'fail') return this.#failureStack(stack);
     const helperCount = this.#countHelpers(stack);
-    // The innermost line that is not in a reporting helper.
+    // `callSite` is the innermost line that does more than report the event.
     const [callSite, ...callers] = stack.slice(helperCount);
     if (callSite === undefined) return this.#reasonStack(event, origin.returns) ?? [];
 
