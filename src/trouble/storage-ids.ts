@@ -43,7 +43,7 @@
  * **Legacy peers** run an earlier release, and send no claim. Their messages are counted unchecked,
  * so the argument does not cover them. If B is a legacy peer, A records only that B has a state.
  * After an upgrade B sends claims. A cannot compare B's id with an earlier one, so it accepts the
- * id if the claim shows that B has a state, and one of these facts:
+ * id if the claim shows that B has a state, and also shows one of these facts:
  *
  *   - B saved its state before it had an id (`predatesId`).
  *   - B received a message from A before A was upgraded (`olderPeers` lists A).
@@ -196,9 +196,9 @@ export class StorageIdCheck {
    * returns the conflict. If that is about the sender's id, the caller must send `claimAbout(from)`
    * to the sender. Throws a `WrongStorageError` if this server must stop (rule 2).
    *
-   * If the sender has no state yet, its id is not recorded from the messages of an idle server
-   * (`POLL_MESSAGE_TYPES`). So a server that was started once and never used may start again from
-   * another directory.
+   * Does not record the sender's id if the sender has no state yet and the message is one that even
+   * an idle server sends (`POLL_MESSAGE_TYPES`). So a server that was started once and never used
+   * may start again from another directory.
    */
   admit(from: Uid, claim: Claim, messageType: string): Conflict | null {
     if (this.#verifiedClaims.get(from) === claim) return null;

@@ -7,7 +7,7 @@
 
 type FlagHelp = readonly [flags: string, help: string];
 
-/** The flags that select a kind of server. Each must be given to all servers, or to none. */
+/** The flags that select a kind of server. */
 const MODE_FLAGS: readonly FlagHelp[] = [
   ['--store', 'run a key-value store (all servers or none)'],
   ['--leaderless', 'run a leaderless key-value store (all servers or none)'],

@@ -7,9 +7,9 @@
  * Any other sender is a client, and may only send client messages. A datagram between servers names
  * the sender's cluster, and is rejected if that cluster is a different one.
  *
- * `Turns` is the server's event loop: it runs each event handler as one *turn*, and traces its
- * events. The `PeerCheck` detects a peer that has lost its disk, by a *storage id* that is appended
- * to each datagram. A *probe* is a datagram that asks a peer only for an acknowledgement. A
+ * `Turns` runs each of the server's event handlers as one *turn*, and traces its events. The
+ * `PeerCheck` detects a peer that has lost its disk, by a *storage id* that is appended to each
+ * message between servers. A *probe* is a datagram that asks a peer only for an acknowledgement. A
  * *release* is a version of this program, and is numbered separately from the protocol versions.
  */
 
