@@ -97,13 +97,13 @@ suite('The error of a server that cannot start from its saved state', () => {
       'its own state file',
       (directory) => save(directory, { uid: 'B' }),
       [],
-      /belongs to server "B": start that server/,
+      /belongs to server "B": rename the file/,
     ],
     [
       'its own state file (old format)',
       (directory) => write(directory, { ...state, uid: 'B' }),
       [],
-      /"B": start that server/,
+      /"B": rename the file/,
     ],
     [
       'its original cluster file',

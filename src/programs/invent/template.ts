@@ -34,10 +34,7 @@ export function quorum(servers: number, phase: 1 | 2): number {
   return 1;
 }
 
-/**
- * Which value is proposed? \`own\` is the proposer's own value. \`accepted\` lists what the servers
- * that said yes to \`prepare\` had accepted before.
- */
+/** Which value is proposed? \`accepted\` lists what the servers that said yes had accepted. */
 export function propose(own: string, accepted: readonly Accepted[]): string {
   return own;
 }

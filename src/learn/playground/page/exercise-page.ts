@@ -221,11 +221,11 @@ export class ExercisePage {
         exercise.selectMessage(name),
       );
     // Messages that do not fit beside their connection are replaced by a clickable counter.
-    const overflowCounter: StageHandlers['more'] = (messages, fromAndTo, key) => ({
+    const overflowCounter: StageHandlers['more'] = (messages, connectionText, key) => ({
       ...clickProps(key, 'Select the next one', (exercise) =>
         exercise.selectMessage(messages[0]?.name ?? ''),
       ),
-      'aria-label': `${messages.length} more messages ${fromAndTo}: select the next one`,
+      'aria-label': `${messages.length} more messages ${connectionText}: select the next one`,
     });
     const connection: ConnectionHandlers = (a, b, state) => {
       const isConnected = state === 'whole';
