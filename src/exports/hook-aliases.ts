@@ -93,7 +93,7 @@ function addAlias(prototype: object, oldName: string, name: string): void {
     Object.defineProperty(prototype, alias, { ...hook, value: withAllArguments(hook.value, name) });
 }
 
-/** Gives a prototype's own method or getter its other name, without wrapping it. */
+/** Like `addAlias`, but does not add the wrapper that fills in missing arguments. */
 function addUnwrappedAlias(prototype: object, oldName: string, name: string): void {
   const oldMember = Object.getOwnPropertyDescriptor(prototype, oldName);
   const member = Object.getOwnPropertyDescriptor(prototype, name);
@@ -104,7 +104,7 @@ function addUnwrappedAlias(prototype: object, oldName: string, name: string): vo
   const isMethod = 'value' in member;
   if (isMethod) checkHidesNoGetter(prototype, name);
   if (oldMember !== undefined) return;
-  // A method that is assigned to the old name must replace the current one.
+  // Assigning a function to `replica[oldName]` must replace `replica[name]`.
   function set(this: object, value: unknown): void {
     Reflect.set(this, name, value);
   }
@@ -174,8 +174,9 @@ abstract class AliasingHooks extends Hooks {
 }
 Object.setPrototypeOf(ReplicatedValue, AliasingHooks);
 addRemovedGetters(Hooks.prototype);
-// `addAliases` misses fields, and classes that were never instantiated.
-// So the base class also forwards each old name to the current one.
+// `addAliases` runs in the constructor and changes only prototypes. It does not cover instance
+// fields, or code that uses a prototype before any instance exists. For those cases, the base class
+// forwards each old name to the current name.
 for (const [oldName, name] of RENAMED_AFTER_1_2) {
   if (Object.hasOwn(Hooks.prototype, name)) addUnwrappedAlias(Hooks.prototype, oldName, name);
   else defineForwardingProperty(Hooks.prototype, oldName, name);

@@ -157,7 +157,7 @@ test('Flexible Paxos lets the master of four servers proceed with only one peer'
   assert.equal(violation?.invariant, 2);
 });
 
-test('the ByMyRules mixin is safe with the rules of Paxos, but not with one-phase voting', () => {
+test('a mixin that runs a user’s rules is safe with Paxos rules, not with naive ones', () => {
   const layer = (choice: Design) => (Base: ReplicaClass) => ByMyRules(Base, buildProtocol(choice));
   for (let seed = 1; seed <= 10; seed += 1) {
     const schedule = generateSchedule(seed, 3, 30, ['loss', 'crashes']);

@@ -362,12 +362,12 @@ function placeLines(
 ): PlacedLine[] {
   const { wordsFrom: labelLeftPx, wordsTo: labelRightPx } = lane;
   const lines: PlacedLine[] = [];
-  for (const { icon, words: label, mood: emphasis } of captions) {
+  for (const { icon, words: captionText, mood: emphasis } of captions) {
     const style = { sizePx, isBold: isBold(emphasis) };
     const availablePx = labelRightPx - labelLeftPx;
     const iconPx = icon === null ? 0 : iconWidth(icon) + ICON_GAP_PX;
-    const fitted = fitLabel(label, availablePx - iconPx, style);
-    const fullText = formatLabel(label, TOOLTIP_VALUE_COLUMNS);
+    const fitted = fitLabel(captionText, availablePx - iconPx, style);
+    const fullText = formatLabel(captionText, TOOLTIP_VALUE_COLUMNS);
     const isComplete = fitted.join(' ') === fullText;
     const direction = lane.side === 'left' ? -1 : 1;
     const edge = lane.side === 'left' ? labelRightPx : labelLeftPx;

@@ -55,7 +55,7 @@ export function describeNextStep(session: StorySession): NextStep {
 
 /** Returns true if the session shows the middle of a command, and not its end. */
 function hasLaterMomentInItem(session: StorySession): boolean {
-  // The results of this branch's executed items, including those after the current position.
+  // If the user has stepped back, these results include the items after the current position.
   const { known: allItemResults } = session;
   const { executedCount, momentIndex } = positionOf(session);
   const currentResult = allItemResults[executedCount - 1];

@@ -274,7 +274,8 @@ export class Nemesis {
     const isLostForever =
       event.event === 'crash' && event.lost === 'disk' && this.hasChangingMembers;
     if (isLostForever) this.permanentFaults.set(uid, { how: 'down', point: 'now', skip: 0 });
-    // Repair a corrupt disk by restoring the state that was saved last.
+    // `fail` means that the server exited with an error, for example about a corrupt state file.
+    // Restore the state that it saved last, so that it can start again.
     if (event.event === 'fail') machine.disk.mend();
     // Do not restart a server that exited because it is no longer a member.
     if (event.event === 'stop' && machine.hasLeft) return;
@@ -401,8 +402,8 @@ export class Nemesis {
     this.restartAllWith(this.participants.own);
     const machines = [...this.world.machines.values()];
     for (const wiped of this.world.wipedMachines.values()) wiped.kill();
-    // A machine whose `replicaClass` is set overrides the cluster's class, and so runs with the
-    // wrong lease setting. Stop all such machines, even paused ones, before correcting any.
+    // A schedule may start some servers with the opposite lease setting, by giving their machines a
+    // `replicaClass` of their own. Stop all of them, even paused ones, before correcting any.
     const misconfigured = machines.filter(({ replicaClass }) => replicaClass !== null);
     for (const machine of misconfigured) machine.kill();
     for (const machine of misconfigured) machine.replicaClass = null;

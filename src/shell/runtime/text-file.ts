@@ -58,7 +58,7 @@ export function decodeTextFile(bytes: Uint8Array): string {
     const decoder = new ChunkDecoder();
     text = decoder.decode(bytes) + decoder.end();
   } catch {
-    throw new Error(`${lineOfFirst('\ufffd', bytes)} is not UTF-8: save it in that encoding`);
+    throw new Error(`${lineOfFirst('\ufffd', bytes)} is not UTF-8: save the file as UTF-8`);
   }
   if (text.includes('\0')) {
     throw new Error(`${lineOfFirst('\0', bytes)} has a zero byte: save it as UTF-8`);
@@ -84,7 +84,7 @@ export async function* readStreamLines(
     try {
       text = decode();
     } catch {
-      throw new Error(`line ${number} is not UTF-8: save it in that encoding`);
+      throw new Error(`line ${number} is not UTF-8: save the file as UTF-8`);
     }
     const parts = (endedWithCr ? text.replace(/^\n/, '') : text).split(/\r\n?|\n/);
     if (text !== '') endedWithCr = text.endsWith('\r');
