@@ -133,6 +133,12 @@ const REGRESSIONS: readonly (readonly [Kind, number, number, string])[] = [
     719_433_246,
     'a server was removed while offline, and knows none of the current members',
   ],
+  [
+    { members: true, leases: true },
+    5,
+    394_221_049,
+    'a non-member forwards a value just before the run ends',
+  ],
   [{ members: true }, 5, 257_201_244, 'a removed server keeps contacting peers that have left'],
   [
     { ...STORE_WITH_MEMBERS, leases: true },
