@@ -56,7 +56,7 @@ export function adviceToUseNewDirectory({ stateDirectory }: AdviceOptions): stri
 
 /** Explains how to keep the cluster's data after this server has lost its state. */
 export function adviceToReplaceLostState(options: AdviceOptions, peer?: Uid): string[] {
-  const { uid, cluster, stateDirectory, hasMembers: canChangeMembers, isLeaderless } = options;
+  const { uid, cluster, stateDirectory, hasMembers, isLeaderless } = options;
   const survivors = [...cluster.keys()].filter(
     (other) => other !== uid && !hasLostState(options, other),
   );
@@ -75,7 +75,7 @@ export function adviceToReplaceLostState(options: AdviceOptions, peer?: Uid): st
       `the keys to a new cluster, see "Export and import keys" in ${RECOVERY_GUIDE}.`,
     ];
   }
-  if (canChangeMembers) return adviceToReplaceMember(options, peer ?? survivors[0] ?? uid);
+  if (hasMembers) return adviceToReplaceMember(options, peer ?? survivors[0] ?? uid);
   const ownFiles = listFiles(stateDirectory).filter((name) => isStateFileOf(uid, name));
   return [
     `If the state is lost, start the other servers, and let ${uid} rejoin them:`,

@@ -69,8 +69,7 @@ export function withText(
 
 /** Returns a copy of a line whose text begins with `prefix`. */
 export function withPrefix(prefix: string, content: LineContent): LineContent {
-  const { words: text } = content;
-  return withText(content, { ...text, before: prefix + (text.before ?? '') });
+  return withText(content, { ...content.words, before: prefix + (content.words.before ?? '') });
 }
 
 /** Returns a copy of a line that needs `--verbose` if, and only if, `condition` is true. */
@@ -94,9 +93,9 @@ export function isVerboseOnlyLine(content: LineContent): boolean {
 export function styledLineContent(
   verb: string,
   event: { readonly instanceNumber: number; readonly proposalId?: ProposalId },
-  { words: text, mood: tone, isChatter: isVerboseOnly = false }: StyledText,
+  { words, mood, isChatter = false }: StyledText,
 ): LineContent {
-  return verboseOnlyIf(isVerboseOnly, instanceLineContent(verb, event, text, tone));
+  return verboseOnlyIf(isChatter, instanceLineContent(verb, event, words, mood));
 }
 
 /** Converts a plain string to `LineText` without a value. */

@@ -230,9 +230,9 @@ function mutate(random: Random, history: readonly StoreOperation[]): StoreOperat
   if (a === undefined || b === undefined) return mutated;
   if (random.chance(0.5)) mutated[first] = { ...a, answer: b.answer };
   else {
-    const { call, return: end, outcome } = a;
+    const { call, outcome } = a;
     mutated[first] = { ...a, call: b.call, return: b.return, outcome: b.outcome };
-    mutated[second] = { ...b, call, return: end, outcome };
+    mutated[second] = { ...b, call, return: a.return, outcome };
   }
   return mutated;
 }

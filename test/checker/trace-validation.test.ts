@@ -199,8 +199,8 @@ const FALSIFICATIONS: readonly (readonly [
   [
     'a server claims a lease that another server holds',
     [8],
-    falsify('lease', ({ what: title, holder, server }) =>
-      title === 'theirs' && holder !== server ? { what: 'ours', lastsMs: 9_000 } : null,
+    falsify('lease', ({ what, holder, server }) =>
+      what === 'theirs' && holder !== server ? { what: 'ours', lastsMs: 9_000 } : null,
     ),
   ],
   [

@@ -96,16 +96,16 @@ suite('A story prints the output shown in the book after this exercise injects a
   const builder = new StoryRunnerBuilder(BREAKS.map(({ path }) => basename(path)));
   after(() => builder.dispose());
 
-  for (const { title, story, said: expected, path } of BREAKS) {
+  for (const { title, story, said, path } of BREAKS) {
     test(`${path}: ${title}`, async () => {
       const runStory = await builder.buildWith(path, applyChange(readBookFile(path), title));
       const result = runStory(readBookFile(story));
       const verdict = formatVerdict(result);
       assert.match(verdict[0] ?? '', /^✗ /, 'expected the story to report a violation');
       const output = [result.text, ...verdict].join('\n');
-      assert.deepEqual(findMissingParts(output, splitAtElisions(expected)), [], output);
+      assert.deepEqual(findMissingParts(output, splitAtElisions(said)), [], output);
       assert.notDeepEqual(
-        findMissingParts(readBookFile(story), splitAtElisions(expected)),
+        findMissingParts(readBookFile(story), splitAtElisions(said)),
         [],
         'the unmodified story prints the same output',
       );

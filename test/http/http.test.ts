@@ -575,17 +575,17 @@ suite('the HTTP server', () => {
   test('serves the retained log at /log, and 410 for compacted links', async (t) => {
     const server = await startHttpFixture(t, { replicaClass: SmallWatchedStore });
     for (let number = 1; number <= 10; number += 1) await server.set(['a', `${number}`]);
-    const { instanceNumber: open, firstKept } = server.replica;
+    const { instanceNumber, firstKept } = server.replica;
     assert.ok(firstKept > 1);
     const { json } = await server.request('GET', '/log?limit=1000');
-    assert.deepEqual([json.server, json.firstKept, json.open], ['A', firstKept, open]);
-    assert.equal(json.links.length, open - firstKept);
+    assert.deepEqual([json.server, json.firstKept, json.open], ['A', firstKept, instanceNumber]);
+    assert.equal(json.links.length, instanceNumber - firstKept);
     assert.deepEqual(json.links.at(-1).link.update, 'set a 10');
     const part = await server.request('GET', `/log?from=${firstKept + 1}&limit=1`);
     assert.deepEqual(part.json.links, json.links.slice(1, 2));
     await server.assertExchanges(
       [`GET /log?from=${firstKept - 1}`, new RegExp(`^410 .*"firstKept":${firstKept}}`)],
-      [`GET /log?from=${open + 5}`, /"links":\[\]/],
+      [`GET /log?from=${instanceNumber + 5}`, /"links":\[\]/],
     );
     Object.defineProperty(server.replica, 'linksFrom', { value: null });
     await server.assertExchanges(['GET /log', /^500 .*"internal error: /], ['GET /health', 200]);

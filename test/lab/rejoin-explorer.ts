@@ -75,10 +75,10 @@ export function exploreRejoin(world: RejoinModelOptions): RejoinExploration {
   const nextSteps = (state: State) => possibleSteps(state, world);
   let returns = 0;
   for (const state of reached) {
-    for (const { description, to: nextState, returns: index } of nextSteps(state)) {
-      if (!reached.add(nextState) || index === null) continue;
+    for (const { description, to, returns: index } of nextSteps(state)) {
+      if (!reached.add(to) || index === null) continue;
       returns += 1;
-      if (!mayVoteTwice(nextState, index)) continue;
+      if (!mayVoteTwice(to, index)) continue;
       const path = reached.pathToCurrent(nextSteps).map((step) => step.description);
       return { states: reached.progress.states, returns, violation: [...path, description] };
     }

@@ -56,10 +56,10 @@ class Cluster {
 
   /** Returns the keys rescued from these servers' disks, and the note on what may be missing. */
   rescueFrom(...uids: readonly Uid[]) {
-    const { commands, doubt: warning } = rescueLeaderlessKeys(
+    const { commands, doubt } = rescueLeaderlessKeys(
       uids.map((uid) => this.world.machine(uid).disk.synced),
     );
-    return { keys: [...commands].sort(), warning };
+    return { keys: [...commands].sort(), warning: doubt };
   }
 }
 

@@ -199,12 +199,12 @@ test('solved tour chapters stay solved, and Back or a URL reaches every step', (
   const tour = new Tour();
   const addresses: string[] = [];
   while (tour.urlPosition !== addresses.at(-1)) {
-    const { solvedChapterCount: solved, urlPosition: address, screens, index } = tour;
-    addresses.push(address);
-    const reopened = openTour(address);
+    const { solvedChapterCount, urlPosition, screens, index } = tour;
+    addresses.push(urlPosition);
+    const reopened = openTour(urlPosition);
     assert.deepEqual(reopened.screens[reopened.index], screens[index]);
     tour.advance();
-    assert.ok(tour.solvedChapterCount >= solved, address);
+    assert.ok(tour.solvedChapterCount >= solvedChapterCount, urlPosition);
   }
   assert.equal(tour.solvedChapterCount, CHAPTERS.length);
   for (const address of addresses.toReversed()) {

@@ -179,10 +179,12 @@ test('sorting proposal ids as text lets two values be chosen once an id has two 
     const ids = accepted.map(({ id }) => id).sort();
     return accepted.find(({ id }) => id === ids.at(-1))?.value ?? own;
   };
-  const { counterexample: fault } = runScenario({ ...paxos, propose }, TWO_DIGIT_IDS);
-  assert.ok(fault !== null);
-  assert.equal(describeCounterexample(fault), '"pear" is chosen, and then "plum"');
-  const words = counterexampleTranscript(fault).flatMap((lines) => lines.map((line) => line.words));
+  const { counterexample } = runScenario({ ...paxos, propose }, TWO_DIGIT_IDS);
+  assert.ok(counterexample !== null);
+  assert.equal(describeCounterexample(counterexample), '"pear" is chosen, and then "plum"');
+  const words = counterexampleTranscript(counterexample).flatMap((lines) =>
+    lines.map((line) => line.words),
+  );
   assert.ok(words.includes('yes: I have accepted "plum" under 9.A'));
 });
 

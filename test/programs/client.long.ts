@@ -117,10 +117,10 @@ suite('A client that talks to mock servers', () => {
   const chosenLine = 'chosen in instance 3, answered by B\n';
 
   test('sends the next value to the server that answered last', async (t) => {
-    const { client, heard: received } = await fakeServers(t, answers);
+    const { client, heard } = await fakeServers(t, answers);
     const exit = await client(['A', '--wait'], 'one\n\ntwo\nthree\n');
     assert.deepEqual(exit, { code: 0, signal: null, stdout: chosenLine.repeat(3), stderr: '' });
-    const requests = received.flatMap(([uid, message]) =>
+    const requests = heard.flatMap(([uid, message]) =>
       message.type === 'request' ? [uid + message.value] : [],
     );
     // A server that is slow to answer is asked again.
@@ -151,7 +151,7 @@ suite('A client that talks to mock servers', () => {
   });
 
   test('reads values from stdin, and reports the number of an invalid line', async (t) => {
-    const { client, heard: received } = await fakeServers(t, {});
+    const { client, heard } = await fakeServers(t, {});
     const long = 'x'.repeat(MAX_VALUE_BYTES);
     const exit = await client(['B', '-'], `one\r\ntwo\n${long}\nthree\n`);
     assertFails(
@@ -160,7 +160,7 @@ suite('A client that talks to mock servers', () => {
       /^error: line 3: the value takes 32770 .*; the remaining lines were not sent\n$/,
     );
     assert.deepEqual(
-      received.map(([, message]) => message),
+      heard.map(([, message]) => message),
       ['one', 'two'].map((value) => ({ type: 'propose', value })),
     );
     const noValuePattern = /^error: no value was given, as an argument or on standard input: /;

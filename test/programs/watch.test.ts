@@ -416,8 +416,8 @@ async function httpRequest(url: string, options: RequestOptions = {}) {
   const outgoing = request(url, options).end();
   const [response]: IncomingMessage[] = await once(outgoing, 'response');
   assert.ok(response);
-  const { statusCode: status, headers } = response;
-  return { status, headers, body: await text(response) };
+  const { statusCode, headers } = response;
+  return { status: statusCode, headers, body: await text(response) };
 }
 
 interface SentEvent {
@@ -497,11 +497,11 @@ suite('A live diagram', { concurrency: true }, () => {
   });
 
   test('fails if no trace is valid, and shows the reason on the page', async (t) => {
-    const { paths, events, end: following } = await follow(t, '');
+    const { paths, events, end } = await follow(t, '');
     await nextEvent(events);
     writeFileSync(paths[0] ?? '', 'hello\n');
     const reason = /\S+a\.ndjson:1 is not JSON/;
-    await assert.rejects(following, { message: reason });
+    await assert.rejects(end, { message: reason });
     const { data } = await nextEvent(events, ({ name }) => name === 'end');
     assert.match(data, new RegExp(`^The live diagram stopped: ${reason.source}\\.$`));
   });

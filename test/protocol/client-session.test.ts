@@ -185,8 +185,8 @@ suite('ClientSession', () => {
   test('never switches to another server if the mayMove option is false', () => {
     const client = new Harness().ask(LOCAL_READ, { mayMove: false }).wait(5_000);
     assert.equal(client.serverOrder, 'AAAAA');
-    const { latestId: requestId } = client;
-    assert.equal(client.session.receive('A', { ...refused('B'), requestId }), true);
+    const { latestId } = client;
+    assert.equal(client.session.receive('A', { ...refused('B'), requestId: latestId }), true);
     assert.equal(client.serverOrder, 'AAAAA');
   });
 

@@ -51,16 +51,16 @@ function startCluster(replicaClass: ReplicaClass = MasterReplica, seed = 1, uids
 }
 
 test('values forwarded to the master are chosen in order, even equal ones, once each', () => {
-  const { fire: submitAtFollower, wait, chosen, follower } = startCluster();
-  for (const value of ['x', 'y', 'x', 'x']) submitAtFollower(value);
+  const { fire, wait, chosen, follower } = startCluster();
+  for (const value of ['x', 'y', 'x', 'x']) fire(value);
   wait(1_000);
   assert.deepEqual(chosen(), ['x', 'y', 'x', 'x']);
   assert.equal(follower.replica?.waitingCount, 0);
 });
 
 test('a late duplicate of a `forward` message has no effect, even after a full restart', () => {
-  const { world, fire: submitAtFollower, wait, chosen, forwards, follower } = startCluster();
-  submitAtFollower('x');
+  const { world, fire, wait, chosen, forwards, follower } = startCluster();
+  fire('x');
   wait(1_000);
   const [sent] = forwards();
   assert.ok(sent?.event === 'send');
@@ -72,24 +72,24 @@ test('a late duplicate of a `forward` message has no effect, even after a full r
   for (const machine of world.machines.values()) {
     machine.runTurn(() => machine.replica?.receive(follower.uid, sent.message));
   }
-  submitAtFollower('y');
+  fire('y');
   wait(1_000);
   assert.deepEqual(chosen(), ['x', 'y']);
 });
 
 test('a value that is forwarded to a dead master is chosen under the next master', () => {
-  const { fire: submitAtFollower, wait, chosen, master } = startCluster();
+  const { fire, wait, chosen, master } = startCluster();
   master.crash('now', false);
-  submitAtFollower('x');
+  fire('x');
   wait(FAILOVER_MS);
   assert.deepEqual(chosen(), ['x']);
 });
 
 test('a follower that missed that its forwarded value was chosen learns so when it retries', () => {
-  const { world, fire: submitAtFollower, wait, chosen, follower } = startCluster();
+  const { world, fire, wait, chosen, follower } = startCluster();
   world.network.setCuts(UIDS.map((uid) => [uid, follower.uid]));
-  submitAtFollower('x');
-  submitAtFollower('y');
+  fire('x');
+  fire('y');
   wait(100);
   world.network.setCuts([]);
   wait(FORWARD_RETRY_MS);
@@ -106,14 +106,9 @@ test('a server that is not master does not pass a forwarded value on', () => {
 });
 
 test("a follower logs the master's refusal of a value, and forwards the next one at once", () => {
-  const {
-    fire: submitAtFollower,
-    wait,
-    chosen,
-    outcomes,
-  } = startCluster(NoShouting(MasterReplica));
-  submitAtFollower('HELLO');
-  submitAtFollower('hello');
+  const { fire, wait, chosen, outcomes } = startCluster(NoShouting(MasterReplica));
+  fire('HELLO');
+  fire('hello');
   wait(100);
   assert.deepEqual(chosen(), ['hello']);
   const refused = outcomes().find(({ what }) => what === 'refused');
@@ -126,9 +121,9 @@ test('a server stops forwarding to a master that ignores `forward`, and reports 
       if (message.type !== 'forward') super.receive(from, message);
     }
   }
-  const { fire: submitAtFollower, wait, forwards, outcomes, master } = startCluster(OlderReplica);
-  submitAtFollower('x');
-  submitAtFollower('y');
+  const { fire, wait, forwards, outcomes, master } = startCluster(OlderReplica);
+  fire('x');
+  fire('y');
   wait(2 * MAX_FORWARD_ATTEMPTS * FORWARD_RETRY_MS);
   assert.equal(forwards().length, MAX_FORWARD_ATTEMPTS);
   const [, first, second] = outcomes();
@@ -158,7 +153,7 @@ function withEnvironment(Base: ReplicaClass, change: (original: Environment) => 
 }
 
 test('a follower drops a queued value and logs the loss after 30 seconds without a master', () => {
-  const { world, fire: submitAtFollower, wait, chosen, outcomes, follower } = startCluster();
+  const { world, fire, wait, chosen, outcomes, follower } = startCluster();
   world.network.setCuts(
     UIDS.flatMap(
       (uid) =>
@@ -169,7 +164,7 @@ test('a follower drops a queued value and logs the loss after 30 seconds without
     ),
   );
   wait(FAILOVER_MS);
-  submitAtFollower('stale');
+  fire('stale');
   wait(MAX_FORWARD_ATTEMPTS * FORWARD_RETRY_MS + 1);
   assert.equal(outcomes().at(-1)?.what, 'lost');
   world.network.setCuts([]);
@@ -178,10 +173,10 @@ test('a follower drops a queued value and logs the loss after 30 seconds without
 });
 
 test('a follower that shuts down gracefully waits until its forwarded values are chosen', () => {
-  const { fire: submitAtFollower, wait, chosen, follower } = startCluster();
-  for (const value of ['x', 'y', 'z']) submitAtFollower(value);
+  const { fire, wait, chosen, follower } = startCluster();
+  for (const value of ['x', 'y', 'z']) fire(value);
   follower.shutDown();
-  submitAtFollower('too late');
+  fire('too late');
   wait(100);
   assert.deepEqual([chosen(), follower.replica], [['x', 'y', 'z'], null]);
 });
@@ -203,18 +198,14 @@ test('a follower that becomes master proposes its queued values itself, in order
 });
 
 test('a value that is too long for the master is refused, and does not delay the next one', () => {
-  const {
-    fire: submitAtFollower,
-    wait,
-    chosen,
-  } = startCluster(
+  const { fire, wait, chosen } = startCluster(
     withEnvironment(MasterReplica, (original) => {
       const canCarry = (link: object) => JSON.stringify(link).length < 500;
       return { ...original, messenger: { ...original.messenger, canCarry } };
     }),
   );
-  submitAtFollower('x'.repeat(500));
-  submitAtFollower('short');
+  fire('x'.repeat(500));
+  fire('short');
   wait(100);
   assert.deepEqual(chosen(), ['short']);
 });
@@ -244,9 +235,9 @@ test('a nearly full store accepts values queued during a failover, until it is f
 
 test('the forwarding queue is limited in bytes, and has room again once values are chosen', () => {
   const small = withEnvironment(MasterReplica, (original) => ({ ...original, memoryBytes: 8_000 }));
-  const { fire: submitAtFollower, wait, chosen } = startCluster(small);
+  const { fire, wait, chosen } = startCluster(small);
   for (const round of ['a', 'b']) {
-    for (const n of [1, 2, 3]) submitAtFollower(`${round}${n}`.padEnd(300));
+    for (const n of [1, 2, 3]) fire(`${round}${n}`.padEnd(300));
     wait(100);
   }
   assert.deepEqual(
@@ -256,23 +247,17 @@ test('the forwarding queue is limited in bytes, and has room again once values a
 });
 
 test('a duplicated refusal from the master does not drop the next forwarded value', () => {
-  const { world, fire: submitAtFollower, wait, chosen } = startCluster(NoShouting(MasterReplica));
+  const { world, fire, wait, chosen } = startCluster(NoShouting(MasterReplica));
   world.network.conditions = { ...world.network.conditions, duplicate: 1 };
-  for (const value of ['HELLO', 'x', 'y']) submitAtFollower(value);
+  for (const value of ['HELLO', 'x', 'y']) fire(value);
   wait(100);
   assert.deepEqual(chosen(), ['x', 'y']);
 });
 
 test('a cluster regains a master if a forwarding follower and the master stop together', () => {
   for (let seed = 1; seed <= 8; seed += 1) {
-    const {
-      world,
-      fire: submitAtFollower,
-      wait,
-      master,
-      follower,
-    } = startCluster(MasterReplica, seed, [...'ABCDE']);
-    for (const value of ['x', 'y', 'z']) submitAtFollower(value);
+    const { world, fire, wait, master, follower } = startCluster(MasterReplica, seed, [...'ABCDE']);
+    for (const value of ['x', 'y', 'z']) fire(value);
     follower.shutDown();
     master.shutDown();
     wait(4_000);

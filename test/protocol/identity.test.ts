@@ -148,25 +148,25 @@ suite('A server whose state has diverged', () => {
   });
 
   test('keeps running if two peers disagree with it, but about different instances', () => {
-    const { events, hear: deliver } = start(['B'], { B: edited });
+    const { events, hear } = start(['B'], { B: edited });
     const digest = digestOf({ ...EMPTY_CHAIN, currentValue: 'hello' });
-    deliver('B', 'A', { type: 'sync_request', instanceNumber: 2, digest });
-    deliver('B', 'A', {
+    hear('B', 'A', { type: 'sync_request', instanceNumber: 2, digest });
+    hear('B', 'A', {
       type: 'catchup',
       ...EMPTY_CHAIN,
       currentValue: 'newer',
       instanceNumber: 3,
     });
-    deliver('B', 'C', { type: 'sync_request', instanceNumber: 3, digest });
+    hear('B', 'C', { type: 'sync_request', instanceNumber: 3, digest });
     assert.deepEqual(failures(events), []);
     assert.deepEqual(differences(events), ['BA', 'BC']);
   });
 
   test('keeps running if two peers disagreed with it, but one of them now agrees', () => {
-    const { events, hear: deliver } = start(['B'], { B: edited });
+    const { events, hear } = start(['B'], { B: edited });
     const sendDigest = (from: Uid, currentValue: string) => {
       const digest = digestOf({ ...EMPTY_CHAIN, currentValue });
-      deliver('B', from, { type: 'sync_request', instanceNumber: 2, digest });
+      hear('B', from, { type: 'sync_request', instanceNumber: 2, digest });
     };
     sendDigest('A', 'hello');
     sendDigest('A', 'hellk');
@@ -176,7 +176,7 @@ suite('A server whose state has diverged', () => {
   });
 
   test('reports the same difference again only after an interval', () => {
-    const { world, events, hear: deliver } = start(['B'], { B: edited });
+    const { world, events, hear } = start(['B'], { B: edited });
     const digest = digestOf({ ...EMPTY_CHAIN, currentValue: 'hello' });
     for (const [atMs, times] of [
       [0, 1],
@@ -185,28 +185,28 @@ suite('A server whose state has diverged', () => {
       [14_998, 2],
     ] as const) {
       world.runUntil(atMs);
-      deliver('B', 'A', { type: 'sync_request', instanceNumber: 2, digest });
+      hear('B', 'A', { type: 'sync_request', instanceNumber: 2, digest });
       assert.equal(differences(events).length, times, `at ${atMs} ms`);
     }
   });
 
   test('reports a mismatch again without delay if the peer sends a new digest', () => {
-    const { events, hear: deliver } = start(['B'], { B: edited });
+    const { events, hear } = start(['B'], { B: edited });
     for (const currentValue of ['hellk', 'hello', 'hello', 'hallo']) {
       const digest = digestOf({ ...EMPTY_CHAIN, currentValue });
-      deliver('B', 'A', { type: 'sync_request', instanceNumber: 2, digest });
+      hear('B', 'A', { type: 'sync_request', instanceNumber: 2, digest });
     }
     assert.deepEqual(differences(events), ['BA', 'BA']);
   });
 
   test('keeps running if two peers disagree with it but a third agrees', () => {
     const four = [...UIDS, 'D'];
-    const { events, hear: deliver } = start(['B'], { B: edited }, four);
+    const { events, hear } = start(['B'], { B: edited }, four);
     const digest = ({ currentValue }: { currentValue: string }) =>
       digestOf({ ...EMPTY_CHAIN, currentValue });
-    deliver('B', 'D', { type: 'sync_request', instanceNumber: 2, digest: digest(edited) });
-    deliver('B', 'A', { type: 'sync_request', instanceNumber: 2, digest: digest(correct) });
-    deliver('B', 'C', { type: 'sync_request', instanceNumber: 2, digest: digest(correct) });
+    hear('B', 'D', { type: 'sync_request', instanceNumber: 2, digest: digest(edited) });
+    hear('B', 'A', { type: 'sync_request', instanceNumber: 2, digest: digest(correct) });
+    hear('B', 'C', { type: 'sync_request', instanceNumber: 2, digest: digest(correct) });
     assert.deepEqual(failures(events), []);
     assert.deepEqual(differences(events), ['BA', 'BC']);
   });

@@ -50,17 +50,17 @@ function firstLeaseOfTerm<Lease extends { holder: Uid }>(leases: readonly Lease[
 for (const replicaClass of [TrackingReplica, TrackingStore]) {
   suite(`The start time of the master's term, in ${replicaClass.name},`, () => {
     test('is unknown before there is a master', () => {
-      const { reignAt: termAt } = startCluster(1, replicaClass);
-      for (const uid of UIDS) assert.equal(termAt(uid), null);
+      const { reignAt } = startCluster(1, replicaClass);
+      for (const uid of UIDS) assert.equal(reignAt(uid), null);
     });
 
     test('is the same at all servers, and a renewed lease does not change it', () => {
-      const { world, leases, reignAt: termAt } = startCluster(1, replicaClass);
+      const { world, leases, reignAt } = startCluster(1, replicaClass);
       world.runUntil(MINUTE_MS);
       assert.ok(leases.length > 5);
       const { instance, atMs } = firstLeaseOfTerm(leases);
       for (const uid of UIDS) {
-        const { since, forMs = 0 } = termAt(uid) ?? {};
+        const { since, forMs = 0 } = reignAt(uid) ?? {};
         assert.equal(since, instance);
         assert.ok(Math.abs(world.nowMs - forMs - atMs) < TOLERANCE_MS);
       }
@@ -68,7 +68,7 @@ for (const replicaClass of [TrackingReplica, TrackingStore]) {
 
     test('is reset when a new master is elected, or the same one is re-elected after a gap', () => {
       for (const isSameMaster of [false, true]) {
-        const { world, leases, reignAt: termAt } = startCluster(2, replicaClass);
+        const { world, leases, reignAt } = startCluster(2, replicaClass);
         world.runUntil(MINUTE_MS);
         const first = leases.at(-1)?.holder ?? '';
         for (const uid of isSameMaster ? UIDS : [first]) world.machine(uid).crash('now', false);
@@ -82,7 +82,7 @@ for (const replicaClass of [TrackingReplica, TrackingStore]) {
           (lease, index) => lease.atMs - (leases[index - 1]?.atMs ?? 0) > 10_000,
         ) ?? { holder: '', instance: 0, atMs: 0 };
         assert.equal(leases.at(-1)?.holder, holder);
-        const { since, forMs = 0 } = termAt(holder) ?? {};
+        const { since, forMs = 0 } = reignAt(holder) ?? {};
         assert.equal(since, instance);
         assert.ok(Math.abs(world.nowMs - forMs - atMs) < TOLERANCE_MS);
       }
@@ -91,21 +91,21 @@ for (const replicaClass of [TrackingReplica, TrackingStore]) {
 }
 
 test('a server that missed an election reports a lower bound for the leadership duration', () => {
-  const { world, leases, reignAt: termAt } = startCluster(3, TrackingReplica);
+  const { world, leases, reignAt } = startCluster(3, TrackingReplica);
   world.runUntil(MINUTE_MS);
   const other = UIDS.find((uid) => uid !== leases.at(-1)?.holder) ?? '';
   world.machine(other).crash('now', false);
   world.runUntil(1.5 * MINUTE_MS);
   world.machine(other).start();
   world.runUntil(2 * MINUTE_MS);
-  const { since, forMs = 0 } = termAt(other) ?? {};
+  const { since, forMs = 0 } = reignAt(other) ?? {};
   assert.equal(since, null);
   assert.ok(forMs > 25_000 && forMs <= MINUTE_MS / 2);
 });
 
 for (const replicaClass of [TrackingReplica, TrackingStore]) {
   test('is unknown to a follower that was paused, which reports a lower bound on the term', () => {
-    const { world, leases, reignAt: termAt } = startCluster(3, replicaClass);
+    const { world, leases, reignAt } = startCluster(3, replicaClass);
     world.runUntil(MINUTE_MS);
     const holder = leases.at(-1)?.holder;
     const other = UIDS.find((uid) => uid !== holder) ?? '';
@@ -114,10 +114,10 @@ for (const replicaClass of [TrackingReplica, TrackingStore]) {
     world.machine(other).resume();
     world.runUntil(1.5 * MINUTE_MS);
     assert.equal(leases.at(-1)?.holder, holder);
-    const { since, forMs = 0 } = termAt(other) ?? {};
+    const { since, forMs = 0 } = reignAt(other) ?? {};
     assert.equal(since, null);
     assert.ok(forMs > 0 && forMs <= MINUTE_MS / 4 + TOLERANCE_MS, `${forMs}`);
-    assert.equal(termAt(holder ?? '')?.since, firstLeaseOfTerm(leases).instance);
+    assert.equal(reignAt(holder ?? '')?.since, firstLeaseOfTerm(leases).instance);
   });
 }
 

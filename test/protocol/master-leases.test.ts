@@ -26,30 +26,30 @@ suite('SuspendAwareClock', () => {
   }
 
   test('advances if either the monotonic clock or the wall clock does', () => {
-    const { passes: advance } = twoClocks();
-    assert.equal(advance(100, 100), 100);
-    assert.equal(advance(0, 5_000), 5_100, 'the machine has slept');
-    assert.equal(advance(50, 0), 5_150, 'the wall clock was held');
-    assert.equal(advance(10, 10), 5_160);
+    const { passes } = twoClocks();
+    assert.equal(passes(100, 100), 100);
+    assert.equal(passes(0, 5_000), 5_100, 'the machine has slept');
+    assert.equal(passes(50, 0), 5_150, 'the wall clock was held');
+    assert.equal(passes(10, 10), 5_160);
   });
 
   test('never goes backwards, and still counts a suspend after the wall clock is set back', () => {
-    const { passes: advance } = twoClocks();
-    assert.equal(advance(50, -2_500), 50);
-    assert.equal(advance(50, 50), 100);
-    assert.ok(Math.abs(advance(0, 8_000) - 8_100) <= 2);
+    const { passes } = twoClocks();
+    assert.equal(passes(50, -2_500), 50);
+    assert.equal(passes(50, 50), 100);
+    assert.ok(Math.abs(passes(0, 8_000) - 8_100) <= 2);
   });
 
   test('undercounts suspended time by the amount that the wall clock was set back', () => {
-    const { passes: advance } = twoClocks();
-    assert.equal(advance(0, 8_000 - 2_500), 5_500);
+    const { passes } = twoClocks();
+    assert.equal(passes(0, 8_000 - 2_500), 5_500);
   });
 
   test('does not mistake the coarse steps of a wall clock for a suspend', () => {
-    const { hands: times, clock, startedMs } = twoClocks();
+    const { hands, clock, startedMs } = twoClocks();
     for (let tick = 0; tick < 10_000; tick += 1) {
-      times.nowMs += 0.3;
-      times.wallMs = 1_700_000_000_000 + Math.floor(times.nowMs - 1_000);
+      hands.nowMs += 0.3;
+      hands.wallMs = 1_700_000_000_000 + Math.floor(hands.nowMs - 1_000);
       clock.now();
     }
     assert.ok(Math.abs(clock.now() - startedMs - 3_000) <= 2);

@@ -32,16 +32,9 @@ test('ReplicatedValue.jump throws unless its target is a later instance', () => 
 test('a server without mixins reports no lease, no master and no waiting values', () => {
   const { replica } = new ReplicaHarness(ReplicatedValue as typeof PlainReplica, ['A', 'B', 'C']);
   replica.start();
-  const {
-    hasLeases,
-    master,
-    leaseLeftMs,
-    isMaster,
-    waitingCount: waiting,
-    isAllowedToVote: votes,
-  } = replica;
+  const { hasLeases, master, leaseLeftMs, isMaster, waitingCount, isAllowedToVote } = replica;
   assert.deepEqual(
-    { hasLeases, master, leaseLeftMs, isMaster, waiting, votes },
+    { hasLeases, master, leaseLeftMs, isMaster, waiting: waitingCount, votes: isAllowedToVote },
     { hasLeases: false, master: null, leaseLeftMs: 0, isMaster: false, waiting: 0, votes: true },
   );
 });

@@ -76,8 +76,8 @@ const MIXED = [
   { what: 'a peer that only saw it run an older release', before: [NEW, OLD, NEW], peer: NEW },
 ] as const;
 
-for (const { what: description, before, peer } of MIXED) {
-  test(`a server that lost its state is refused by ${description}`, async (t) => {
+for (const { what, before, peer } of MIXED) {
+  test(`a server that lost its state is refused by ${what}`, async (t) => {
     const cluster = await prepareCluster(t);
     for (const [index, server] of cluster.servers.entries()) server.file = before[index] ?? NEW;
     await useOnce(cluster);

@@ -133,10 +133,10 @@ test('a trace is rotated at its size limit, and the result can still be checked'
     file?.show(event);
   });
   const stream = new TraceStream(paths);
-  const { uids, tracedUids: traced, resumedStates: resumed } = stream;
-  const recorded = { uids, traced, resumed, events: stream.events() };
+  const { uids, tracedUids, resumedStates } = stream;
+  const recorded = { uids, traced: tracedUids, resumed: resumedStates, events: stream.events() };
   const { events, violation } = checkTraces(recorded, true);
-  assert.ok(resumed.length > 0);
+  assert.ok(resumedStates.length > 0);
   assert.equal(violation, null);
   assert.ok(events < allEvents.length / 2 && events > 100, `${events} of ${allEvents.length}`);
   for (const path of paths) {

@@ -41,8 +41,8 @@ describe('The state-space explorer, on correct Paxos', () => {
   }
 
   it('reaches every coverage point', () => {
-    const { sights: coverage } = explore({ ...SMALL, crashes: 1 });
-    for (const [point, steps] of Object.entries(coverage)) assert.ok(steps > 0, point);
+    const { sights } = explore({ ...SMALL, crashes: 1 });
+    for (const [point, steps] of Object.entries(sights)) assert.ok(steps > 0, point);
   });
 
   it('finds the same number of histories with and without pruning', () => {

@@ -13,8 +13,8 @@ const SECONDS = 60;
 const MAX_SHRINK_RUNS = 500;
 
 for (const bug of ALL_BUGS.filter((rule) => !COMPACTION_BUGS.includes(rule))) {
-  const { name, breaks: description, invariants, servers, faults, leaderless, firstSeed = 1 } = bug;
-  test(`the simulator detects the injected bug "${name}": ${description}`, (t) => {
+  const { name, breaks, invariants, servers, faults, leaderless, firstSeed = 1 } = bug;
+  test(`the simulator detects the injected bug "${name}": ${breaks}`, (t) => {
     for (let seed = firstSeed; seed <= MAX_SEEDS_PER_BUG; seed += 1) {
       const schedule = generateScheduleFor(bug, seed, servers, SECONDS, faults);
       const { violation } = run(schedule, bug);

@@ -250,10 +250,10 @@ suite('The journal of a long log', () => {
   for (let number = 1; number <= BLOCKS * BLOCK_LENGTH + 500; number += 1) {
     log.push({ update: `set key ${'x'.repeat(100)}`, id: `A-0123abcd-${number}` });
   }
-  const stateWithLog = ({ savedForm: kept }: LinkList, instanceNumber = 1) => ({
+  const stateWithLog = ({ savedForm }: LinkList, instanceNumber = 1) => ({
     ...STATE,
     instanceNumber,
-    kept,
+    kept: savedForm,
   });
   const lineLengths = (bytes: Uint8Array): number[] => {
     const ends = [...readJournalEntries(bytes)].map(({ endsAt }) => endsAt);

@@ -51,13 +51,13 @@ test('LinkList tracks its size in bytes, and counts the newest links within a by
 test('a saved LinkList is immutable, and later saves share its full blocks', () => {
   const list = new LinkList(3);
   for (let number = 1; number <= 7; number += 1) list.push(link(number));
-  const { savedForm: kept } = list;
-  const text = JSON.stringify(kept);
+  const { savedForm } = list;
+  const text = JSON.stringify(savedForm);
   for (let number = 8; number <= 12; number += 1) list.push(link(number));
   const later = list.savedForm;
-  assert.equal(kept.blocks[1], later.blocks[1]);
+  assert.equal(savedForm.blocks[1], later.blocks[1]);
   list.dropOldest(6);
-  assert.equal(JSON.stringify(kept), text);
+  assert.equal(JSON.stringify(savedForm), text);
   assert.deepEqual(new LinkList(5, later).slice(0, 100), new LinkList(3, later).slice(0, 100));
   assert.equal(new LinkList(5, later).length, 12);
 });
@@ -65,15 +65,15 @@ test('a saved LinkList is immutable, and later saves share its full blocks', () 
 test('LinkList reuses saved blocks on load if the block length is unchanged', () => {
   const list = new LinkList(3);
   for (let number = 1; number <= 8; number += 1) list.push(link(number));
-  const { savedForm: kept } = list;
-  const reloaded = new LinkList(3, kept);
-  assert.equal(reloaded.savedForm.blocks, kept.blocks);
-  assert.deepEqual(reloaded.savedForm, kept);
+  const { savedForm } = list;
+  const reloaded = new LinkList(3, savedForm);
+  assert.equal(reloaded.savedForm.blocks, savedForm.blocks);
+  assert.deepEqual(reloaded.savedForm, savedForm);
   reloaded.push(link(9));
   assert.deepEqual(
-    reloaded.savedForm.blocks.map((block, index) => block === kept.blocks[index]),
+    reloaded.savedForm.blocks.map((block, index) => block === savedForm.blocks[index]),
     [true, true, false],
   );
-  assert.equal(kept.blocks.length, 2);
-  assert.deepEqual(new LinkList(4, kept).slice(0, 100), list.slice(0, 100));
+  assert.equal(savedForm.blocks.length, 2);
+  assert.deepEqual(new LinkList(4, savedForm).slice(0, 100), list.slice(0, 100));
 });

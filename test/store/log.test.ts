@@ -290,10 +290,15 @@ function downloadSnapshot(server: ReplicaHarness): string {
   server.replica.receive('A', syncRequest(1));
   let text = server.lastSent('snapshot_chunk').text;
   for (;;) {
-    const { instanceNumber: of, total } = server.lastSent('snapshot_chunk');
+    const { instanceNumber, total } = server.lastSent('snapshot_chunk');
     if (text.length >= total) return text;
     const offset = text.length;
-    server.replica.receive('A', { type: 'snapshot_request', instanceNumber: 1, of, offset });
+    server.replica.receive('A', {
+      type: 'snapshot_request',
+      instanceNumber: 1,
+      of: instanceNumber,
+      offset,
+    });
     text += server.lastSent('snapshot_chunk').text;
   }
 }
@@ -485,10 +490,11 @@ suite('Writing a snapshot', () => {
     const readerJournal = new Journal();
     const readerLines: number[] = [];
     reader.onSave = (state) => readerLines.push(readerJournal.save(state).line?.length ?? 0);
-    const { snapshotInstance: snapshotAt } = server.replica as InstanceType<typeof StoreReplica>;
-    for (const part of splitIntoChunks(text, 200, snapshotAt)) reader.replica.receive('A', part);
+    const { snapshotInstance } = server.replica as InstanceType<typeof StoreReplica>;
+    for (const part of splitIntoChunks(text, 200, snapshotInstance))
+      reader.replica.receive('A', part);
     reader.wait(200);
-    assert.equal(reader.replica.instanceNumber, snapshotAt);
+    assert.equal(reader.replica.instanceNumber, snapshotInstance);
     assert.ok(Math.max(...readerLines) < 4_000, `${Math.max(...readerLines)}`);
   });
 

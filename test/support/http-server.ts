@@ -120,7 +120,7 @@ export class HttpFixture {
     const response = await this.open(method, path, headers, body);
     let text = '';
     for await (const chunk of response.setEncoding('utf8')) text += chunk;
-    const { statusCode: status = 0, headers: responseHeaders } = response;
+    const { statusCode = 0, headers: responseHeaders } = response;
     const isJson = /json$/.test(responseHeaders['content-type'] ?? '') && text !== '';
     const json = isJson ? JSON.parse(text) : null;
     const missing = findOpenApiMismatches(method, routeTemplate(path), response, json);
@@ -130,7 +130,7 @@ export class HttpFixture {
       json?.requestId ?? undefined,
       'the Request-Id header must match the body',
     );
-    return { status, headers: responseHeaders, text, json };
+    return { status: statusCode, headers: responseHeaders, text, json };
   }
 
   /** Sends these requests in order, and asserts that each gets the expected response. */

@@ -127,8 +127,14 @@ export class TraceBuilder {
     if (!isUpdate(link)) throw new Error('clients do not ask for leases');
     const waiting = (this.#waiting.get(server) ?? 0) + change;
     this.#waiting.set(server, waiting);
-    const { update: value, id: linkId } = link;
-    return this.record(server, { event: 'update', what, value, id: linkId, waiting, why: '' });
+    return this.record(server, {
+      event: 'update',
+      what,
+      value: link.update,
+      id: link.id,
+      waiting,
+      why: '',
+    });
   }
 
   recordLease(server: Uid, what: 'wanted' | 'ours' | 'theirs' | 'over', lastsMs: number): this {

@@ -13,17 +13,17 @@ const REJECTED_HELP =
 
 /** Returns the body of `/metrics`. The metric names are stable, because dashboards use them. */
 export function formatMetrics(
-  { firstKept: oldestLoggedInstance, watchableFrom: oldestWatchableInstance }: ServedReplica,
+  { firstKept, watchableFrom }: ServedReplica,
   status: StatusReply,
-  { answered: responseCounts, connections, watchers, rejected }: HttpCounters,
+  { answered, connections, watchers, rejected }: HttpCounters,
   requestsInFlight: number,
 ): string {
   const { instanceNumber, master, leaseLeftMs, uptimeMs, hasLeases } = status;
   // The master's term is the period for which the same server has been master.
-  const { reign: masterTerm, waiting: queuedRequests, log: storeStatus } = status;
-  const termDurationMs = masterTerm?.forMs ?? 0;
-  const termStartInstance = masterTerm?.since ?? 0;
-  const { usedBytes = 0, allowedBytes = 0 } = storeStatus ?? {};
+  const { reign, waiting, log } = status;
+  const termDurationMs = reign?.forMs ?? 0;
+  const termStartInstance = reign?.since ?? 0;
+  const { usedBytes = 0, allowedBytes = 0 } = log ?? {};
   const isMaster = hasLeases && leaseLeftMs > 0 ? 1 : 0;
   const gauges: readonly (readonly [name: string, help: string, value: number])[] = [
     [
@@ -31,11 +31,11 @@ export function formatMetrics(
       'The first undecided instance; all before it are chosen.',
       instanceNumber,
     ],
-    ['paxos_first_kept_link', 'The oldest instance that is kept in the log.', oldestLoggedInstance],
+    ['paxos_first_kept_link', 'The oldest instance that is kept in the log.', firstKept],
     [
       'paxos_watchable_from',
       'The first instance whose changes a client can still watch.',
-      oldestWatchableInstance,
+      watchableFrom,
     ],
     ['paxos_is_master', '1 if this server is master.', isMaster],
     ['paxos_knows_master', '1 if this server knows of a master.', master === null ? 0 : 1],
@@ -49,7 +49,7 @@ export function formatMetrics(
       'The instance in which the current master took over, or 0 if unknown.',
       termStartInstance,
     ],
-    ['paxos_waiting', 'Values and reads that wait for an instance.', queuedRequests],
+    ['paxos_waiting', 'Values and reads that wait for an instance.', waiting],
     ['paxos_store_used_bytes', 'Estimated memory of the keys and values.', usedBytes],
     ['paxos_store_allowed_bytes', 'The usage at which the store is full.', allowedBytes],
     ['paxos_uptime_seconds', 'Seconds since this server started.', uptimeMs / 1_000],
@@ -61,7 +61,7 @@ export function formatMetrics(
   return [
     ...gauges.map(([name, help, value]) => formatMetric(name, 'gauge', help, [['', value]])),
     formatMetric('paxos_http_rejected_total', 'counter', REJECTED_HELP, [['', rejected]]),
-    formatMetric('paxos_http_requests_total', 'counter', 'Requests answered.', [...responseCounts]),
+    formatMetric('paxos_http_requests_total', 'counter', 'Requests answered.', [...answered]),
   ].join('');
 }
 

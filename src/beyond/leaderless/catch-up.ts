@@ -116,21 +116,21 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
     }
 
     #receiveProgress(from: Uid, message: Progress): void {
-      const { instanceNumber, latest: highestInstances, snapshot: snapshotInstance } = message;
+      const { instanceNumber, latest, snapshot } = message;
       this.traceIgnored(instanceNumber, 'I know how far it is');
-      this.#peerState(from).snapshotInstance = snapshotInstance;
+      this.#peerState(from).snapshotInstance = snapshot;
       if (this.isReceivingSnapshot) return;
       const maxAhead = MAX_TRACKED_PER_OWNER * this.uids.length;
       // Start tracking the instances known to the peer, so that this server learns their outcomes.
       this.trackInstancesUpTo(
-        highestInstances.map((highest) => {
+        latest.map((highest) => {
           // This server has executed all of that owner's instances up to `executedUpTo`.
           const executedUpTo = this.executedInstances.contiguousPrefixEnd(highest);
           return Math.min(highest, executedUpTo + maxAhead);
         }),
       );
-      const isBehind = snapshotInstance !== 0 && !this.executedInstances.has(snapshotInstance);
-      if (isBehind) this.#recoverEarly(snapshotInstance);
+      const isBehind = snapshot !== 0 && !this.executedInstances.has(snapshot);
+      if (isBehind) this.#recoverEarly(snapshot);
     }
 
     /** Asks for the oldest instances that this server lacks, once for each peer snapshot. */
@@ -180,13 +180,10 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
       this.#sendChunk(from, 0);
     }
 
-    #receiveSnapshotRequest(
-      from: Uid,
-      { instanceNumber, of: snapshotInstance, offset }: SnapshotRequest,
-    ): void {
+    #receiveSnapshotRequest(from: Uid, { instanceNumber, of, offset }: SnapshotRequest): void {
       this.traceIgnored(instanceNumber, 'it downloads a snapshot');
       this.#recordRequest(from);
-      if (snapshotInstance === this.snapshotInstance || offset === 0) this.#sendChunk(from, offset);
+      if (of === this.snapshotInstance || offset === 0) this.#sendChunk(from, offset);
     }
 
     #sendChunk(to: Uid, offset: number): void {
@@ -217,15 +214,14 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
         return this.traceIgnored(instanceNumber, 'I am not waiting for this part');
       }
       this.#retries = 0;
-      const { wrong: validationError, head: headerIfComplete } = result;
-      if (validationError !== undefined) {
-        return this.traceIgnored(instanceNumber, `${IMPLAUSIBLE_PREFIX}: ${validationError}`);
+      if (result.wrong !== undefined) {
+        return this.traceIgnored(instanceNumber, `${IMPLAUSIBLE_PREFIX}: ${result.wrong}`);
       }
       this.traceIgnored(
         instanceNumber,
         `I have ${incoming.parsedLength} of ${incoming.total} characters`,
       );
-      if (headerIfComplete !== undefined) return this.#install(incoming);
+      if (result.head !== undefined) return this.#install(incoming);
       // Save the partial download after every `MAX_CHUNKS_IN_FLIGHT` chunks.
       if (this.#download.markForSaveIfDue(MAX_CHUNKS_IN_FLIGHT * text.length)) this.save();
       for (const nextOffset of incoming.takeOffsetsToRequest(MAX_CHUNKS_IN_FLIGHT)) {
@@ -277,21 +273,21 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
         this.#retries += 1;
         // Give up. The next progress message from any peer restarts the catch-up.
         if (this.#retries > MAX_RETRIES) return this.#download.discard();
-        const { from, instanceNumber, total: totalLength, missingOffsets } = incoming;
+        const { from, instanceNumber, total, missingOffsets } = incoming;
         for (const offset of missingOffsets) this.#requestChunk([from], instanceNumber, offset);
         // A request past the end gets no chunk, but makes the other peers postpone compaction.
         const others = this.peers.filter((uid) => uid !== from);
-        if (others.length > 0) this.#requestChunk(others, instanceNumber, totalLength);
+        if (others.length > 0) this.#requestChunk(others, instanceNumber, total);
         this.#scheduleRetry(incoming);
       });
     }
 
     /** Replaces this server's state with a completely downloaded snapshot. */
     #install(incoming: IncomingSnapshot<LeaderlessStateBuilder>): void {
-      const { from, instanceNumber, parsedPrefix: snapshot, state: builder } = incoming;
+      const { from, instanceNumber, parsedPrefix, state } = incoming;
       this.#download.discard();
-      this.installSnapshot(builder, snapshot);
-      const { digest } = builder;
+      this.installSnapshot(state, parsedPrefix);
+      const { digest } = state;
       this.environment.trace({
         event: 'snapshot',
         what: 'installed',

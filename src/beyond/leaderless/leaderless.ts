@@ -177,18 +177,18 @@ export class Leaderless extends Instances {
     if (sortedUnique([...link.after, ...knownDependencies]).length > MAX_DEPENDENCIES) {
       return this.traceIgnored(instanceNumber, 'the command has too many dependencies');
     }
-    const { after: dependencies } = this.#updateAndSave(instanceNumber, () =>
+    const { after } = this.#updateAndSave(instanceNumber, () =>
       instance.receivePreAccept(link, knownDependencies),
     );
     this.conflictIndex.addUnexecuted(instanceNumber, command);
     const event = EPAXOS_EVENT.preAcceptAnswered;
-    this.environment.trace({ event, from, instanceNumber, value: link, after: dependencies });
-    this.respond(from, { type: 'pre_accepted', instanceNumber, after: dependencies });
+    this.environment.trace({ event, from, instanceNumber, value: link, after });
+    this.respond(from, { type: 'pre_accepted', instanceNumber, after });
   }
 
-  #receivePreAccepted(from: Uid, { instanceNumber, after: dependencies }: PreAccepted): void {
+  #receivePreAccepted(from: Uid, { instanceNumber, after }: PreAccepted): void {
     const instance = this.getOrCreateInstance(instanceNumber);
-    instance.receivePreAccepted(from, dependencies);
+    instance.receivePreAccepted(from, after);
     this.#takeNextStep(instanceNumber, instance.decideNextStep(/* stopsWaiting */ false));
   }
 
@@ -219,34 +219,46 @@ export class Leaderless extends Instances {
   }
 
   protected override receiveNack(from: Uid, message: Nack): void {
-    const { instanceNumber, proposalId, promisedProposalId: promisedId } = message;
+    const { instanceNumber, proposalId, promisedProposalId } = message;
     if (!this.getOrCreateInstance(instanceNumber).proposer.receiveNack(message)) {
       return this.traceIgnored(instanceNumber, 'this round is over');
     }
-    this.environment.trace({ event: 'refused', from, instanceNumber, proposalId, promisedId });
+    this.environment.trace({
+      event: 'refused',
+      from,
+      instanceNumber,
+      proposalId,
+      promisedId: promisedProposalId,
+    });
     this.onInstancePreempted(instanceNumber);
   }
 
   protected override receiveAccept(from: Uid, message: Accept): void {
-    const { instanceNumber, proposalId, proposalValue: value } = message;
+    const { instanceNumber, proposalId, proposalValue } = message;
     const answer = this.#updateAndSave(instanceNumber, (instance) =>
       instance.receiveAccept(message),
     );
     if (answer.type === 'nack') return this.#sendNack(from, { ...answer, instanceNumber });
-    this.environment.trace({ event: 'accept', from, instanceNumber, proposalId, value });
+    this.environment.trace({
+      event: 'accept',
+      from,
+      instanceNumber,
+      proposalId,
+      value: proposalValue,
+    });
     const accepted: Accepted = { ...answer, instanceNumber };
     this.sendToPeers(accepted);
     this.receive(this.uid, accepted);
   }
 
   protected override receiveAccepted(from: Uid, message: Accepted): void {
-    const { instanceNumber, proposalId, proposalValue: value } = message;
+    const { instanceNumber, proposalId, proposalValue } = message;
     const { learner } = this.getOrCreateInstance(instanceNumber);
     const isChosen = learner.receiveAccepted(from, message);
     const count = learner.acceptorsOf(proposalId).length;
     const tally = { instanceNumber, proposalId, count, servers: this.uids.length };
     if (!isChosen) return this.environment.trace({ event: 'count', of: 'accepted', ...tally });
-    this.#commit(value as EpaxosLink, { event: 'chosen', ...tally, value });
+    this.#commit(proposalValue as EpaxosLink, { event: 'chosen', ...tally, value: proposalValue });
   }
 
   // Methods that the mixin layers call or override.
@@ -351,7 +363,7 @@ export class Leaderless extends Instances {
   /** Takes the owner's next step: waits, commits on the fast path, or starts the slow path. */
   #takeNextStep(instanceNumber: number, nextStep: PreAcceptVerdict): void {
     const instance = this.getOrCreateInstance(instanceNumber);
-    const { count, same: unchangedCount } = instance.tally;
+    const { count, same } = instance.tally;
     const servers = this.uids.length;
     const round = { instanceNumber, proposalId: this.#reservedProposalId, servers };
     if (nextStep === NEXT_STEP.wait) {
@@ -360,7 +372,7 @@ export class Leaderless extends Instances {
     }
     if (nextStep === NEXT_STEP.fastPath && instance.preAcceptRecord !== null) {
       const { link } = instance.preAcceptRecord;
-      this.#commit(link, { event: 'chosen', ...round, count: unchangedCount, value: link });
+      this.#commit(link, { event: 'chosen', ...round, count: same, value: link });
       return this.#sendCommit(this.peers, instanceNumber, link);
     }
     this.environment.trace({ event: 'lead', ...round, count, bound: null });
@@ -385,19 +397,19 @@ export class Leaderless extends Instances {
    * this server may save it later.
    */
   #commit(link: EpaxosLink, commitEvent: CommitEvent): void {
-    const { instanceNumber: number } = commitEvent;
-    const instance = this.getOrCreateInstance(number);
+    const { instanceNumber } = commitEvent;
+    const instance = this.getOrCreateInstance(instanceNumber);
     instance.chosen = link;
-    this.markInstanceChanged(number);
+    this.markInstanceChanged(instanceNumber);
     const isFastPathCommit =
       commitEvent.event === 'chosen' && instance.learner.state.chosen === null;
     if (isFastPathCommit) this.save();
     else this.saveSoon();
     this.environment.trace(commitEvent);
     const command = commandOf(link);
-    if (command !== null) this.conflictIndex.addUnexecuted(number, command);
-    this.onInstanceCommitted(number, link);
-    this.#executeWhenReady(number, link);
+    if (command !== null) this.conflictIndex.addUnexecuted(instanceNumber, command);
+    this.onInstanceCommitted(instanceNumber, link);
+    this.#executeWhenReady(instanceNumber, link);
   }
 
   #executeWhenReady(instanceNumber: number, link: EpaxosLink): void {
@@ -459,8 +471,8 @@ export class Leaderless extends Instances {
   protected override onInstanceAdded(number: number, { state }: LeaderlessInstance): void {
     if (this.executedInstances.has(number)) return;
     this.#unexecuted.add(number);
-    const { chosen, seen: preAcceptRecord } = state;
-    const command = commandOf(chosen ?? preAcceptRecord?.link);
+    const { chosen, seen } = state;
+    const command = commandOf(chosen ?? seen?.link);
     if (command !== null) this.conflictIndex.addUnexecuted(number, command);
   }
 
@@ -476,8 +488,14 @@ export class Leaderless extends Instances {
   }
 
   #sendNack(to: Uid, nack: Nack): void {
-    const { instanceNumber, proposalId, promisedProposalId: promisedId } = nack;
-    this.environment.trace({ event: 'refuse', to, instanceNumber, proposalId, promisedId });
+    const { instanceNumber, proposalId, promisedProposalId } = nack;
+    this.environment.trace({
+      event: 'refuse',
+      to,
+      instanceNumber,
+      proposalId,
+      promisedId: promisedProposalId,
+    });
     this.respond(to, nack);
   }
 

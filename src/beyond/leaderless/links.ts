@@ -32,7 +32,7 @@ LINK_KINDS.placed = {
   // EPaxos servers keep no log (chain), so applying the link leaves the chain unchanged.
   apply: (chain) => chain,
   // Returns the individual client commands in the link.
-  carried: ({ placed: command }) => (command === null ? [] : unbatchLink(command)),
+  carried: ({ placed }) => (placed === null ? [] : unbatchLink(placed)),
 };
 
 export function createEpaxosLink(command: Command, dependencies: readonly number[]): EpaxosLink {

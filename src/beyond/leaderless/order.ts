@@ -162,16 +162,16 @@ export class ExecutionOrder {
     };
     visit(first);
     for (let current = path.at(-1); current !== undefined; current = path.at(-1)) {
-      const { value: next, done: isExhausted } = current.remainingDependencies.next();
-      if (!isExhausted) {
-        const visitedFrame = visited.get(next);
-        if (collected.has(next) || this.#isScheduled(next)) continue;
+      const { value, done } = current.remainingDependencies.next();
+      if (!done) {
+        const visitedFrame = visited.get(value);
+        if (collected.has(value) || this.#isScheduled(value)) continue;
         if (visitedFrame !== undefined) {
           current.lowlink = Math.min(current.lowlink, visitedFrame.visitIndex);
-        } else if (this.#pending.has(next) && !this.#blockedBy.has(next)) {
-          visit(next);
+        } else if (this.#pending.has(value) && !this.#blockedBy.has(value)) {
+          visit(value);
         } else {
-          return this.#block(first, this.#blockedBy.get(next) ?? next);
+          return this.#block(first, this.#blockedBy.get(value) ?? value);
         }
         continue;
       }

@@ -37,8 +37,8 @@ export function describeLeaderlessMessage(message: Message): LineText | null {
     case 'writers_request': {
       // Before a read, a server asks its peers for the instances that write what it is about to
       // read: a key of the store, or one of the store's locks.
-      const { place: keyOrLock } = message;
-      return { before: `which instances change ${keyOrLock}?` };
+      const { place } = message;
+      return { before: `which instances change ${place}?` };
     }
     case 'writers': // the answer to that question
       return { before: formatDependencies(message.after, 'these do: ', 'none') };
@@ -75,14 +75,14 @@ export function describeLeaderlessEvent(event: LeaderlessEvent): LineText {
 
 /** Formats an instance's value: its command and its dependencies. */
 export function formatEpaxosLink(
-  { placed: command, after: dependencies }: EpaxosLink,
+  { placed, after }: EpaxosLink,
   format: (link: Link) => string,
 ): string {
   let commandText = NO_OP_TEXT;
-  if (command !== null) commandText = isBarrier(command) ? BARRIER_TEXT : format(command);
-  return dependencies.length === 0 || commandText === ''
+  if (placed !== null) commandText = isBarrier(placed) ? BARRIER_TEXT : format(placed);
+  return after.length === 0 || commandText === ''
     ? commandText
-    : `${commandText} ${formatDependencies(dependencies, 'after ')}`;
+    : `${commandText} ${formatDependencies(after, 'after ')}`;
 }
 
 /** Formats a list of dependencies, like `it comes after #1 #5`. */

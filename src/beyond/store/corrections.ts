@@ -62,8 +62,8 @@ export function explainCommand(line: string, parserMessage: string): string {
   if (!Object.hasOwn(QUERIES, verb) || Object.hasOwn(COMMANDS, verb)) {
     return withCorrection(parserMessage, line, validateCommand);
   }
-  const { form: syntax } = QUERIES[verb] ?? {};
-  const query = findCorrection(line, validateQuery)?.line ?? syntax ?? verb;
+  const { form } = QUERIES[verb] ?? {};
+  const query = findCorrection(line, validateQuery)?.line ?? form ?? verb;
   const reason = `${verb} is a query, not a command: send it with --read`;
   return withExample(reason, `--read ${quoteForShell(query)}`);
 }
@@ -77,14 +77,14 @@ export function explainQuery(line: string, parserMessage: string): string {
   const command = findCorrection(line, validateCommand)?.line;
   const spec = Object.hasOwn(COMMANDS, verb) ? COMMANDS[verb] : undefined;
   // An internal command is one that only servers send, so it is never suggested.
-  const { form: syntax, isOfServers: isInternal } = spec ?? {};
+  const { form, isOfServers } = spec ?? {};
   // `lock` is both a command and a query.
   const isCommand = command !== undefined || !Object.hasOwn(QUERIES, verb);
-  if (syntax === undefined || isInternal || !isCommand) {
+  if (form === undefined || isOfServers || !isCommand) {
     return withCorrection(parserMessage, line, validateQuery);
   }
   const reason = `${verb} is a command, not a query: send it without --read`;
-  return withExample(reason, `${quoteForShell(command ?? syntax)} --wait`);
+  return withExample(reason, `${quoteForShell(command ?? form)} --wait`);
 }
 
 type Validator = (line: string) => string | null;

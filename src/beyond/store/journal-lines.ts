@@ -115,8 +115,8 @@ export class JournalLineEncoder {
   bytes = 0;
 
   /** Resumes encoding after a line that was read from an existing journal. */
-  resumeAfter({ entry: lineNumber, checksum, endsAt }: JournalEntry): void {
-    this.lineNumber = lineNumber;
+  resumeAfter({ entry, checksum, endsAt }: JournalEntry): void {
+    this.lineNumber = entry;
     this.checksum = checksum;
     this.bytes = endsAt;
   }
@@ -166,8 +166,7 @@ export function* readJournalEntries(source: JournalSource): Generator<JournalEnt
     }
     lineOffset += bytes.length;
     checksum = parsed.checksum;
-    const { isPart: checkpointContinues } = parsed;
-    isInCheckpoint &&= checkpointContinues;
+    isInCheckpoint &&= parsed.isPart;
     yield { ...parsed, bytes, endsAt: lineOffset };
     lineNumber += 1;
   }
@@ -277,16 +276,8 @@ function parseLine(
   try {
     const text = decoder.decode(line);
     if (!text.startsWith(`${CHECKSUM_PREFIX}${formatChecksum(checksum)}",`)) return null;
-    const {
-      checksum: _,
-      entry: storedLineNumber,
-      state,
-      isPart: checkpointContinues = false,
-      ...change
-    } = JSON.parse(text);
-    return storedLineNumber === lineNumber
-      ? { entry: lineNumber, state, change, isPart: checkpointContinues, checksum }
-      : null;
+    const { checksum: _, entry, state, isPart = false, ...change } = JSON.parse(text);
+    return entry === lineNumber ? { entry: lineNumber, state, change, isPart, checksum } : null;
   } catch {
     return null; // not UTF-8, or not JSON
   }

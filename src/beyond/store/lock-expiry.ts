@@ -89,13 +89,11 @@ export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
       const nowMs = this.environment.clock.now();
       const oldDeadlines = this.#deadlines;
       this.#deadlines = new Map();
-      for (const [name, { since: renewedInInstance, forMs: durationMs }] of entriesFrom(locks)) {
+      for (const [name, { since, forMs }] of entriesFrom(locks)) {
         const previous = oldDeadlines.get(name);
-        const waitMs = durationMs + this.environment.random() * STAGGER_MS;
-        const isUnchanged = previous?.since === renewedInInstance;
-        const deadline = isUnchanged
-          ? previous
-          : { name, since: renewedInInstance, atMs: nowMs + waitMs };
+        const waitMs = forMs + this.environment.random() * STAGGER_MS;
+        const isUnchanged = previous?.since === since;
+        const deadline = isUnchanged ? previous : { name, since, atMs: nowMs + waitMs };
         this.#deadlines.set(name, deadline);
       }
       this.#scheduleTimer();

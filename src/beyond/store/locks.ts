@@ -119,8 +119,8 @@ export class Locks {
   describe(name: string): string | null {
     const lock = getValue(this.#held, name);
     if (lock === undefined) return null;
-    const { owner, token, forMs: ms, since: renewedInInstance } = lock;
-    return formatResult('heldFor', { owner, token, ms, since: renewedInInstance });
+    const { owner, token, forMs } = lock;
+    return formatResult('heldFor', { owner, token, ms: forMs, since: lock.since });
   }
 
   /**
@@ -214,10 +214,10 @@ export function parseLockHolder(answer: string): Pick<Lock, 'owner' | 'token'> |
 /** Parses the answer to a `lock` query; null if it describes no lock. */
 export function parseHeldLock(answer: string): Lock | null {
   const holder = parseLockHolder(answer);
-  const { ms, since: renewedInInstance } = parseResult(answer)?.data ?? {};
+  const { ms, since } = parseResult(answer)?.data ?? {};
   return holder === null || ms === undefined
     ? null
-    : { ...holder, forMs: Number(ms), since: Number(renewedInInstance) };
+    : { ...holder, forMs: Number(ms), since: Number(since) };
 }
 
 /** The expiry of the lock `name`, which was acquired or last renewed in instance `since`. */
@@ -227,8 +227,8 @@ export interface Expiry {
 }
 
 /** Formats an `expire` command. */
-export function formatExpireCommand({ name, since: renewedInInstance }: Expiry): string {
-  return `expire ${name} ${renewedInInstance}`;
+export function formatExpireCommand({ name, since }: Expiry): string {
+  return `expire ${name} ${since}`;
 }
 
 /** Parses an `expire` command. Returns null for any other line. */
@@ -253,16 +253,9 @@ function* toPieces(locks: Tree<Lock>): Generator<LockPiece> {
 /** Checks whether a snapshot piece is a valid lock. */
 export function isLockPiece(piece: unknown): piece is LockPiece {
   if (typeof piece !== 'object' || piece === null || !('lock' in piece)) return false;
-  const {
-    lock,
-    owner,
-    token,
-    since: renewedInInstance,
-    forMs: durationMs,
-    ...extra
-  } = piece as Record<keyof LockPiece, unknown>;
+  const { lock, owner, token, since, forMs, ...extra } = piece as Record<keyof LockPiece, unknown>;
   const hasValidNames = [lock, owner].every((name) => typeof name === 'string' && isLockName(name));
-  const hasValidNumbers = [token, renewedInInstance, durationMs].every(
+  const hasValidNumbers = [token, since, forMs].every(
     (value) => Number.isSafeInteger(value) && Number(value) > 0,
   );
   return hasValidNames && hasValidNumbers && Object.keys(extra).length === 0;
@@ -272,11 +265,6 @@ export function isLockPiece(piece: unknown): piece is LockPiece {
  * Returns the text that represents a lock in the digest. The prefix `lock` keeps it distinct from
  * the text for a key, which begins with a version number.
  */
-function formatForDigest({
-  owner,
-  token,
-  since: renewedInInstance,
-  forMs: durationMs,
-}: Lock): string {
-  return `lock ${owner} ${token} ${renewedInInstance} ${durationMs}`;
+function formatForDigest({ owner, token, since, forMs }: Lock): string {
+  return `lock ${owner} ${token} ${since} ${forMs}`;
 }

@@ -129,20 +129,15 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     #receiveLinks(from: Uid, message: LinksMessage): void {
       if (this.isImplausible(message)) return; // its instance is too far ahead to be trusted
       if (!this.#hasNewLinks(message)) return this.ignore('we have got there already');
-      const {
-        instanceNumber: senderInstance,
-        first: firstInstance,
-        links,
-        until: inFlightUntil = firstInstance + links.length,
-      } = message;
+      const { instanceNumber, first, links, until = first + links.length } = message;
       this.#progress = {
         ...this.#progress,
-        senderInstance,
+        senderInstance: instanceNumber,
         lastReceivedAtMs: this.environment.clock.now(),
-        requestedUntil: Math.max(this.#progress.requestedUntil, inFlightUntil),
-        highestReportedInstance: Math.max(this.#progress.highestReportedInstance, senderInstance),
+        requestedUntil: Math.max(this.#progress.requestedUntil, until),
+        highestReportedInstance: Math.max(this.#progress.highestReportedInstance, instanceNumber),
       };
-      if (firstInstance > this.instanceNumber) this.#buffer(message);
+      if (first > this.instanceNumber) this.#buffer(message);
       else this.#applyLinks(message);
       this.#continueCatchUp(from);
     }
@@ -189,9 +184,8 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       if (outcome === null || incoming === null)
         return this.ignore('I am not waiting for this part');
       this.#progress = { ...this.#progress, lastReceivedAtMs: this.environment.clock.now() };
-      const { wrong: error, head: completedHeader } = outcome;
-      if (error !== undefined) return this.#rejectSnapshot(from, error);
-      if (completedHeader !== undefined) return this.#install(incoming, completedHeader.chain);
+      if (outcome.wrong !== undefined) return this.#rejectSnapshot(from, outcome.wrong);
+      if (outcome.head !== undefined) return this.#install(incoming, outcome.head.chain);
       // Save whenever enough new text has arrived, which keeps each save short.
       const minUnsavedCharacters = this.charactersPerStep;
       if (this.#download.markForSaveIfDue(minUnsavedCharacters)) this.save();
@@ -203,14 +197,10 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
      * another peer is in progress.
      */
     #startDownload(from: Uid, chunk: SnapshotChunk): void {
-      const { instanceNumber, total: snapshotLength, text } = chunk;
+      const { instanceNumber, total, text } = chunk;
       const current = this.#download.incoming;
       const isSameSnapshot = current?.from === from && current.instanceNumber === instanceNumber;
-      if (
-        isSameSnapshot ||
-        (current !== null && current.from !== from) ||
-        text.length > snapshotLength
-      )
+      if (isSameSnapshot || (current !== null && current.from !== from) || text.length > total)
         return;
       // The chunks fill a new, empty state. `knownServers` are the valid server names.
       this.#download.begin(from, chunk, this.createStateBuilder(), this.knownServers);
@@ -281,8 +271,8 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
 
     /** Whether a peer that is ahead has sent useful data recently. If not, the peer may be down. */
     protected override get isCatchingUp(): boolean {
-      const { lastReceivedAtMs: atMs, senderInstance } = this.#progress;
-      const isRecent = this.environment.clock.now() < atMs + RETRY_MS;
+      const { lastReceivedAtMs, senderInstance } = this.#progress;
+      const isRecent = this.environment.clock.now() < lastReceivedAtMs + RETRY_MS;
       return isRecent && this.isLaterInstance(senderInstance);
     }
 

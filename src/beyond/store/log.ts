@@ -356,10 +356,10 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
 
     /** Validates a saved log. Throws if it is malformed or does not end at the current instance. */
     #validate(saved: unknown): LogOnDisk {
-      const { knownServers: validServerNames } = this;
+      const { knownServers } = this;
       const { snapshot, first, blocks, links } = isRecord(saved) ? saved : {};
       const isListOfLinks = (list: unknown) =>
-        Array.isArray(list) && list.every((link) => isLink(link, validServerNames));
+        Array.isArray(list) && list.every((link) => isLink(link, knownServers));
       const isValid =
         isSnapshot(snapshot) &&
         Array.isArray(blocks) &&

@@ -72,21 +72,21 @@ export function isMembersLink(link: object): link is MembersLink {
 LINK_KINDS.members = { apply: applyChange };
 // Includes the membership in the chain's digest. The `mix` functions add data to a hash.
 CHAIN_EXTENSIONS.set('membership', (hash: number, membership: Membership) => {
-  const { members, used: usedNames, since: chosenInInstance, by: requestId } = membership;
-  const mixed = mixText(mixNumber(hash, chosenInInstance), requestId);
-  return mixText(mixText(mixed, usedNames.join(' ')), formatRoster(members));
+  const { members, used } = membership;
+  const mixed = mixText(mixNumber(hash, membership.since), membership.by);
+  return mixText(mixText(mixed, used.join(' ')), formatRoster(members));
 });
 
 function applyChange(chain: ChainState, link: MembersLink, instanceNumber: number): ChainState {
-  const { members, used: usedNames, of: previousChangeInstance, by: requestId } = link;
+  const { members, used } = link;
   const latestChangeInstance = chain.membership?.since ?? 0;
-  if (previousChangeInstance !== latestChangeInstance) return chain; // another change came first
+  if (link.of !== latestChangeInstance) return chain; // another change came first
   // The chain records the id of each server's latest update. A removed server's name is never
   // reused, so its entry can be dropped.
   const remainingEntries = Object.entries(chain.latestUpdateIds).filter(([uid]) =>
     Object.hasOwn(members, uid),
   );
-  const membership = { members, used: usedNames, since: instanceNumber, by: requestId };
+  const membership = { members, used, since: instanceNumber, by: link.by };
   return { ...chain, latestUpdateIds: Object.fromEntries(remainingEntries), membership };
 }
 

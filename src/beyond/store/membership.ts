@@ -63,11 +63,11 @@ export function applyMembershipChange(
  * even if its server is already a member.
  */
 export function isChangeInEffect(
-  { members, used: usedNames }: MemberState,
+  { members, used }: MemberState,
   { remove, vote, join, follow }: Omit<MembersChange, 'isForced'>,
 ): boolean {
   if (Object.keys({ ...join, ...follow }).length > 0) return false;
-  const isRemoved = (uid: Uid) => usedNames.includes(uid) && !(uid in members);
+  const isRemoved = (uid: Uid) => used.includes(uid) && !(uid in members);
   return (
     remove.every(isRemoved) &&
     Object.entries(vote).every(([uid, newAddress]) => {
@@ -84,14 +84,14 @@ export function isChangeInEffect(
 function makeVoter(
   uid: Uid,
   address: string | null,
-  { members, used: usedNames }: MemberState,
+  { members, used }: MemberState,
   { isForced }: ChangeMessage,
 ): Member | string {
   const existing = members[uid];
   if (existing === undefined) {
     // Only a forced change needs an address. Otherwise the server supplies it when it joins.
     const newAddress = isForced ? address : '';
-    const why = validateNewMember(uid, newAddress, usedNames);
+    const why = validateNewMember(uid, newAddress, used);
     if (why !== null) return why;
     if (isForced) return { address: address ?? '', role: 'voting' };
     return `${uid} has not joined: start it with --join first`;
@@ -100,7 +100,7 @@ function makeVoter(
   if (existing.role === 'voting')
     return hasMoved ? { ...existing, address } : `${uid} votes already`;
   if (existing.role === 'passive') {
-    return `${uid} is passive and can never vote: let it join as ${newNameFor(uid, usedNames)}`;
+    return `${uid} is passive and can never vote: let it join as ${newNameFor(uid, used)}`;
   }
   if (hasMoved)
     return `${uid} joined with the address ${existing.address}: use that one, or omit the address`;

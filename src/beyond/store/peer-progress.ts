@@ -51,20 +51,20 @@ export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>
     #receiveProgressRequest(from: Uid, message: ProgressRequest): void {
       // Drop a message whose instance number no server can have reached yet.
       if (this.isImplausible(message)) return;
-      const { instanceNumber, question: pollId } = message;
+      const { instanceNumber, question } = message;
       this.#catchUpIfBehind(from, instanceNumber);
       this.environment.messenger.send([from], {
         type: 'level',
         instanceNumber: this.instanceNumber,
-        question: pollId,
+        question,
       });
     }
 
     #receiveProgressReply(from: Uid, message: ProgressReply): void {
       if (this.isImplausible(message)) return;
-      const { instanceNumber, question: pollId } = message;
+      const { instanceNumber, question } = message;
       // Ignore the answer to an outdated poll, such as one from an earlier run of this server.
-      if (pollId !== this.#pollId) return this.ignore('this run has not asked that');
+      if (question !== this.#pollId) return this.ignore('this run has not asked that');
       this.#reports.set(from, { instanceNumber, atMs: this.environment.clock.now() });
       this.#catchUpIfBehind(from, instanceNumber);
       this.onProgressReport();

@@ -47,7 +47,7 @@ export const QUERIES: Readonly<Record<string, QuerySpec>> = {
   lock: { form: 'lock NAME', find: ([, name = ''], { locks }) => locks.describe(name) },
 };
 
-const SYNTAXES = Object.values(QUERIES).map(({ form: syntax }) => syntax);
+const SYNTAXES = Object.values(QUERIES).map(({ form }) => form);
 
 interface Query {
   readonly spec: QuerySpec;

@@ -123,16 +123,20 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
       return this.instanceNumber + Number(this.acceptorState.acceptedId !== null);
     }
 
-    protected receiveQuorumReadPoll(from: Uid, { question: pollId }: QuorumReadPoll): void {
+    protected receiveQuorumReadPoll(from: Uid, { question }: QuorumReadPoll): void {
       if (!this.isAllowedToVote) return this.ignore('I have no vote here');
-      const { firstUnacceptedInstance: instanceNumber } = this;
-      this.environment.messenger.send([from], { type: 'extent', instanceNumber, question: pollId });
+      const { firstUnacceptedInstance } = this;
+      this.environment.messenger.send([from], {
+        type: 'extent',
+        instanceNumber: firstUnacceptedInstance,
+        question,
+      });
     }
 
     protected receiveQuorumReadReport(from: Uid, message: QuorumReadReport): void {
       if (this.isImplausible(message)) return; // no server can have reached that instance yet
-      const { question: pollId, instanceNumber } = message;
-      const requestId = this.#requestIds.get(pollId) ?? '';
+      const { question, instanceNumber } = message;
+      const requestId = this.#requestIds.get(question) ?? '';
       const read = this.#reads.get(requestId);
       const isExpected = read?.voters.includes(from) === true && !read.reports.has(from);
       // Ignore a duplicate, a non-voter's report, and a report for a read that has ended.

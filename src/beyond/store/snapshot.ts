@@ -89,11 +89,11 @@ export class SnapshotWriter {
   /** Text that does not fill a part yet. */
   #text: string;
 
-  constructor({ head: header, pieces }: SnapshotSource, partLength: number) {
-    this.#instanceNumber = header.instanceNumber;
+  constructor({ head, pieces }: SnapshotSource, partLength: number) {
+    this.#instanceNumber = head.instanceNumber;
     this.#pieces = pieces[Symbol.iterator]();
     this.#partLength = partLength;
-    this.#text = encodeLine(header);
+    this.#text = encodeLine(head);
   }
 
   /**

@@ -115,17 +115,25 @@ function rebalance<Value>(
     if (right.left === null || sizeOf(right.left) < DOUBLE_ROTATION_RATIO * sizeOf(right.right)) {
       return makeNode(right.key, right.value, makeNode(key, value, left, right.left), right.right);
     }
-    const { left: inner } = right;
-    const outer = makeNode(right.key, right.value, inner.right, right.right);
-    return makeNode(inner.key, inner.value, makeNode(key, value, left, inner.left), outer);
+    const outer = makeNode(right.key, right.value, right.left.right, right.right);
+    return makeNode(
+      right.left.key,
+      right.left.value,
+      makeNode(key, value, left, right.left.left),
+      outer,
+    );
   }
   if (!isSmall && left !== null && leftSize > MAX_SIZE_RATIO * rightSize) {
     if (left.right === null || sizeOf(left.right) < DOUBLE_ROTATION_RATIO * sizeOf(left.left)) {
       return makeNode(left.key, left.value, left.left, makeNode(key, value, left.right, right));
     }
-    const { right: inner } = left;
-    const outer = makeNode(left.key, left.value, left.left, inner.left);
-    return makeNode(inner.key, inner.value, outer, makeNode(key, value, inner.right, right));
+    const outer = makeNode(left.key, left.value, left.left, left.right.left);
+    return makeNode(
+      left.right.key,
+      left.right.value,
+      outer,
+      makeNode(key, value, left.right.right, right),
+    );
   }
   return makeNode(key, value, left, right);
 }

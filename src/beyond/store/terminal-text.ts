@@ -156,8 +156,8 @@ function describeSnapshotEvent({
   }
 }
 
-function describeMembersEvent({ what, voters, others: nonVoters }: MembersEvent): StyledText {
-  const memberList = formatMemberList(voters, nonVoters);
+function describeMembersEvent({ what, voters, others }: MembersEvent): StyledText {
+  const memberList = formatMemberList(voters, others);
   switch (what) {
     case 'changed':
       return colouredEventText(`from here on ${memberList}`, 'quorum');

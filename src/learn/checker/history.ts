@@ -21,11 +21,8 @@ export interface History {
  * Returns why the history is not linearizable, or null if it is. Throws `UndecidedError` if the
  * search is too large.
  */
-export function findHistoryContradiction({
-  operations: registerOperations,
-  ofStore: storeOperations,
-}: History): string | null {
-  return findContradiction(registerOperations) ?? findStoreContradiction(storeOperations);
+export function findHistoryContradiction({ operations, ofStore }: History): string | null {
+  return findContradiction(operations) ?? findStoreContradiction(ofStore);
 }
 
 /** A request in flight. */

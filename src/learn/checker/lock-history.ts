@@ -98,7 +98,7 @@ export const LOCK_MODEL: Model<LockOperation> = {
 
 /** Returns the state after an answered operation, or null if the answer is impossible. */
 function applyAnswered(state: LockState, operation: LockOperation): LockState | null {
-  const { verb, owner, number: givenToken } = operation;
+  const { verb, owner, number } = operation;
   const answer = operation.answer ?? '';
   const instance = operation.instanceNumber ?? null;
   const holder = parseLockHolder(answer);
@@ -110,11 +110,11 @@ function applyAnswered(state: LockState, operation: LockOperation): LockState | 
   if (verb === 'find' || answer === 'the lock is not held') {
     return state.owner === null && verb !== 'lock' ? state : null;
   }
-  if (verb === 'fenced') return isHeldWith(state, givenToken) ? state : null;
+  if (verb === 'fenced') return isHeldWith(state, number) ? state : null;
   if (verb !== 'lock') {
-    if (answer !== 'ok' || !isHeldWith(state, givenToken)) return null;
-    if (verb === 'renew') return { ...state, token: givenToken, grantInstance: instance };
-    return release(state, givenToken);
+    if (answer !== 'ok' || !isHeldWith(state, number)) return null;
+    if (verb === 'renew') return { ...state, token: number, grantInstance: instance };
+    return release(state, number);
   }
   const token = parseLockToken(answer);
   if (token === null) return null;

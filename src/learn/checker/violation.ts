@@ -12,9 +12,9 @@ import type { Violation } from './invariants/checker.ts';
 
 /** Formats the number, name and statement of a violated invariant. */
 export function formatViolationHeadline(invariant: number): string {
-  const { name, sentence: statement } = INVARIANTS[invariant - 1] ?? FAIL_STOP;
+  const { name, sentence } = INVARIANTS[invariant - 1] ?? FAIL_STOP;
   const subject = invariant > 0 ? `invariant ${invariant}` : 'a basic assumption';
-  return `${subject} is violated. ${name}: ${statement}`;
+  return `${subject} is violated. ${name}: ${sentence}`;
 }
 
 /** The assumption that the simulator reports as invariant 0. It is not in `INVARIANTS`. */
@@ -23,14 +23,14 @@ const FAIL_STOP = { name: 'Fail-stop', sentence: 'a server stops only when its d
 /** Formats the location, as in "server B, instance 7, at 00:12.345: accept 3.A". */
 export function formatViolationLocation({ event, instanceNumber }: Violation): string {
   if (event === null) return 'at the end of the run';
-  const { server, at: timeMs, event: eventType } = event;
+  const { server } = event;
   const message = 'message' in event ? event.message : null;
-  const eventText = message === null ? eventType : `${eventType} ${message.type}`;
+  const eventText = message === null ? event.event : `${event.event} ${message.type}`;
   // The proposal id, if there is one, is in the event itself or in its message.
   const idSource = 'proposalId' in event ? event : message;
   const hasId = idSource !== null && 'proposalId' in idSource;
   const id = hasId ? ` ${formatId(idSource.proposalId)}` : '';
   const eventInstance = instanceNumber ?? instanceOf(event);
   const instance = eventInstance === null ? '' : `, instance ${eventInstance}`;
-  return `server ${server}${instance}, at ${formatTime(timeMs)}: ${eventText}${id}`;
+  return `server ${server}${instance}, at ${formatTime(event.at)}: ${eventText}${id}`;
 }

@@ -102,17 +102,16 @@ interface ComparisonResult {
 }
 
 function compareWithLog(
-  { name, prefix, notes: entries }: WatcherRecord,
+  { name, prefix, notes }: WatcherRecord,
   changes: readonly LoggedChange[],
 ): ComparisonResult {
   const expected = filterByPrefix(prefix, changes);
   let deliveredCount = 0;
-  for (const entry of entries) {
+  for (const entry of notes) {
     const problem = checkEntry(entry, expected, deliveredCount);
     if (problem !== null) return { problem: `watcher ${name} ${problem}`, next: null };
-    const { note: kind } = entry;
-    if (kind === 'change') deliveredCount += 1;
-    if (kind === 'read') deliveredCount = countUpTo(expected, entry.upTo);
+    if (entry.note === 'change') deliveredCount += 1;
+    if (entry.note === 'read') deliveredCount = countUpTo(expected, entry.upTo);
   }
   return { problem: null, next: expected[deliveredCount] ?? null };
 }
@@ -137,8 +136,7 @@ function checkEntry(
   deliveredCount: number,
 ): string | null {
   const next = expected[deliveredCount];
-  const { note: kind } = entry;
-  if (kind === 'change') {
+  if (entry.note === 'change') {
     const { change } = entry;
     if (next !== undefined && isSameChange(change, next)) return null;
     const index = expected.findIndex((candidate) => isSameChange(candidate, change));
@@ -148,7 +146,7 @@ function checkEntry(
     return `received ${formatChange(change)} before the earlier change ${skipped}`;
   }
   const { upTo } = entry;
-  const isProgressNotification = kind === 'all told';
+  const isProgressNotification = entry.note === 'all told';
   if (isProgressNotification) {
     const isMissing = next !== undefined && next.instanceNumber <= upTo;
     return isMissing

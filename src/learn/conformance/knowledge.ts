@@ -37,8 +37,10 @@ export function votesIn(instanceMessages: Transcript): Vote[] {
     link: message.proposalValue,
   }));
   const reported = receivedByServer(instanceMessages, 'promise').flatMap(({ peer, message }) => {
-    const { lastAcceptedId: id, lastAcceptedValue: link } = message;
-    return id === null || link === null ? [] : [{ voter: peer, id, link }];
+    const { lastAcceptedId, lastAcceptedValue } = message;
+    return lastAcceptedId === null || lastAcceptedValue === null
+      ? []
+      : [{ voter: peer, id: lastAcceptedId, link: lastAcceptedValue }];
   });
   return [...announced, ...reported];
 }

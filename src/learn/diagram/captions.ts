@@ -173,7 +173,7 @@ function captionSend(
   turn: readonly TraceEvent[],
 ): Caption | null {
   if (message.type !== 'accept') return null;
-  const { instanceNumber, proposalId, proposalValue: value } = message;
+  const { instanceNumber, proposalId, proposalValue } = message;
   const isSameInstance = (other: TraceEvent) =>
     'instanceNumber' in other && other.instanceNumber === instanceNumber && other.server === server;
   const hasAcceptedOwn = turn.some(
@@ -182,18 +182,18 @@ function captionSend(
   const hasStartedPhase2 = turn.some((other) => other.event === 'lead' && isSameInstance(other));
   if (!hasAcceptedOwn && !hasStartedPhase2) return null;
   const icon = hasAcceptedOwn ? { accepted: instanceNumber, owner: proposalId.uid } : null;
-  return plain({ before: `proposes #${instanceNumber} `, value }, icon);
+  return plain({ before: `proposes #${instanceNumber} `, value: proposalValue }, icon);
 }
 
 /** Captions a change in the server's queue of values to propose. */
 function captionUpdate(event: EventOf<'update'>, turn: readonly TraceEvent[]): Caption | null {
-  const { what: change, value, waiting: queueLength, why } = event;
-  switch (change) {
+  const { what, value, waiting, why } = event;
+  switch (what) {
     // A queued value gets a caption only if it must wait, instead of starting a round at once.
     case 'queued': {
       const startsRound = turn.some(({ event: name }) => name === 'promise' || name === 'lead');
       if (startsRound) return null;
-      const queuePosition = queueLength > 1 ? `, position ${queueLength} in the queue` : '';
+      const queuePosition = waiting > 1 ? `, position ${waiting} in the queue` : '';
       return muted({ before: 'keeps ', value, after: ` waiting${queuePosition}` });
     }
     case 'refused':
@@ -209,8 +209,8 @@ function captionUpdate(event: EventOf<'update'>, turn: readonly TraceEvent[]): C
 
 /** Captions a step in forwarding a client's value to the master. */
 function captionForward(event: EventOf<'forward'>): Caption | null {
-  const { what: step, value, to, server, why } = event;
-  switch (step) {
+  const { what, value, to, server, why } = event;
+  switch (what) {
     case 'held': // the value must wait for a master, or for earlier values
       return muted({ before: 'holds ', value, after: `: ${why}` });
     case 'sent':
@@ -315,18 +315,20 @@ function captionTimer({ why }: EventOf<'timer'>, turn: readonly TraceEvent[]): C
  * proposer may start phase 2. Returns null for a master, which skips phase 1.
  */
 function captionLead(event: EventOf<'lead'>): Caption | null {
-  const { proposalId, count: promiseCount, servers: serverCount, bound: adoptedValue } = event;
-  if (promiseCount === 0) return null;
-  const adoption = adoptedValue === null ? '' : ', adopts a value';
-  return strong(`${promiseCount} of ${serverCount}: LEADS ${formatId(proposalId)}${adoption}`);
+  const { proposalId, count, servers, bound } = event;
+  if (count === 0) return null;
+  const adoption = bound === null ? '' : ', adopts a value';
+  return strong(`${count} of ${servers}: LEADS ${formatId(proposalId)}${adoption}`);
 }
 
 /** Captions a catch-up. An advance by one log entry is covered by the `chosen` caption. */
 function captionAdvance({ instanceNumber, chain }: EventOf<'advance'>): Caption | null {
   if (chain === null) return null;
-  const { currentValue: value } = chain;
   const before = `jumps to #${instanceNumber}`;
-  return plain(value === null ? { before } : { before: `${before}: `, value }, 'tick');
+  return plain(
+    chain.currentValue === null ? { before } : { before: `${before}: `, value: chain.currentValue },
+    'tick',
+  );
 }
 
 function describeStepDown(turn: readonly TraceEvent[]): string {
@@ -341,9 +343,9 @@ function formatWait(ms: number): string {
 
 /** Captions a change of the master lease. */
 function captionLease(event: EventOf<'lease'>): Caption | null {
-  const { server, what: change, holder, lastsMs: durationMs } = event;
+  const { server, what, holder, lastsMs } = event;
   const isHolder = holder === server;
-  switch (change) {
+  switch (what) {
     case 'wanted': // the server requests the lease
       if (isHolder) return plain('asks for its lease again');
       if (holder === null) return plain('no master: asks for the lease');
@@ -352,7 +354,7 @@ function captionLease(event: EventOf<'lease'>): Caption | null {
     case 'handing back':
       return plain('hands its lease back');
     case 'ours': // the server has acquired the lease
-      return strong(`MASTER for ${(durationMs / 1_000).toFixed(1)} s`);
+      return strong(`MASTER for ${(lastsMs / 1_000).toFixed(1)} s`);
     case 'unknown': // the server does not know when the lease began
       return muted(isHolder ? 'its lease may be over' : `${holder} may be master: waits`);
     case 'over':
@@ -364,8 +366,8 @@ function captionLease(event: EventOf<'lease'>): Caption | null {
 }
 
 /** Captions a step by which a server that has lost its disk regains its vote. */
-function captionRejoin({ what: step, votesFrom, answers, quorum }: EventOf<'rejoin'>): Caption {
-  switch (step) {
+function captionRejoin({ what, votesFrom, answers, quorum }: EventOf<'rejoin'>): Caption {
+  switch (what) {
     case 'asking':
       return error('LOST ITS STATE: asks the others');
     case 'counting':
@@ -380,8 +382,8 @@ function captionRejoin({ what: step, votesFrom, answers, quorum }: EventOf<'rejo
 }
 
 function captionSnapshot(event: EventOf<'snapshot'>): Caption | null {
-  const { what: step, instanceNumber, from } = event;
-  switch (step) {
+  const { what, instanceNumber, from } = event;
+  switch (what) {
     case 'taken':
       return plain(`takes a snapshot before #${instanceNumber}`);
     case 'reading':
@@ -411,6 +413,6 @@ function describeCrashLoss({ lost }: EventOf<'crash'>): string {
 }
 
 /** Names the point at which a simulation injected the crash. `now` means no particular point. */
-function describeCrashPoint({ where: crashPoint }: EventOf<'crash'>): string {
-  return crashPoint === 'now' ? '' : ` at ${crashPoint}`;
+function describeCrashPoint({ where }: EventOf<'crash'>): string {
+  return where === 'now' ? '' : ` at ${where}`;
 }

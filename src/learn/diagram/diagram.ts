@@ -200,8 +200,8 @@ export function buildDiagram(events: readonly TraceEvent[], options: DiagramOpti
 function pickColouredServers(uids: readonly Uid[], arrows: readonly Arrow[]): readonly Uid[] {
   if (uids.length <= MAX_HUES) return uids;
   const counts = new Map<Uid, number>();
-  for (const { owner: proposer } of arrows) {
-    if (proposer !== null) counts.set(proposer, (counts.get(proposer) ?? 0) + 1);
+  for (const { owner } of arrows) {
+    if (owner !== null) counts.set(owner, (counts.get(owner) ?? 0) + 1);
   }
   const busiest = [...counts].sort(([, a], [, b]) => b - a).slice(0, MAX_HUES);
   return busiest.map(([uid]) => uid).sort();
@@ -277,12 +277,12 @@ class RowBuilder {
       return [{ turn, violation }];
     });
     const datagrams = turns.datagrams.filter(needsArrow);
-    for (const { sent: sendTurn, ended: endTurn, end: outcome, message, to } of datagrams) {
-      for (const turn of outcome === 'arrived' ? [sendTurn, endTurn] : [sendTurn]) {
+    for (const { sent, ended, end, message, to } of datagrams) {
+      for (const turn of end === 'arrived' ? [sent, ended] : [sent]) {
         const candidate = turn === null ? undefined : candidates.get(turn);
         if (candidate === undefined) continue;
         candidate.hasArrow = true;
-        const isUndelivered = outcome !== 'arrived' && candidate.undeliveredKey !== null;
+        const isUndelivered = end !== 'arrived' && candidate.undeliveredKey !== null;
         candidate.undeliveredKey = isUndelivered
           ? `${candidate.undeliveredKey} ${message.type} ${to}`
           : null;
@@ -359,11 +359,11 @@ class RowBuilder {
   }
 
   #buildArrow(datagram: Datagram): Arrow {
-    const { message, from, to, sent: sendTurn, ended: endTurn } = datagram;
-    const toRow = this.#rowAtOrBefore(endTurn);
-    const fromRow = sendTurn === null ? toRow : this.rowOf(sendTurn);
-    const isSendUntraced = sendTurn === null && from !== null;
-    const arrival = datagram.end === 'arrived' && isLate(endTurn) ? 'late' : datagram.end;
+    const { message, from, to, sent, ended } = datagram;
+    const toRow = this.#rowAtOrBefore(ended);
+    const fromRow = sent === null ? toRow : this.rowOf(sent);
+    const isSendUntraced = sent === null && from !== null;
+    const arrival = datagram.end === 'arrived' && isLate(ended) ? 'late' : datagram.end;
     const outcome = isSendUntraced ? 'cut' : arrival;
     const owner = 'proposalId' in message ? message.proposalId.uid : null;
     return { type: message.type, from, to, owner, fromRow, toRow, end: outcome };
@@ -410,9 +410,9 @@ export function invariantNameOf(invariant: number): string {
 }
 
 /** Returns false for periodic catch-up polls that get no answer, which would only add clutter. */
-function needsArrow({ message, ended: endTurn, end: outcome }: Datagram): boolean {
+function needsArrow({ message, ended, end }: Datagram): boolean {
   if (message.type !== 'sync_request' && message.type !== 'progress') return true;
-  return outcome === 'arrived' && endTurn.events.some(({ event }) => event === 'send');
+  return end === 'arrived' && ended.events.some(({ event }) => event === 'send');
 }
 
 /** Returns whether the message of this turn came too late to have any effect. */
@@ -426,8 +426,8 @@ function isLate({ events }: Turn): boolean {
   if (reaction.event !== 'count') return false;
   // A `count` event tallies votes. A promise is late if the quorum was complete already. A learner
   // stops counting once a value is chosen, so an acceptance that leaves the count at 0 is late.
-  const { of: voteType, count, servers } = reaction;
-  return voteType === 'promise' ? count >= quorumOf(servers) : count === 0;
+  const { of, count, servers } = reaction;
+  return of === 'promise' ? count >= quorumOf(servers) : count === 0;
 }
 
 /** Returns the tooltip for a row whose message came too late, or null. */
@@ -477,15 +477,15 @@ function buildTimelines(
     views.push(entry);
   }
   for (const turn of turns) {
-    const { server: uid, events } = turn;
-    const before = latest.get(uid)?.standing ?? NOT_STARTED_VIEW;
+    const { server, events } = turn;
+    const before = latest.get(server)?.standing ?? NOT_STARTED_VIEW;
     // A turn without events means that the server was killed.
     const viewFromTrace =
       events.length === 0 ? viewAfterCrash(before) : events.reduce(viewAfterEvent, before);
     const view = viewWithMasterBelief(viewFromTrace, believesItIsMaster(turn, masterBeliefs));
     if (view === before) continue;
-    const entry = { row: Math.min(rowOf(turn), endRow - 1), uid, standing: view };
-    latest.set(uid, entry);
+    const entry = { row: Math.min(rowOf(turn), endRow - 1), uid: server, standing: view };
+    latest.set(server, entry);
     views.push(entry);
   }
   return { roleSpans: buildRoleSpans(views, endRow), views };
@@ -498,13 +498,13 @@ function buildRoleSpans(views: readonly ServerViewAt[], endRow: number): RoleSpa
     const roleSpan = open.get(uid);
     if (roleSpan !== undefined && roleSpan.fromRow < toRow) roleSpans.push({ ...roleSpan, toRow });
   };
-  for (const { row: fromRow, uid, standing: view } of views) {
-    const { condition: role, holder: master } = view;
-    const owner = role === 'follows' && master !== null ? master : uid;
+  for (const { row, uid, standing } of views) {
+    const { condition, holder } = standing;
+    const owner = condition === 'follows' && holder !== null ? holder : uid;
     const before = open.get(uid);
-    if (before?.condition === role && before.owner === owner) continue;
-    close(uid, fromRow);
-    open.set(uid, { uid, condition: role, owner, fromRow });
+    if (before?.condition === condition && before.owner === owner) continue;
+    close(uid, row);
+    open.set(uid, { uid, condition, owner, fromRow: row });
   }
   for (const uid of open.keys()) close(uid, endRow);
   return roleSpans;

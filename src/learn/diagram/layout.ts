@@ -264,8 +264,8 @@ function totalWidthOf(lanes: readonly Lane[]): number {
   return (lastLane === undefined ? 0 : labelRightOf(lastLane)) + MARGIN_PX;
 }
 
-function labelRightOf({ wordsTo: labelRightPx }: Lane): number {
-  return labelRightPx;
+function labelRightOf({ wordsTo }: Lane): number {
+  return wordsTo;
 }
 
 interface Gaps {
@@ -325,17 +325,15 @@ function placeRows(
     const lane = lanes.find(({ uid }) => uid === row.uid);
     if (lane === undefined) continue;
     let foldY: number | null = null;
-    const { silenceMs: pauseBeforeMs, repeats: omittedRowCount } = row;
-    const followsPauseOrOmittedRows = pauseBeforeMs > 0 || omittedRowCount > 0;
+    const followsPauseOrOmittedRows = row.silenceMs > 0 || row.repeats > 0;
     if (followsPauseOrOmittedRows && placed.length > 0) {
       foldY = top + ZIGZAG_ROW_PX / 2;
       top += ZIGZAG_ROW_PX;
     }
-    const { phrases: captions, asked: clientRequestLabel } = row;
-    const hasLabel = captions.length > 0;
+    const hasLabel = row.phrases.length > 0;
     const halfHeightPx = (hasLabel ? ROW_PX : EMPTY_ROW_PX) / 2;
-    const y = top + (clientRequestLabel === null ? 0 : REQUEST_LABEL_PX) + halfHeightPx;
-    const lines = placeLines(captions, lane, y, sizePx);
+    const y = top + (row.asked === null ? 0 : REQUEST_LABEL_PX) + halfHeightPx;
+    const lines = placeLines(row.phrases, lane, y, sizePx);
     const bottom = y + halfHeightPx + LINE_PX * Math.max(0, lines.length - 1);
     const time = hasLabel ? formatRunTime(diagram, row.atMs) : previousTime;
     placed.push({
@@ -360,22 +358,21 @@ function placeLines(
   y: number,
   sizePx: number,
 ): PlacedLine[] {
-  const { wordsFrom: labelLeftPx, wordsTo: labelRightPx } = lane;
   const lines: PlacedLine[] = [];
-  for (const { icon, words: captionText, mood: emphasis } of captions) {
-    const style = { sizePx, isBold: isBold(emphasis) };
-    const availablePx = labelRightPx - labelLeftPx;
+  for (const { icon, words, mood } of captions) {
+    const style = { sizePx, isBold: isBold(mood) };
+    const availablePx = lane.wordsTo - lane.wordsFrom;
     const iconPx = icon === null ? 0 : iconWidth(icon) + ICON_GAP_PX;
-    const fitted = fitLabel(captionText, availablePx - iconPx, style);
-    const fullText = formatLabel(captionText, TOOLTIP_VALUE_COLUMNS);
+    const fitted = fitLabel(words, availablePx - iconPx, style);
+    const fullText = formatLabel(words, TOOLTIP_VALUE_COLUMNS);
     const isComplete = fitted.join(' ') === fullText;
     const direction = lane.side === 'left' ? -1 : 1;
-    const edge = lane.side === 'left' ? labelRightPx : labelLeftPx;
+    const edge = lane.side === 'left' ? lane.wordsTo : lane.wordsFrom;
     for (const [index, text] of fitted.entries()) {
       lines.push({
         text,
         whole: isComplete ? null : fullText,
-        mood: emphasis,
+        mood,
         icon: index === 0 ? icon : null,
         iconX: edge,
         x: edge + direction * iconPx,
@@ -387,8 +384,8 @@ function placeLines(
 }
 
 /** Returns the font style of a line. */
-export function textStyleOf({ mood: emphasis }: PlacedLine, sizePx: number): TextStyle {
-  return { sizePx, isBold: isBold(emphasis) };
+export function textStyleOf({ mood }: PlacedLine, sizePx: number): TextStyle {
+  return { sizePx, isBold: isBold(mood) };
 }
 
 export function isBold(emphasis: CaptionEmphasis): boolean {
@@ -401,8 +398,7 @@ const INSTANCE_ICON_STYLE: TextStyle = { sizePx: 10, isBold: true };
 export function iconWidth(icon: Icon): number {
   if (icon === 'star') return 14;
   if (icon === 'tick') return 11;
-  const { accepted: instanceNumber } = icon;
-  return Math.max(14, Math.ceil(measureText(String(instanceNumber), INSTANCE_ICON_STYLE)) + 6);
+  return Math.max(14, Math.ceil(measureText(String(icon.accepted), INSTANCE_ICON_STYLE)) + 6);
 }
 
 /** Whether the row has a label on this side of its lane: 1 is right, -1 is left. */
@@ -460,17 +456,16 @@ function placeArrow(
   const direction = Math.sign(to.x - from.x);
   const x1 = from.x + direction * (TIP_PX - 1);
   const startY = start === undefined ? 0 : arrowStartY(start, direction);
-  const { end: outcome } = arrow;
   // The outcome `cut` means that the send is missing from the traces.
-  const isSendTraced = outcome !== 'cut';
+  const isSendTraced = arrow.end !== 'cut';
   // If the arrival is unknown or below the drawn range, draw only a stub at the sender.
-  if (outcome === 'unknown' || (isSendTraced && arrow.toRow > rowRange.to)) {
+  if (arrow.end === 'unknown' || (isSendTraced && arrow.toRow > rowRange.to)) {
     if (start === undefined) return [];
     const endpoints = { x1, y1: startY, x2: x1 + direction * STUB_PX, y2: startY + EMPTY_ROW_PX };
     return [{ arrow, ...endpoints, bends: [], isStub: true, arrives: false }];
   }
   if (end === undefined) return [];
-  const isLost = outcome === 'lost';
+  const isLost = arrow.end === 'lost';
   const x2 = to.x - direction * (isLost ? LOST_CROSS_PX : TIP_PX);
   const y2 = isLost ? end.bottom : end.y;
   if (isSendTraced && start !== undefined) {

@@ -40,7 +40,6 @@ interface LegendItem {
 
 /** Draws the legend, with only the lines, stripes and icons that the diagram uses. */
 export function drawLegend(layout: Layout, palette: Palette): SvgPart {
-  const { ink: textColour, quiet: mutedColour } = palette;
   const parts: string[] = [];
   let x = MARGIN_PX;
   let y = 14;
@@ -51,7 +50,7 @@ export function drawLegend(layout: Layout, palette: Palette): SvgPart {
       x = MARGIN_PX;
       y += LINE_HEIGHT_PX;
     }
-    const fill = width > 0 ? textColour : mutedColour;
+    const fill = width > 0 ? palette.ink : palette.quiet;
     parts.push(
       draw(x, y),
       drawText(caption, x + captionOffsetPx, y, { sizePx: FONT_SIZE_PX, fill }),
@@ -63,9 +62,8 @@ export function drawLegend(layout: Layout, palette: Palette): SvgPart {
 
 function legendItems(layout: Layout, palette: Palette): LegendItem[] {
   const { arrows } = layout;
-  const { trouble: errorColour, quiet: mutedColour } = palette;
   const types = new Set(arrows.map(({ arrow }) => arrow.type));
-  const outcomes = new Set(arrows.map(({ arrow: { end: outcome } }) => outcome));
+  const outcomes = new Set(arrows.map(({ arrow: { end } }) => end));
   const items: LegendItem[] = [];
   const line = (type: Arrow['type'], caption: string) =>
     items.push({
@@ -84,22 +82,22 @@ function legendItems(layout: Layout, palette: Palette): LegendItem[] {
   const replyType = replyTypes.find((type) => types.has(type));
   if (replyType !== undefined) line(replyType, "the server's reply");
   if (outcomes.has('lost')) {
-    const draw = (x: number, y: number) => drawCross(x + 5, y, errorColour);
+    const draw = (x: number, y: number) => drawCross(x + 5, y, palette.trouble);
     items.push({ caption: 'lost', width: 10, draw });
   }
   if (outcomes.has('late')) {
     const draw = (x: number, y: number) =>
-      `<g opacity="0.35">${drawLine(x, y, x + SAMPLE_PX, y, mutedColour, 1.2, '')}</g>`;
+      `<g opacity="0.35">${drawLine(x, y, x + SAMPLE_PX, y, palette.quiet, 1.2, '')}</g>`;
     items.push({ caption: 'came too late to count', width: SAMPLE_PX, draw });
   }
   if (outcomes.has('unknown')) {
     const draw = (x: number, y: number) =>
-      `<g opacity="0.55">${drawLine(x, y, x + 20, y, mutedColour, 1.8, '')}</g>`;
+      `<g opacity="0.55">${drawLine(x, y, x + 20, y, palette.quiet, 1.8, '')}</g>`;
     items.push({ caption: 'no trace of its arrival', width: 20, draw });
   }
   items.push(...stripeItems(layout, palette), ...iconItems(layout, palette));
-  const { uids, hued: colouredUids } = layout.diagram;
-  const areAllColoured = colouredUids.length === uids.length;
+  const { uids, hued } = layout.diagram;
+  const areAllColoured = hued.length === uids.length;
   const caption = `hue = owner of the proposal id${areAllColoured ? '' : ', grey for all others'}`;
   items.push({ caption, width: 0, draw: () => '' });
   return items;
@@ -120,14 +118,12 @@ function sampleLine(
   { diagram }: Layout,
   palette: Palette,
 ): string {
-  const { width, dash, head: arrowhead } = lineStyleOf(type);
-  const { hued: colouredUids } = diagram;
-  const { quiet: mutedColour } = palette;
-  const hasProposerHue = PROPOSAL_MESSAGE_TYPES.includes(type) && colouredUids.length > 0;
-  const hue = hasProposerHue ? palette.hue(0) : mutedColour;
+  const { width, dash, head } = lineStyleOf(type);
+  const hasProposerHue = PROPOSAL_MESSAGE_TYPES.includes(type) && diagram.hued.length > 0;
+  const hue = hasProposerHue ? palette.hue(0) : palette.quiet;
   const ends = { x1: x, y1: y, x2: x + SAMPLE_PX, y2: y };
-  const line = drawLine(x, y, ends.x2 - (arrowhead === 'open' ? 0 : 4), y, hue, width, dash);
-  return line + drawArrowhead(arrowhead, ends, hue, palette);
+  const line = drawLine(x, y, ends.x2 - (head === 'open' ? 0 : 4), y, hue, width, dash);
+  return line + drawArrowhead(head, ends, hue, palette);
 }
 
 /**
@@ -142,9 +138,8 @@ const ROLE_CAPTIONS = [
 ] as const;
 
 function stripeItems({ diagram }: Layout, palette: Palette): LegendItem[] {
-  const { hued: colouredUids, stretches: roleSpans } = diagram;
-  const usedRoles = new Set(roleSpans.map(({ condition: role }) => role));
-  const [uid = ''] = colouredUids;
+  const usedRoles = new Set(diagram.stretches.map(({ condition }) => condition));
+  const [uid = ''] = diagram.hued;
   return ROLE_CAPTIONS.flatMap(([role, caption]) => {
     if (!usedRoles.has(role)) return [];
     // A made-up span, only to look up the fill. Its `condition` is the role.
@@ -190,7 +185,6 @@ export function drawOverview(layout: Layout, palette: Palette): SvgPart {
   const startMs = endMs - durationMs;
   if (durationMs < 1 || rows.length === 0) return { svg: '', height: 0 };
 
-  const { ink: textColour, guide: gridColour } = palette;
   const laneSpacingPx = uids.length > 5 ? 12 : 19;
   const right = width - 24;
   const timeToX = (ms: number) =>
@@ -198,10 +192,10 @@ export function drawOverview(layout: Layout, palette: Palette): SvgPart {
   const bottom = 6 + uids.length * laneSpacingPx;
   const parts = uids.map((uid, index) => {
     const y = 6 + (index + 0.5) * laneSpacingPx;
-    const options = { sizePx: uids.length > 5 ? 9.5 : 11, fill: textColour, isBold: true };
+    const options = { sizePx: uids.length > 5 ? 9.5 : 11, fill: palette.ink, isBold: true };
     return (
       drawText(uid.slice(0, 2), SERVER_LABEL_X_PX, y, options) +
-      `<path d="M${AXIS_LEFT_PX} ${px(y)}H${px(right)}" stroke="${gridColour}"/>` +
+      `<path d="M${AXIS_LEFT_PX} ${px(y)}H${px(right)}" stroke="${palette.guide}"/>` +
       drawServerTimeline(uid, y, uids.length > 5 ? 7 : 10, diagram, palette, timeToX)
     );
   });
@@ -229,23 +223,22 @@ function drawServerTimeline(
   palette: Palette,
   timeToX: TimeToX,
 ): string {
-  const { rows, stretches: roleSpans, endMs } = diagram;
+  const { rows, stretches, endMs } = diagram;
   const msOf = (row: number) => rows[row - 1]?.atMs ?? endMs;
   const bar = (span: RoleSpan) => {
     const fill = stripeFill(span, diagram, palette);
     if (fill === null) return '';
     const x1 = timeToX(msOf(span.fromRow));
     const x2 = timeToX(msOf(span.toRow));
-    const { condition: role } = span;
-    const barHeight = role === 'follows' ? height / 2 : height;
+    const barHeight = span.condition === 'follows' ? height / 2 : height;
     const position = `x="${px(x1)}" y="${px(y - barHeight / 2)}" height="${px(barHeight)}"`;
     return `<rect ${position} width="${px(Math.max(1, x2 - x1))}" fill="${fill}"/>`;
   };
-  const bars = roleSpans.filter((span) => span.uid === uid).map(bar);
+  const bars = stretches.filter((span) => span.uid === uid).map(bar);
   const stars = rows
     .filter((row) => row.uid === uid)
     // A star marks the row in which a chosen value is first learned.
-    .filter(({ phrases: captions }) => captions.some(({ icon }) => icon === 'star'))
+    .filter(({ phrases }) => phrases.some(({ icon }) => icon === 'star'))
     .map(({ atMs }) => drawIcon('star', timeToX(atMs), y, diagram, palette));
   return [...bars, ...stars].join('');
 }
@@ -254,7 +247,7 @@ function drawServerTimeline(
 function drawVisibleRange(
   { rows, diagram }: Layout,
   bottom: number,
-  { ink: textColour }: Palette,
+  { ink }: Palette,
   timeToX: TimeToX,
 ): string[] {
   if (rows.length === diagram.rows.length) return [];
@@ -262,7 +255,7 @@ function drawVisibleRange(
   const x2 = timeToX(rows.at(-1)?.row.atMs ?? 0);
   const width = Math.max(2, x2 - x1);
   const position = `x="${px(x1)}" y="3" width="${px(width)}" height="${px(bottom - 1)}"`;
-  return [`<rect ${position} fill="none" stroke="${textColour}" stroke-width="1.5" rx="3"/>`];
+  return [`<rect ${position} fill="none" stroke="${ink}" stroke-width="1.5" rx="3"/>`];
 }
 
 /**
@@ -272,7 +265,7 @@ function drawVisibleRange(
 function drawTicks(
   y: number,
   { durationMs, endMs }: Diagram,
-  { quiet: mutedColour }: Palette,
+  { quiet }: Palette,
   timeToX: TimeToX,
 ): string {
   const step = roundStep(durationMs / TARGET_TICK_COUNT);
@@ -283,9 +276,9 @@ function drawTicks(
     const msText = ms === firstMs ? `${ms} ms` : `${ms}`;
     const longText = step < TEN_MINUTES_MS ? `${ms / 1_000} s` : `${Math.round(ms / 60_000)} min`;
     const caption = step < 1_000 ? msText : longText;
-    parts.push(`<path d="M${px(x)} ${px(y)}v4" stroke="${mutedColour}"/>`);
+    parts.push(`<path d="M${px(x)} ${px(y)}v4" stroke="${quiet}"/>`);
     const anchor = x - AXIS_LEFT_PX < 1 ? 'start' : 'middle';
-    parts.push(drawText(caption, x, y + 12, { sizePx: 10, fill: mutedColour, anchor }));
+    parts.push(drawText(caption, x, y + 12, { sizePx: 10, fill: quiet, anchor }));
   }
   return parts.join('');
 }

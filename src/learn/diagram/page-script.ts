@@ -195,14 +195,13 @@ export class DiagramPage {
   }
 
   #showPanel(row: RowData): void {
-    const { words: description, time: elapsed, clock: timeOfDay } = row;
-    const caption = description === '' ? '' : `: ${description}`;
-    const times = timeOfDay === '' ? elapsed : `${elapsed} \u00b7 ${timeOfDay} UTC`;
+    const caption = row.words === '' ? '' : `: ${row.words}`;
+    const times = row.clock === '' ? row.time : `${row.time} \u00b7 ${row.clock} UTC`;
     const position = `row ${row.number + this.rowsBefore} \u00b7 ${times} \u00b7 ${row.server}`;
     this.byId('current-row').textContent = position + caption;
-    const { standings: stateChanges } = this.data;
+    const { standings } = this.data;
     const latest = new Map<string, ServerStateData>();
-    for (const state of stateChanges) {
+    for (const state of standings) {
       if (state.row > row.number) break;
       latest.set(state.server, state);
     }
@@ -212,7 +211,7 @@ export class DiagramPage {
       this.#showCard(card, latest.get(server), row);
     }
     const violations = this.shownViolations().filter((violation) => violation.row === row.number);
-    const descriptions = violations.map(({ words: text }) => text);
+    const descriptions = violations.map(({ words }) => words);
     this.byId('violation').textContent = descriptions.join(' ');
   }
 
@@ -247,11 +246,11 @@ export class DiagramPage {
 
   /** Returns the indexes of the rows in which an instance is first reached by any server. */
   #newInstances(): readonly number[] {
-    const { standings: stateChanges } = this.data;
+    const { standings } = this.data;
     let highest = 1;
-    return stateChanges.flatMap(({ row, number: instanceNumber }) => {
-      if (instanceNumber <= highest) return [];
-      highest = instanceNumber;
+    return standings.flatMap(({ row, number }) => {
+      if (number <= highest) return [];
+      highest = number;
       return [this.indexOf(row)];
     });
   }
@@ -277,8 +276,8 @@ export class DiagramPage {
     const boxes = [...document.querySelectorAll<HTMLInputElement>('#filters input')];
     const hidden = new Set(boxes.filter((box) => !box.checked).map(({ value }) => value));
     for (const arrow of this.picture.querySelectorAll<SVGElement>('.arrow')) {
-      const { kind = '', between: serverNames = '' } = arrow.dataset;
-      const isHidden = [kind, ...serverNames.split(' ')].some((name) => hidden.has(name));
+      const { kind = '', between = '' } = arrow.dataset;
+      const isHidden = [kind, ...between.split(' ')].some((name) => hidden.has(name));
       arrow.style.display = isHidden ? 'none' : '';
     }
     for (const part of this.picture.querySelectorAll<SVGElement>('[data-uid], [data-lane]')) {
@@ -294,10 +293,9 @@ export class DiagramPage {
     for (const [index, text] of this.picture.querySelectorAll('.time').entries()) {
       const row = this.data.rows[index];
       if (row === undefined) return;
-      const { short: shortTime, clock: timeOfDay, words: description } = row;
       if (choice === 'number') text.textContent = `${row.number + this.rowsBefore}`;
-      else if (!choice.startsWith('time of day')) text.textContent = shortTime ?? '';
-      else text.textContent = description === '' ? '' : timeOfDay;
+      else if (!choice.startsWith('time of day')) text.textContent = row.short ?? '';
+      else text.textContent = row.words === '' ? '' : row.clock;
     }
   }
 

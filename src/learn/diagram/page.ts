@@ -84,11 +84,11 @@ export const NO_RUN: LatestPart = { diagram: buildDiagram([]), rowsBefore: 0, ea
  * general notes, and `errors` explains why traces are excluded.
  */
 export function renderLivePage(latest: LatestPart, notes = '', errors = ''): string {
-  const { diagram, rowsBefore, earlier: earlierViolations } = latest;
+  const { diagram, rowsBefore, earlier } = latest;
   const layout = layOut(diagram, { from: 1, to: diagram.rows.length });
   const omitted = `${rowsBefore} rows came earlier, and are only in the traces`;
   return renderDocument(layout, null, {
-    notes: [notes, ...earlierViolations.map(describeEarlierViolation)]
+    notes: [notes, ...earlier.map(describeEarlierViolation)]
       .filter((text) => text !== '')
       .join('\n'),
     errors,
@@ -149,10 +149,8 @@ function drawPicture(layout: Layout, rowsBefore: number): string {
   const top = { ...overview, svg: drawPatterns(diagram, PALETTE) + overview.svg };
   // One SVG group per drawing layer, so that a live update to one does not shift the elements of
   // the others.
-  const { lanes, arrows, rows, violated: violationTint } = drawLayers(layout, PALETTE, rowsBefore);
-  const layers = [lanes, arrows, rows, violationTint].map(
-    (layer) => `<g>\n${layer.join('\n')}\n</g>`,
-  );
+  const { lanes, arrows, rows, violated } = drawLayers(layout, PALETTE, rowsBefore);
+  const layers = [lanes, arrows, rows, violated].map((layer) => `<g>\n${layer.join('\n')}\n</g>`);
   const cursor = '<rect id="cursor" width="100%" visibility="hidden"/>';
   const picture = { svg: [...layers, cursor].join('\n'), height };
   return wrapPictureParts(
@@ -191,7 +189,7 @@ export const LEGEND_PX = 290;
  */
 function renderPanel(layout: Layout, { notes = '', errors = '', notice }: PageMessages): string {
   const { diagram } = layout;
-  const { uids, hued: colouredUids, violations, clocksDifferMs } = diagram;
+  const { uids, hued, violations, clocksDifferMs } = diagram;
   const skewNotice =
     `Clocks of these servers differ by ${formatWithUnit(diagram, clocksDifferMs)} or more. ` +
     'The diagram uses the clock that is ahead.';
@@ -199,7 +197,7 @@ function renderPanel(layout: Layout, { notes = '', errors = '', notice }: PageMe
     violations.length === 1 ? 'An invariant is' : `${violations.length} invariants are`;
   const hidden = violations.length === 0 ? ' hidden' : '';
   const heading = violations.length === 0 ? '' : subject;
-  const cards = uids.map((uid) => renderServerCard(uid, colouredUids.indexOf(uid)));
+  const cards = uids.map((uid) => renderServerCard(uid, hued.indexOf(uid)));
   return `<h1>${escapeXml(pageTitle(diagram))}</h1>
 <button type="button" id="collapse" aria-expanded="true" data-no-patch>collapse</button>
 <p id="connection" role="status" data-no-patch></p>
@@ -271,57 +269,51 @@ export function renderServerCard(uid: Uid, index: number): string {
  */
 export function buildPageData({ diagram, rows }: Layout): Omit<PageData, 'before'> {
   const lastRow = rows.at(-1)?.row.number ?? 0;
-  const { uids, standings: stateChanges } = diagram;
+  const { uids, standings } = diagram;
   // Each state change holds a server's state (`standing`) from the given row on.
   const initialStates = uids.map((uid) => ({ row: 0, uid, standing: NOT_STARTED_VIEW }));
   return {
     rows: rows.map((placed) => buildRowData(placed, diagram)),
-    standings: [...initialStates, ...stateChanges]
+    standings: [...initialStates, ...standings]
       .filter(({ row }) => row <= lastRow)
-      .map(({ row, uid, standing: view }) => ({ row, server: uid, ...formatCardFields(view) })),
+      .map(({ row, uid, standing }) => ({ row, server: uid, ...formatCardFields(standing) })),
     violations: diagram.violations.map(({ row, violation }) => {
-      const { invariant, sentence: statement, why } = violation;
-      const description = `${invariant}. ${invariantNameOf(invariant)}: ${statement}. Here ${why}.`;
+      const { invariant, sentence, why } = violation;
+      const description = `${invariant}. ${invariantNameOf(invariant)}: ${sentence}. Here ${why}.`;
       return { row, words: description };
     }),
   };
 }
 
-function buildRowData({ row, top, bottom, time: shortTime }: PlacedRow, diagram: Diagram) {
-  const { number, uid, atMs, phrases: captions } = row;
+function buildRowData({ row, top, bottom, time }: PlacedRow, diagram: Diagram) {
+  const { number, uid, atMs, phrases } = row;
   const timestampMs = diagram.startMs + atMs;
   return {
     number,
     server: uid,
     time: formatWithUnit(diagram, atMs),
-    short: shortTime, // the time as the left column shows it
+    short: time, // the time as the left column shows it
     at: timestampMs,
     clock: formatTimeOfDay(timestampMs),
     top,
     bottom,
     words: describeRow(row),
     // A star marks the caption of a newly chosen value.
-    marks: captions.flatMap(({ icon }) => (icon === 'star' ? ['chosen'] : [])),
+    marks: phrases.flatMap(({ icon }) => (icon === 'star' ? ['chosen'] : [])),
   };
 }
 
 /** Joins all texts of a row: the client's request, the captions, and a note on a late message. */
-function describeRow({ asked: requestLabel, phrases: captions, late: lateNote }: Row): string {
-  const texts = captions.map(({ words: label }) => formatLabel(label, VALUE_COLUMNS));
-  if (requestLabel !== null) texts.unshift(`is asked ${formatLabel(requestLabel, VALUE_COLUMNS)}`);
-  if (lateNote !== null) texts.push(lateNote);
+function describeRow({ asked, phrases, late }: Row): string {
+  const texts = phrases.map(({ words }) => formatLabel(words, VALUE_COLUMNS));
+  if (asked !== null) texts.unshift(`is asked ${formatLabel(asked, VALUE_COLUMNS)}`);
+  if (late !== null) texts.push(late);
   return texts.join('; ');
 }
 
 /** Formats a server's state for its card. */
 function formatCardFields(view: ServerView) {
-  const {
-    round,
-    promises: promiseCount,
-    leads: hasQuorum,
-    waiting: queueLength,
-    leaseUntilMs,
-  } = view;
+  const { round, promises, leads, waiting, leaseUntilMs } = view;
   const { instanceNumber, promisedId, acceptedId, acceptedValue, chain } = view;
   const { currentValue } = chain;
   const accepted =
@@ -335,8 +327,8 @@ function formatCardFields(view: ServerView) {
     round:
       round === null
         ? 'none'
-        : `${formatId(round)}: ${hasQuorum ? 'leading' : 'preparing'}, ${promiseCount} promised`,
-    queue: queueLength === 0 ? 'empty' : `${queueLength} waiting`,
+        : `${formatId(round)}: ${leads ? 'leading' : 'preparing'}, ${promises} promised`,
+    queue: waiting === 0 ? 'empty' : `${waiting} waiting`,
     leaseUntil: leaseUntilMs,
     promised: promisedId === null ? 'nothing' : formatId(promisedId),
     accepted,
@@ -345,13 +337,13 @@ function formatCardFields(view: ServerView) {
 }
 
 function describeRole(view: ServerView): string {
-  const { condition: role, holder: leaseHolder, round, leads: hasQuorum } = view;
-  if (role === 'absent') return 'nothing known yet';
-  if (role === 'down') return 'down';
-  const roundText = round === null ? '' : `${hasQuorum ? 'leads' : 'prepares'} ${formatId(round)}`;
-  if (role === 'master') return roundText === '' ? 'is master' : `is master, ${roundText}`;
+  const { condition, holder, round, leads } = view;
+  if (condition === 'absent') return 'nothing known yet';
+  if (condition === 'down') return 'down';
+  const roundText = round === null ? '' : `${leads ? 'leads' : 'prepares'} ${formatId(round)}`;
+  if (condition === 'master') return roundText === '' ? 'is master' : `is master, ${roundText}`;
   if (roundText !== '') return roundText;
-  return leaseHolder === null ? 'idle' : `considers ${leaseHolder} the master`;
+  return holder === null ? 'idle' : `considers ${holder} the master`;
 }
 
 /** Serializes JSON that is safe inside a `<script>` element. */

@@ -81,12 +81,12 @@ export interface Palette extends Omit<Theme, 'hues' | 'paleness'> {
 
 /** Returns literal colours, for standalone SVG files. */
 export function literalPalette(theme: Theme): Palette {
-  const { hues, background, quiet: grey, paleness: hueShare } = theme;
-  const hue = (index: number) => hues[index] ?? grey;
+  const { hues, background, quiet, paleness } = theme;
+  const hue = (index: number) => hues[index] ?? quiet;
   return {
     ...theme,
     hue,
-    pale: (index) => mix(hue(index), background, hueShare),
+    pale: (index) => mix(hue(index), background, paleness),
     onHue: (index) => {
       const bright = '#ffffff';
       const dark = '#14181b';

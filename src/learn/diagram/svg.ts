@@ -58,7 +58,7 @@ const TOOLTIP_VALUE_COLUMNS = 1_000;
 /** Draws text centred vertically on `y`. Text of unknown width is scaled to the estimated width. */
 export function drawText(text: string, x: number, y: number, options: TextOptions): string {
   const { sizePx, fill, isBold = false, anchor = 'start', title = null } = options;
-  const { more: extraAttributes = '' } = options;
+  const { more = '' } = options;
   const weight = isBold ? ' font-weight="bold"' : '';
   const anchored = anchor === 'start' ? '' : ` text-anchor="${anchor}"`;
   const width = measureText(text, { sizePx, isBold });
@@ -68,12 +68,12 @@ export function drawText(text: string, x: number, y: number, options: TextOption
   const position = `x="${px(x)}" y="${px(y + sizePx * BASELINE_OFFSET_EM)}" font-size="${sizePx}"`;
   const tooltip = title === null ? '' : `<title>${escapeXml(title)}</title>`;
   const attributes = `${position} fill="${fill}"${weight}${anchored}${lengthAttributes}`;
-  return `<text ${attributes}${extraAttributes}>${tooltip}${escapeXml(text)}</text>`;
+  return `<text ${attributes}${more}>${tooltip}${escapeXml(text)}</text>`;
 }
 
 /** Returns the index of a server's hue in the palette, or -1 if it has no hue of its own. */
-function hueIndexOf(uid: Uid, { hued: colouredUids }: Diagram): number {
-  return colouredUids.indexOf(uid);
+function hueIndexOf(uid: Uid, { hued }: Diagram): number {
+  return hued.indexOf(uid);
 }
 
 /** Defines the hatch patterns that every diagram uses. */
@@ -94,13 +94,9 @@ function hatch(id: string, background: string, line: string): string {
 }
 
 /** Returns the fill for a span of a lane, or null if it is drawn without a stripe. */
-export function stripeFill(
-  { condition: role, owner: colourUid }: RoleSpan,
-  diagram: Diagram,
-  palette: Palette,
-) {
-  const index = hueIndexOf(colourUid, diagram);
-  switch (role) {
+export function stripeFill({ condition, owner }: RoleSpan, diagram: Diagram, palette: Palette) {
+  const index = hueIndexOf(owner, diagram);
+  switch (condition) {
     case 'master':
       return palette.hue(index);
     case 'candidate':
@@ -116,12 +112,12 @@ export function stripeFill(
 
 /** Draws the lane headers. */
 export function drawLaneHeaders(
-  { lanes, clientX, timesTo: timeColumnRightPx, diagram, width }: Layout,
+  { lanes, clientX, timesTo, diagram, width }: Layout,
   palette: Palette,
 ): SvgPart {
   const mutedText = { sizePx: 11, fill: palette.quiet };
   const parts = [
-    drawText(timeColumnHeading(diagram), timeColumnRightPx - 4, 20, {
+    drawText(timeColumnHeading(diagram), timesTo - 4, 20, {
       ...mutedText,
       anchor: 'end',
     }),
@@ -184,34 +180,32 @@ const STRIPE_PX = { master: 11, candidate: 11, follows: 7, down: 13, idle: 0, ab
 
 function drawLanes(layout: Layout, palette: Palette): string[] {
   const { lanes, diagram, height, clientX, yOf } = layout;
-  const { stretches: roleSpans } = diagram;
   const parts: string[] = [];
   if (clientX !== null) {
     parts.push(`<path d="M${clientX} 0V${px(height)}" stroke="${palette.guide}"/>`);
   }
   for (const { uid, x } of lanes) {
-    const spans = roleSpans.filter((span) => span.uid === uid);
+    const spans = diagram.stretches.filter((span) => span.uid === uid);
     // The lane begins where the server first starts.
-    const first = spans.find(({ condition: role }) => role !== 'absent')?.fromRow;
+    const first = spans.find(({ condition }) => condition !== 'absent')?.fromRow;
     const top = first === undefined || first <= 1 ? 0 : yOf(first);
     parts.push(
       `<path d="M${px(x)} ${px(top)}V${px(height)}" stroke="${palette.quiet}" ` +
         'stroke-dasharray="1 3"/>',
     );
     for (const span of spans) {
-      const { condition: role, owner: colourUid } = span;
       const fill = stripeFill(span, diagram, palette);
       const y1 = yOf(span.fromRow);
       const y2 = yOf(span.toRow);
       if (fill === null || y2 <= y1) continue;
-      const width = STRIPE_PX[role];
+      const width = STRIPE_PX[span.condition];
       const position = `x="${px(x - width / 2)}" y="${px(y1)}"`;
       const size = `width="${width}" height="${px(y2 - y1)}"`;
       const serverAttribute = `data-uid="${escapeXml(uid)}"`;
       parts.push(`<rect ${position} ${size} ${serverAttribute} fill="${fill}"/>`);
-      if (role !== 'follows') continue;
+      if (span.condition !== 'follows') continue;
       // A follower's stripe has a centre line in its master's colour.
-      const hue = hueOf(colourUid, diagram, palette);
+      const hue = hueOf(span.owner, diagram, palette);
       parts.push(`<path d="M${px(x)} ${px(y1)}V${px(y2)}" stroke="${hue}"/>`);
     }
   }
@@ -271,14 +265,14 @@ const INCOMPLETE_OPACITY = 0.55;
 function drawArrow(placed: PlacedArrow, { diagram }: Layout, palette: Palette): string {
   // An arrow is truncated to a stub if its other end is unknown or outside the picture.
   const { arrow, x1, y1, x2, y2, bends, isStub } = placed;
-  const { type, owner: proposer, end: outcome, fromRow, toRow } = arrow;
+  const { type, owner, end, fromRow, toRow } = arrow;
   const style = lineStyleOf(type);
-  const hue = hueOf(proposer, diagram, palette);
+  const hue = hueOf(owner, diagram, palette);
   // A message is `late` if it arrived too late to have any effect.
   let opacity = 1;
-  if (outcome === 'late') opacity = LATE_OPACITY;
-  else if (outcome === 'lost' || isStub) opacity = INCOMPLETE_OPACITY;
-  const width = outcome === 'late' ? Math.min(style.width, 1.2) : style.width;
+  if (end === 'late') opacity = LATE_OPACITY;
+  else if (end === 'lost' || isStub) opacity = INCOMPLETE_OPACITY;
+  const width = end === 'late' ? Math.min(style.width, 1.2) : style.width;
   const endpoints = [arrow.from, arrow.to].filter((uid) => uid !== null).map(escapeXml);
   const dataAttributes =
     ` data-from="${fromRow}" data-to="${toRow}" data-kind="${arrowKindOf(type)}"` +
@@ -289,7 +283,7 @@ function drawArrow(placed: PlacedArrow, { diagram }: Layout, palette: Palette): 
   const direction = { x1: last.x, y1: last.y, x2, y2 };
   const head = placed.arrives ? drawArrowhead(style.head, direction, hue, palette) : '';
   const group = `<g class="arrow"${dataAttributes}><g${opacityAttribute}>${line}${head}</g>`;
-  return `${group}${outcome === 'lost' ? drawCross(x2, y2, palette.trouble) : ''}</g>`;
+  return `${group}${end === 'lost' ? drawCross(x2, y2, palette.trouble) : ''}</g>`;
 }
 
 export function drawLine(
@@ -353,26 +347,24 @@ function drawRow(
   palette: Palette,
   rowOffset: number | null,
 ): string {
-  const { row, y, lines, foldY: zigzagY, lane, time } = placed;
-  const { asked: clientRequestLabel, late: lateMessageNote } = row;
-  const { timesTo: timeColumnRightPx } = layout;
+  const { row, y, lines, foldY, lane, time } = placed;
   const parts: string[] = [];
-  if (zigzagY !== null) parts.push(drawZigzag(zigzagY, row, layout.width, palette));
+  if (foldY !== null) parts.push(drawZigzag(foldY, row, layout.width, palette));
   if (time !== null || rowOffset !== null) {
     const cssClass = rowOffset === null ? '' : ' class="time"';
     const options = { sizePx: 10.5, fill: palette.quiet, anchor: 'end', more: cssClass } as const;
-    const drawn = drawText(time ?? '', timeColumnRightPx - 4, y, options);
+    const drawn = drawText(time ?? '', layout.timesTo - 4, y, options);
     const isLink = time !== null && rowOffset !== null;
     parts.push(isLink ? `<a href="#${row.number + rowOffset}">${drawn}</a>` : drawn);
   }
-  if (clientRequestLabel !== null) {
-    parts.push(drawClientRequest(placed, clientRequestLabel, layout, palette));
+  if (row.asked !== null) {
+    parts.push(drawClientRequest(placed, row.asked, layout, palette));
   }
   const dot =
     lines.length > 0
       ? `r="4.5" fill="${palette.background}" stroke="${palette.ink}" stroke-width="1.6"`
       : `r="2" fill="${palette.quiet}"`;
-  const tooltip = lateMessageNote === null ? '' : `<title>${escapeXml(lateMessageNote)}</title>`;
+  const tooltip = row.late === null ? '' : `<title>${escapeXml(row.late)}</title>`;
   const serverAttribute = `data-uid="${escapeXml(lane.uid)}"`;
   parts.push(
     `<circle cx="${px(lane.x)}" cy="${px(y)}" ${serverAttribute} ${dot}>${tooltip}</circle>`,
@@ -389,8 +381,7 @@ function drawClientRequest(
 ): string {
   const x = layout.clientX ?? 0;
   const y = placed.y - 12;
-  const { clientWordsTo: labelRightPx } = layout;
-  const availablePx = labelRightPx - x - 8;
+  const availablePx = layout.clientWordsTo - x - 8;
   const text = fitLine(requestLabel, availablePx, { sizePx: 11, isBold: true });
   const dot = `<circle cx="${px(x)}" cy="${px(y)}" r="3.5" fill="${palette.quiet}"/>`;
   const attributes = `${textHalo(palette)} data-lane="client"`;
@@ -446,7 +437,7 @@ function drawLabelLine(
   layout: Layout,
   palette: Palette,
 ): string {
-  const { text, whole: fullText, mood: emphasis, icon, iconX, x, y } = line;
+  const { text, whole, mood, icon, iconX, x, y } = line;
   const { lane } = placed;
   const fills = {
     plain: palette.ink,
@@ -459,10 +450,10 @@ function drawLabelLine(
   const style = textStyleOf(line, layout.sizePx);
   const drawn = drawText(text, x, y, {
     ...style,
-    fill: fills[emphasis],
+    fill: fills[mood],
     anchor: lane.side === 'left' ? 'end' : 'start',
     more: serverAttribute,
-    title: fullText,
+    title: whole,
   });
   // A background rectangle keeps arrows from crossing the text.
   const direction = lane.side === 'left' ? -1 : 1;
@@ -499,13 +490,12 @@ export function drawIcon(
     return `<path d="${TICK_PATH}" fill="none" ${stroke} ${transform}/>`;
   }
   const width = iconWidth(icon);
-  const { accepted: instanceNumber, owner: proposer } = icon;
-  const hue = hueOf(proposer, diagram, palette);
-  const pale = palette.pale(hueIndexOf(proposer, diagram));
+  const hue = hueOf(icon.owner, diagram, palette);
+  const pale = palette.pale(hueIndexOf(icon.owner, diagram));
   const size = `x="${px(x - width / 2)}" y="${px(y - 7)}" width="${width}" height="14" rx="2.5"`;
   const options = { sizePx: 10, fill: palette.ink, isBold: true, anchor: 'middle' } as const;
   return (
     `<rect ${size} fill="${pale}" stroke="${hue}" stroke-width="1.5"/>` +
-    drawText(String(instanceNumber), x, y, options)
+    drawText(String(icon.accepted), x, y, options)
   );
 }

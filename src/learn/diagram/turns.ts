@@ -112,8 +112,8 @@ class TurnGrouper {
     for (const { event, to, turn, isSettled } of this.#sent) {
       if (isSettled) continue;
       const outcome = this.#isDown(to, turn) ? 'lost' : 'unknown';
-      const { server: from, message } = event;
-      this.#datagrams.push({ message, from, to, sent: turn, ended: turn, end: outcome });
+      const { server, message } = event;
+      this.#datagrams.push({ message, from: server, to, sent: turn, ended: turn, end: outcome });
     }
     return {
       turns,
@@ -136,15 +136,11 @@ class TurnGrouper {
     this.#incarnations.set(server, { number: number + 1, lastTurn: null, hasEnded: false });
   }
 
-  #recordRestart(
-    { server: uid }: TraceEvent,
-    previous: Incarnation | undefined,
-    startTurn: Turn,
-  ): void {
-    const downtime = this.#downtimes.findLast((entry) => entry.uid === uid);
+  #recordRestart({ server }: TraceEvent, previous: Incarnation | undefined, startTurn: Turn): void {
+    const downtime = this.#downtimes.findLast((entry) => entry.uid === server);
     if (downtime !== undefined) downtime.to = Math.min(downtime.to, startTurn.position);
     if (previous === undefined || previous.hasEnded) return;
-    this.#restartsAfterKill.push({ uid, lastTurn: previous.lastTurn, startTurn });
+    this.#restartsAfterKill.push({ uid: server, lastTurn: previous.lastTurn, startTurn });
   }
 
   #isDown(uid: Uid, { position }: Turn): boolean {
@@ -174,12 +170,12 @@ class TurnGrouper {
     }
   }
 
-  #recordReceive({ server: to, from, seq, message }: EventOf<'receive'>, turn: Turn): void {
-    const sent = from === null ? undefined : this.#sentByKey.get(datagramKey(from, seq, to));
+  #recordReceive({ server, from, seq, message }: EventOf<'receive'>, turn: Turn): void {
+    const sent = from === null ? undefined : this.#sentByKey.get(datagramKey(from, seq, server));
     const isSame = sent !== undefined && isSameMessage(sent.event.message, message);
     if (isSame) sent.isSettled = true;
     const origin = isSame ? sent.turn : null;
-    this.#datagrams.push({ message, from, to, sent: origin, ended: turn, end: 'arrived' });
+    this.#datagrams.push({ message, from, to: server, sent: origin, ended: turn, end: 'arrived' });
   }
 
   #recordLoss(event: EventOf<'lost'>): void {

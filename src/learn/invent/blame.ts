@@ -57,15 +57,12 @@ export function findBlame(design: Design, counterexample: Counterexample): Blame
 function firstDivergence(
   design: Design,
   decisions: readonly DesignDecision[],
-  { world: originalModel, schedule, down: crashedServer }: Counterexample,
+  { world, schedule, down }: Counterexample,
 ): number | null {
   const paxosAnswers = Object.fromEntries(
     decisions.map((decision) => [decision, PAXOS_DESIGN[decision]]),
   );
-  const model = new ClusterModel(
-    buildProtocol({ ...design, ...paxosAnswers }),
-    originalModel.proposers,
-  );
+  const model = new ClusterModel(buildProtocol({ ...design, ...paxosAnswers }), world.proposers);
   let state = model.initialState;
   for (const [index, { step, state: originalState }] of schedule.entries()) {
     // `asked` lists the servers that say yes in phase 1. A design has one quorum size for both
@@ -77,9 +74,7 @@ function firstDivergence(
     state = next;
   }
   const stillFails =
-    crashedServer === null
-      ? model.chosenValues(state).length > 1
-      : model.findBlockingCrash(state) !== null;
+    down === null ? model.chosenValues(state).length > 1 : model.findBlockingCrash(state) !== null;
   return stillFails ? null : schedule.length;
 }
 

@@ -24,17 +24,17 @@ export interface FinalAttempt {
  * model checker has found.
  */
 export function simulateFinalAttempt(
-  { world: model, schedule }: Counterexample,
+  { world, schedule }: Counterexample,
   crashedServer: Uid,
 ): FinalAttempt {
-  const survivors = model.servers.filter((uid) => uid !== crashedServer);
-  const state = schedule.at(-1)?.state ?? model.initialState;
-  const extendedModel = model.withExtraRound(survivors[0] as Uid);
+  const survivors = world.servers.filter((uid) => uid !== crashedServer);
+  const state = schedule.at(-1)?.state ?? world.initialState;
+  const extendedModel = world.withExtraRound(survivors[0] as Uid);
   const round = state.rounds.length;
   const id = extendedModel.idOfRound(round);
   // `memories` holds each acceptor's state. `prepare` returns null if the acceptor refuses.
   const promisedBy = survivors.filter((uid) => {
-    return model.protocol.prepare(state.memories[uid] as AcceptorMemory, id.number) !== null;
+    return world.protocol.prepare(state.memories[uid] as AcceptorMemory, id.number) !== null;
   });
   const phase1Result = {
     down: crashedServer,
@@ -44,10 +44,10 @@ export function simulateFinalAttempt(
     value: null,
     acceptedBy: [],
   };
-  if (promisedBy.length < model.prepareQuorum) return phase1Result;
+  if (promisedBy.length < world.prepareQuorum) return phase1Result;
   // Add the extra round as null, which marks a round that has not begun.
   const beforePrepare = { ...state, rounds: [...state.rounds, null] };
-  const promiseQuorum = promisedBy.slice(0, model.prepareQuorum);
+  const promiseQuorum = promisedBy.slice(0, world.prepareQuorum);
   // Run phase 1. `asked` lists the servers whose promises the proposer receives.
   const afterPrepare = extendedModel.applyStep(beforePrepare, { round, asked: promiseQuorum });
   if (afterPrepare === null) return phase1Result;

@@ -27,8 +27,10 @@ export interface Frame {
 
 /** Returns the frames of a counterexample that the model checker has found. */
 export function counterexampleFrames(counterexample: Counterexample): readonly Frame[] {
-  const { world: model } = counterexample;
-  return playbackFrames(play(model.protocol, scheduleOf(counterexample)), FULL_DETAIL);
+  return playbackFrames(
+    play(counterexample.world.protocol, scheduleOf(counterexample)),
+    FULL_DETAIL,
+  );
 }
 
 /** Returns the frame before the first click, and the frame after each click. */

@@ -105,10 +105,8 @@ function describePrepare(model: ClusterModel, event: PlaybackEvent, detail: Deta
 }
 
 function formatAccepted(model: ClusterModel, accepted: Accepted, showsIds: boolean): string {
-  const { id: proposalNumber, value } = accepted;
-  return showsIds
-    ? `“${value}” under ${formatId(idOfNumber(model, proposalNumber))}`
-    : `“${value}”`;
+  const { id, value } = accepted;
+  return showsIds ? `“${value}” under ${formatId(idOfNumber(model, id))}` : `“${value}”`;
 }
 
 function describeProposal(

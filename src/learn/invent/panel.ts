@@ -159,8 +159,7 @@ export class Panel implements Walkthrough {
     let isInBackground = false;
     this.#cancelTrials = this.#startTrials(design, (outcome) => {
       this.outcomes = [...this.outcomes, outcome];
-      const { fault: counterexample } = outcome;
-      if (counterexample !== null) this.#showCounterexample(counterexample);
+      if (outcome.fault !== null) this.#showCounterexample(outcome.fault);
       else if (this.outcomes.length === TRIALS.length) this.#resultScreens = FINALE_SCREENS;
       if (isInBackground) this.#onProgress();
     });
@@ -169,12 +168,13 @@ export class Panel implements Walkthrough {
 
   #showCounterexample(counterexample: Counterexample): void {
     const { design } = this;
-    const { world: model, down: crashedServer } = counterexample;
-    const playback = play(model.protocol, scheduleOf(counterexample));
+    const playback = play(counterexample.world.protocol, scheduleOf(counterexample));
     const blame = findBlame(design, counterexample);
     this.#failure = { playback, blame };
     const result =
-      crashedServer === null ? 'both customers get the seat' : 'one crash blocks the sale for ever';
+      counterexample.down === null
+        ? 'both customers get the seat'
+        : 'one crash blocks the sale for ever';
     const preview = `Here is a shortest schedule in which ${result}.`;
     const screens = playbackScreens(playback, FULL_DETAIL, {
       title: 'These rules can fail',

@@ -61,15 +61,11 @@ export interface Playback {
 }
 
 /** Extracts the schedule from a counterexample of the model checker. */
-export function scheduleOf({
-  world: model,
-  schedule: pathToFailure,
-  down: crashedServer,
-}: Counterexample): Schedule {
+export function scheduleOf({ world, schedule, down }: Counterexample): Schedule {
   return {
-    proposers: model.proposers,
-    steps: pathToFailure.map(({ step }) => step),
-    crashedServer,
+    proposers: world.proposers,
+    steps: schedule.map(({ step }) => step),
+    crashedServer: down,
   };
 }
 

@@ -60,8 +60,7 @@ export class RecordedProtocol implements Protocol {
    * caused them. Within each group, the newest call comes first.
    */
   takeNewCalls(): RecordedCall[] {
-    const isErrorOrRefusal = ({ answer: resultText }: RecordedCall) =>
-      [THROWS, 'null'].includes(resultText);
+    const isErrorOrRefusal = ({ answer }: RecordedCall) => [THROWS, 'null'].includes(answer);
     const calls = this.#newCalls
       .toReversed()
       .sort((a, b) => Number(isErrorOrRefusal(b)) - Number(isErrorOrRefusal(a)));
@@ -91,14 +90,14 @@ export class RecordedProtocol implements Protocol {
 
 /** Repeats a recorded call on `protocol`. Returns null if the result is the same. */
 export function repeatCall(protocol: Protocol, recorded: RecordedCall): Inconsistency | null {
-  const { functionName, args, answer: first } = recorded;
+  const { functionName, args, answer } = recorded;
   let second: string;
   try {
     second = JSON.stringify(Reflect.apply(protocol[functionName], protocol, args));
   } catch {
     second = THROWS;
   }
-  if (second === first) return null;
+  if (second === answer) return null;
   const call = `${functionName}(${args.map((arg) => JSON.stringify(arg)).join(', ')})`;
-  return { functionName, call, first, second };
+  return { functionName, call, first: answer, second };
 }

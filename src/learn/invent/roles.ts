@@ -173,9 +173,14 @@ class InventedAcceptor<Value> extends Acceptor<Value> {
   override receivePrepare({ proposalId }: PrepareMessage): PromiseMessage<Value> | NackMessage {
     const nextMemory = this.#protocol.prepare(this.#memory, this.#codec.encode(proposalId));
     if (nextMemory === null) return this.nack(proposalId);
-    const { acceptedId: lastAcceptedId, acceptedValue: lastAcceptedValue } = this.state;
+    const { acceptedId, acceptedValue } = this.state;
     this.#recordVote(proposalId, nextMemory);
-    return { type: 'promise', proposalId, lastAcceptedId, lastAcceptedValue };
+    return {
+      type: 'promise',
+      proposalId,
+      lastAcceptedId: acceptedId,
+      lastAcceptedValue: acceptedValue,
+    };
   }
 
   override receiveAccept(message: AcceptMessage<Value>): AcceptedMessage<Value> | NackMessage {
@@ -228,11 +233,11 @@ class InventedProposer<Value> extends Proposer<Value> {
    * starts without that field.
    */
   protected override highestAccepted(message: PromiseMessage<Value>) {
-    const { heard: reportedEarlier = [] } = this.state as ProposerState<Value> & {
+    const { heard = [] } = this.state as ProposerState<Value> & {
       heard?: readonly Accepted[];
     };
     const reported = this.#codec.toAccepted(message.lastAcceptedId, message.lastAcceptedValue);
-    const allReported = reported === null ? reportedEarlier : [...reportedEarlier, reported];
+    const allReported = reported === null ? heard : [...heard, reported];
     const value = this.#protocol.propose(OWN_VALUE_PLACEHOLDER, allReported);
     const source = allReported.find((accepted) => accepted.value === value);
     return {

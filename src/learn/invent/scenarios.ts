@@ -69,9 +69,8 @@ class AnyOrderModel extends ClusterModel {
       // `asked` lists the servers that promise, in the order in which their promises arrive. The
       // user's function `propose` sees only the promises that report a value, so only their order
       // matters.
-      const { asked: promisers } = step;
-      const withoutValue = promisers.filter((uid) => state.memories[uid]?.accepted === null);
-      const withValue = promisers.filter((uid) => !withoutValue.includes(uid));
+      const withoutValue = step.asked.filter((uid) => state.memories[uid]?.accepted === null);
+      const withValue = step.asked.filter((uid) => !withoutValue.includes(uid));
       const orders = distinctOrders(withValue, reportOf);
       if (orders.length === 1) return [step];
       return orders.map((order) => ({ ...step, asked: [...order, ...withoutValue] }));
@@ -99,18 +98,18 @@ export function runScenario(protocol: Protocol, scenario: Scenario): ScenarioOut
     hasTwoChosen(state) || (scenario.isOneDown && model.findBlockingCrash(state) !== null);
   const keyOf = createStateKey(model, isLargerCluster);
   // `schedule` is a shortest path of steps to a violation, or null.
-  const { states: stateCount, schedule } = search(model, isViolation, {
+  const { states, schedule } = search(model, isViolation, {
     keyOf,
     maxStates: MAX_STATES,
   });
-  const isComplete = stateCount < MAX_STATES;
-  if (schedule === null) return { stateCount, isComplete, counterexample: null };
+  const isComplete = states < MAX_STATES;
+  if (schedule === null) return { stateCount: states, isComplete, counterexample: null };
 
   const state = schedule.at(-1)?.state ?? model.initialState;
   const chosen = [...new Set(schedule.flatMap((entry) => model.chosenValues(entry.state)))];
   const crashedServer = hasTwoChosen(state) ? null : model.findBlockingCrash(state);
   return {
-    stateCount,
+    stateCount: states,
     isComplete,
     // `world` is the model of the run, and `down` the server whose crash blocks all progress.
     counterexample: { world: model, schedule, chosen, down: crashedServer },

@@ -110,13 +110,18 @@ export function playbackScreens(
   detail: DetailLevel,
   captions: Captions,
 ): Screen[] {
-  const { title, opening, takeaway, nextLabel: lastLabel } = captions;
+  const { title, opening, takeaway } = captions;
   return playbackFrames(playback, detail).map((frame) => {
-    const { next: nextLabel } = frame;
-    if (nextLabel === null)
-      return { ...endingScreen(playback, frame), takeaway, nextLabel: lastLabel };
+    if (frame.next === null)
+      return { ...endingScreen(playback, frame), takeaway, nextLabel: captions.nextLabel };
     const narration = narrationOf(frame) || opening;
-    return { ...SCREEN_DEFAULTS, title, narration, picture: clusterPicture(frame), nextLabel };
+    return {
+      ...SCREEN_DEFAULTS,
+      title,
+      narration,
+      picture: clusterPicture(frame),
+      nextLabel: frame.next,
+    };
   });
 }
 
@@ -151,13 +156,12 @@ export function replayScreens(
   const [before, after] = frames.slice(index - 1) as [Frame, Frame];
   const pausePosition =
     index === 1 ? 'from its start' : 'paused just before your rule takes effect';
-  const { next: labelBeforeDivergence } = before;
   const paused: Screen = {
     ...SCREEN_DEFAULTS,
     title: 'The same schedule, with your new rule',
     narration: `${opening} Here is the schedule that just failed, ${pausePosition}.`.trim(),
     picture: clusterPicture(before),
-    nextLabel: labelBeforeDivergence,
+    nextLabel: before.next,
   };
   const scene = withReplyInFlight(replay, detail, after.scene, divergence.event);
   const divergenceScreen: Screen = {
@@ -179,11 +183,11 @@ export function questionScreen(
   title: string,
   answers: readonly AnswerOnScreen[],
 ): Screen {
-  const { picture, takeaway: narration } = failure;
+  const { picture, takeaway } = failure;
   return {
     ...SCREEN_DEFAULTS,
     title,
-    narration,
+    narration: takeaway,
     picture,
     answers,
     nextLabel: 'Show me the answer',
@@ -204,8 +208,8 @@ export function illustratedScreen(
   return { ...SCREEN_DEFAULTS, ...texts, picture: { kind } };
 }
 
-function narrationOf({ told: narration }: Frame): string {
-  return narration;
+function narrationOf({ told }: Frame): string {
+  return told;
 }
 
 function clusterPicture({ scene }: Frame): ClusterPicture {
@@ -230,10 +234,10 @@ function endingScreen(playback: Playback, last: Frame): Omit<Screen, 'nextLabel'
 
 /** Describes the first proposal that a quorum accepts: its value, and who has accepted it. */
 function describeAgreement({ model, events }: Playback): string {
-  const { stateAfter, round: roundIndex } = events.find((event) =>
+  const { stateAfter, round } = events.find((event) =>
     completesQuorum(model, event),
   ) as PlaybackEvent;
-  const { value, acceptedBy } = stateAfter.rounds[roundIndex] as Round;
+  const { value, acceptedBy } = stateAfter.rounds[round] as Round;
   const voters = formatNameList(acceptedBy);
   return `In the end “${value}” is chosen, by ${voters}, and no other value is.`;
 }

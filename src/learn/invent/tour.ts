@@ -141,9 +141,9 @@ function failureScreens(chapterIndex: number, failedAnswers: ReadonlySet<TourAns
   const { failure, question, questionPictureIndex, answers, texts } = CHAPTERS[
     chapterIndex
   ] as Chapter;
-  const { protocol, detail: detailLevel } = rulesAfterChapters(chapterIndex);
+  const { protocol, detail } = rulesAfterChapters(chapterIndex);
   const captions = { ...failure, title: failure.name, nextLabel: 'Fix it' };
-  const screens = playbackScreens(play(protocol, failure), detailLevel, captions);
+  const screens = playbackScreens(play(protocol, failure), detail, captions);
   const options = answers.map((answer) => {
     return { key: answer.key, label: answer.label, hasFailed: failedAnswers.has(answer) };
   });
@@ -165,7 +165,7 @@ function answerScreens(chapterIndex: number, answer: TourAnswer): Screen[] {
   const chapter = CHAPTERS[chapterIndex] as Chapter;
   const { protocol } = rulesAfterChapters(chapterIndex);
   // `opening` is the text before the replay, and `takeaway` is the conclusion after it.
-  const { rules, detail: detailLevel, opening = '', takeaway, failure, texts } = answer;
+  const { rules, detail, opening = '', takeaway, failure, texts } = answer;
   const changedProtocol = { ...protocol, ...rules };
   const retryLabel = 'Try another answer';
   // Some wrong answers prevent the chapter's failure too, but then cause a failure of their own.
@@ -173,12 +173,12 @@ function answerScreens(chapterIndex: number, answer: TourAnswer): Screen[] {
   const replay = replayScreens(
     play(protocol, chapter.failure),
     play(changedProtocol, chapter.failure),
-    detailLevel,
+    detail,
     { opening, takeaway, nextLabel: stopsChapterFailure ? 'Try to break it' : retryLabel },
   );
   if (failure === undefined) return withTexts(replay, texts);
   const captions = { ...failure, title: failure.name, nextLabel: retryLabel };
-  const nextFailure = playbackScreens(play(changedProtocol, failure), detailLevel, captions);
+  const nextFailure = playbackScreens(play(changedProtocol, failure), detail, captions);
   return withTexts([...replay, ...nextFailure], texts);
 }
 

@@ -54,8 +54,8 @@ export function formatNameList(names: readonly string[]): string {
 }
 
 /** Describes the failure in one sentence. */
-export function describeCounterexample({ chosen, down: crashedServer }: Counterexample): string {
-  if (crashedServer !== null) return `${crashedServer} is down, and nothing can be chosen any more`;
+export function describeCounterexample({ chosen, down }: Counterexample): string {
+  if (down !== null) return `${down} is down, and nothing can be chosen any more`;
   const [first, second] = chosen;
   return `"${first}" is chosen, and then "${second}"`;
 }
@@ -65,19 +65,16 @@ export function describeCounterexample({ chosen, down: crashedServer }: Countere
  * one more round, which shows that the surviving servers cannot choose a value.
  */
 export function counterexampleTranscript(counterexample: Counterexample): TranscriptLine[][] {
-  const { world: model, schedule, down: crashedServer } = counterexample;
-  let before = model.initialState;
+  const { world, schedule, down } = counterexample;
+  let before = world.initialState;
   const lines = schedule.map(({ step, state }) => {
-    const stepLines = stepTranscript(model, before, step, state);
+    const stepLines = stepTranscript(world, before, step, state);
     before = state;
     return stepLines;
   });
-  return crashedServer === null
+  return down === null
     ? lines
-    : [
-        ...lines,
-        finalAttemptLines(model, before, simulateFinalAttempt(counterexample, crashedServer)),
-      ];
+    : [...lines, finalAttemptLines(world, before, simulateFinalAttempt(counterexample, down))];
 }
 
 /** Returns the lines of one step: all of a round's phase 1, or one acceptor's acceptance. */
@@ -92,11 +89,10 @@ export function stepTranscript(
   const id = formatId(proposalId);
   const value = after.rounds[step.round]?.value;
   if (isPrepareStep(step)) {
-    const { asked: promisers } = step;
-    const others = promisers.filter((server) => server !== uid).sort();
+    const others = step.asked.filter((server) => server !== uid).sort();
     return [
       { uid, direction: formatRecipients(others), verb: 'prepare', id, words: 'may I propose?' },
-      ...promisers.map((server) => promiseLine(model, before, server, uid, id)),
+      ...step.asked.map((server) => promiseLine(model, before, server, uid, id)),
       {
         uid,
         direction: formatRecipients(otherServers(model, uid)),
@@ -123,12 +119,12 @@ export function stepTranscript(
 
 function promiseLine(
   model: ClusterModel,
-  { memories: acceptorStates }: State,
+  { memories }: State,
   uid: Uid,
   proposer: Uid,
   id: string,
 ): TranscriptLine {
-  const { accepted } = acceptorStates[uid] as AcceptorMemory;
+  const { accepted } = memories[uid] as AcceptorMemory;
   const acceptedText =
     accepted === null
       ? 'I have accepted nothing yet'
@@ -139,19 +135,15 @@ function promiseLine(
 
 /** Explains why the other servers cannot finish without the one that is down. */
 export function explainLivenessFailure(counterexample: Counterexample, crashedServer: Uid): string {
-  const {
-    up: survivors,
-    id,
-    promisedBy,
-    value,
-    acceptedBy,
-  } = simulateFinalAttempt(counterexample, crashedServer);
-  const { world: model } = counterexample;
-  const { acceptQuorum: quorum } = model;
-  const survivorsText = `${formatNameList(survivors)} are left`;
-  if (quorum > survivors.length) return `${survivorsText}, and ${quorum} must say yes.`;
+  const { up, id, promisedBy, value, acceptedBy } = simulateFinalAttempt(
+    counterexample,
+    crashedServer,
+  );
+  const { acceptQuorum } = counterexample.world;
+  const survivorsText = `${formatNameList(up)} are left`;
+  if (acceptQuorum > up.length) return `${survivorsText}, and ${acceptQuorum} must say yes.`;
   const agreeing = value === null ? promisedBy : acceptedBy;
-  const refusing = survivors.filter((uid) => !agreeing.includes(uid));
+  const refusing = up.filter((uid) => !agreeing.includes(uid));
   const refuserNames = refusing.map((uid) => (uid === id.uid ? `${uid} itself` : uid));
   const attemptText = value === null ? 'asks again' : `proposes "${value}"`;
   const verb = refuserNames.length === 1 ? 'says' : 'say';
@@ -165,7 +157,7 @@ function finalAttemptLines(
   state: State,
   attempt: FinalAttempt,
 ): TranscriptLine[] {
-  const { down: crashedServer, up: survivors, promisedBy, value, acceptedBy } = attempt;
+  const { down, up, promisedBy, value, acceptedBy } = attempt;
   const { uid } = attempt.id;
   const id = formatId(attempt.id);
   const replyLine = (server: Uid, verb: string, words: string): TranscriptLine => {
@@ -177,11 +169,11 @@ function finalAttemptLines(
       words,
     };
   };
-  const others = survivors.filter((server) => server !== uid);
+  const others = up.filter((server) => server !== uid);
   const prepareLines = [
-    { uid: crashedServer, direction: '·', verb: 'crash', id: '', words: 'I am down' },
+    { uid: down, direction: '·', verb: 'crash', id: '', words: 'I am down' },
     { uid, direction: formatRecipients(others), verb: 'prepare', id, words: 'may I propose?' },
-    ...survivors.map((server) =>
+    ...up.map((server) =>
       promisedBy.includes(server)
         ? promiseLine(model, state, server, uid, id)
         : replyLine(server, 'nack', 'no'),
@@ -193,7 +185,7 @@ function finalAttemptLines(
     return [...prepareLines, replyLine(uid, 'wait', reason)];
   }
   const words = `please accept "${value}"`;
-  const votes = survivors.map((server) =>
+  const votes = up.map((server) =>
     acceptedBy.includes(server)
       ? replyLine(server, 'accepted', `yes: I accept "${value}"`)
       : replyLine(server, 'nack', 'no'),

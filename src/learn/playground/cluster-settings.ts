@@ -54,9 +54,9 @@ const SERVER_NAMES = 'ABCDEFGHI';
 
 /** Returns the commands that create and start a fresh cluster with this configuration. */
 export function clusterSetupCommands(settings: ClusterSettings): readonly string[] {
-  const { broken: bug, seed } = settings;
+  const { broken, seed } = settings;
   // Each bug specifies the kind of cluster that exposes it, which overrides the settings.
-  const clusterKind = bug ?? settings;
+  const clusterKind = broken ?? settings;
   const hasDynamicMembership = clusterKind.members === true;
   const initialMembers = [...SERVER_NAMES].slice(0, clusterKind.servers);
   const spareCount = hasDynamicMembership ? SPARE_SERVERS : 0;
@@ -65,10 +65,10 @@ export function clusterSetupCommands(settings: ClusterSettings): readonly string
   if (clusterKind.leaderless === true) cluster.push('without a leader');
   else if (clusterKind.store === true) cluster.push('of stores');
   if (clusterKind.leases) cluster.push('with leases');
-  if (bug?.journal === true) cluster.push('with journals');
+  if (broken?.journal === true) cluster.push('with journals');
   if (hasDynamicMembership) cluster.push(`with members ${initialMembers.join(' ')}`);
   if (seed !== null) cluster.push(`seed ${seed}`);
   const commands = [cluster.join(' ')];
-  if (bug !== null) commands.push(`break ${bug.name}`);
+  if (broken !== null) commands.push(`break ${broken.name}`);
   return [...commands, `start ${uids.join(' ')}`, 'deliver all'];
 }

@@ -50,7 +50,7 @@ const EVENT_FORMATTERS: EventFormatters = {
   seen: describePreAccept,
   heard: describePreAcceptReplies,
   count: describeCountedVote,
-  timer: ({ server, why: purpose }) => `A timer of ${server} has fired: ${purpose}.`,
+  timer: ({ server, why }) => `A timer of ${server} has fired: ${why}.`,
   receive: describeReceive,
 };
 
@@ -71,10 +71,10 @@ function describeCommitReceived({ server, from, value }: EventOf<'told'>): strin
 
 /** Describes how an EPaxos server starts or answers a pre-accept, which collects dependencies. */
 function describePreAccept(event: EventOf<'seen'>): string {
-  const { server, from, instanceNumber, after: dependencies } = event;
+  const { server, from, instanceNumber, after } = event;
   return server === from
     ? `${server} asks the others what must come before #${instanceNumber}.`
-    : `${server} answers that #${instanceNumber} comes after ${formatInstances(dependencies)}.`;
+    : `${server} answers that #${instanceNumber} comes after ${formatInstances(after)}.`;
 }
 
 /**
@@ -97,7 +97,7 @@ function describePromiseQuorum(
   quorumEvent: EventOf<'lead'>,
   events: readonly TraceEvent[],
 ): string | null {
-  const { server, bound: adoptedValue, count } = quorumEvent;
+  const { server, bound, count } = quorumEvent;
   const isLeaderless = events.some(
     (event) => event.event === 'accept' && isEpaxosLink(event.value),
   );
@@ -105,15 +105,14 @@ function describePromiseQuorum(
   if (count === 0 || isLeaderless) return null;
   const start =
     count === 1 ? `${server} needs only its own promise` : `${server} has ${count} promises`;
-  if (adoptedValue === null) return `${start}, so it may propose.`;
-  return `${start}. One reports ${formatValue(adoptedValue)}, so it must propose that value.`;
+  if (bound === null) return `${start}, so it may propose.`;
+  return `${start}. One reports ${formatValue(bound)}, so it must propose that value.`;
 }
 
 /** Describes a vote that did not complete a quorum. */
-function describeCountedVote({ server, count, servers, of: voteKind }: EventOf<'count'>): string {
+function describeCountedVote({ server, count, servers, of }: EventOf<'count'>): string {
   const quorum = quorumOf(servers);
-  if (voteKind === 'accepted')
-    return `${server} knows of ${count} of the ${quorum} acceptances needed.`;
+  if (of === 'accepted') return `${server} knows of ${count} of the ${quorum} acceptances needed.`;
   if (count < quorum) return `${server} has ${count} of the ${quorum} promises needed.`;
   return `${server} already had promises from a quorum, so this one changes nothing.`;
 }

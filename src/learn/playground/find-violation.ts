@@ -120,10 +120,10 @@ const BIT_FLIP_DELAY_MS = 0.001;
 type Crash = EventOf<'crash'>;
 
 /** Formats a crash as a story command. */
-function formatCrash({ server, where: crashPoint, lost: lostData }: Crash): string {
-  const at = crashPoint === 'now' ? '' : ` at ${crashPoint}`;
-  if (lostData === 'disk') return `lose disk ${server}${at}`;
-  return `crash ${server}${at}${lostData === null ? '' : ' with power cut'}`;
+function formatCrash({ server, where, lost }: Crash): string {
+  const at = where === 'now' ? '' : ` at ${where}`;
+  if (lost === 'disk') return `lose disk ${server}${at}`;
+  return `crash ${server}${at}${lost === null ? '' : ' with power cut'}`;
 }
 
 /**
@@ -143,7 +143,7 @@ class StoryWriter {
 
   constructor(schedule: Schedule, variant: Variant, bugName: string | null) {
     const { leases, store, leaderless, journal } = variant;
-    const { seed, uids, founders: initialMembers, actions, clockRates, saveMs } = schedule;
+    const { seed, uids, founders, actions, clockRates, saveMs } = schedule;
     this.#hasLeases = leases;
     this.#bugName = bugName;
     const driftingUids = uids.filter((uid) => (clockRates[uid] ?? 1) !== 1);
@@ -152,7 +152,7 @@ class StoryWriter {
     if (leaderless === true) cluster.push('without a leader');
     if (leases) cluster.push('with leases');
     if (journal === true) cluster.push('with journals');
-    if (initialMembers !== undefined) cluster.push('with members', ...initialMembers);
+    if (founders !== undefined) cluster.push('with members', ...founders);
     if (driftingUids.length > 0)
       cluster.push('clocks', ...driftingUids.map((uid) => `${uid} ${clockRates[uid]}`));
     cluster.push(`seed ${seed}`);
@@ -191,10 +191,11 @@ class StoryWriter {
       if (isNewTurn) this.#beginTurn(event, crashes.get(turnKey) ?? null);
       if (event.event === 'send') {
         for (const to of event.to) {
-          const { seq, server: from, message } = event;
-          this.#inFlight.push({ from, to, seq, type: message.type });
-          const duplicates = (deliveryCounts.get(`${from}${to}${seq}`) ?? 0) - 1;
-          for (let copy = 0; copy < duplicates; copy += 1) this.#duplicate(from, to, message.type);
+          const { seq, server, message } = event;
+          this.#inFlight.push({ from: server, to, seq, type: message.type });
+          const duplicates = (deliveryCounts.get(`${server}${to}${seq}`) ?? 0) - 1;
+          for (let copy = 0; copy < duplicates; copy += 1)
+            this.#duplicate(server, to, message.type);
         }
       }
     }
@@ -233,8 +234,8 @@ class StoryWriter {
    * the server's use of leases differs from the cluster's, `switch to leases` or `switch to plain`
    * (no leases) changes that setting before the start, and a second `switch to` then restores it.
    */
-  #start({ server, layers: mixinNames }: EventOf<'start'>): void {
-    const hasLeases = mixinNames.includes('MasterLeases');
+  #start({ server, layers }: EventOf<'start'>): void {
+    const hasLeases = layers.includes('MasterLeases');
     const switchCommand = (leases: boolean) => `switch to ${leases ? 'leases' : 'plain'}`;
     const differsFromCluster = hasLeases !== this.#hasLeases;
     if (differsFromCluster) this.#commands.push(switchCommand(hasLeases));
@@ -245,20 +246,20 @@ class StoryWriter {
     if (this.#bugName !== null) this.#commands.push(`break ${this.#bugName}`);
   }
 
-  #deliver({ server: to, from, seq, message }: EventOf<'receive'>): void {
+  #deliver({ server, from, seq, message }: EventOf<'receive'>): void {
     if (from === null) {
-      const command = this.#clientCommand(to, message);
+      const command = this.#clientCommand(server, message);
       if (command !== null) this.#commands.push(command);
       return;
     }
     const { type } = message;
     const sameRouteAndType = this.#inFlight.filter(
-      (datagram) => datagram.from === from && datagram.to === to && datagram.type === type,
+      (datagram) => datagram.from === from && datagram.to === server && datagram.type === type,
     );
     const index = sameRouteAndType.findIndex((datagram) => datagram.seq === seq);
     const delivered = sameRouteAndType[index];
     if (delivered === undefined) return;
-    this.#commands.push(`deliver ${from}->${to} ${type} ${ordinal(index + 1)}`);
+    this.#commands.push(`deliver ${from}->${server} ${type} ${ordinal(index + 1)}`);
     this.#inFlight.splice(this.#inFlight.indexOf(delivered), 1);
   }
 

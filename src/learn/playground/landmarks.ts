@@ -14,9 +14,9 @@ export type Landmark = 'chosen' | 'instance' | 'violation';
 export function landmarkAfter(session: StorySession, landmark: Landmark): Position | null {
   const { allEvents } = session;
   // `moment` is the snapshot of the run that the page shows now.
-  const { events: shownEventCount } = session.moment;
+  const { events } = session.moment;
   const indices = landmarkIndices(session, landmark, allEvents);
-  const next = indices.find((index) => index >= shownEventCount) ?? indices[0];
+  const next = indices.find((index) => index >= events) ?? indices[0];
   return next === undefined ? null : session.positionOfEvent(next);
 }
 

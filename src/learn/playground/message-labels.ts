@@ -40,10 +40,11 @@ function describeMessage(message: Message): readonly [text: string, payload: str
     case 'prepare':
       return ['will you promise?', ''];
     case 'promise': {
-      const { lastAcceptedId: id, lastAcceptedValue: value } = message;
-      if (id === null || value === null) return ['I have accepted nothing', ''];
-      const valueText = formatShortValue(value);
-      const idText = formatId(id);
+      const { lastAcceptedId, lastAcceptedValue } = message;
+      if (lastAcceptedId === null || lastAcceptedValue === null)
+        return ['I have accepted nothing', ''];
+      const valueText = formatShortValue(lastAcceptedValue);
+      const idText = formatId(lastAcceptedId);
       return [`I accepted ${valueText} ${idText}`, `${valueText}@${idText}`];
     }
     case 'accept':
@@ -55,8 +56,8 @@ function describeMessage(message: Message): readonly [text: string, payload: str
     case 'pre_accept':
       return [`before ${formatShortValue(message.link)}?`, ''];
     case 'pre_accepted': {
-      const { after: dependencies } = message;
-      const dependencyText = dependencies.map((number) => `#${number}`).join(' ');
+      const { after } = message;
+      const dependencyText = after.map((number) => `#${number}`).join(' ');
       return [`it comes after ${dependencyText || 'nothing'}`, ''];
     }
     case 'nack': {

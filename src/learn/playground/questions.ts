@@ -95,7 +95,7 @@ function findQuestionProblem({ answers, proof }: Question): string | null {
   if (answers.length < 2) return 'needs at least two answers: add "+ …" or "- …" lines';
   if (rightCount === 0) return 'has no right answer: mark one with "+"';
   if (rightCount > 1) return `has ${rightCount} right answers; expected exactly one`;
-  const unexplained = answers.find(({ why: explanation }) => explanation === '');
+  const unexplained = answers.find(({ why }) => why === '');
   if (unexplained !== undefined)
     return `has no explanation for the answer "${unexplained.text}": add "=> …"`;
   return proof === '' ? 'has no proof: add "! …" with text that a server prints next' : null;

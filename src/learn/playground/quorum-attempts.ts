@@ -29,12 +29,11 @@ export function quorumAttempts(scene: Scene, events: readonly TraceEvent[]): Quo
     return event.message.lastAcceptedValue === null ? [] : [[event.from, event.server]];
   });
   return possibleQuorums(scene).map((quorum) => {
-    const { uids, know: acceptorsWithValue, isNow: isCurrentQuorum } = quorum;
-    const attempt = (result: string) => ({ uids, isNow: isCurrentQuorum, result });
+    const { uids, know, isNow } = quorum;
+    const attempt = (result: string) => ({ uids, isNow, result });
     const isTried = reportingPairs.some((pair) => uids.every((uid) => pair.includes(uid)));
-    if (!isTried) return attempt(isCurrentQuorum ? 'being tried' : 'not tried yet');
-    const reporters =
-      acceptorsWithValue.length > 1 ? 'both report' : `${acceptorsWithValue.join('')} reports`;
+    if (!isTried) return attempt(isNow ? 'being tried' : 'not tried yet');
+    const reporters = know.length > 1 ? 'both report' : `${know.join('')} reports`;
     return attempt(`${reporters} “${chosenValue}”`);
   });
 }

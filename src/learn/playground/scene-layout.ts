@@ -112,14 +112,13 @@ export interface SceneArea extends Size {
 
 /** Returns the area left for the scene. A phone has no room for both a legend and a banner. */
 export function sceneArea(
-  { alarm: violationText }: Pick<Scene, 'alarm'>,
+  { alarm }: Pick<Scene, 'alarm'>,
   stage: Size,
   density: Density,
 ): SceneArea {
-  const bannerReplacesLegend = violationText !== null && isSmall(stage);
+  const bannerReplacesLegend = alarm !== null && isSmall(stage);
   const stripHeight = stripHeightOf(stage, density);
-  const top =
-    stripHeight + (violationText === null || bannerReplacesLegend ? 0 : VIOLATION_BANNER_PX);
+  const top = stripHeight + (alarm === null || bannerReplacesLegend ? 0 : VIOLATION_BANNER_PX);
   // A banner at the bottom gets the height of the taller legend.
   const bottom = bannerReplacesLegend ? LEGEND_PX.calm : LEGEND_PX[density];
   return {
@@ -147,12 +146,12 @@ export function layOutScene(scene: Scene, stage: Size, density: Density): SceneL
 
 function layOutFull({ servers, messages, cuts }: Scene, stage: Size): SceneLayout {
   const uids = servers.map(({ uid }) => uid);
-  const { form: sizeClass, ...size } = cardSize(uids.length, stage);
+  const { form, ...size } = cardSize(uids.length, stage);
   const centres = placeCards(uids, stage, size);
   const cards = new Map([...centres].map(([uid, at]) => [uid, { ...at, ...size }]));
   return {
     cards,
-    form: sizeClass,
+    form,
     letter: null,
     marks: [],
     ...layOutMessageStacks(messages, cuts, centres, size, stage),
@@ -160,7 +159,7 @@ function layOutFull({ servers, messages, cuts }: Scene, stage: Size): SceneLayou
 }
 
 function layOutSimplified(scene: Scene, stage: Size): SceneLayout {
-  const { servers, messages, next: nextMessageName, cuts } = scene;
+  const { servers, messages, next, cuts } = scene;
   const isNarrow = isSmall(stage);
   const area = {
     width: Math.min(
@@ -180,7 +179,7 @@ function layOutSimplified(scene: Scene, stage: Size): SceneLayout {
   const cards = new Map(
     centres.map(([uid, { x, y }]) => [uid, { x: x + left, y: y + top, ...card }] as const),
   );
-  const nextMessage = messages.find(({ name }) => name === nextMessageName);
+  const nextMessage = messages.find(({ name }) => name === next);
   const nextMessageBox =
     nextMessage === undefined ? null : placeNextMessage(nextMessage, cards, size, stage);
   const occupied: Box[] = [...cards.values(), ...(nextMessageBox === null ? [] : [nextMessageBox])];

@@ -77,8 +77,8 @@ export interface SceneMessage {
 
 /** Formats a message as one line. `isBrief` omits the instance and the payload. */
 export function formatSceneMessage(message: SceneMessage, isBrief = false): string {
-  const { type, id, instance, carries: payload } = message;
-  const fields = [formatMessageRoute(message), type, id, ...(isBrief ? [] : [instance, payload])];
+  const { type, id, instance, carries } = message;
+  const fields = [formatMessageRoute(message), type, id, ...(isBrief ? [] : [instance, carries])];
   return fields.filter((field) => field !== '').join(' ');
 }
 

@@ -39,17 +39,17 @@ export class CompactionCheck {
         return null;
       case 'snapshot': {
         // What the replica's snapshot covers: its barrier's instance, and the replaced instances.
-        const { includes: snapshotCoverage } = replica;
-        const { moment: barrier, replaced } = snapshotCoverage;
+        const { includes } = replica;
+        const { moment, replaced } = includes;
         const isDownloadInProgress = event.what === 'reading';
         // On a slow disk, the server may already have a later snapshot.
-        if (isDownloadInProgress || barrier !== event.instanceNumber) return null;
+        if (isDownloadInProgress || moment !== event.instanceNumber) return null;
         const compacted = new ExecutedSet(members.length);
         compacted.merge(replaced);
         this.#replacedByServer.set(event.server, compacted);
         const isOwnSnapshot = event.what === 'taken'; // as opposed to one from a peer
         return isOwnSnapshot
-          ? this.#compareWithFirstSnapshot(event.server, barrier, JSON.stringify(replaced))
+          ? this.#compareWithFirstSnapshot(event.server, moment, JSON.stringify(replaced))
           : null;
       }
       // The three kinds of vote: a pre-accept reply, a promise, and an acceptance.

@@ -179,17 +179,17 @@ export class Disk implements VirtualDisk {
 
   /** Flips a bit in the value or in the promise. */
   flipBit(random: Random): void {
-    const { synced: state } = this;
-    if (state === null) return;
-    const { currentValue, promisedId } = state;
+    const { synced } = this;
+    if (synced === null) return;
+    const { currentValue, promisedId } = synced;
     this.#isEdited = false;
     if (promisedId !== null && (currentValue === null || random.chance(0.5))) {
       const number = promisedId.number ^ 1;
-      this.#corruptedState = { ...state, promisedId: { ...promisedId, number } };
+      this.#corruptedState = { ...synced, promisedId: { ...promisedId, number } };
     } else if (currentValue !== null) {
       const lastCharCode = currentValue.charCodeAt(currentValue.length - 1);
       const flippedValue = currentValue.slice(0, -1) + String.fromCharCode(lastCharCode ^ 1);
-      this.#corruptedState = { ...state, currentValue: flippedValue };
+      this.#corruptedState = { ...synced, currentValue: flippedValue };
     }
   }
 

@@ -10,13 +10,13 @@ import { type Fault, generateSchedule, type Schedule } from './schedule.ts';
 
 /** Generates the schedule for a seed. If `faults` is null, the seed also picks the faults. */
 export function generateScheduleFor(
-  { members: hasChangingMembers, leaderless }: Kind,
+  { members, leaderless }: Kind,
   seed: number,
   servers: number,
   seconds: number,
   faults: readonly Fault[] | null = null,
 ): Schedule {
-  if (hasChangingMembers === true) return generateMembersSchedule(seed, servers, seconds);
+  if (members === true) return generateMembersSchedule(seed, servers, seconds);
   const generate = leaderless === true ? generateLeaderlessSchedule : generateSchedule;
   return generate(seed, servers, seconds, faults);
 }

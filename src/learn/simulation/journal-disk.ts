@@ -259,16 +259,16 @@ export class JournalDisk implements VirtualDisk {
       ? withoutCorruptLine(bytes)
       : bytes;
     if (visibleBytes.length === 0 && visibleBytes !== bytes) return null;
-    const { state, soundBytes: validBytes } = journal.load(visibleBytes);
+    const { state, soundBytes } = journal.load(visibleBytes);
     this.#count('a journal read again');
-    const isTorn = dataLength(file.bytes) > validBytes;
+    const isTorn = dataLength(file.bytes) > soundBytes;
     if (skipped.includes(JOURNAL_STEP.tolerateMissingSectors) && isTorn) {
-      rejectLineWithMissingSectors(file.bytes.subarray(validBytes));
+      rejectLineWithMissingSectors(file.bytes.subarray(soundBytes));
     }
     if (isTorn && !skipped.includes(JOURNAL_STEP.truncateTornLine)) {
       this.#count('a torn line cut off');
       this.#flippedBit = null;
-      this.#truncate(file, validBytes);
+      this.#truncate(file, soundBytes);
     } else if (!skipped.includes(JOURNAL_STEP.truncatePreallocation)) {
       if (file.bytes.length > dataLength(file.bytes)) this.#count('room cut off');
       this.#truncate(file, dataLength(file.bytes));
@@ -384,8 +384,8 @@ function describeJournal(bytes: Uint8Array): string {
   let lines = 0;
   let validBytes = 0;
   try {
-    for (const { entry: lineNumber, endsAt } of readJournalEntries(bytes)) {
-      lines = lineNumber;
+    for (const { entry, endsAt } of readJournalEntries(bytes)) {
+      lines = entry;
       validBytes = endsAt;
     }
   } catch (error) {
@@ -463,8 +463,8 @@ function withoutCorruptLine(bytes: Uint8Array): Uint8Array {
   let isCheckpointComplete = false;
   try {
     // A journal holds no state until the last line of its checkpoint.
-    for (const { endsAt, isPart: checkpointContinues } of readJournalEntries(bytes)) {
-      isCheckpointComplete ||= !checkpointContinues;
+    for (const { endsAt, isPart } of readJournalEntries(bytes)) {
+      isCheckpointComplete ||= !isPart;
       if (isCheckpointComplete) validBytes = endsAt;
     }
     return bytes;

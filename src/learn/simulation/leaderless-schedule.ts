@@ -73,10 +73,10 @@ export function generateLeaderlessSchedule(
 function generateAbsences(
   random: Random,
   lateRandom: Random,
-  { uids, healMs: faultPhaseMs }: Schedule,
+  { uids, healMs }: Schedule,
 ): readonly Action[] {
-  const count = Math.max(1, Math.floor(faultPhaseMs / ABSENCE_MS));
-  const durationMs = faultPhaseMs / count;
+  const count = Math.max(1, Math.floor(healMs / ABSENCE_MS));
+  const durationMs = healMs / count;
   const startTimes = Array.from({ length: count }, (_, index) => index * durationMs);
   return startTimes.flatMap((fromMs) =>
     lateRandom.chance(LATE_REPLIES_SHARE)

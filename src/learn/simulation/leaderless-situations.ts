@@ -20,8 +20,7 @@ const COMPACTION_PREDICATES = {
     'a no-op chosen': ({ value }) => {
       if (!isEpaxosLink(value)) return false;
       // A chosen value holds a command (`placed`), which is null for a no-op.
-      const { placed: command } = value;
-      return command === null;
+      return value.placed === null;
     },
   },
   snapshot: {
@@ -90,10 +89,9 @@ export class LeaderlessSituations extends SituationCounter<LeaderlessSituation> 
     if (event.event === 'chosen' || isCommitReceived) {
       const { instanceNumber, value } = event;
       if (!isEpaxosLink(value)) return;
-      const { placed: command, after: dependencies } = value;
-      if (command === null) noOps.add(instanceNumber);
+      if (value.placed === null) noOps.add(instanceNumber);
       // A command with the field `read` is a barrier.
-      else if ('read' in command) this.#barrierDependencies.set(instanceNumber, dependencies);
+      else if ('read' in value.placed) this.#barrierDependencies.set(instanceNumber, value.after);
     }
     if (event.event !== 'snapshot' || event.what !== 'taken') return;
     const dependencies = this.#barrierDependencies.get(event.instanceNumber) ?? [];

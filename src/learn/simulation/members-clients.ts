@@ -28,15 +28,15 @@ const NO_CHANGE: MembersChange = { remove: [], vote: {}, join: {}, follow: {}, i
  */
 export function currentMembers({
   machines,
-  founders: initialMembers,
+  founders,
 }: World): VotersAndNonVoters & { readonly used: readonly Uid[] } {
   const replicas = [...machines.values()].flatMap(({ replica }) => replica ?? []);
   const highestInstance = Math.max(...replicas.map(({ instanceNumber }) => instanceNumber));
   const mostAdvanced = replicas.find(({ instanceNumber }) => instanceNumber === highestInstance);
   const membership = mostAdvanced?.chain.membership;
   return {
-    ...splitByVotingRight(membership, initialMembers),
-    used: membership?.used ?? initialMembers,
+    ...splitByVotingRight(membership, founders),
+    used: membership?.used ?? founders,
   };
 }
 
@@ -76,8 +76,8 @@ function mayLoseDisk(world: World, uid: Uid): boolean {
   if (!voters.includes(uid) || machines.some(({ disk }) => disk.isLost)) return false;
   const instanceOfLastChange = membership?.since ?? 0;
   const upToDate = voters.filter((voter) => {
-    const { synced: durableState } = world.machine(voter).disk;
-    return durableState !== null && durableState.instanceNumber > instanceOfLastChange;
+    const { synced } = world.machine(voter).disk;
+    return synced !== null && synced.instanceNumber > instanceOfLastChange;
   });
   const upToDateOthers = upToDate.filter((voter) => voter !== uid);
   return upToDate.includes(uid) && upToDateOthers.length >= quorumOf(voters.length);
@@ -98,14 +98,14 @@ export function hasQuorumOfDisks(world: World): boolean {
 
 /** Picks a random change that suits the current members. Returns null if it finds none. */
 function pickChange(world: World, random: Random): MembersChange | null {
-  const { voters, others: nonVoters, used: usedUids, membership } = currentMembers(world);
-  const isMember = (uid: Uid) => voters.includes(uid) || nonVoters.includes(uid);
+  const { voters, others, used, membership } = currentMembers(world);
+  const isMember = (uid: Uid) => voters.includes(uid) || others.includes(uid);
   // Some clients wrongly reuse the name of a removed server.
   const mayReuseName = random.chance(0.2);
   const candidates = world.uids.filter((uid) =>
-    mayReuseName ? !isMember(uid) : !usedUids.includes(uid),
+    mayReuseName ? !isMember(uid) : !used.includes(uid),
   );
-  const joining = nonVoters.filter((uid) => membership?.members[uid]?.role === 'joining');
+  const joining = others.filter((uid) => membership?.members[uid]?.role === 'joining');
   const isForced = random.chance(0.2);
   const pickOne = (uids: readonly Uid[]) => (uids.length === 0 ? [] : [random.pick(uids)]);
   // A change must give the address of a new server, but not of a server that is already joining.
@@ -130,7 +130,7 @@ function pickChange(world: World, random: Random): MembersChange | null {
       if (isForced) return { ...NO_CHANGE, vote: pickNewServer(), isForced };
       return joining.length === 0 ? null : { ...NO_CHANGE, vote: pickJoining() };
     case 'remove':
-      return { ...NO_CHANGE, remove: pickOne(random.chance(0.2) ? nonVoters : voters) };
+      return { ...NO_CHANGE, remove: pickOne(random.chance(0.2) ? others : voters) };
     case 'replace one': {
       const remove = pickOne(voters);
       if (isForced) return { ...NO_CHANGE, remove, vote: pickNewServer(), isForced };

@@ -112,8 +112,7 @@ export class Load {
     // Sends the request, and retries it until it is answered or times out.
     session.inquire(request, options, (outcome) => {
       if (outcome.outcome !== 'answered') {
-        const { lastWord: lastError } = outcome;
-        return this.#onFailure(lastError);
+        return this.#onFailure(outcome.lastWord);
       }
       this.#inFlight.delete(index);
       this.answeredCount += 1;

@@ -121,10 +121,10 @@ export class StoreWorkload {
   }
 
   /** Records the answer to an operation. */
-  recordAnswer({ line: command, answer }: StoreOperation): void {
-    const lockOperation = parseLockLine(command);
+  recordAnswer({ line, answer }: StoreOperation): void {
+    const lockOperation = parseLockLine(line);
     if (lockOperation !== null) return this.#recordToken(lockOperation.name, answer ?? '');
-    const [verb, key = '', ...values] = splitWords(command) ?? [];
+    const [verb, key = '', ...values] = splitWords(line) ?? [];
     if (verb === 'get' || verb === 'add') this.#lastSeenValues.set(key, answer ?? '');
     else if (answer?.startsWith('ok') === true) this.#lastSeenValues.set(key, values.at(-1) ?? '');
   }

@@ -21,22 +21,22 @@ import type { World } from './world.ts';
  * received no datagram yet, and its first datagram from any member will carry the id of `uid`.
  */
 export function isKnownToAll(world: World, uid: Uid): boolean {
-  const { machines, founders: initialMembers } = world;
+  const { machines, founders } = world;
   const hasRecordedId = ({ uid: other, storageIds }: Machine) => {
     const recorded = Object.keys(storageIds?.peers ?? {});
-    const isWaitingToJoin = !initialMembers.includes(other) && recorded.length === 0;
+    const isWaitingToJoin = !founders.includes(other) && recorded.length === 0;
     return other === uid || isWaitingToJoin || recorded.includes(uid);
   };
-  return initialMembers.includes(uid) && [...machines.values()].every(hasRecordedId);
+  return founders.includes(uid) && [...machines.values()].every(hasRecordedId);
 }
 
 /** Creates a machine with an empty disk for server `uid`. The caller starts it. */
 export function createWipedMachine(world: World, uid: Uid): Machine {
-  const { founders: initialMembers, replicaClass, skippedSaveSteps, hasJournals } = world;
+  const { founders, replicaClass, skippedSaveSteps, hasJournals } = world;
   // The machine uses the world's network and timers, but none of its tracing and checks.
   const host: MachineHost = {
     seed: `${world.seed}/wiped at ${world.nowMs}`,
-    founders: initialMembers,
+    founders,
     replicaClass,
     skippedSaveSteps, // steps, such as an fsync, that a deliberately broken server leaves out
     hasJournals, // whether servers append to a write-ahead log instead of rewriting a state file

@@ -36,19 +36,19 @@ await runProgram(async (args) => {
     .option('--picture <URL>', 'with --output: the preview image for links to the playground')
     .addHelpText('after', HELP);
   parseArguments(command, args);
-  const { output, picture: previewImageUrl } = command.opts<{
+  const { output, picture } = command.opts<{
     output?: string;
     picture?: string;
   }>();
   if (output === '') throw new UsageError('--output must name a directory, such as site');
-  if (previewImageUrl !== undefined && output === undefined) {
+  if (picture !== undefined && output === undefined) {
     throw new UsageError('--picture is only for a published site: add --output DIR');
   }
-  if (previewImageUrl !== undefined && !/^https?:\/\/\S+$/.test(previewImageUrl)) {
-    throw new UsageError(`--picture must be a URL like https://…, not "${previewImageUrl}"`);
+  if (picture !== undefined && !/^https?:\/\/\S+$/.test(picture)) {
+    throw new UsageError(`--picture must be a URL like https://…, not "${picture}"`);
   }
   checkIsCheckout();
-  await (output === undefined ? serve(command) : write(output, previewImageUrl));
+  await (output === undefined ? serve(command) : write(output, picture));
 });
 
 /**

@@ -41,12 +41,12 @@ export async function readStoryData(
  * expected output. The number is null if the file lacks the line.
  */
 function compareWithFile(run: StoryRun, files: ProjectFiles): StoryData {
-  const { path, lines, verdict: failureMessage, matchesFile } = run;
+  const { path, lines, verdict, matchesFile } = run;
   const texts = lines.map(({ text }) => text);
   const compared = diffLines(files.readLines(path), texts).flatMap(({ oldIndex, newIndex }) => {
     const line = newIndex === null ? undefined : lines[newIndex];
     const recordedLine = oldIndex === null ? null : oldIndex + 1;
     return line === undefined ? [] : [{ ...line, recordedLine }];
   });
-  return { lines: compared, verdict: failureMessage, matchesFile };
+  return { lines: compared, verdict, matchesFile };
 }

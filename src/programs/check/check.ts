@@ -56,16 +56,16 @@ await runProgram(async (args) => {
     .option('--history <files...>', 'client requests and their answers, one operation per line')
     .addHelpText('after', HELP);
   const paths = parseArguments(command, args);
-  const { healed: isHealed = false, history = [], store: isStore = false } = command.opts();
+  const { healed = false, history = [], store = false } = command.opts();
   if (paths.length + history.length === 0) {
     throw new UsageError("missing required argument 'traces'; see --help");
   }
   if (paths.length === 0) {
     warnAboutIgnoredFlags(command, ['--healed', '--store'], 'without trace files');
   }
-  const checkFiles = isStore ? checkLogFiles : checkTraceFiles;
+  const checkFiles = store ? checkLogFiles : checkTraceFiles;
   const hasPassed =
-    (paths.length === 0 || checkFiles(paths, isHealed)) &&
+    (paths.length === 0 || checkFiles(paths, healed)) &&
     (history.length === 0 || checkHistoryFiles(history));
   process.exitCode = hasPassed ? 0 : 1;
 });
@@ -91,8 +91,8 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
   };
   const result = checkTraces(run, isHealed);
   for (const remark of [...traces.remarks, ...result.remarks]) print(`note: ${remark}`);
-  const { events: eventCount, violation } = result;
-  if (eventCount === 0) {
+  const { events, violation } = result;
+  if (events === 0) {
     const advice = 'start the servers with --trace FILE, and pass those files';
     throw new Failure(`nothing was checked: there is no event in ${paths.join(', ')}; ${advice}`);
   }
@@ -112,29 +112,24 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
   const verdict = isLivenessChecked
     ? 'all invariants hold'
     : 'all safety invariants hold; liveness was not checked';
-  print(`${eventCount} events of ${tracedUids.join(', ')}: ${verdict}`);
+  print(`${events} events of ${tracedUids.join(', ')}: ${verdict}`);
   return true;
 }
 
 function checkLogFiles(paths: readonly string[], isHealed: boolean): boolean {
-  const { isSame, isLevel: isCaughtUp, sentence: summary } = compareLogFiles(paths);
-  print(summary);
-  return isSame && (isCaughtUp || !isHealed);
+  const { isSame, isLevel, sentence } = compareLogFiles(paths);
+  print(sentence);
+  return isSame && (isLevel || !isHealed);
 }
 
 function checkHistoryFiles(paths: readonly string[]): boolean {
-  const {
-    isRight: isLinearizable,
-    operations: registerOperations,
-    ofStore: storeOperations,
-    lines,
-  } = checkHistory(paths);
-  if (registerOperations.length + storeOperations.length === 0) {
+  const { isRight, operations, ofStore, lines } = checkHistory(paths);
+  if (operations.length + ofStore.length === 0) {
     const why = `there is no operation in ${paths.join(', ')}`;
     throw new Failure(`nothing was checked: ${why}; see --help for the format of a history`);
   }
   for (const line of lines) print(line);
-  return isLinearizable;
+  return isRight;
 }
 
 function print(line: string): void {

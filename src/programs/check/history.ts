@@ -27,18 +27,18 @@ export interface CheckedHistory extends History {
  * input is invalid.
  */
 export function checkHistory(paths: readonly string[]): CheckedHistory {
-  const { operations, ofStore: storeOperations, remarks: skippedLineNotes } = readHistory(paths);
-  const contradiction = findHistoryContradiction({ operations, ofStore: storeOperations });
+  const { operations, ofStore, remarks } = readHistory(paths);
+  const contradiction = findHistoryContradiction({ operations, ofStore });
   const isLinearizable = contradiction === null;
-  const dataType = storeOperations.length > 0 ? 'store' : 'register';
+  const dataType = ofStore.length > 0 ? 'store' : 'register';
   const verdict = `the ${dataType}'s history is ${isLinearizable ? '' : 'not '}linearizable`;
   const lines = [
-    ...skippedLineNotes.map((note) => `note: ${note}`),
-    `${summarizeHistory([...operations, ...storeOperations])}: ${verdict}`,
+    ...remarks.map((note) => `note: ${note}`),
+    `${summarizeHistory([...operations, ...ofStore])}: ${verdict}`,
   ];
   if (!isLinearizable)
     lines.push(formatViolationHeadline(INVARIANT.correctReplies), `  ${contradiction}`);
-  return { operations, ofStore: storeOperations, isRight: isLinearizable, lines };
+  return { operations, ofStore, isRight: isLinearizable, lines };
 }
 
 /** Summarizes a history: "12 operations of 3 clients (10 answered, 2 unknown)". */

@@ -37,8 +37,8 @@ export interface TraceCheckResult {
  * so the servers that are still running must have caught up.
  */
 export function checkTraces(run: RecordedRun, isHealed: boolean): TraceCheckResult {
-  const { uids, traced: tracedUids, resumed: resumedStates, events } = run;
-  const invariants = new Invariants(uids, tracedUids, resumedStates);
+  const { uids, traced, resumed, events } = run;
+  const invariants = new Invariants(uids, traced, resumed);
   let violation: Violation | null = null;
   let count = 0;
   let isPastCutoff = false;

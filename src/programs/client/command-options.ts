@@ -59,32 +59,32 @@ export function splitAtChildCommand(
  * one, and `hasOtherAction` tells whether it has a flag such as `--read`.
  */
 export function parseChildCommandTask(
-  { hold: name, for: durationText, onChange: key, wait }: ChildCommandFlags,
+  { hold, for: durationText, onChange, wait }: ChildCommandFlags,
   command: readonly string[] | null,
   value: string | undefined,
   hasOtherAction: boolean,
 ): ChildCommandTask | null {
-  if (name === undefined && durationText !== undefined)
+  if (hold === undefined && durationText !== undefined)
     throw new UsageError('--for requires --hold');
-  if (name === undefined && key === undefined) return null;
-  if (name !== undefined && key !== undefined) {
+  if (hold === undefined && onChange === undefined) return null;
+  if (hold !== undefined && onChange !== undefined) {
     throw new UsageError('--hold cannot be combined with --on-change');
   }
   if (value !== undefined || wait || hasOtherAction) {
-    const flag = name === undefined ? '--on-change' : '--hold';
+    const flag = hold === undefined ? '--on-change' : '--hold';
     throw new UsageError(
       `${flag} takes no value to propose, and cannot be combined with --wait or an action ` +
         'such as --read: remove them, and put its command after --',
     );
   }
-  if (key !== undefined) {
-    if (isKey(key)) return { kind: 'on change', key, command: command ?? [] };
+  if (onChange !== undefined) {
+    if (isKey(onChange)) return { kind: 'on change', key: onChange, command: command ?? [] };
     throw new UsageError(
-      `--on-change needs a key of 1 to ${MAX_KEY_LENGTH} characters, not ${JSON.stringify(key)}`,
+      `--on-change needs a key of 1 to ${MAX_KEY_LENGTH} characters, not ${JSON.stringify(onChange)}`,
     );
   }
   if (command === null || command.length === 0) throw new UsageError(HOLD_NEEDS_COMMAND);
-  return parseHoldTask(name ?? '', durationText, command);
+  return parseHoldTask(hold ?? '', durationText, command);
 }
 
 function parseHoldTask(

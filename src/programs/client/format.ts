@@ -75,8 +75,8 @@ function formatCommandResult(server: Uid, reply: AnsweredReply): string {
 
 /** Formats the result of a query to the key-value store. A key that does not exist gives null. */
 function formatQueryResult(server: Uid, reply: FoundReply): string {
-  const { found: queryResult, isCurrent, instanceNumber } = reply;
-  const result = queryResult === null ? 'there is nothing' : quote(queryResult);
+  const { found, isCurrent, instanceNumber } = reply;
+  const result = found === null ? 'there is nothing' : quote(found);
   if (isCurrent) return `${result}, answered by ${server}`;
   return `${result} at ${server}, in instance ${instanceNumber}; it may be stale`;
 }
@@ -114,8 +114,8 @@ function quoteTruncated(value: string, columns: number): string {
 
 /** Formats the member list, one member per line. */
 export function formatMemberList(server: Uid, { instanceNumber, members }: MembersReply): string {
-  const lines = Object.entries(members).map(([uid, { address, role, open: currentInstance }]) => {
-    const progress = currentInstance === null ? 'does not answer' : `#${currentInstance}`;
+  const lines = Object.entries(members).map(([uid, { address, role, open }]) => {
+    const progress = open === null ? 'does not answer' : `#${open}`;
     return `  ${uid.padEnd(5)} ${role.padEnd(8)} ${(address ?? '').padEnd(22)} ${progress}`;
   });
   return [`server ${server} is at #${instanceNumber}, and these are the members`, ...lines].join(
@@ -138,7 +138,7 @@ function isLeaderless(log: LogReport | null): boolean {
  * Formats a server's status on several lines. An instance is *open* until a value is chosen in it.
  */
 export function formatStatusReport(server: Uid, report: StatusReply): string {
-  const { instanceNumber, value, waiting: queueLength, uptimeMs } = report;
+  const { instanceNumber, value, waiting, uptimeMs } = report;
   const valueText = value === null ? 'none yet' : quote(value);
   const lines: (readonly [string, string])[] = [];
   lines.push([
@@ -155,7 +155,7 @@ export function formatStatusReport(server: Uid, report: StatusReply): string {
   if (report.rejoin !== undefined) lines.push(['vote', formatRejoin(report.rejoin)]);
   lines.push(
     ['master', formatMaster(server, report)],
-    ['queue', queueLength === 0 ? 'empty' : `${queueLength} queued`],
+    ['queue', waiting === 0 ? 'empty' : `${waiting} queued`],
     ['heard', formatLastContact(report) || 'there is no other server'],
     ['up', `for ${formatDuration(uptimeMs)}`],
   );
@@ -175,32 +175,27 @@ function formatRejoin({ votesFrom, isStuck }: NonNullable<StatusReply['rejoin']>
 
 /** Returns the status rows for a key-value server's log, state and memory. */
 function formatLogRows(log: LogReport, instanceNumber: number): [string, string][] {
-  const { firstKept: oldestInstance, snapshotAt: snapshotInstance, digest, size: sizeText } = log;
-  const state: [string, string][] = [['state', `${sizeText}, digest ${digest}`]];
+  const { firstKept, snapshotAt, digest, size } = log;
+  const state: [string, string][] = [['state', `${size}, digest ${digest}`]];
   if (log.usedBytes !== undefined && log.allowedBytes !== undefined) {
     state.push(['memory', `${formatUsage(log.usedBytes, log.allowedBytes)} used`]);
   }
   if (isLeaderless(log)) return state;
   const links =
-    oldestInstance === instanceNumber
-      ? 'no links'
-      : `links ${oldestInstance} to ${instanceNumber - 1}`;
-  return [
-    ['log', `${links}, a snapshot of everything before instance ${snapshotInstance}`],
-    ...state,
-  ];
+    firstKept === instanceNumber ? 'no links' : `links ${firstKept} to ${instanceNumber - 1}`;
+  return [['log', `${links}, a snapshot of everything before instance ${snapshotAt}`], ...state];
 }
 
 /** Formats a server's status as one line of at most `columns` columns. */
 export function formatStatusLine([server, report]: ServerStatus, columns: number): string {
   if (report === null) return `${server}  does not answer`;
-  const { instanceNumber, value, promisedId, acceptedId, waiting: queueLength, uptimeMs } = report;
+  const { instanceNumber, value, promisedId, acceptedId, waiting, uptimeMs } = report;
   const parts = [
     `#${instanceNumber}`.padEnd(6),
     `promised ${formatIdOr(promisedId, '-')}`.padEnd(13),
     `accepted ${formatIdOr(acceptedId, '-')}`.padEnd(13),
     formatMasterBriefly(server, report).padEnd(14),
-    `queue ${queueLength}`.padEnd(7),
+    `queue ${waiting}`.padEnd(7),
     `up ${formatDuration(uptimeMs)}`.padEnd(10),
   ];
   if (report.rejoin !== undefined)
@@ -252,32 +247,29 @@ function formatIdOr(id: StatusReply['promisedId'], otherwise: string): string {
 }
 
 /** Describes the master, and its *term*: the time for which it has been master. */
-function formatMaster(
-  server: Uid,
-  { hasLeases, master, leaseLeftMs, reign: term }: StatusReply,
-): string {
+function formatMaster(server: Uid, { hasLeases, master, leaseLeftMs, reign }: StatusReply): string {
   if (!hasLeases) return 'none: any server proposes';
   if (master === null) return 'none that it knows of';
   const masterName = master === server ? `itself, for ${formatDuration(leaseLeftMs)} more` : master;
-  return term == null ? masterName : `${masterName}, ${formatTerm(term)}`;
+  return reign == null ? masterName : `${masterName}, ${formatTerm(reign)}`;
 }
 
 /** Formats how long the master has held its lease, as far as the reporting server knows. */
-function formatTerm({ since, forMs: durationMs }: MasterTermReport): string {
+function formatTerm({ since, forMs }: MasterTermReport): string {
   const sinceText = since === null ? '' : `since instance ${since}, `;
-  return `${sinceText}elected at least ${formatDuration(durationMs)} ago`;
+  return `${sinceText}elected at least ${formatDuration(forMs)} ago`;
 }
 
-function formatMasterBriefly(server: Uid, { hasLeases, master, reign: term }: StatusReply): string {
+function formatMasterBriefly(server: Uid, { hasLeases, master, reign }: StatusReply): string {
   if (!hasLeases) return 'leases off';
   if (master === null) return 'no master';
   const masterName = master === server ? 'master' : `master ${master}`;
-  return term == null ? masterName : `${masterName} ${formatDuration(term.forMs)}`;
+  return reign == null ? masterName : `${masterName} ${formatDuration(reign.forMs)}`;
 }
 
 /** Formats the time since the server last heard from each peer. */
-function formatLastContact({ heardMs: msSinceContact }: StatusReply): string {
-  return Object.entries(msSinceContact)
+function formatLastContact({ heardMs }: StatusReply): string {
+  return Object.entries(heardMs)
     .map(([uid, ms]) => `${uid} ${ms === null ? 'never' : `${formatDuration(ms)} ago`}`)
     .join(', ');
 }

@@ -80,9 +80,9 @@ export class LockedProcess {
   readonly #pollTimer = setInterval(() => this.#checkDeadline(), POLL_INTERVAL_MS);
 
   /** Starts the command. `token` is the lock's fencing token. */
-  constructor({ name, forMs: lifetimeMs, command }: LockedCommand, token: number) {
+  constructor({ name, forMs, command }: LockedCommand, token: number) {
     const env = { ...process.env, LOCK_NAME: name, LOCK_TOKEN: `${token}` };
-    this.graceMs = Math.min(MAX_GRACE_MS, lifetimeMs / LIFETIME_TO_GRACE_RATIO);
+    this.graceMs = Math.min(MAX_GRACE_MS, forMs / LIFETIME_TO_GRACE_RATIO);
     const detached = true;
     this.#watchdog = spawn('sh', ['-c', WATCHDOG_SCRIPT], {
       stdio: ['pipe', 'ignore', 'ignore'],

@@ -46,8 +46,8 @@ export async function watchKey(
     const result = await Promise.race([sendRequest(request, REQUEST_TIMEOUT_MS), aborted]);
     if (result === null) return;
     if (result.outcome === 'refused') {
-      const { lastWord: reason } = result; // the server's reason for the refusal
-      if (request === masterRead) throw new Failure(`refused permanently: ${reason}`);
+      // the server's reason for the refusal
+      if (request === masterRead) throw new Failure(`refused permanently: ${result.lastWord}`);
       // A cluster with a master refuses quorum reads, so read from the master instead.
       request = masterRead;
       continue;

@@ -190,9 +190,8 @@ export class ClusterCommandRunner {
     const result = await this.#sendRequest(request, options);
     if (result.outcome === 'answered') return formatClientReply(result.server, result.reply);
     if (result.outcome === NOT_SENT) return 'no server has answered: the request was not sent';
-    const { lastWord: lastError } = result;
-    if (result.outcome === 'refused') return `refused: ${lastError}`;
-    return `after ${options.timeoutMs} ms ${timeoutText} (${lastError})`;
+    if (result.outcome === 'refused') return `refused: ${result.lastWord}`;
+    return `after ${options.timeoutMs} ms ${timeoutText} (${result.lastWord})`;
   }
 
   async #sendRequest(

@@ -87,7 +87,7 @@ async function runCluster(
   options: LocalClusterOptions,
   listenOptions: ListenOptions,
 ): Promise<void> {
-  const { wanted: preferredAddresses = null } = options;
+  const { wanted = null } = options;
   // Node aborts at exit if a terminal was closed while it ran. To prevent the abort, `exitCleanly`
   // must know which descriptors were terminals at the start.
   const terminalDescriptors = STANDARD_DESCRIPTORS.filter(isatty);
@@ -102,7 +102,7 @@ async function runCluster(
       writeLine(printable(line)),
     );
     writeLine(`the diagram is at ${diagram.url}`);
-    writeLine(printable(formatConnectHint(cluster, preferredAddresses)));
+    writeLine(printable(formatConnectHint(cluster, wanted)));
     await Promise.all(options.uids.map((uid) => cluster.start(uid)));
     const diagramUpdates = diagram.follow().catch((error) => {
       writeLine(printable(`the live diagram has stopped updating: ${describeError(error)}`));
@@ -140,10 +140,10 @@ function formatConnectHint(
 
 function createPrompt(uids: readonly Uid[]): ClusterPrompt {
   const isTerminal = process.stdin.isTTY === true && process.stdout.isTTY === true;
-  const { stdin: input, stdout: output } = process;
+  const { stdin, stdout } = process;
   return new ClusterPrompt({
-    input,
-    output,
+    input: stdin,
+    output: stdout,
     isTerminal,
     complete: (line) => completeClusterCommand(line, uids),
   });

@@ -160,24 +160,23 @@ export class JsonLinesReader {
   /** Returns the unconsumed text before `end`, without the parts that the format ignores. */
   #textUpTo(end: number): string {
     const text = this.#bytes.toString('utf8', this.#consumed, end);
-    const { passedOver: ignoredPattern = '' } = this.#format;
-    return text.replace(ignoredPattern, '');
+    const { passedOver = '' } = this.#format;
+    return text.replace(passedOver, '');
   }
 
   /** Parses a line. Returns null if it is blank or may be torn. */
   #parseLine(text: string): JsonLine | null {
     this.#lineNumber += 1;
-    const { begins: isFirstAfterStart } = this.#format;
+    const { begins } = this.#format;
     if (text.trim() === '') return null;
     const value = tryParseJson(text);
     if (value === undefined) {
-      if (isFirstAfterStart === null || !mayBeTorn(text))
-        throw this.#invalidJsonError(this.#lineNumber);
+      if (begins === null || !mayBeTorn(text)) throw this.#invalidJsonError(this.#lineNumber);
       this.#suspectLines.push(this.#lineNumber);
       return null;
     }
     const [firstSuspect] = this.#suspectLines;
-    if (firstSuspect !== undefined && isFirstAfterStart?.(value) !== true)
+    if (firstSuspect !== undefined && begins?.(value) !== true)
       throw this.#invalidJsonError(firstSuspect);
     this.#noteTornLines();
     return { value, number: this.#lineNumber };

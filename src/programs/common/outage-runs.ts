@@ -43,26 +43,26 @@ export function simulateOutages(options: OutageOptions): boolean {
     }
     // Both times count from the end of the outage. `firstWriteMs` ends with the first confirmation
     // of a write that was submitted after the outage began.
-    const { capacity, resumedMs: firstWriteMs, drainedMs: backlogGoneMs } = recovery;
+    const { capacity, resumedMs, drainedMs } = recovery;
     console.log(
-      `  capacity ${Math.round(capacity)}/s; first write after ${formatSeconds(firstWriteMs)}, ` +
-        `backlog gone after ${formatSeconds(backlogGoneMs)}`,
+      `  capacity ${Math.round(capacity)}/s; first write after ${formatSeconds(resumedMs)}, ` +
+        `backlog gone after ${formatSeconds(drainedMs)}`,
     );
     seeds += 1;
-    slowestMs = Math.max(slowestMs, firstWriteMs);
+    slowestMs = Math.max(slowestMs, resumedMs);
   }
   const seedCount = seeds === 1 ? '1 seed' : `${seeds} seeds`;
   console.log(`${seedCount}, no failure: the slowest first write took ${formatSeconds(slowestMs)}`);
   return true;
 }
 
-function describeOutage({ saveMs, workload, cause, lastsMs: durationMs }: Outage): string {
-  const { keys, isMixed: hasReads } = workload;
-  const operations = hasReads ? 'mixed operations' : 'writes';
+function describeOutage({ saveMs, workload, cause, lastsMs }: Outage): string {
+  const { keys, isMixed } = workload;
+  const operations = isMixed ? 'mixed operations' : 'writes';
   const keyCount = keys === 1 ? '1 key' : `${keys} keys`;
   const isSingleValue = keys === null;
   const onKeys = isSingleValue ? '' : ` on ${keyCount}`;
-  return `${saveMs} ms per save, ${operations}${onKeys}, ${cause} for ${durationMs / 1_000} s`;
+  return `${saveMs} ms per save, ${operations}${onKeys}, ${cause} for ${lastsMs / 1_000} s`;
 }
 
 function formatSeconds(ms: number): string {

@@ -106,8 +106,10 @@ export function isOwnHost(
 ): boolean {
   const name = header.toLowerCase().replace(PORT_SUFFIX, '');
   if (isIP(name.replace(IPV6_IN_BRACKETS, '$1')) > 0) return true;
-  const { CODESPACE_NAME: codespace, GITHUB_CODESPACES_PORT_FORWARDING_DOMAIN: domain } = env;
+  const { CODESPACE_NAME, GITHUB_CODESPACES_PORT_FORWARDING_DOMAIN } = env;
   // A codespace's host has the form NAME-PORT.DOMAIN. Compare it without the port.
-  const isCodespaceHost = name.replace(/-[0-9]+\./, '.') === `${codespace}.${domain}`.toLowerCase();
+  const isCodespaceHost =
+    name.replace(/-[0-9]+\./, '.') ===
+    `${CODESPACE_NAME}.${GITHUB_CODESPACES_PORT_FORWARDING_DOMAIN}`.toLowerCase();
   return name === 'localhost' || name === host.toLowerCase() || isCodespaceHost;
 }

@@ -14,8 +14,8 @@ const MARGIN_MS = 2_000;
 export function extractTimeRange(stream: TraceStream, fromMs: number, toMs: number): RunWindow {
   // `tracedUids` are the servers that have a trace file. A trace that starts in the middle of the
   // run supplies its server's initial state.
-  const { uids, tracedUids, resumedStates: initialStates } = stream;
-  const range = new RunWindow(uids, tracedUids, initialStates);
+  const { uids, tracedUids, resumedStates } = stream;
+  const range = new RunWindow(uids, tracedUids, resumedStates);
   let startMs: number | null = null;
   for (const event of stream.events()) {
     startMs ??= event.at;

@@ -37,11 +37,11 @@ export function checkOutput(output: OutputKind, path: string): boolean {
 }
 
 /** Whether the file has the signature, or is empty and so safe to overwrite. */
-function isReplaceable({ sign: signature }: OutputKind, path: string): boolean {
+function isReplaceable({ sign }: OutputKind, path: string): boolean {
   const file = openSync(path, 'r');
   try {
     const header = Buffer.alloc(HEADER_BYTES);
-    return readSync(file, header) === 0 || header.includes(signature);
+    return readSync(file, header) === 0 || header.includes(sign);
   } finally {
     closeSync(file);
   }

@@ -29,8 +29,8 @@ export class ServerUnderTest {
 
   /** Spawns the command with additional arguments. Calls `onExit` when the process has ended. */
   constructor(command: ServerCommand, args: readonly string[], onExit: () => void) {
-    const { argv: serverArgv, directory, onOutput } = command;
-    const [program = '', ...ownArgs] = serverArgv;
+    const { argv, directory, onOutput } = command;
+    const [program = '', ...ownArgs] = argv;
     this.#child = spawn(program, [...ownArgs, ...args], {
       cwd: directory,
       stdio: ['ignore', onOutput === undefined ? 'ignore' : 'pipe', 'pipe'],

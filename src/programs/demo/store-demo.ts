@@ -130,8 +130,7 @@ export class StoreDemo {
         const options = { server, timeoutMs: TIMEOUT_MS, ...WITH_FAILOVER };
         const result = await client.sendRequest({ type: 'request', value: command }, options);
         if (result.outcome !== 'answered') {
-          const { lastWord: lastError } = result;
-          throw new Failure(`the write "${command}" was not confirmed: ${lastError}`);
+          throw new Failure(`the write "${command}" was not confirmed: ${result.lastWord}`);
         }
         const { reply } = result;
         if (reply.type === 'answered')
@@ -170,8 +169,8 @@ export class StoreDemo {
 
 /** Compares the logs in a directory. They have converged if they agree and are equally long. */
 function compareStoredLogs(directory: string): { haveConverged: boolean; summary: string } {
-  const { isLevel: haveConverged, sentence: summary } = compareLogFiles([directory]);
-  return { haveConverged, summary };
+  const { isLevel, sentence } = compareLogFiles([directory]);
+  return { haveConverged: isLevel, summary: sentence };
 }
 
 function isSnapshotInstalled(event: TraceEvent): boolean {
@@ -187,11 +186,11 @@ function describeCatchUp(uid: Uid, events: readonly TraceEvent[]): string[] {
     if (event.event === 'advance' && event.link !== null) entryCount += 1;
     if (event.event === 'receive' && event.message.type === 'snapshot_chunk') chunks += 1;
     if (event.event !== 'snapshot') continue;
-    const { what: action, instanceNumber, from: sender } = event;
-    if (action === 'restored')
+    const { what, instanceNumber, from } = event;
+    if (what === 'restored')
       steps.push(`${uid} restored the instances below ${instanceNumber} from its disk`);
-    if (action !== 'installed') continue;
-    const snapshot = `a snapshot from ${sender} of the instances below ${instanceNumber}`;
+    if (what !== 'installed') continue;
+    const snapshot = `a snapshot from ${from} of the instances below ${instanceNumber}`;
     steps.push(`${uid} installed ${snapshot}, in ${chunks} chunk${chunks === 1 ? '' : 's'}`);
     entryCount = 0;
   }

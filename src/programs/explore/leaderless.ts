@@ -79,9 +79,9 @@ export function* leaderlessScenarios(
 }
 
 /** Explores each scenario and prints the result. Returns true if there is no violation. */
-export function exploreScenarios({ crashes, rule: bug }: LeaderlessOptions): boolean {
+export function exploreScenarios({ crashes, rule }: LeaderlessOptions): boolean {
   // `breaking` is the mixin that injects the bug into the server class.
-  const bugMixin = bug?.breaking;
+  const bugMixin = rule?.breaking;
   for (const [name, scenario] of leaderlessScenarios(crashes)) {
     const startedMs = performance.now();
     const { states, violation } = exploreLeaderless(

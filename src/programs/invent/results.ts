@@ -52,8 +52,8 @@ export type ProtocolCheckResult = (IntermediateResult | FinalResult | ErrorResul
 };
 
 /** Returns the description of the violation that a check has found, or null if it has passed. */
-export function violationOf({ wrong: violation }: CheckResult): string | null {
-  return violation;
+export function violationOf({ wrong }: CheckResult): string | null {
+  return wrong;
 }
 
 // The slots of the shared `Int32Array` in which the worker shows the watchdog what it is doing.

@@ -48,12 +48,8 @@ await runProgram(async (args) => {
     .option('--book <URL>', 'the base URL of the repository, for links to the documentation')
     .addHelpText('after', HELP);
   parseArguments(command, args);
-  const {
-    output,
-    picture: previewImageUrl,
-    book: repositoryUrl,
-  } = command.opts<Partial<Record<string, string>>>();
-  for (const [flag, url] of Object.entries({ picture: previewImageUrl, book: repositoryUrl })) {
+  const { output, picture, book } = command.opts<Partial<Record<string, string>>>();
+  for (const [flag, url] of Object.entries({ picture, book })) {
     if (url === undefined || /^https?:\/\/\S+$/.test(url)) continue;
     throw new UsageError(`--${flag} must be a URL like https://…, not "${url}"`);
   }
@@ -62,7 +58,7 @@ await runProgram(async (args) => {
     checkOutput(PLAYGROUND, output);
     warnAboutIgnoredFlags(command, ['--port', '--host'], 'with --output');
   }
-  const page = await buildPlayground(previewImageUrl, repositoryUrl);
+  const page = await buildPlayground(picture, book);
   if (output !== undefined) return writePage(output, page);
   const url = await serveUntilInterrupted(page, listenOptions);
   openBrowser(url, command);

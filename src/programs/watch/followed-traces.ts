@@ -106,8 +106,8 @@ export class FollowedTraces {
         return true;
       }
       if (event === undefined) {
-        const { remarks: notes } = stream;
-        for (const note of notes) this.#reportOnce(note);
+        const { remarks } = stream;
+        for (const note of remarks) this.#reportOnce(note);
         return false;
       }
       this.#follower.take(event);
@@ -142,11 +142,9 @@ export class FollowedTraces {
    * Retries the excluded traces that were replaced or truncated. Returns whether there were any.
    */
   #retryExcluded(): boolean {
-    const replaced = [...this.#excluded].filter(([path, { stats: oldStats }]) => {
+    const replaced = [...this.#excluded].filter(([path, { stats }]) => {
       const newStats = statOrNull(path);
-      return (
-        newStats?.isFile() === true && (oldStats === null || !hasOnlyGrown(newStats, oldStats))
-      );
+      return newStats?.isFile() === true && (stats === null || !hasOnlyGrown(newStats, stats));
     });
     for (const [path] of replaced) {
       this.#excluded.delete(path);

@@ -43,10 +43,10 @@ export function expandPath(input: string): string {
  */
 export function locatePath(input: string): string {
   const path = expandPath(input);
-  const { INIT_CWD: callerDirectory, npm_package_json: manifest } = process.env;
-  const isRunByNpm = callerDirectory !== undefined && manifest !== undefined && path !== '-';
-  if (!isRunByNpm || dirname(manifest) !== process.cwd() || isAbsolute(path)) return path;
-  const fromCaller = relative('', join(callerDirectory, path));
+  const { INIT_CWD, npm_package_json } = process.env;
+  const isRunByNpm = INIT_CWD !== undefined && npm_package_json !== undefined && path !== '-';
+  if (!isRunByNpm || dirname(npm_package_json) !== process.cwd() || isAbsolute(path)) return path;
+  const fromCaller = relative('', join(INIT_CWD, path));
   return existsSync(fromCaller) || !existsSync(path) ? fromCaller : path;
 }
 

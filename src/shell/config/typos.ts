@@ -137,8 +137,10 @@ export function cleanArguments(command: Command, args: readonly string[]): reado
   return words;
 }
 
-function maxOperands({ registeredArguments: operands }: Command): number {
-  return operands.at(-1)?.variadic ? Number.POSITIVE_INFINITY : operands.length;
+function maxOperands({ registeredArguments }: Command): number {
+  return registeredArguments.at(-1)?.variadic
+    ? Number.POSITIVE_INFINITY
+    : registeredArguments.length;
 }
 
 /**

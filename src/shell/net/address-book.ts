@@ -201,9 +201,14 @@ export class AddressBook {
 
   /** Reports a failed lookup. The entry keeps its previous addresses. */
   #reportFailure(entry: Entry, why: string): void {
-    const { uid: peer, host } = entry;
-    const message = `the host ${host} of server ${peer} cannot be resolved: ${why}`;
-    this.#options.tell({ peer, address: null, why: message, againMs: nextLookupDelayMs(entry) });
+    const { uid, host } = entry;
+    const message = `the host ${host} of server ${uid} cannot be resolved: ${why}`;
+    this.#options.tell({
+      peer: uid,
+      address: null,
+      why: message,
+      againMs: nextLookupDelayMs(entry),
+    });
   }
 
   /** Whether another server has this address, and that server's latest lookup confirms it. */

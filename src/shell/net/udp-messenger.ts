@@ -280,8 +280,8 @@ export class UdpMessenger implements Messenger {
   /** Returns whether an accept message with this link (log entry) is short enough to send. */
   canCarry(link: Link): boolean {
     if (this.#isLoopbackOnly) return true;
-    const { maxDatagramBytes: maxBytes } = this.transport;
-    return maxBytes >= MAX_DATAGRAM_BYTES || isShortEnough(link, maxBytes);
+    const { maxDatagramBytes } = this.transport;
+    return maxDatagramBytes >= MAX_DATAGRAM_BYTES || isShortEnough(link, maxDatagramBytes);
   }
 
   /** Returns the members whose protocol version is known to be below `minVersion`. */
@@ -357,9 +357,9 @@ export class UdpMessenger implements Messenger {
   }
 
   /** Traces the result of a DNS lookup. Does nothing until the server has started. */
-  #traceLookup({ peer, address, why, againMs: retryInMs }: LookupReport): void {
+  #traceLookup({ peer, address, why, againMs }: LookupReport): void {
     if (this.#receiver === null) return;
-    const retryNote = retryInMs === null ? '' : `; it is looked up again in ${retryInMs / 1_000} s`;
+    const retryNote = againMs === null ? '' : `; it is looked up again in ${againMs / 1_000} s`;
     this.#turns.trace({ event: 'address', peer, address, why: `${why}${retryNote}` });
   }
 
@@ -427,12 +427,10 @@ export class UdpMessenger implements Messenger {
     const knownServers = receiver.knownServers ?? [...this.#configuredAddresses.keys()];
     const decoded = decodeDatagram(body, knownServers, this.#clusterName);
     if ('rejected' in decoded) {
-      const { rejected, asked: requestId } = decoded;
-      if (rejected.startsWith(UNKNOWN_TYPE) && this.#rejectIfMisconfigured(arrival, requestId))
-        return;
+      const { rejected, asked } = decoded;
+      if (rejected.startsWith(UNKNOWN_TYPE) && this.#rejectIfMisconfigured(arrival, asked)) return;
       if (decoded.isOtherCluster) this.onOtherCluster(source);
-      if (peer === null && requestId !== undefined)
-        this.#refuseAsRetryable(client, requestId, rejected);
+      if (peer === null && asked !== undefined) this.#refuseAsRetryable(client, asked, rejected);
       return this.#reject(source, rejected);
     }
 

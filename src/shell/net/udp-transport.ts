@@ -92,7 +92,7 @@ export class UdpTransport {
 
   /** Opens a socket for each IP family that a listen address or a known server uses. */
   async openSockets(): Promise<void> {
-    const { failed: onError } = this.#options;
+    const { failed } = this.#options;
     const listenAddresses = this.#listenAddresses ?? [];
     const hosts = [...listenAddresses, ...this.addressBook.allAddresses].map(({ host }) => host);
     for (const family of new Set(hosts.map(familyOf))) {
@@ -106,7 +106,7 @@ export class UdpTransport {
       } catch (error) {
         const why = describeBindError(error, address);
         this.#sockets.set(family, why);
-        onError(why);
+        failed(why);
       }
     }
   }
@@ -177,12 +177,12 @@ export class UdpTransport {
    * message.
    */
   open(bytes: Uint8Array, from: Address): Arrival | { source: string; rejected: string } | null {
-    const { addressBook: book } = this;
+    const { addressBook } = this;
     const address = formatAddress(from);
-    const serverAtAddress = book.ownerOf(address);
+    const serverAtAddress = addressBook.ownerOf(address);
     const source = serverAtAddress ?? address;
     const isAllowedSender = (name: string) =>
-      book.has(name) || (serverAtAddress === null && isClientName(name));
+      addressBook.has(name) || (serverAtAddress === null && isClientName(name));
     const unsealed = this.#options.envelope.open(bytes, isAllowedSender);
     if ('rejected' in unsealed) return { source, ...unsealed };
     if ('answers' in unsealed) {
@@ -191,9 +191,9 @@ export class UdpTransport {
       for (const answer of unsealed.answers) this.#sendTo(from, answer, () => {});
       return null;
     }
-    const { from: name, body } = unsealed;
-    const client = name === null ? address : `${address}/${name}`;
-    const peer = book.has(name ?? '') ? name : serverAtAddress;
+    const { body } = unsealed;
+    const client = unsealed.from === null ? address : `${address}/${unsealed.from}`;
+    const peer = addressBook.has(unsealed.from ?? '') ? unsealed.from : serverAtAddress;
     return this.#reassemble({ body, peer, client, source });
   }
 
@@ -202,12 +202,12 @@ export class UdpTransport {
     const { body, peer, client } = arrival;
     const isServer = this.#listenAddresses !== undefined;
     if (peer === null && !(isServer && isFragmentationDatagram(body))) return arrival;
-    const { whole: message, answer: probeAck } =
+    const { whole, answer } =
       peer === null
         ? this.#clientFragmenter.receive(client, body)
         : this.#peerFragmenter.receive(peer, body);
-    if (probeAck !== null) this.answer(client, probeAck);
-    if (message !== null) return { ...arrival, body: message };
+    if (answer !== null) this.answer(client, answer);
+    if (whole !== null) return { ...arrival, body: whole };
     if (peer !== null) this.#onFragmentOrProbe?.(peer);
     return null;
   }
@@ -236,10 +236,10 @@ export class UdpTransport {
       socket.close();
       return 'the transport was closed while the socket was being opened';
     }
-    const { receive, failed: onError } = this.#options;
+    const { receive, failed } = this.#options;
     this.maxDatagramBytes = Math.min(this.maxDatagramBytes, socket.getSendBufferSize());
-    socket.on('message', (bytes, { address: host, port }) => receive(bytes, { host, port }));
-    socket.on('error', (error) => onError(describeError(error)));
+    socket.on('message', (bytes, { address, port }) => receive(bytes, { host: address, port }));
+    socket.on('error', (error) => failed(describeError(error)));
     return socket;
   }
 }

@@ -38,10 +38,10 @@ export function createTerminalSink(
   lines: LineWriter,
 ): Sink {
   const colours = wantsColour(options) ? createColourScheme(uids) : NO_COLOURS;
-  const { isVerbose: verbose, time } = options;
+  const { isVerbose, time } = options;
   return new RetransmissionFilter({
     uids,
-    verbose,
+    verbose: isVerbose,
     time,
     paint: colours,
     write: (line) => lines.write(line),
@@ -119,8 +119,8 @@ export function wantsColour(
   isTerminal = process.stdout.isTTY,
   env: Readonly<Record<string, string | undefined>> = process.env,
 ): boolean {
-  const { NO_COLOR: noColor = '', FORCE_COLOR: forceColor } = env;
+  const { NO_COLOR = '', FORCE_COLOR } = env;
   if (!isColoured) return false;
-  if (forceColor !== undefined) return !['0', 'false'].includes(forceColor);
-  return isTerminal && noColor === '';
+  if (FORCE_COLOR !== undefined) return !['0', 'false'].includes(FORCE_COLOR);
+  return isTerminal && NO_COLOR === '';
 }

@@ -39,10 +39,12 @@ export function resolveInputPath(path: string): string {
 /** Returns the name of the npm script that started this very program; null if none did. */
 export function npmScript(): string | null {
   // Child processes inherit these variables too, so check that the script names this program.
-  const { npm_lifecycle_event: name, npm_lifecycle_script: script = '' } = process.env;
+  const { npm_lifecycle_event, npm_lifecycle_script = '' } = process.env;
   const file = basename(process.argv[1] ?? '');
-  const isThisProgram = script.split(' ').some((word) => basename(word) === file);
-  return name !== undefined && name !== 'npx' && isThisProgram ? name : null;
+  const isThisProgram = npm_lifecycle_script.split(' ').some((word) => basename(word) === file);
+  return npm_lifecycle_event !== undefined && npm_lifecycle_event !== 'npx' && isThisProgram
+    ? npm_lifecycle_event
+    : null;
 }
 
 /**

@@ -66,14 +66,14 @@ export class StorageIdFile implements IdStorage {
   load(): IdRecord | null {
     const bytes = withFileErrors(this.path, 'read', () => this.#directory.read(this.path));
     if (bytes === null) return null;
-    const { state: record } = parseStateFile(bytes);
-    if (!isIdRecord(record, ANY_UID)) {
+    const { state } = parseStateFile(bytes);
+    if (!isIdRecord(state, ANY_UID)) {
       const fields = 'id, hasState, predatesId, olderPeers and peers';
       throw new Error(
         `the file is not a valid record of storage ids: expected the fields ${fields}`,
       );
     }
-    return record;
+    return state;
   }
 
   save(record: IdRecord): void {

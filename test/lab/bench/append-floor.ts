@@ -45,12 +45,12 @@ class AppendFloor {
     this.#peers = peers;
     this.#socket = socket;
     this.#fileDescriptor = openSync(path, 'a', 0o600);
-    socket.on('message', (bytes, { address: host, port }) => {
+    socket.on('message', (bytes, { address, port }) => {
       const message = JSON.parse(bytes.toString()) as Datagram;
-      if (message.type === 'request') return this.#onRequest(message, { host, port });
-      if (message.type === 'accept') return this.#onAccept(bytes, message, { host, port });
+      if (message.type === 'request') return this.#onRequest(message, { host: address, port });
+      if (message.type === 'accept') return this.#onAccept(bytes, message, { host: address, port });
       if (message.type === 'accepted') return this.#onAccepted(message);
-      socket.send(bytes, port, host); // echo, to show that this process is running
+      socket.send(bytes, port, address); // echo, to show that this process is running
     });
   }
 

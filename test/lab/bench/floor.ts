@@ -42,20 +42,24 @@ class FloorServer {
     this.#peers = [...cluster].flatMap(([peer, address]) => (peer === uid ? [] : [address]));
     this.#file = new JsonStateFile(stateDirectory, uid);
     this.#socket = socket;
-    socket.on('message', (bytes, { address: host, port }) => {
+    socket.on('message', (bytes, { address, port }) => {
       const message = JSON.parse(bytes.toString()) as Message;
-      if (message.type === 'request') return this.#onRequest({ host, port }, message);
+      if (message.type === 'request') return this.#onRequest({ host: address, port }, message);
       if (message.type === 'accept') return this.#onAccept(message);
       if (message.type === 'accepted') return this.#onAccepted(message);
-      socket.send(bytes, port, host); // echo, to show that this process is running
+      socket.send(bytes, port, address); // echo, to show that this process is running
     });
   }
 
-  #onRequest(client: Address, { requestId: request, value: update }: RequestMessage): void {
-    this.#clients.set(request, client);
+  #onRequest(client: Address, { requestId, value }: RequestMessage): void {
+    this.#clients.set(requestId, client);
     this.#seq += 1;
     const instanceNumber = this.#seq;
-    const proposalValue = { update, id: `${this.#uid}-01234567-${instanceNumber}`, request };
+    const proposalValue = {
+      update: value,
+      id: `${this.#uid}-01234567-${instanceNumber}`,
+      request: requestId,
+    };
     const proposalId = { number: 1, uid: this.#uid };
     const accept: Accept = { type: 'accept', instanceNumber, proposalId, proposalValue };
     this.#sendToPeers(accept);
@@ -69,11 +73,11 @@ class FloorServer {
 
   /** Replies to the client. The leader and one acknowledgement are two of three. */
   #onAccepted({ instanceNumber, proposalValue }: Accepted): void {
-    const { request: requestId } = proposalValue as UpdateWithRequestId;
-    const client = this.#clients.get(requestId);
+    const { request } = proposalValue as UpdateWithRequestId;
+    const client = this.#clients.get(request);
     if (client === undefined) return;
-    this.#clients.delete(requestId);
-    this.#send([client], { type: 'chosen', requestId, instanceNumber });
+    this.#clients.delete(request);
+    this.#send([client], { type: 'chosen', requestId: request, instanceNumber });
   }
 
   #save({ instanceNumber, proposalId, proposalValue }: Accept): void {

@@ -107,9 +107,9 @@ class SimulatedLoad {
 
   /** Starts all servers, waits for an election, and crashes the servers that should be down. */
   #startCluster(): void {
-    const { down, wayMs: delayMs, saveMs } = this.#setting;
+    const { down, wayMs, saveMs } = this.#setting;
     const world = this.#world;
-    world.network.conditions = { ...RELIABLE_NETWORK, minDelayMs: delayMs, maxDelayMs: delayMs };
+    world.network.conditions = { ...RELIABLE_NETWORK, minDelayMs: wayMs, maxDelayMs: wayMs };
     for (const uid of this.#uids) {
       world.machine(uid).saveMs = saveMs;
       world.machine(uid).start();

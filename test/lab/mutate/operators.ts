@@ -126,21 +126,21 @@ function deleteStatements(code: string): readonly Edit[] {
   const starts = code.matchAll(
     /(?<=[;{})]\s*\n\s*)(?:return|throw|if|await|this|super|[#\w.]+)\b/g,
   );
-  return [...starts].flatMap(({ 0: word, index: start }) => {
+  return [...starts].flatMap(({ 0: word, index }) => {
     if (/^(?:const|let|export|import|type|override|protected|readonly|else)$/.test(word)) return [];
-    if (FIELD_DECLARATION.test(code.slice(start))) return [];
-    const end = endOfStatement(code, start);
-    return end === null ? [] : [{ start, end, replacement: '' }];
+    if (FIELD_DECLARATION.test(code.slice(index))) return [];
+    const end = endOfStatement(code, index);
+    return end === null ? [] : [{ start: index, end, replacement: '' }];
   });
 }
 
 /** Swaps two neighbouring statements of one line each. */
 function swapStatements(code: string, text: string): readonly Edit[] {
   const starts = code.matchAll(/(?<=\n)( +)(?=\S.*;\n\1\S.*;\n)/g);
-  return [...starts].flatMap(({ index: start }) => {
-    const middle = text.indexOf('\n', start) + 1;
+  return [...starts].flatMap(({ index }) => {
+    const middle = text.indexOf('\n', index) + 1;
     const end = text.indexOf('\n', middle) + 1;
-    const first = text.slice(start, middle);
+    const first = text.slice(index, middle);
     const second = text.slice(middle, end);
     const lines = [first.trim(), second.trim()] as const;
     if (areIndependent(...lines)) return [];
@@ -149,7 +149,7 @@ function swapStatements(code: string, text: string): readonly Edit[] {
     });
     return mustKeepOrder
       ? []
-      : [{ start, end: end - 1, replacement: `${second}${first.trimEnd()}` }];
+      : [{ start: index, end: end - 1, replacement: `${second}${first.trimEnd()}` }];
   });
 }
 
@@ -246,8 +246,8 @@ function dropEachOperand(
 
 /** Makes the condition of each ternary expression always true or always false. */
 function mutateTernaries(code: string): readonly Edit[] {
-  return [...code.matchAll(/\s\? /g)].flatMap(({ index: end }) => {
-    let start = end;
+  return [...code.matchAll(/\s\? /g)].flatMap(({ index }) => {
+    let start = index;
     for (let depth = 0; start > 0; start -= 1) {
       const before = code.slice(Math.max(0, start - 8), start);
       const isStart = /(?:[([{,;]|\s=|=>|\breturn)\s*$/.test(before) && code.charAt(start) !== '=';
@@ -255,7 +255,11 @@ function mutateTernaries(code: string): readonly Edit[] {
       if (')]}'.includes(code.charAt(start - 1))) depth += 1;
       if ('([{'.includes(code.charAt(start - 1))) depth -= 1;
     }
-    return ['true', 'false'].map((replacement) => ({ start, end, replacement: ` ${replacement}` }));
+    return ['true', 'false'].map((replacement) => ({
+      start,
+      end: index,
+      replacement: ` ${replacement}`,
+    }));
   });
 }
 

@@ -110,10 +110,10 @@ export class Invariants {
     const isStart = event.event === 'start' || event.event === 'resume';
     // `layers` names the server's mixins. The mixin `Leaderless` implements EPaxos.
     if (isStart && event.layers.includes('Leaderless')) {
-      const { areAllServersTraced, hasTraceGap: beganMidRun } = this.#run;
+      const { areAllServersTraced, hasTraceGap } = this.#run;
       this.#leaderless ??= new LeaderlessInvariants(
         this.#uids,
-        areAllServersTraced && !beganMidRun,
+        areAllServersTraced && !hasTraceGap,
       );
     }
     if (this.#leaderless !== null)

@@ -44,11 +44,10 @@ export class MembershipChangeChecker {
 
   /** Records a chosen change, unless it is based on an outdated membership. */
   recordChosen(chosenLink: ChosenLink): void {
-    const { instanceNumber, link, before: chainBefore, isAgain: isDuplicate } = chosenLink;
-    if (isDuplicate || !isMembersLink(link) || chainBefore === null) return;
-    const { of: baseMembership } = link;
-    const { since: currentMembership = 0 } = chainBefore.membership ?? {};
-    if (baseMembership === currentMembership) this.#applied.set(instanceNumber, link);
+    const { instanceNumber, link, isAgain } = chosenLink;
+    if (isAgain || !isMembersLink(link) || chosenLink.before === null) return;
+    const { since = 0 } = chosenLink.before.membership ?? {};
+    if (link.of === since) this.#applied.set(instanceNumber, link);
   }
 
   /**
@@ -83,13 +82,13 @@ export class MembershipChangeChecker {
   checkSavedByNewQuorum(changeInstance: number): string | null {
     const { instances, servers, areAllServersTraced } = this.#run;
     if (!areAllServersTraced || instances.chainBefore(changeInstance + 1) === null) return null;
-    const { bits: voterMask, quorum } = this.#run.votersIn(changeInstance + 1);
+    const { bits, quorum } = this.#run.votersIn(changeInstance + 1);
     // A bit mask of the servers that have saved the change.
     let savedMask = 0;
     for (const { serverBit, disk } of servers.values()) {
       if (disk.instanceNumber > changeInstance) savedMask |= serverBit;
     }
-    const count = countSetBits(savedMask & voterMask);
+    const count = countSetBits(savedMask & bits);
     if (count >= quorum) return null;
     return (
       `the server treats the membership change of instance ${changeInstance} as complete, but ` +
@@ -105,8 +104,7 @@ export class MembershipChangeChecker {
     const requested = this.#requested.get(request);
     const applied = this.#applied.get(instanceNumber);
     if (applied === undefined) return this.#run.hasTraceGap || this.#applied.hasEvicted;
-    const { by: causingRequest } = applied;
-    if (causingRequest === request) return true;
+    if (applied.by === request) return true;
     // Another request may have had the same effect.
     return requested === undefined
       ? this.#requested.hasEvicted

@@ -84,8 +84,8 @@ function checkDisk({ uid, previousDisk, disk }: Server): string | null {
 /** Checks that a server promises or accepts only in instances in which it has a vote. */
 function checkMayVote(run: ObservedRun, { uid, serverBit, disk }: Server, instanceNumber: number) {
   // The mask has one bit for each server that may vote.
-  const { bits: voterMask } = run.votersIn(instanceNumber);
-  if ((voterMask & serverBit) === 0) {
+  const { bits } = run.votersIn(instanceNumber);
+  if ((bits & serverBit) === 0) {
     return `server ${uid} votes in instance ${instanceNumber}, where it is not a voting member`;
   }
   if (disk.votesFrom !== null && disk.votesFrom <= instanceNumber) return null;
@@ -98,23 +98,17 @@ function checkMayVote(run: ObservedRun, { uid, serverBit, disk }: Server, instan
 /** Checks that no server name (uid) is reused: the new server would lack the old one's promises. */
 function checkNameReuse(
   { initialMembers }: ObservedRun,
-  { link, before: chainBefore, isAgain: isDuplicate }: ChosenLink,
+  { link, before, isAgain }: ChosenLink,
 ): string | null {
   // Only a link that changes the membership can introduce a name.
-  if (isDuplicate || !isMembersLink(link) || chainBefore === null) return null;
+  if (isAgain || !isMembersLink(link) || before === null) return null;
   // `usedNames` are all names that were ever members. Before the first change, they are the initial
   // members.
-  const {
-    since: membershipVersion = 0,
-    used: usedNames = initialMembers,
-    members,
-  } = chainBefore.membership ?? {};
+  const { since = 0, used = initialMembers, members } = before.membership ?? {};
   // A change that is based on an outdated membership has no effect.
-  const { of: baseVersion } = link;
-  if (baseVersion !== membershipVersion) return null;
-  const isMember = (uid: string) =>
-    members === undefined ? usedNames.includes(uid) : uid in members;
-  const reused = Object.keys(link.members).find((uid) => usedNames.includes(uid) && !isMember(uid));
+  if (link.of !== since) return null;
+  const isMember = (uid: string) => (members === undefined ? used.includes(uid) : uid in members);
+  const reused = Object.keys(link.members).find((uid) => used.includes(uid) && !isMember(uid));
   if (reused === undefined) return null;
   return `a membership change adds ${reused}, the name of a removed server: expected a new name`;
 }

@@ -103,8 +103,7 @@ export class RequestCounter {
 /** Returns the key under which a link is counted: its value, or the id of its change request. */
 function linkKey(link: Link): string {
   if (isMembersLink(link)) {
-    const { by: requestId } = link;
-    return changeKey(requestId);
+    return changeKey(link.by);
   }
   return isUpdate(link) ? link.update : '';
 }

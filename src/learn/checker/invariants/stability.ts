@@ -21,8 +21,8 @@ export const STABILITY: Invariant = {
 
     /** Checks a server's report that `link` is chosen in this instance. */
     const checkReportedAsChosen = (instanceNumber: number, link: Link) => {
-      const { chosen, isForgotten: hasMissingEvents } = instances.at(instanceNumber);
-      if (chosen === null && hasMissingEvents) return null;
+      const { chosen, isForgotten } = instances.at(instanceNumber);
+      if (chosen === null && isForgotten) return null;
       if (chosen === null) {
         return `the server reports ${describeLink(link)} as chosen, but no quorum has accepted it`;
       }
@@ -33,8 +33,8 @@ export const STABILITY: Invariant = {
     /** Checks that a server enters an instance only after the previous one is decided. */
     const checkEnteredInstance = (instanceNumber: number) => {
       // The log before this instance is null until the previous link is chosen.
-      const { before: logBefore, isForgotten: hasMissingEvents } = instances.at(instanceNumber);
-      if (logBefore !== null || !areAllServersTraced || hasMissingEvents) return null;
+      const { before, isForgotten } = instances.at(instanceNumber);
+      if (before !== null || !areAllServersTraced || isForgotten) return null;
       const action = `the server has moved on to instance ${instanceNumber}`;
       return `${action}, but nothing is chosen yet in instance ${instanceNumber - 1}`;
     };

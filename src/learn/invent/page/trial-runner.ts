@@ -50,17 +50,16 @@ export function startTrials(
   for (const trial of TRIALS.slice(0, SYNCHRONOUS_TRIALS)) {
     const outcome = runTrial(protocol, trial);
     onOutcome(outcome);
-    const { fault: counterexample } = outcome;
-    if (counterexample !== null) return () => {};
+    if (outcome.fault !== null) return () => {};
   }
-  const onWorkerResult = ({ trial: index, states, fault: counterexample }: SerializedOutcome) => {
+  const onWorkerResult = ({ trial: index, states, fault }: SerializedOutcome) => {
     const trial = TRIALS[index] as Trial;
     // The worker cannot send the model (a counterexample's `world`), so it is rebuilt here.
     const model = new ClusterModel(protocol, trial.proposers);
     onOutcome({
       trial,
       states,
-      fault: counterexample === null ? null : { ...counterexample, world: model },
+      fault: fault === null ? null : { ...fault, world: model },
     });
   };
   const task: TrialRequest = { invent: design };
@@ -76,20 +75,20 @@ export function startTrials(
 
 /** Runs the larger trials, normally inside the worker, up to the first failure. */
 export function runLargeTrials(
-  { invent: design }: TrialRequest,
+  { invent }: TrialRequest,
   onResult: (outcome: SerializedOutcome) => void,
 ): void {
-  const protocol = buildProtocol(design);
+  const protocol = buildProtocol(invent);
   for (const [index, trial] of TRIALS.entries()) {
     if (index < SYNCHRONOUS_TRIALS) continue;
-    const { states, fault: counterexample } = runTrial(protocol, trial);
-    const { schedule = [], chosen = [], down: crashedServer = null } = counterexample ?? {};
+    const { states, fault } = runTrial(protocol, trial);
+    const { schedule = [], chosen = [], down = null } = fault ?? {};
     const outcome: SerializedOutcome = {
       trial: index,
       states,
-      fault: counterexample === null ? null : { schedule, chosen, down: crashedServer },
+      fault: fault === null ? null : { schedule, chosen, down },
     };
     onResult(outcome);
-    if (counterexample !== null) return;
+    if (fault !== null) return;
   }
 }

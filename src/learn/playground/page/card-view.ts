@@ -27,29 +27,19 @@ const MIN_HEIGHT_FOR_NOTES_PX = 64;
 export function cardView(
   scene: Scene,
   server: SceneServer,
-  { cards: cardBoxes, form: sizeClass }: SceneLayout,
+  { cards, form }: SceneLayout,
   isInBothQuorums: boolean,
   handlers: Props | undefined,
 ): HTMLElement | null {
-  const {
-    uid,
-    condition: processState,
-    role,
-    membership,
-    headline: statusText,
-    chain,
-    votes,
-    notes,
-    leaseLeft: leaseFractionLeft,
-  } = server;
-  const box = cardBoxes.get(uid);
+  const { uid, condition, role, membership, headline, chain, votes, notes, leaseLeft } = server;
+  const box = cards.get(uid);
   if (box === undefined) return null;
   const groupProps: Props =
     handlers === undefined ? { role: 'group', 'aria-label': `server ${uid}` } : {};
   return buttonOrDiv(
     handlers,
     {
-      class: `server ${processState} ${role} ${membership}${isInBothQuorums ? ' shared' : ''}`,
+      class: `server ${condition} ${role} ${membership}${isInBothQuorums ? ' shared' : ''}`,
       'data-server': uid,
       ...groupProps,
       style: `${positionStyle(box)};${hueVariables(scene.servers, uid)}`,
@@ -57,14 +47,14 @@ export function cardView(
     h(
       'span.headline',
       h('span.tag', uid),
-      h('b', statusText),
-      leaseFractionLeft > 0 ? leaseRing(leaseFractionLeft) : null,
+      h('b', headline),
+      leaseLeft > 0 ? leaseRing(leaseLeft) : null,
     ),
     chain.length === 0
       ? null
       : h(
           'span.chain',
-          ...visibleInstances(chain, sizeClass).map((instance) => instanceView(scene, instance)),
+          ...visibleInstances(chain, form).map((instance) => instanceView(scene, instance)),
         ),
     votes === null ? null : votesView(scene, votes),
     notes.length === 0 || box.height < MIN_HEIGHT_FOR_NOTES_PX
@@ -106,12 +96,12 @@ function instanceView(scene: Scene, { number, isChosen, value, id }: Instance): 
 
 /** Renders as many slots as there are servers. Each vote fills one slot with the voter's name. */
 function votesView(
-  { servers, enough: quorumLabel }: Scene,
-  { label, by: voters, servers: serverCount, missing: votesNeeded }: Votes,
+  { servers, enough }: Scene,
+  { label, by, servers: serverCount, missing }: Votes,
 ): HTMLElement {
   const slots = Array.from({ length: serverCount }, (_, index) => {
-    const uid = voters[index];
-    const isNeeded = uid === undefined && index < voters.length + votesNeeded;
+    const uid = by[index];
+    const isNeeded = uid === undefined && index < by.length + missing;
     const emptyClass = isNeeded ? 'slot needed' : 'slot';
     const className = uid === undefined ? emptyClass : 'slot full';
     return h(
@@ -120,8 +110,8 @@ function votesView(
       uid ?? '',
     );
   });
-  const neededText = votesNeeded === 1 ? 'one' : votesNeeded;
-  const title = votesNeeded === 0 ? quorumLabel : `needs ${neededText} more`;
+  const neededText = missing === 1 ? 'one' : missing;
+  const title = missing === 0 ? enough : `needs ${neededText} more`;
   return h('span.votes', h('small', label), h('span.slots', { title }, ...slots));
 }
 

@@ -26,11 +26,11 @@ export function colouredTextView(scene: ValueColours, text: string): HTMLElement
 
 /** Renders a value in the colour of the server that it was submitted to. */
 export function valueView(
-  { owners: submittedToByValue, servers }: ValueColours,
+  { owners, servers }: ValueColours,
   value: string,
   [before, after]: readonly [string, string] = ['', ''],
 ): Node {
-  const submittedTo = submittedToByValue.get(value);
+  const submittedTo = owners.get(value);
   const text = `${before}${value}${after}`;
   if (submittedTo === undefined) return h('span', text);
   return h('b.client-value', { style: `--hue:${hueOf(servers, submittedTo)}` }, text);

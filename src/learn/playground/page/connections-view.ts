@@ -33,12 +33,10 @@ export function connectionsView(
   handlers: ConnectionHandlers | undefined,
 ) {
   // Each cut direction of a connection is a pair of sender and receiver.
-  const { servers, cuts: cutDirections } = scene;
-  const { cuts: cutLabelPositions, marks: markers, letter: nextMessageBox } = layout;
+  const { servers, cuts } = scene;
   const uids = servers.map(({ uid }) => uid);
   const pairs = uids.flatMap((a, index) => uids.slice(index + 1).map((b) => [a, b] as const));
-  const isCut = (a: string, b: string) =>
-    cutDirections.some(([from, to]) => from === a && to === b);
+  const isCut = (a: string, b: string) => cuts.some(([from, to]) => from === a && to === b);
   const connections = pairs.map(([a, b]) => {
     const from = layout.cards.get(a);
     const to = layout.cards.get(b);
@@ -46,7 +44,7 @@ export function connectionsView(
     const line = { x1: from?.x ?? 0, y1: from?.y ?? 0, x2: to?.x ?? 0, y2: to?.y ?? 0 };
     const cutDirection = isCut(a, b) ? `${a} → ${b}` : `${b} → ${a}`;
     const label = { cut: '✗ cut', half: `✗ ${cutDirection}`, whole: '' }[state];
-    const labelPosition = cutLabelPositions.get([a, b].toSorted().join(''));
+    const labelPosition = layout.cuts.get([a, b].toSorted().join(''));
     const connection = svgElement(
       'g',
       { class: `connection ${state}`, ...handlers?.(a, b, state) },
@@ -63,8 +61,8 @@ export function connectionsView(
     return handlers === undefined ? connection : asButton(connection);
   });
   const shapes = scene.groups.map((group) => groupShapeView(scene, group, layout));
-  const markerViews = markers.map((marker) => markerView(scene, marker));
-  const arrow = nextMessageBox === null ? [] : arrowView(scene, nextMessageBox, layout);
+  const markerViews = layout.marks.map((marker) => markerView(scene, marker));
+  const arrow = layout.letter === null ? [] : arrowView(scene, layout.letter, layout);
   const viewBox = `0 0 ${width} ${height}`;
   return svgElement(
     'svg.connections',
@@ -96,14 +94,14 @@ function asButton(element: SVGElement): SVGElement {
 /** Renders a translucent shape around the cards of a group, in the colour of one server. */
 function groupShapeView(
   { servers }: Scene,
-  { uids, owner: colourSourceUid, kind }: VoteGroup,
+  { uids, owner, kind }: VoteGroup,
   { cards }: SceneLayout,
 ) {
   // Visit the cards in clockwise order, so that the outline never crosses itself.
   const boxes = servers.flatMap(({ uid }) => (uids.includes(uid) ? [cards.get(uid)] : []));
   const cardBoxes = boxes.filter((box) => box !== undefined);
   const path = `M${cardBoxes.map(({ x, y }) => `${x} ${y}`).join('L')}Z`;
-  const hue = hueOf(servers, colourSourceUid);
+  const hue = hueOf(servers, owner);
   return svgElement(
     'g',
     { class: `group ${kind}`, style: `--hue:${hue}` },
@@ -121,8 +119,8 @@ function groupShapeView(
 }
 
 /** Returns the style that colours a message like the server whose proposal it is about. */
-export function proposerHueStyle({ servers }: Scene, { owner: proposer }: SceneMessage): string {
-  return `--hue:${proposer === null ? 'var(--quiet)' : hueOf(servers, proposer)}`;
+export function proposerHueStyle({ servers }: Scene, { owner }: SceneMessage): string {
+  return `--hue:${owner === null ? 'var(--quiet)' : hueOf(servers, owner)}`;
 }
 
 /** Renders an arrow from the sender to the receiver's card. It passes behind the message's box. */

@@ -21,9 +21,9 @@ export function makeDraggable(
   onMiss: () => void,
 ): void {
   let drag: Drag | null = null;
-  stage.addEventListener('pointerdown', ({ target, button, clientX: x, clientY: y }) => {
+  stage.addEventListener('pointerdown', ({ target, button, clientX, clientY }) => {
     const chip = target instanceof Element ? target.closest<HTMLElement>('.chip') : null;
-    drag = chip === null || button !== 0 ? null : { chip, x, y, isMoving: false };
+    drag = chip === null || button !== 0 ? null : { chip, x: clientX, y: clientY, isMoving: false };
   });
   stage.addEventListener('pointermove', ({ clientX, clientY, pointerId }) => {
     if (drag === null) return;
@@ -47,8 +47,8 @@ export function makeDraggable(
     const server = elementsUnderPointer
       .find((element) => element.matches('.server'))
       ?.getAttribute('data-server');
-    const { message: messageName = '', to } = finishedDrag.chip.dataset;
-    if (event.type === 'pointerup' && server === to) onDeliver(messageName);
+    const { message = '', to } = finishedDrag.chip.dataset;
+    if (event.type === 'pointerup' && server === to) onDeliver(message);
     else onMiss();
   };
   stage.addEventListener('pointerup', endDrag);

@@ -81,7 +81,7 @@ function unreachableView({ exercise }: ExercisePageApi): HTMLElement {
 function reachedView(page: ExercisePageApi): HTMLElement {
   const { exercise } = page;
   const hasViolation = exercise.session.violations.length > 0;
-  const { lesson: takeaway = '' } = exercise.goal ?? {};
+  const { lesson = '' } = exercise.goal ?? {};
   const solver = exercise.hasPlayedSolution ? 'This solution' : 'You';
   const shareLabel = exercise.hasPlayedSolution ? 'Share these moves' : 'Share your moves';
   const shareButton = button(shareLabel, 'share-violation', () => void page.share());
@@ -92,7 +92,7 @@ function reachedView(page: ExercisePageApi): HTMLElement {
       'b',
       hasViolation ? `✓ ${solver} broke Paxos in ${exercise.moveCount} moves. ` : '✓ Solved. ',
     ),
-    takeaway,
+    lesson,
     hasViolation ? h('div', shareButton) : null,
   );
 }
@@ -118,8 +118,8 @@ export function exerciseStepsView(page: ExercisePageApi): (Node | null)[] {
   const { progress, nextMessage, moveCount, nextValue, session } = exercise;
   const isOver = progress === 'reached';
   const label = isOver ? page.nextPage.label : exercise.mainButtonLabel;
-  const { stage: cluster } = session;
-  const running = cluster === null ? [] : runningServers(cluster);
+  const { stage } = session;
+  const running = stage === null ? [] : runningServers(stage);
   const back = () => page.act((current) => current.undo());
   return [
     button('◀ Back', 'lesson-back', back, {

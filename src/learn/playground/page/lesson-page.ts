@@ -53,22 +53,20 @@ export class LessonPage {
   }
 
   render(): void {
-    const { app: lessons } = this;
+    const { app } = this;
     // Keep the text unchanged while a series of messages is animated.
-    if (lessons.isAnimatingSeries) return this.#renderStage();
-    const { shown: onRendered } = this.#callbacks;
+    if (app.isAnimatingSeries) return this.#renderStage();
+    const { shown } = this.#callbacks;
     document.body.dataset['mode'] = 'lessons';
-    onRendered();
+    shown();
     const freePlayButton = { label: 'Free play', act: this.#callbacks.playFreely };
-    const urlTarget = lessons.isBuiltIn ? 'this step of the lesson' : 'this run';
+    const urlTarget = app.isBuiltIn ? 'this step of the lesson' : 'this run';
     const description = `This URL opens ${urlTarget}.`;
     replaceContent(
       elementById('lesson-top'),
-      ...lessonHeaderView(lessons, freePlayButton, () =>
-        openShareDialog(location.href, description),
-      ),
+      ...lessonHeaderView(app, freePlayButton, () => openShareDialog(location.href, description)),
     );
-    replaceContent(elementById('lesson-text'), ...lessonTextView(lessons));
+    replaceContent(elementById('lesson-text'), ...lessonTextView(app));
     replaceContent(elementById('lesson-steps'), ...this.#stepsView());
     this.#renderTerminalLines();
     this.#renderStage();
@@ -77,19 +75,19 @@ export class LessonPage {
   }
 
   #renderStage(): void {
-    const { app: lessons } = this;
-    const { scene } = lessons; // the servers and messages to draw
+    const { app } = this;
+    const { scene } = app; // the servers and messages to draw
     if (scene !== null) {
       const buttonProps = { 'data-key': 'next-message', tabindex: -1, title: 'deliver it' };
       const density = 'calm'; // show the text of only the next message
       drawStage(this.#stage, scene, density, {
-        message: () => ({ ...buttonProps, onclick: () => lessons.advance() }),
+        message: () => ({ ...buttonProps, onclick: () => app.advance() }),
       });
     }
     const diagram = elementById('lesson-time'); // the space-time diagram
     replaceContent(
       diagram,
-      ...lessonDiagramView(lessons.lesson.session, lessons.nextMessage, sizeOf(diagram)),
+      ...lessonDiagramView(app.lesson.session, app.nextMessage, sizeOf(diagram)),
     );
     this.#animator.animateSend();
   }
@@ -112,40 +110,40 @@ export class LessonPage {
 
   /** Handles a key press. Returns false if the key has no function here. */
   handleKey(event: KeyboardEvent): boolean {
-    const { app: lessons } = this;
+    const { app } = this;
     const direction = navigationDirection(event);
     const isForward = direction === 'on';
-    const { asked: question } = lessons.lesson.page;
+    const { asked } = app.lesson.page;
     const answerIndex = Number(event.key) - 1;
     if (isForward) this.#advance();
-    else if (direction === 'back') lessons.back();
-    else if (question?.answers[answerIndex] !== undefined) lessons.selectAnswer(answerIndex);
+    else if (direction === 'back') app.back();
+    else if (asked?.answers[answerIndex] !== undefined) app.selectAnswer(answerIndex);
     else return false;
     return true;
   }
 
   /** Handles the main button: takes the next step or, if the lesson is over, opens its exercise. */
   #advance(): void {
-    const { app: lessons } = this;
-    const { tryGoal: openExercise } = this.#callbacks;
-    const exerciseName = LESSON_FOLLOW_UPS[lessonSlug(lessons.name)]?.goal;
-    if (lessons.lesson.isOver && exerciseName !== undefined) openExercise(exerciseName);
-    else lessons.advance();
+    const { app } = this;
+    const { tryGoal } = this.#callbacks;
+    const exerciseName = LESSON_FOLLOW_UPS[lessonSlug(app.name)]?.goal;
+    if (app.lesson.isOver && exerciseName !== undefined) tryGoal(exerciseName);
+    else app.advance();
   }
 
   /** Renders the bar with the Back button, the main button and the lesson's progress. */
   #stepsView(): Node[] {
-    const { app: lessons } = this;
-    const { lesson } = lessons;
-    const labelAtEnd = lessons.isBuiltIn ? 'Try the exercise' : 'Learn how it works';
-    const { asked: question } = lesson.page;
-    const isUnanswered = question !== null && lesson.answer === null;
+    const { app } = this;
+    const { lesson } = app;
+    const labelAtEnd = app.isBuiltIn ? 'Try the exercise' : 'Learn how it works';
+    const { asked } = lesson.page;
+    const isUnanswered = asked !== null && lesson.answer === null;
     const step = isUnanswered ? 'Show me' : formatStepLabel(lesson.nextCommands);
     const label = lesson.isOver ? labelAtEnd : step;
     const isFirst = lesson.stepIndex === 0;
     // A button's second argument is an id, used to restore the focus after a render.
     return [
-      button('◀ Back', 'lesson-back', () => lessons.back(), {
+      button('◀ Back', 'lesson-back', () => app.back(), {
         disabled: isFirst,
         title: 'shortcut: left arrow',
       }),
@@ -154,14 +152,9 @@ export class LessonPage {
         title: 'shortcut: right arrow',
       }),
       stepsView(lesson.stepIndex, lesson.stepCount),
-      button(
-        `Terminal lines ${lessons.areLinesShown ? '▾' : '▴'}`,
-        'lines',
-        () => lessons.toggleLines(),
-        {
-          'aria-expanded': lessons.areLinesShown ? 'true' : 'false',
-        },
-      ),
+      button(`Terminal lines ${app.areLinesShown ? '▾' : '▴'}`, 'lines', () => app.toggleLines(), {
+        'aria-expanded': app.areLinesShown ? 'true' : 'false',
+      }),
     ];
   }
 

@@ -23,14 +23,14 @@ function coloured(lessons: LessonsState, text: string): HTMLElement {
 /** Renders the current page of the open lesson. The last page also shows the follow-up exercise. */
 export function lessonTextView(lessons: LessonsState): (Node | null)[] {
   const { lesson } = lessons;
-  const { heading, paragraphs, asked: question } = lesson.page;
+  const { heading, paragraphs, asked } = lesson.page;
   return [
     lessons.notice === '' ? null : h('p.notice', { role: 'status' }, lessons.notice),
     h('p.kicker', lesson.title),
     verdictView(lessons, lesson.verdict),
     h('h2', coloured(lessons, heading)),
     ...paragraphs.map((text) => h('p', coloured(lessons, text))),
-    question === null ? null : questionView(lessons, question),
+    asked === null ? null : questionView(lessons, asked),
     LESSON_FOLLOW_UPS[lessonSlug(lessons.name)]?.hasQuorums === true ? quorumsView(lessons) : null,
     lesson.isOver ? followUpView(lessons) : null,
   ];
@@ -69,8 +69,8 @@ function quorumsView(lessons: LessonsState): HTMLElement | null {
   return h(
     'ul.quorums',
     { 'aria-label': 'every quorum' },
-    ...quorums.map(({ uids, isNow: isCurrentQuorum, result }) => {
-      const props: Props = isCurrentQuorum ? { class: 'now', 'aria-current': 'true' } : {};
+    ...quorums.map(({ uids, isNow, result }) => {
+      const props: Props = isNow ? { class: 'now', 'aria-current': 'true' } : {};
       return h('li', props, h('b', uids.join(' and ')), ' ', coloured(lessons, result));
     }),
   );
@@ -79,25 +79,23 @@ function quorumsView(lessons: LessonsState): HTMLElement | null {
 /** Renders whether the user's answer was right, with the explanation. */
 function verdictView(lessons: LessonsState, verdict: Verdict | null): HTMLElement | null {
   if (verdict === null) return null;
-  const { chosen: userAnswer, right: rightAnswer } = verdict;
-  if (userAnswer?.isRight === true) {
+  const { chosen, right } = verdict;
+  if (chosen?.isRight === true) {
     return h(
       'div.verdict.right',
       { role: 'status' },
       h('b', '✓ You were right. '),
-      coloured(lessons, rightAnswer.why),
+      coloured(lessons, right.why),
     );
   }
   const correction =
-    userAnswer === null
-      ? []
-      : [h('b', '✗ Not quite. '), coloured(lessons, userAnswer.why), h('br')];
+    chosen === null ? [] : [h('b', '✗ Not quite. '), coloured(lessons, chosen.why), h('br')];
   return h(
     'div',
-    { class: userAnswer === null ? 'verdict' : 'verdict wrong', role: 'status' },
+    { class: chosen === null ? 'verdict' : 'verdict wrong', role: 'status' },
     ...correction,
-    h('b', coloured(lessons, `${rightAnswer.text}. `)),
-    coloured(lessons, rightAnswer.why),
+    h('b', coloured(lessons, `${right.text}. `)),
+    coloured(lessons, right.why),
   );
 }
 

@@ -71,8 +71,8 @@ export class LessonsState {
   /** The message that arrives next, or null if the next step is not a delivery. */
   get nextMessage(): InFlightMessage | null {
     const { session, nextCommands } = this.lesson;
-    const { stage: cluster } = session;
-    return this.#animatedMessage ?? firstDeliveredMessage(nextCommands, cluster);
+    const { stage } = session;
+    return this.#animatedMessage ?? firstDeliveredMessage(nextCommands, stage);
   }
 
   /** The data for the picture of the cluster, or null if there is no cluster yet. */
@@ -148,10 +148,9 @@ export class LessonsState {
       // A second press skips the remaining animations.
       if (delivery === undefined || this.#queuedPresses > 0)
         return this.#finishStep(deliveries.length > 1);
-      const { flight: message } = delivery;
       // The first message may be drawn already. Any other needs a render before its animation.
-      const isAlreadyDrawn = this.nextMessage?.name === message.name && index === 0;
-      this.#animatedMessage = message;
+      const isAlreadyDrawn = this.nextMessage?.name === delivery.flight.name && index === 0;
+      this.#animatedMessage = delivery.flight;
       this.lesson.showBeforeDelivery(delivery);
       this.#isAnimatingSeries = !isAlreadyDrawn;
       if (!isAlreadyDrawn) this.#onChange();

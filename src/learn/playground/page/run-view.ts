@@ -33,8 +33,8 @@ const MAX_CAPTION_COLUMNS = 40;
 /** The CSS class of highlighted elements. */
 const HIGHLIGHT_CLASS = 'lit';
 
-function serverNames({ stage: cluster }: ExpertState): readonly string[] {
-  return cluster?.uids ?? [];
+function serverNames({ stage }: ExpertState): readonly string[] {
+  return stage?.uids ?? [];
 }
 
 /** Renders the checkboxes that filter the diagram. */
@@ -62,13 +62,13 @@ export function optionsView(app: ExpertState): Node[] {
 
 /** Renders the diagram for an available width of `availableWidthPx`. */
 export function diagramView(app: ExpertState, availableWidthPx: number): Node[] {
-  const { events: allEvents, stage: cluster, violations, wasMasterAfterEvent } = app.session;
-  if (cluster === null || allEvents.length === 0) return [];
+  const { events: allEvents, stage, violations, wasMasterAfterEvent } = app.session;
+  if (stage === null || allEvents.length === 0) return [];
   const events = allEvents.slice(-MAX_EVENTS);
   const visibleViolations = violations.filter(
     ({ event }) => event !== null && events.includes(event),
   );
-  const { uids } = cluster;
+  const { uids } = stage;
   const options = {
     uids,
     traced: uids, // the simulator has the trace of every server
@@ -115,8 +115,7 @@ function rowTargetsView(app: ExpertState, { rows }: Layout, width: number): SVGE
   const targets = rows.map(({ row, top, bottom }, index) => {
     const turn = rowTurns[index] ?? '';
     const isCurrent = turn === currentTurn;
-    const { late: lateMessageNote } = row;
-    const tooltip = lateMessageNote === null ? null : svgElement('title', lateMessageNote);
+    const tooltip = row.late === null ? null : svgElement('title', row.late);
     return svgElement(
       'rect',
       {
@@ -126,7 +125,7 @@ function rowTargetsView(app: ExpertState, { rows }: Layout, width: number): SVGE
         'aria-selected': isCurrent ? 'true' : 'false',
         'aria-label': [
           row.uid,
-          ...row.phrases.map(({ words: caption }) => formatLabel(caption, MAX_CAPTION_COLUMNS)),
+          ...row.phrases.map(({ words }) => formatLabel(words, MAX_CAPTION_COLUMNS)),
         ].join(' '),
         x: 0,
         y: top,
@@ -184,11 +183,9 @@ export function linesView(app: ExpertState): Node[] {
     app.terminalServerFilter === null ||
     server === undefined ||
     server === app.terminalServerFilter;
-  const lines = app.session.lines
-    .filter(({ stamp: origin }) => isShown(origin?.server))
-    .slice(-MAX_LINES);
-  return lines.map(({ text, stamp: origin }, index) => {
-    const turn = origin === null ? '' : turnKey(origin);
+  const lines = app.session.lines.filter(({ stamp }) => isShown(stamp?.server)).slice(-MAX_LINES);
+  return lines.map(({ text, stamp }, index) => {
+    const turn = stamp === null ? '' : turnKey(stamp);
     const isCurrent = last !== undefined && turn === turnKey(last);
     const reportsFailure = /✗|VIOLATES|violates/.test(text);
     const classes = ['line'];

@@ -40,12 +40,12 @@ export class ViolationSearch {
   }
 
   start(): void {
-    const { choice: settings } = this.#app;
-    const { broken: bug } = settings;
-    if (bug === null) return;
+    const { choice } = this.#app;
+    const { broken } = choice;
+    if (broken === null) return;
     this.stop();
     try {
-      this.#cancel = startViolationSearch(bug.name, (progress) => this.#onProgress(progress));
+      this.#cancel = startViolationSearch(broken.name, (progress) => this.#onProgress(progress));
       this.#setProgress({ seed: 1, isMinimising: false });
     } catch (error) {
       this.#showNotice(error);
@@ -88,14 +88,10 @@ export class ViolationSearch {
     void this.#play(progress);
   }
 
-  async #play({
-    found: violation,
-    seeds: seedCount,
-  }: Extract<SearchProgress, { kind: 'found' }>): Promise<void> {
+  async #play({ found, seeds }: Extract<SearchProgress, { kind: 'found' }>): Promise<void> {
     const app = this.#app;
-    if (violation === null)
-      return this.#showNotice(`none of ${seedCount} seeds violates an invariant`);
-    const { seed, invariant, why, story } = violation;
+    if (found === null) return this.#showNotice(`none of ${seeds} seeds violates an invariant`);
+    const { seed, invariant, why, story } = found;
     const headline = `seed ${seed} violates invariant ${invariant}`;
     if (story === null)
       return this.#showNotice(`${headline}: ${why}; this run cannot be replayed as a story`);

@@ -71,14 +71,12 @@ function stageView(
   const area = sceneArea(scene, size, density);
   const layout = layOutScene(scene, area, density);
   const {
-    form: sizeClass, // the size class of the servers' cards
-    letter: nextMessageBox,
-    piles: stacks, // one stack of messages for each sender and receiver
-    marks: markers, // symbols for the messages other than the next one
-    isBrief: omitsPayloads,
+    // the size class of the servers' cards
+
+    // one stack of messages for each sender and receiver
+    // symbols for the messages other than the next one
+    isBrief,
   } = layout;
-  const { link: connectionHandlers } = handlers;
-  const { isBelow: bannerReplacesLegend } = area;
   // A scene can outline two groups of voters, such as the quorums of two rounds.
   const inBothGroups = serversInBothGroups(scene);
   const style = `top:${rem(area.top)};height:${rem(area.height)}`;
@@ -87,8 +85,8 @@ function stageView(
     violationBannerView(scene, area),
     h(
       'div',
-      { class: `scene ${sizeClass}`, style },
-      connectionsView(scene, layout, area, connectionHandlers),
+      { class: `scene ${layout.form}`, style },
+      connectionsView(scene, layout, area, handlers.link),
       ...scene.servers.map((server) =>
         cardView(
           scene,
@@ -98,24 +96,24 @@ function stageView(
           handlers.server?.(server),
         ),
       ),
-      nextMessageBox === null ? null : nextMessageView(scene, nextMessageBox, handlers),
-      ...stacks.map((stack) => stackView(scene, stack, omitsPayloads, handlers)),
+      layout.letter === null ? null : nextMessageView(scene, layout.letter, handlers),
+      ...layout.piles.map((stack) => stackView(scene, stack, isBrief, handlers)),
       overflowCounterView(layout, handlers),
     ),
-    bannerReplacesLegend ? null : legendView(scene, inBothGroups, markers.length > 0),
+    area.isBelow ? null : legendView(scene, inBothGroups, layout.marks.length > 0),
   ];
 }
 
 function violationBannerView(
-  { alarm: violationText }: Scene,
-  { isBelow: isBelowScene, stripHeight }: SceneArea,
+  { alarm }: Scene,
+  { isBelow, stripHeight }: SceneArea,
 ): HTMLElement | null {
-  if (violationText === null) return null;
-  const style = isBelowScene ? null : `top:${rem(stripHeight)}`;
+  if (alarm === null) return null;
+  const style = isBelow ? null : `top:${rem(stripHeight)}`;
   return h(
     'p',
-    { class: isBelowScene ? 'violation-banner below' : 'violation-banner', role: 'alert', style },
-    violationText,
+    { class: isBelow ? 'violation-banner below' : 'violation-banner', role: 'alert', style },
+    alarm,
   );
 }
 
@@ -125,7 +123,7 @@ function nextMessageView(
   { message, ...box }: Box & { readonly message: SceneMessage },
   handlers: StageHandlers,
 ): HTMLElement {
-  const { type, id: proposalId, instance, says: text, from, to } = message;
+  const { type, id, instance, says, from, to } = message;
   return buttonOrDiv(
     handlers.message?.(message),
     {
@@ -134,24 +132,24 @@ function nextMessageView(
       'data-to': to,
       style: `${positionStyle(box)};${proposerHueStyle(scene, message)}`,
     },
-    h('b', `${formatMessageRoute(message)}  ${type} ${proposalId}`),
-    h('span', instance === '' ? null : `${instance}: `, colouredTextView(scene, text)),
+    h('b', `${formatMessageRoute(message)}  ${type} ${id}`),
+    h('span', instance === '' ? null : `${instance}: `, colouredTextView(scene, says)),
   );
 }
 
 /** Renders the messages from one sender to one receiver, and a counter of those that are hidden. */
 function stackView(
   scene: Scene,
-  { shown, rest: hidden, from, to, ...box }: MessageStack,
+  { shown, rest, from, to, ...box }: MessageStack,
   omitsPayloads: boolean,
   handlers: StageHandlers,
 ): HTMLElement {
   const route = `from ${from ?? 'a client'} to ${to}`;
   const key = `more ${from ?? ''}${to}`;
   const counter =
-    hidden.length === 0
+    rest.length === 0
       ? null
-      : buttonOrDiv(handlers.more?.(hidden, route, key), { class: 'more' }, `+${hidden.length}`);
+      : buttonOrDiv(handlers.more?.(rest, route, key), { class: 'more' }, `+${rest.length}`);
   return h(
     'div.message-stack',
     { style: positionStyle(box) },
@@ -175,7 +173,7 @@ function chipView(
   omitsPayloads: boolean,
   handlers: StageHandlers,
 ) {
-  const { name, type, id: proposalId, instance, carries: payload, to } = message;
+  const { name, type, id, instance, carries, to } = message;
   const isNext = scene.next === name;
   return buttonOrDiv(
     handlers.message?.(message),
@@ -188,18 +186,15 @@ function chipView(
     },
     h('span.to', `${formatMessageRoute(message)} `),
     `${type} `,
-    proposalId === '' ? null : h('b', `${proposalId} `),
-    omitsPayloads ? null : `${instance} ${payload}`.trim(),
+    id === '' ? null : h('b', `${id} `),
+    omitsPayloads ? null : `${instance} ${carries}`.trim(),
   );
 }
 
 /** Renders the counter of the messages that do not fit beside their connection. */
-function overflowCounterView(
-  { others: overflow }: SceneLayout,
-  handlers: StageHandlers,
-): HTMLElement | null {
-  if (overflow === null) return null;
-  const { messages, at } = overflow;
+function overflowCounterView({ others }: SceneLayout, handlers: StageHandlers): HTMLElement | null {
+  if (others === null) return null;
+  const { messages, at } = others;
   const props = handlers.more?.(messages, 'on other connections', 'more');
   return buttonOrDiv(
     props,
@@ -213,14 +208,14 @@ function overflowCounterView(
  * both groups.
  */
 function legendView(scene: Scene, inBothGroups: readonly Uid[], hasMarkers: boolean): HTMLElement {
-  const { groups, servers, enough: quorumLabel } = scene;
-  const items = groups.map(({ uids, owner: colourUid, label, isQuorum, kind }) =>
+  const { groups, servers, enough } = scene;
+  const items = groups.map(({ uids, owner, label, isQuorum, kind }) =>
     h(
       'span',
-      { class: `group ${kind}`, style: `--hue:${hueOf(servers, colourUid)}` },
+      { class: `group ${kind}`, style: `--hue:${hueOf(servers, owner)}` },
       h('i'),
       colouredTextView(scene, label),
-      `: ${uids.toSorted().join(' ')}${isQuorum && quorumLabel !== '' ? `, ${quorumLabel}` : ''}`,
+      `: ${uids.toSorted().join(' ')}${isQuorum && enough !== '' ? `, ${enough}` : ''}`,
     ),
   );
   const both = inBothGroups.toSorted().join(' and ');

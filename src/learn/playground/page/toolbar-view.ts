@@ -73,7 +73,7 @@ function rerenderingSelect(
 
 /** Renders the cluster settings: size, features, injected bug (the field `broken`) and seed. */
 export function clusterSettingsView(app: ExpertState): HTMLElement[] {
-  const { choice: settings } = app;
+  const { choice } = app;
   const counts = Array.from(
     { length: MAX_SERVERS },
     (_, index) => [`${index + 1}`, `${index + 1} server${index === 0 ? '' : 's'}`] as const,
@@ -90,19 +90,19 @@ export function clusterSettingsView(app: ExpertState): HTMLElement[] {
     ['store leaderless', 'leaderless key-value store (EPaxos)'],
   ] as const;
   const featureNames = ['store', 'leaderless', 'leases', 'members'] as const;
-  const features = featureNames.filter((name) => settings[name]).join(' ');
+  const features = featureNames.filter((name) => choice[name]).join(' ');
   const mode = features === '' ? 'plain' : features;
   const bugOptions = [
     ['', 'no bug'],
     ...ALL_BUGS.map(({ name }) => [name, `bug: ${name}`] as const),
   ] as const;
   return [
-    rerenderingSelect(app, 'servers', 'how many servers', counts, `${settings.servers}`, (value) =>
-      app.startCluster({ ...settings, broken: null, servers: Number(value) }),
+    rerenderingSelect(app, 'servers', 'how many servers', counts, `${choice.servers}`, (value) =>
+      app.startCluster({ ...choice, broken: null, servers: Number(value) }),
     ),
     rerenderingSelect(app, 'leases', 'cluster mode', modeOptions, mode, (value) => {
       app.startCluster({
-        ...settings,
+        ...choice,
         store: value.includes('store'),
         leaderless: value.includes('leaderless'),
         leases: value.includes('leases'),
@@ -115,8 +115,8 @@ export function clusterSettingsView(app: ExpertState): HTMLElement[] {
       'rules',
       'injected bug',
       bugOptions,
-      settings.broken?.name ?? '',
-      (value) => app.startCluster({ ...settings, broken: findBug(value) }),
+      choice.broken?.name ?? '',
+      (value) => app.startCluster({ ...choice, broken: findBug(value) }),
     ),
     seedView(app),
   ];
@@ -124,13 +124,13 @@ export function clusterSettingsView(app: ExpertState): HTMLElement[] {
 
 /** Renders the input for the random seed. The same seed gives the same run. */
 function seedView(app: ExpertState): HTMLElement {
-  const { choice: settings } = app;
+  const { choice } = app;
   const onSeedChange = (event: Event) => {
     const input = event.target as HTMLInputElement;
     const typed = input.value.trim();
     if (/^[0-9]*$/.test(typed))
-      return app.startCluster({ ...settings, seed: typed === '' ? null : typed });
-    input.value = settings.seed ?? '';
+      return app.startCluster({ ...choice, seed: typed === '' ? null : typed });
+    input.value = choice.seed ?? '';
     app.say(`the seed must be a number, not "${typed}"`);
   };
   return h('input.seed', {
@@ -140,7 +140,7 @@ function seedView(app: ExpertState): HTMLElement {
     placeholder: 'seed',
     inputmode: 'numeric',
     maxlength: 9,
-    value: settings.seed ?? '',
+    value: choice.seed ?? '',
     onchange: onSeedChange,
   });
 }

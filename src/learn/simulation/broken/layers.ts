@@ -497,8 +497,8 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     faults: [FAULT.lateDatagrams, FAULT.manyClients],
     replicaClass: class StampsOnArrival extends RenamesRequests(PlainReplica) {
       protected override replacementId(requestId: RequestId): RequestId {
-        const { client, number: counter } = parseRequestId(requestId);
-        return `${client}-${this.instanceNumber}-${counter}`;
+        const { client, number } = parseRequestId(requestId);
+        return `${client}-${this.instanceNumber}-${number}`;
       }
     },
   },
@@ -688,10 +688,10 @@ const EXPOSED_BY: Readonly<Record<string, Partial<Bug>>> = {
 };
 
 const ROLE_BUGS = BROKEN_RULES.flatMap((rules) => {
-  const { name, breaks: description, inRuns: invariantInSimulation } = rules;
-  const invariants = [invariantInSimulation ?? rules.invariant];
+  const { name, breaks, inRuns } = rules;
+  const invariants = [inRuns ?? rules.invariant];
   const replicaClass = withRules(PlainReplica, rules);
-  const definition = { description, invariants, replicaClass, ...EXPOSED_BY[name] };
+  const definition = { description: breaks, invariants, replicaClass, ...EXPOSED_BY[name] };
   return defineBugs(BASIC_CLUSTER, { [name]: definition });
 });
 

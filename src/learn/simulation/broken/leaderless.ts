@@ -222,10 +222,8 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   },
 ];
 
-export const LEADERLESS_BUGS = LEADERLESS_BUG_MIXINS.flatMap(
-  ({ breaking: addBug, name, ...settings }) => {
-    return defineBugs(['leaderless'], {
-      [name]: { ...settings, replicaClass: addBug(SmallLeaderlessReplica) },
-    });
-  },
-);
+export const LEADERLESS_BUGS = LEADERLESS_BUG_MIXINS.flatMap(({ breaking, name, ...settings }) => {
+  return defineBugs(['leaderless'], {
+    [name]: { ...settings, replicaClass: breaking(SmallLeaderlessReplica) },
+  });
+});

@@ -61,13 +61,13 @@ export const MEMBERSHIP_BUGS = defineBugs(REQUIRED_FEATURES, {
     replicaClass: class SnapshotWithoutMembers extends SmallMembersStoreReplica {
       protected override takeSnapshot(): SnapshotSource {
         // A snapshot is a header with the log's state (`chain`), and the store's data in pieces.
-        const { head: header } = super.takeSnapshot();
-        const { membership: _, ...chain } = header.chain;
+        const { head } = super.takeSnapshot();
+        const { membership: _, ...chain } = head.chain;
         const pieces = [...this.captureStatePieces()];
         const state = this.createStateBuilder();
         for (const piece of pieces) state.add(piece);
         const digest = combineDigests(digestOf(chain), state.digest);
-        return { head: { ...header, chain, digest }, pieces };
+        return { head: { ...head, chain, digest }, pieces };
       }
     },
     store: true,
@@ -90,8 +90,8 @@ export const MEMBERSHIP_BUGS = defineBugs(REQUIRED_FEATURES, {
     replicaClass: class NameGivenTwice extends MembersReplica {
       /** The bug: `used` should list every name ever used, but lists only the current members. */
       protected override get currentMembership() {
-        const { members, of: latestChangeInstance } = super.currentMembership;
-        return { members, of: latestChangeInstance, used: Object.keys(members) };
+        const { members, of } = super.currentMembership;
+        return { members, of, used: Object.keys(members) };
       }
     },
   },

@@ -60,7 +60,6 @@ class ExploredInstance extends LeaderlessInstance {
   get canonicalState(): unknown {
     const { state, proposer, learner, reportedDependencies } = this;
     // Each promise reports how its sender answered the pre-accept.
-    const { preAcceptRecordsByPromiser: reportsInPromises } = this;
     if (state.chosen !== null) return state.chosen;
     const sortedEntries = (map: ReadonlyMap<string, unknown> | null) => map && [...map].sort();
     const accepted = learner.state.acceptances
@@ -69,7 +68,7 @@ class ExploredInstance extends LeaderlessInstance {
     const { proposalId, highestNumber, proposedValue, highestAcceptedValue } = proposer.state;
     const isPreparing = proposalId !== null && proposedValue === null;
     const roundProgress = isPreparing
-      ? [sortedEntries(reportsInPromises), highestAcceptedValue]
+      ? [sortedEntries(this.preAcceptRecordsByPromiser), highestAcceptedValue]
       : proposedValue;
     const preAcceptReplies = this.hasPromised ? null : sortedEntries(reportedDependencies);
     return [state, proposalId, highestNumber, roundProgress, accepted, preAcceptReplies];
@@ -101,9 +100,9 @@ export class ExploredReplica extends Leaderless {
 
   protected override onInstanceCommitted(
     instanceNumber: number,
-    { placed: command, after: dependencies }: EpaxosLink,
+    { placed, after }: EpaxosLink,
   ): void {
-    this.facts.push(`#${instanceNumber} chosen ${JSON.stringify([command, dependencies])}`);
+    this.facts.push(`#${instanceNumber} chosen ${JSON.stringify([placed, after])}`);
   }
 
   protected override executeCommitted(instanceNumber: number, _: Command, version: number): void {
@@ -294,11 +293,11 @@ export class LeaderlessServers {
    * if the server may crash.
    */
   #internState(replica: ExploredReplica, disk: ServerState | null, turns: readonly Turn[]): number {
-    const { uid, executedInstanceCount: executedCount } = replica;
+    const { uid, executedInstanceCount } = replica;
     // `kept` is the part of the disk that holds the instances.
     const stored = this.#crashableUids.includes(uid) ? JSON.stringify(disk?.kept) : '';
     const key = `${uid} ${replica.canonicalState} ${stored}`;
-    return this.#states.numberOf(key, () => ({ uid, turns, executedCount }));
+    return this.#states.numberOf(key, () => ({ uid, turns, executedCount: executedInstanceCount }));
   }
 
   #startReplica(

@@ -125,10 +125,11 @@ class Exploration {
     this.#crashableUids = scenario.mortal ?? [];
     this.#allowedRecovery = scenario.recovered;
     this.#maxStates = scenario.maxStates ?? MAX_STATES;
-    const { breaking: addBug, told: unprunedUids = [] } = scenario;
+    const { told = [] } = scenario;
     const uids = 'ABCDE'.slice(0, scenario.keys.length).split('');
-    const replicaClass = (addBug?.(ExploredReplica) ?? ExploredReplica) as typeof ExploredReplica;
-    this.#servers = new LeaderlessServers(uids, replicaClass, this.#crashableUids, unprunedUids);
+    const replicaClass = (scenario.breaking?.(ExploredReplica) ??
+      ExploredReplica) as typeof ExploredReplica;
+    this.#servers = new LeaderlessServers(uids, replicaClass, this.#crashableUids, told);
   }
 
   explore(): LeaderlessExploration {
@@ -144,15 +145,15 @@ class Exploration {
     const search = new BreadthFirstSearch(first, keyOf, this.#maxStates);
     let fullyExecutedStates = 0;
     for (const node of search) {
-      const { results, violation: why } = this.#facts.items[node.facts] as Facts;
-      if (why !== null) {
+      const { results, violation } = this.#facts.items[node.facts] as Facts;
+      if (violation !== null) {
         const steps = search.pathToCurrent((from) => this.#stepsFrom(from)).map(describeStep);
         const { states } = search.progress;
         return {
           states,
           isComplete: false,
           carriedOut: fullyExecutedStates,
-          violation: { why, steps },
+          violation: { why: violation, steps },
         };
       }
       // Each command yields two facts: it is chosen, and it is executed.

@@ -491,8 +491,8 @@ export class StoryActions {
 
   /** Prints a description of a server's disk. */
   showDisk(uid: Uid): void {
-    const { words: description } = this.machine(uid).disk;
-    this.#note(`${uid} has ${description}`);
+    const { words } = this.machine(uid).disk;
+    this.#note(`${uid} has ${words}`);
   }
 
   listInFlight(): void {

@@ -27,7 +27,7 @@ export type { Line } from './actions.ts';
 
 /** The usage and description of each command, for help texts. */
 export const COMMANDS: readonly (readonly [usage: string, description: string])[] = GRAMMAR.map(
-  ({ usage, does: description }) => [usage, description],
+  ({ usage, does }) => [usage, does],
 );
 
 /** One command of a story, and what happened when it ran. */
@@ -131,12 +131,10 @@ export class StoryInterpreter extends StoryActions {
   }
 
   #dispatch(command: string): readonly Line[] {
-    for (const { pattern, act: runCommand } of GRAMMAR) {
+    for (const { pattern, act } of GRAMMAR) {
       const match = pattern.exec(command);
       if (match === null) continue;
-      return this.captureOutput(() =>
-        runCommand(this, match[1] ?? '', match[2] ?? '', match[3] ?? ''),
-      );
+      return this.captureOutput(() => act(this, match[1] ?? '', match[2] ?? '', match[3] ?? ''));
     }
     throw new Error(`"${command}" is not a story command${capitalisationHint(command)}`);
   }

@@ -196,7 +196,6 @@ export class StoryView {
 
 function describeVerdict(story: StoryData): [state: 'passed' | 'failed', text: string] {
   if ('error' in story) return ['failed', `✗ The story cannot run. ${story.error}`];
-  const { verdict: failureMessage } = story;
-  if (failureMessage !== null) return ['failed', failureMessage];
+  if (story.verdict !== null) return ['failed', story.verdict];
   return ['passed', '✓ No invariant is violated, and the output is as recorded.'];
 }

@@ -32,16 +32,16 @@ export class OutputStacks {
    * Returns the call stack for a line of output, innermost frame first. `firstEvent` is the event
    * that began the line, or null if the line does not come from a server.
    */
-  stackOf({ stamp: firstEvent }: Line): CodeLocation[] {
-    const turn = firstEvent === null ? [] : (this.#turns.get(turnKey(firstEvent)) ?? []);
-    const index = turn.indexOf(firstEvent as TraceEvent);
+  stackOf({ stamp }: Line): CodeLocation[] {
+    const turn = stamp === null ? [] : (this.#turns.get(turnKey(stamp)) ?? []);
+    const index = turn.indexOf(stamp as TraceEvent);
     const [event, ...later] = index < 0 ? [] : turn.slice(index);
     if (event === undefined) return [];
     if (event.event === 'receive') return this.#stackOfArrival(event, event.message, later[0]);
     if (event.event === 'recall') {
       // A request that arrived too early and was buffered is handled now.
-      const { question: request } = event;
-      return this.#stackOfArrival(event, request, later[0]);
+      const { question } = event;
+      return this.#stackOfArrival(event, question, later[0]);
     }
     const isOwnPromise = event.event === 'promise' && event.to === event.server;
     if (!isOwnPromise && event.event !== 'accept') return this.#causeFinder.findForEvent(event);

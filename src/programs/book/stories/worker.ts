@@ -95,10 +95,10 @@ function mergeOutputs(story: string, outputs: readonly StoryLine[][]): StoryLine
     else if (trimmed.startsWith('#')) add('comment', text);
     else {
       add('command', text);
-      const { value: output } = remaining.next();
-      if (output === undefined) break;
+      const { value } = remaining.next();
+      if (value === undefined) break;
       add('separator', '----');
-      for (const line of output) lines.push(line);
+      for (const line of value) lines.push(line);
     }
   }
   return lines;
