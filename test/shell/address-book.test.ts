@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
-import { suite, test } from 'node:test';
+import { suite, type TestContext, test } from 'node:test';
 import { LOOPBACK } from '../../src/programs/common/free-port.ts';
 import { formatAddress, parseCluster } from '../../src/shell/config/cluster-file.ts';
 import {
@@ -70,6 +70,21 @@ function openBook(
   return { book, hosts, lookups, reports, advance, addresses };
 }
 
+/** Makes every name lookup fail, without asking a resolver, in the programs that `t` starts. */
+function failNameLookups(t: TestContext): void {
+  const preload = `
+    import dns from 'node:dns/promises';
+    import { syncBuiltinESMExports } from 'node:module';
+    dns.lookup = async (host) => { throw new Error('getaddrinfo ENOTFOUND ' + host); };
+    syncBuiltinESMExports();`;
+  const before = process.env['NODE_OPTIONS'] ?? '';
+  const url = `data:text/javascript,${encodeURIComponent(preload)}`;
+  process.env['NODE_OPTIONS'] = `${before} --import="${url}"`;
+  t.after(() => {
+    process.env['NODE_OPTIONS'] = before;
+  });
+}
+
 suite('A cluster of real servers', () => {
   test('keeps serving if one server’s host does not resolve, and reports it', async (t) => {
     const cluster = await prepareCluster(t);
@@ -77,6 +92,7 @@ suite('A cluster of real servers', () => {
     const b = cluster.server('B');
     const hosts = { A: `${LOOPBACK}:${a.port}`, B: `${LOOPBACK}:${b.port}`, C: 'c.invalid:1' };
     writeFileSync(cluster.clusterFile, JSON.stringify(hosts));
+    failNameLookups(t);
     await Promise.all([a.start(), b.start()]);
     const flags = ['--wait', '--cluster', cluster.clusterFile];
     const { code, stdout } = await run('client.ts', 'A', 'hello', ...flags);
@@ -91,7 +107,7 @@ suite('A cluster of real servers', () => {
     assert.match(unwrapped, /✗C .* the host of server C is not resolved/);
     assert.match(
       unwrapped,
-      / address .*the host c\.invalid of server C cannot be resolved: .* in [0-9]+ s/,
+      / address .*the host c\.invalid of server C cannot be resolved: .*ENOTFOUND.* in [0-9]+ s/,
     );
   });
 

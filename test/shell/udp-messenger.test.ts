@@ -163,12 +163,15 @@ for (const Messenger of [LocalMessenger, UdpMessenger]) {
     });
 
     test('survives a failed send, and traces the datagram as lost', async (t) => {
-      // A broadcast needs a permission that this socket does not have.
-      const broadcastAddress = '255.255.255.255:1';
-      const { messenger, events, waitForEvents } = await openA(t, broadcastAddress, { Messenger });
-      for (const client of [`${HOST}:${await freePort()}`, broadcastAddress])
-        messenger.reply(client, CHOSEN);
+      const peer = `${HOST}:${(await openPeer(t)).port}`;
+      const { messenger, events, waitForEvents } = await openA(t, peer, { Messenger });
+      messenger.reply(peer, CHOSEN);
+      const send = t.mock.method(Socket.prototype, 'send', (...args: unknown[]) => {
+        setImmediate(args.at(-1) as (error: Error) => void, new Error('send EACCES'));
+      });
+      messenger.reply(peer, CHOSEN);
       messenger.send(['B'], HELLO);
+      send.mock.restore();
       await waitForEvents('lost', 2);
       const lost = events.flatMap((event) =>
         event.event === 'lost' ? [[event.to, event.seq]] : [],
