@@ -1,7 +1,7 @@
 /** Compatibility entry point: the replica classes that programs extend. */
-import './old-hooks.ts'; // lets subclasses override methods under their deprecated names
+import './legacy/old-hooks.ts'; // lets subclasses override methods under their deprecated names
 import { LeaderlessReplica } from '../beyond/leaderless/replicas.ts';
-import { CallbackReads, StoreSize } from './leaderless/removed-hooks.ts';
+import { CallbackReads, StoreSize } from './legacy/leaderless/removed-hooks.ts';
 
 export * from '../beyond/leaderless/replicas.ts';
 export * from '../beyond/store/replicas.ts';

@@ -3,7 +3,7 @@
  * also declares the old names of the methods that subclasses override (`OldHooks`).
  */
 import { UpdateQueue as CurrentUpdateQueue } from '../update-queue.ts';
-import type { OldHooks } from './old-hooks.ts';
+import type { OldHooks } from './legacy/old-hooks.ts';
 
 export * from '../update-queue.ts';
 

@@ -1,2 +1,2 @@
 /** @deprecated An old path, which custom servers written for an earlier release import. */
-export * from '../exports/shell/program.ts';
+export * from '../exports/legacy/shell/program.ts';

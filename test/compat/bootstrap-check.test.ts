@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import type { Uid } from '../../src/composable-paxos.ts';
-import { Witness } from '../../src/exports/shell/witness.ts';
+import { Witness } from '../../src/exports/legacy/shell/witness.ts';
 import { openSocket } from '../../src/shell/net/udp-socket.ts';
 import { freePort, temporaryDirectory } from '../support/processes.ts';
 

@@ -1,8 +1,8 @@
 /** Tests that a subclass of `LocalMessenger`, as written for version 1.2, still works. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Carrier, LocalPost } from '../../src/exports/shell/loopback-transport.ts';
-import { LocalMessenger, UdpMessenger } from '../../src/exports/shell/messengers.ts';
+import { type Carrier, LocalPost } from '../../src/exports/legacy/shell/loopback-transport.ts';
+import { LocalMessenger, UdpMessenger } from '../../src/exports/legacy/shell/messengers.ts';
 import type { PeerMessage } from '../../src/messages.ts';
 import { addressOf, type Cluster } from '../../src/shell/config/cluster.ts';
 import { parseCluster } from '../../src/shell/config/cluster-file.ts';

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { suite, test } from 'node:test';
 import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
-import { aliasMembers } from '../../src/exports/alias-members.ts';
-import '../../src/exports/hook-aliases.ts';
-import { RENAMED_REPLICA_MEMBERS } from '../../src/exports/old-replica-members.ts';
-import { OLD_LABELS } from '../../src/exports/simulation/old-situations.ts';
+import { aliasMembers } from '../../src/exports/legacy/alias-members.ts';
+import '../../src/exports/legacy/hook-aliases.ts';
+import { RENAMED_REPLICA_MEMBERS } from '../../src/exports/legacy/old-replica-members.ts';
+import { OLD_LABELS } from '../../src/exports/legacy/simulation/old-situations.ts';
 import { LEADERLESS_SITUATIONS } from '../../src/learn/simulation/leaderless-situations.ts';
 import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import {

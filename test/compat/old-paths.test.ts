@@ -23,7 +23,7 @@ function isPacked(path: string): boolean {
   }
 }
 
-for (const release of ['627b37e', '80536e9', '3fe5297']) {
+for (const release of ['627b37e', '80536e9', '3fe5297', 'dc47437d']) {
   test(`every source path of ${releaseName(release)} resolves to a file of the package`, () => {
     const paths = readSourceFile(`test/earlier/${release}/paths.txt`).trim().split('\n');
     assert.deepEqual(

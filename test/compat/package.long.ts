@@ -140,7 +140,10 @@ suite('The installed npm package', () => {
 
   test('still exports every type and value of version 1.0 from the same path', async () => {
     const names = readFileSync(join(PROJECT, 'test', 'earlier', 'b0a1f58', 'exports.ts'), 'utf8');
-    const paths = names.replaceAll(/'[./]+\/src\/exports\/(.*)\.ts'/g, `'${PACKAGE_NAME}/$1'`);
+    const paths = names.replaceAll(
+      /'[./]+\/src\/exports\/(?:legacy\/)?(.*)\.ts'/g,
+      `'${PACKAGE_NAME}/$1'`,
+    );
     writeFileSync(join(appDirectory, 'exports.ts'), paths);
     const config = { compilerOptions: { noEmit: true }, files: ['exports.ts'] };
     writeFileSync(join(appDirectory, 'tsconfig.json'), JSON.stringify(config));

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { suite, test } from 'node:test';
-import { isKnock, knock } from '../../src/exports/shell/knock.ts';
+import { isKnock, knock } from '../../src/exports/legacy/shell/knock.ts';
 import { openSocket } from '../../src/shell/net/udp-socket.ts';
 import { freePort } from '../support/processes.ts';
 

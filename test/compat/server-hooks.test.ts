@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readServerOptions } from '../../src/beyond/shell/server-options.ts';
-import { PlainServer } from '../../src/exports/shell/plain-server.ts';
-import { WholeServer } from '../../src/exports/shell/whole-server.ts';
+import { PlainServer } from '../../src/exports/legacy/shell/plain-server.ts';
+import { WholeServer } from '../../src/exports/legacy/shell/whole-server.ts';
 import type { Address } from '../../src/shell/config/cluster.ts';
 
 for (const Server of [PlainServer, WholeServer]) {

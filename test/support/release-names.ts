@@ -5,6 +5,7 @@ const RELEASE_NAMES: Readonly<Record<string, string>> = {
   b0a1f58: 'version 1.0',
   '80536e9': 'version 1.1',
   '3fe5297': 'version 1.2',
+  dc47437d: 'version 1.3',
 };
 
 /** Returns the name of the release that a folder or path in `test/earlier/` belongs to. */

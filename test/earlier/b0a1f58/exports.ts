@@ -81,6 +81,16 @@ export type {
   Timer,
 } from '../../../src/exports/environment.ts';
 export {
+  type Decision,
+  type DiskLoss,
+  type MembersEvent,
+  type Stamp,
+  type StoreEvent,
+  savedEvent,
+  type TraceEvent,
+  type WorldEvent,
+} from '../../../src/exports/legacy/trace/events.ts';
+export {
   HOLDER_WINDOW_MS,
   LEASE_WINDOW_MS,
   LOOK_EVERY_MS,
@@ -205,16 +215,6 @@ export {
   STATE_IS_MISSING,
 } from '../../../src/exports/state.ts';
 export { CatchUp } from '../../../src/exports/sync-strategy.ts';
-export {
-  type Decision,
-  type DiskLoss,
-  type MembersEvent,
-  type Stamp,
-  type StoreEvent,
-  savedEvent,
-  type TraceEvent,
-  type WorldEvent,
-} from '../../../src/exports/trace/events.ts';
 export {
   MAX_WAITING,
   MAX_WAITING_BYTES,

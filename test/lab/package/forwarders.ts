@@ -1,27 +1,27 @@
 /**
- * Generates `dist/paths/`, to which `package.json` maps every import of
- * `multi-paxos-example/src/….ts`. Each generated file re-exports one source file, so classes keep
- * their identity, and adds `@deprecated` aliases for the names that the file once had.
+ * Generates the folders to which the two wildcards in the `exports` of `package.json` lead. They
+ * contain only paths that a release has published, so a new source file is private.
  *
- * Three tables in `src/exports/` drive it. Their paths are relative to `src/`.
+ *   - `dist/paths/` serves `multi-paxos-example/src/…`. Each *forwarder* in it re-exports one
+ *     source file, so classes keep their identity, and adds the names that the file once had.
+ *   - `dist/old-entry-points/` serves each `multi-paxos-example/NAME` that is no longer documented.
  *
- *   - `old-paths.json` maps an import path to the file that serves it today.
- *   - `old-names.json` maps a file to its renamed exports: `"Old": "New"` for a value,
- *     `"type Old": "New"` for a type, and `"Old": "New from other/file.ts"` if it has also moved.
- *   - `old-members.json` maps a file to its classes, and each class to its renamed members. A file
- *     in `dist/members/` adds these aliases. Every forwarder that loads the class imports it.
+ * `src/exports/legacy/README.md` describes the tables. Their paths are relative to `src/`.
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join, posix, sep } from 'node:path';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join, posix } from 'node:path';
 import { PROJECT } from '../../support/project.ts';
 import { aliasCalls, classNameOf, readRenamedMembers } from './member-aliases.ts';
 
 const SOURCES = join(PROJECT, 'src');
+const TABLES = join(SOURCES, 'exports', 'legacy');
+/** The files of version 1.3, the last release that published all of `src/`. */
+const PUBLISHED_PATHS = join(PROJECT, 'test', 'earlier', 'dc47437d', 'paths.txt');
 
 /** The file that adds the aliases of a source file, where no table can describe them. */
 const HAND_WRITTEN_ALIASES: Readonly<Record<string, string>> = {
-  'replicated-value.ts': 'src/exports/hook-aliases.ts',
-  'learn/simulation/situations.ts': 'src/exports/simulation/old-situations.ts',
+  'replicated-value.ts': 'src/exports/legacy/hook-aliases.ts',
+  'learn/simulation/situations.ts': 'src/exports/legacy/simulation/old-situations.ts',
 };
 
 /** An export that was renamed or moved. */
@@ -47,32 +47,58 @@ export function readAliases(): ReadonlyMap<string, readonly Alias[]> {
   );
 }
 
-/** Writes a forwarder for every current and old path. Throws if a table names a missing file. */
-export function writeForwarders(): void {
-  const currentPaths = readdirSync(SOURCES, { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.ts'))
-    .map((name) => name.replaceAll(sep, '/'));
-  const targets = new Map(currentPaths.map((path) => [path, path]));
-  for (const [path, target] of readTable<string>('old-paths.json')) targets.set(path, target);
+/** Returns the file that serves each published path. */
+function readTargets(): ReadonlyMap<string, string> {
+  const paths = readFileSync(PUBLISHED_PATHS, 'utf8').trim().split('\n');
+  const targets = paths.map((line): [string, string] => {
+    const path = posix.relative('src', line);
+    const isInPlace = existsSync(join(SOURCES, path));
+    return [path, isInPlace ? path : path.replace(/^exports\//, 'exports/legacy/')];
+  });
+  return new Map([...targets, ...readTable<string>('old-paths.json')]);
+}
 
+/** Writes `dist/old-entry-points/`. Call it after compiling: it re-exports the compiled files. */
+export function writeOldEntryPoints(): void {
+  const { exports } = JSON.parse(readFileSync(join(PROJECT, 'package.json'), 'utf8'));
+  for (const [oldPath, target] of readTargets()) {
+    const [, name] = /^exports\/(.+)\.ts$/.exec(oldPath) ?? [];
+    const compiled = `dist/${target.replace(/\.ts$/, '.js')}`;
+    if (name === undefined || `./${name}` in exports) continue;
+    if (!existsSync(join(PROJECT, compiled))) continue;
+    for (const extension of ['js', 'ts']) {
+      const path = `dist/old-entry-points/${name}.${extension}`;
+      writeIfChanged(path, [`export * from '${specifier(path, compiled)}';`]);
+    }
+  }
+}
+
+/** Writes `dist/paths/`. Throws if the file that should serve a published path is missing. */
+export function writeForwarders(): void {
+  const targets = readTargets();
   const aliases = readAliases();
   const renamedMembers = readRenamedMembers();
   for (const file of [...targets.values(), ...aliases.keys(), ...renamedMembers.keys()]) {
     if (!existsSync(join(SOURCES, file))) {
-      throw new Error(`a table in src/exports/ names src/${file}, which does not exist`);
+      throw new Error(`src/${file} is published but missing: update the tables in ${TABLES}`);
     }
   }
   for (const [file, classes] of renamedMembers) {
     const path = membersPath(file);
     const classNames = [...new Set(Object.keys(classes).map(classNameOf))];
     writeIfChanged(path, [
-      `import { aliasMembers } from '${specifier(path, 'src/exports/alias-members.ts')}';`,
+      `import { aliasMembers } from '${specifier(path, 'src/exports/legacy/alias-members.ts')}';`,
       `import { ${classNames.join(', ')} } from '${specifier(path, `src/${file}`)}';`,
       ...aliasCalls(classes),
     ]);
   }
   for (const [oldPath, target] of targets) {
     const path = `dist/paths/${oldPath}`;
+    if (!target.endsWith('.ts')) {
+      // Data and pages cannot be re-exported, so they are copied.
+      writeIfChanged(path, [readFileSync(join(SOURCES, target), 'utf8').trimEnd()]);
+      continue;
+    }
     const loadedFiles = [...listLoadedFiles(target)];
     const aliasFiles = loadedFiles.filter((file) => renamedMembers.has(file)).map(membersPath);
     aliasFiles.push(...loadedFiles.flatMap((file) => HAND_WRITTEN_ALIASES[file] ?? []));
@@ -149,5 +175,5 @@ function reexportLines(path: string, target: string, aliases: readonly Alias[]):
 }
 
 function readTable<Value>(name: string): [string, Value][] {
-  return Object.entries<Value>(JSON.parse(readFileSync(join(SOURCES, 'exports', name), 'utf8')));
+  return Object.entries<Value>(JSON.parse(readFileSync(join(TABLES, name), 'utf8')));
 }

@@ -1,10 +1,10 @@
 /**
  * Generates the package's code for renamed class members, from `old-members.json` and
- * `old-replica-members.ts` in `src/exports/`. File names are relative to `src/`.
+ * `old-replica-members.ts` in `src/exports/legacy/`. File names are relative to `src/`.
  */
 import { readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
-import { RENAMED_REPLICA_MEMBERS } from '../../../src/exports/old-replica-members.ts';
+import { RENAMED_REPLICA_MEMBERS } from '../../../src/exports/legacy/old-replica-members.ts';
 import { PROJECT } from '../../support/project.ts';
 
 /** Current member names by their old names. */
@@ -17,7 +17,7 @@ const CLASS = /^( *)(?:export |return )(?:abstract )?class (\w+)\b(?![^\n]*\{\}$
 
 /** Reads `old-members.json`. Returns the renamed members of each file's classes. */
 export function readRenamedMembers(): ReadonlyMap<string, RenamesByClass> {
-  const text = readFileSync(join(PROJECT, 'src', 'exports', 'old-members.json'), 'utf8');
+  const text = readFileSync(join(PROJECT, 'src', 'exports', 'legacy', 'old-members.json'), 'utf8');
   return new Map(Object.entries<RenamesByClass>(JSON.parse(text)));
 }
 
@@ -38,7 +38,7 @@ export function classNameOf(key: string): string {
 export function compiledAliases(file: string): string {
   const classes = readRenamedMembers().get(file);
   if (classes === undefined) return '';
-  const path = posix.relative(posix.dirname(file), 'exports/alias-members.js');
+  const path = posix.relative(posix.dirname(file), 'exports/legacy/alias-members.js');
   return [`import { aliasMembers } from './${path}';`, ...aliasCalls(classes), ''].join('\n');
 }
 
