@@ -75,7 +75,10 @@ function failNameLookups(t: TestContext): void {
   const preload = `
     import dns from 'node:dns/promises';
     import { syncBuiltinESMExports } from 'node:module';
-    dns.lookup = async (host) => { throw new Error('getaddrinfo ENOTFOUND ' + host); };
+    dns.lookup = async (host) => {
+      if (host === '${LOOPBACK}') return [{ address: host }];
+      throw new Error('getaddrinfo ENOTFOUND ' + host);
+    };
     syncBuiltinESMExports();`;
   const before = process.env['NODE_OPTIONS'] ?? '';
   const url = `data:text/javascript,${encodeURIComponent(preload)}`;
