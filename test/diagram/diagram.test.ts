@@ -67,7 +67,7 @@ function formatCaptions({ phrases }: Row): string {
 function shownInBook(): string[] {
   const pages = ['src'].flatMap((name) =>
     readdirSync(join(PROJECT, name), { recursive: true, encoding: 'utf8' })
-      .filter((path) => path.endsWith('README.adoc'))
+      .filter((path) => path.endsWith('.adoc'))
       .map((path) => join(name, path)),
   );
   const book = ['README.adoc', ...pages].map((path) => readFileSync(join(PROJECT, path), 'utf8'));

@@ -4,6 +4,7 @@
  * reader keeps the files of earlier chapters. `NOT_RUN` lists the exceptions.
  */
 import assert from 'node:assert/strict';
+import { posix } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { BREAK_IT_LISTINGS, CHAPTERS, LISTINGS, readBookFile } from '../support/book.ts';
 import { ShellSession } from '../support/shell-session.ts';
@@ -43,10 +44,10 @@ const SPEEDUPS: readonly (readonly [RegExp, string])[] = [
 const SELF_CONTAINED =
   /^npm run (?:explore|simulate|chaos|lost-master|compare-strategies)\b|^node .* --test /;
 
-/** The pages in the README's tables of chapters, except those in `src/docs/`, which stand alone. */
+/** The pages in the README's tables of chapters, except the reference, whose pages stand alone. */
 const READING_ORDER = [...readBookFile('README.adoc').matchAll(/^\| link:(\S+\.adoc)\[/gm)]
   .map(([, page = '']) => page)
-  .filter((page) => !page.startsWith('src/docs/'));
+  .filter((page) => posix.dirname(page) !== 'src/docs');
 
 const start = (uids: string, flags = '') => {
   return [...uids].map((uid) => `node --import tsx server.ts ${uid}${flags}`);
@@ -66,6 +67,7 @@ const TRACED = [
   'node --import tsx server.ts C --trace c.ndjson',
   client('A hello --wait'),
 ];
+const STORES = start('ABC', ' --store --state-dir stores');
 const NEW_KEY = '(umask 077; openssl rand -hex 32 > ~/paxos.key)';
 
 /** The setup steps that a page describes only in prose, by page and by the command they precede. */
@@ -76,9 +78,13 @@ const SETUP_STEPS: Readonly<Record<string, Readonly<Record<string, readonly stri
       'curl -f --retry 99 --retry-delay 1 --retry-all-errors localhost:8001/health',
     ],
   },
-  'src/beyond/store/README.adoc': {
+  'src/docs/tutorial/store.adoc': {
     [client('A "set color blue" --wait')]: [START_B_C_LIKE_A],
+  },
+  'src/docs/tutorial/throughput.adoc': { [client('A --read --quorum "get color"')]: STORES },
+  'src/docs/tutorial/locks.adoc': {
     [client('--any --hold leader --for 3000 -- sh leader.sh one')]: [
+      ...STORES,
       `echo 'while sleep 1; do echo "$1 leads, token $LOCK_TOKEN"; done' > leader.sh`,
     ],
   },
@@ -140,9 +146,11 @@ const SETUP_STEPS: Readonly<Record<string, Readonly<Record<string, readonly stri
     'npm run journal -- journals/A.journal': [START_B_C_LIKE_A, client('A hello --wait')],
   },
   'src/learn/diagram/README.adoc': { 'npm run diagram -- a.ndjson b.ndjson c.ndjson': TRACED },
-  'src/learn/simulation/README.adoc': {
+  'src/docs/tutorial/real-faults.adoc': {
     'node --import tsx server.ts A --trace a.ndjson': [START_OVER],
     'rm state/B.json state/B.mark': stop('AB'),
+  },
+  'src/docs/tutorial/rejoining.adoc': {
     'rm state/B.json': [
       START_OVER,
       ...start('AB'),

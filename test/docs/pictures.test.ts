@@ -1,6 +1,6 @@
 /**
- * Checks the book's figures, `pictures/*.svg`, which are edited by hand. The light and the dark
- * version of a figure may differ only in their colours, and both must agree with the code.
+ * Checks the book's figures, `src/docs/pictures/*.svg`, which are edited by hand. The light and
+ * the dark version of a figure may differ only in their colours, and both must agree with the code.
  */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -22,7 +22,7 @@ import {
 } from '../support/browser.ts';
 import { projectUrl } from '../support/project.ts';
 
-const PICTURES = projectUrl('test/pictures/');
+const PICTURES = projectUrl('src/docs/pictures/');
 const textOf = (file: string) => readFileSync(new URL(file, PICTURES), 'utf8');
 const FILES = readdirSync(PICTURES);
 

@@ -173,14 +173,14 @@ test('every file path and identifier that the book mentions exists', () => {
   );
 });
 
-test('the store and leaderless pages each name every source file of their folder', () => {
+test('the map of the source names every file of parts II and III', () => {
   for (const folder of ['src/beyond/store', 'src/beyond/leaderless']) {
     const names = readdirSync(join(PROJECT, folder)).filter((name) => name.endsWith('.ts'));
-    const page = readBookFile(`${folder}/README.adoc`);
+    const page = readBookFile('src/README.adoc');
     assert.deepEqual(
-      names.filter((name) => !page.includes(`\`${name}\``)),
+      names.filter((name) => !page.includes(`link:${posix.relative('src', folder)}/${name}[`)),
       [],
-      `no row in ${folder}/README.adoc`,
+      `src/README.adoc has no row for these files of ${folder}`,
     );
   }
 });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
-import { MOVED_CHAPTERS } from '../../src/exports/moved-chapters.ts';
+import { MOVED_CHAPTERS } from '../../src/programs/common/moved-chapters.ts';
 import { parseChapter } from '../../src/programs/exercises/chapter.ts';
 import { asciiDocToText, stripInlineMarkup } from '../../src/programs/exercises/plain-text.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
@@ -174,17 +174,15 @@ suite('npm run exercises', { concurrency: true }, () => {
     assert.match(withAnswers, /^ {4}Answer: The second answer\.$/m);
   });
 
-  test('finds each chapter of an earlier release by its old path', async () => {
-    const [byOldPaths, byCurrentPaths] = await Promise.all([
-      run(PROGRAM, ...Object.keys(MOVED_CHAPTERS)),
-      run(PROGRAM, ...Object.values(MOVED_CHAPTERS)),
-    ]);
-    assert.deepEqual([byOldPaths.code, byOldPaths.stdout], [0, byCurrentPaths.stdout]);
-    // Teachers' scripts print these chapters alone, which fails if one has no exercise.
-    for (const name of ['leaderless', 'log', 'simulation', 'store']) {
-      const path = join(PROJECT, `${MOVED_CHAPTERS[`src/${name}/README.adoc`]}`);
-      assert.notDeepEqual(parseChapter(readText(path), path).exercises, [], path);
-    }
+  test('prints each exercise once if it is given all the paths of earlier releases', async () => {
+    const { code, stdout } = await run(PROGRAM, ...Object.keys(MOVED_CHAPTERS));
+    assert.deepEqual([code, stdout.match(/^[0-9]+\.\s/gm)?.length], [0, EXERCISES.length]);
+  });
+
+  test('prints all the chapters into which a page was split', async () => {
+    const { stdout } = await run(PROGRAM, 'src/log/README.adoc');
+    assert.match(stdout, /^A key-value store\n=.*^The log and its snapshots\n=/ms);
+    assert.doesNotMatch(stdout, /^Break it$/m);
   });
 
   test('rejects an empty or missing chapter or an unknown flag, and supports --help', async (t) => {

@@ -20,7 +20,7 @@ import { simulateStrategy } from '../support/strategies.ts';
 
 const ALTERNATIVES = ['TakingTurns', 'Gossip'];
 const CHAPTER_LISTINGS = LISTINGS.filter(
-  ({ chapter }) => chapter === 'src/learn/strategies/README.adoc',
+  ({ chapter }) => chapter === 'src/docs/tutorial/swap-a-strategy.adoc',
 );
 
 /** Returns `server.ts` after the change that the chapter shows for this strategy. */

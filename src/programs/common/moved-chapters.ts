@@ -1,0 +1,188 @@
+/**
+ * Where the pages and sections of earlier releases are today. The book's site redirects their URLs,
+ * and `npm run exercises` accepts their paths. All paths start at the project's root.
+ */
+
+export interface MovedChapter {
+  /** The page that replaces the old one, and has every anchor that `anchors` does not list. */
+  readonly page: string;
+  /** The new place of each other anchor, as `PATH` or `PATH#ANCHOR`. */
+  readonly anchors: Readonly<Record<string, string>>;
+}
+
+const TUTORIAL = 'src/docs/tutorial';
+
+/** Describes a page that has moved with all its anchors. */
+function wholePage(page: string): MovedChapter {
+  return { page, anchors: {} };
+}
+
+/** Describes anchors that have moved to `page`, and kept their names. */
+function movedTo(page: string, anchors: readonly string[]): MovedChapter['anchors'] {
+  return Object.fromEntries(anchors.map((anchor) => [anchor, `${page}#${anchor}`]));
+}
+
+const SIMULATION: MovedChapter = {
+  page: `${TUTORIAL}/break-it.adoc`,
+  anchors: {
+    ...movedTo(`${TUTORIAL}/real-faults.adoc`, ['weather', 'durable', 'amnesia', 'chaos']),
+    ...movedTo(`${TUTORIAL}/epaxos-in-practice.adoc`, ['outage']),
+    ...movedTo(`${TUTORIAL}/master-leases.adoc`, ['cut-off']),
+    ...movedTo(`${TUTORIAL}/rejoining.adoc`, ['amnesia-known']),
+    ...movedTo(`${TUTORIAL}/own-layer.adoc`, ['template']),
+    ...movedTo('src/programs/README.adoc', ['teachers']),
+  },
+};
+
+const STORE: MovedChapter = {
+  page: `${TUTORIAL}/store.adoc`,
+  anchors: {
+    ...movedTo(`${TUTORIAL}/log.adoc`, ['log', 'snapshots', 'memory']),
+    ...movedTo(`${TUTORIAL}/throughput.adoc`, [
+      'journal',
+      'batches',
+      'one-learner',
+      'window',
+      'quorum-reads',
+    ]),
+    ...movedTo(`${TUTORIAL}/locks.adoc`, ['locks', 'lock-commands', 'lock-end', 'tokens']),
+    ...movedTo(`${TUTORIAL}/members.adoc`, [
+      'preference',
+      'members',
+      'member-changes',
+      'together',
+      'simulate',
+      'production',
+    ]),
+    path: 'src/README.adoc#store',
+  },
+};
+
+const LEADERLESS: MovedChapter = {
+  page: `${TUTORIAL}/epaxos.adoc`,
+  anchors: {
+    ...movedTo(`${TUTORIAL}/epaxos-recovery.adoc`, ['recovery', 'circles', 'reads']),
+    ...movedTo(`${TUTORIAL}/epaxos-in-practice.adoc`, [
+      'overload',
+      'forgetting',
+      'cost',
+      'thrifty',
+      'others',
+    ]),
+    path: 'src/README.adoc#epaxos',
+  },
+};
+
+/** The moved pages, by their old paths. A page that has lost only some sections is its own `page`. */
+export const MOVED_CHAPTERS: Readonly<Record<string, MovedChapter>> = {
+  'README.adoc': {
+    page: 'README.adoc',
+    anchors: {
+      ...movedTo(`${TUTORIAL}/three-servers.adoc`, ['three-terminals']),
+      ...movedTo(`${TUTORIAL}/master-leases.adoc`, ['failover']),
+      ...movedTo(`${TUTORIAL}/algorithm.adoc`, ['algorithm', 'two-phases', 'stays']),
+      next: `${TUTORIAL}/three-servers.adoc`,
+      words: 'src/docs/glossary.adoc',
+    },
+  },
+  'src/README.adoc': {
+    page: 'src/README.adoc',
+    anchors: {
+      ...movedTo(`${TUTORIAL}/algorithm.adoc`, ['duel']),
+      ...movedTo(`${TUTORIAL}/acceptor.adoc`, [
+        'break-it',
+        'composable-paxos',
+        'quorums-and-proposal-ids',
+        'rule-quorum',
+        'acceptor',
+        'rule-promise',
+      ]),
+      ...movedTo(`${TUTORIAL}/proposer.adoc`, [
+        'proposer',
+        'rule-unique-id',
+        'rule-highest-id',
+        'learner',
+      ]),
+      ...movedTo(`${TUTORIAL}/chain.adoc`, [
+        'chain',
+        'replicated-value',
+        'save-before-you-answer',
+        'rule-save',
+        'ask-everyone-including-yourself',
+        'move-on',
+        'what-the-base-class-leaves-out',
+        'q-amnesia',
+      ]),
+      ...movedTo(`${TUTORIAL}/resolution.adoc`, [
+        'mixins',
+        'resolution-strategy',
+        'a-message-is-lost',
+        'two-proposers-duel',
+        'the-proposer-dies',
+      ]),
+      ...movedTo(`${TUTORIAL}/catch-up.adoc`, ['sync-strategy', 'update-queue']),
+      ...movedTo(`${TUTORIAL}/server.adoc`, ['server', 'loop', 'outside']),
+      ...movedTo(`${TUTORIAL}/master-leases.adoc`, [
+        'master-strategy',
+        'electing-a-master',
+        'skipping-the-first-phase',
+        'old-lease',
+        'lost-master',
+        'mixed',
+      ]),
+      ...movedTo(`${TUTORIAL}/clients.adoc`, [
+        'client-answers',
+        'a-write-takes-effect-once',
+        'a-read-is-never-stale',
+        'forwarding',
+      ]),
+      ...movedTo(`${TUTORIAL}/rejoining.adoc`, ['rejoin']),
+      ...movedTo(`${TUTORIAL}/own-layer.adoc`, ['own-layer', 'package']),
+      ...movedTo(`${TUTORIAL}/questions.adoc`, [
+        'uses',
+        'two-phase-commit',
+        'majority-reads',
+        'odd-sizes',
+        'partition',
+        'byzantine',
+        'names',
+        'ancestor',
+        'reading',
+      ]),
+      questions: `${TUTORIAL}/questions.adoc`,
+    },
+  },
+  'src/learn/invent/README.adoc': {
+    page: `${TUTORIAL}/invent-it.adoc`,
+    anchors: {
+      ...movedTo(`${TUTORIAL}/own-rules.adoc`, [
+        'flexible',
+        'verdicts',
+        'pure',
+        'logging',
+        'checker',
+        'servers',
+      ]),
+    },
+  },
+  'src/learn/simulation/README.adoc': SIMULATION,
+  'src/learn/strategies/README.adoc': wholePage(`${TUTORIAL}/swap-a-strategy.adoc`),
+  'src/learn/conformance/README.adoc': wholePage(`${TUTORIAL}/build-it.adoc`),
+  'src/beyond/store/README.adoc': STORE,
+  'src/beyond/leaderless/README.adoc': LEADERLESS,
+  'src/diagram/README.adoc': wholePage('src/learn/diagram/README.adoc'),
+  'src/leaderless/README.adoc': LEADERLESS,
+  'src/log/README.adoc': STORE,
+  'src/node/README.adoc': wholePage('src/docs/operations.adoc'),
+  'src/node/http/README.adoc': wholePage('src/beyond/http/README.adoc'),
+  'src/playground/README.adoc': wholePage('src/learn/playground/README.adoc'),
+  'src/simulation/README.adoc': SIMULATION,
+  'src/store/README.adoc': STORE,
+  'src/store/keeping-a-cluster.adoc': wholePage('src/docs/operations.adoc'),
+  'src/beyond/store/keeping-a-cluster.adoc': wholePage('src/docs/operations.adoc'),
+  'src/shell/README.adoc': wholePage('src/docs/operations.adoc'),
+  'src/shell/containers.adoc': wholePage('src/docs/containers.adoc'),
+  'test/README.adoc': wholePage('.github/CONTRIBUTING.adoc'),
+  'test/formats.adoc': wholePage('src/docs/compatibility.adoc'),
+  'test/platforms.adoc': wholePage('src/docs/platforms.adoc'),
+};
