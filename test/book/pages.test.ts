@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { diffLines } from '../../src/programs/book/line-diff.ts';
 import { LiveSite } from '../../src/programs/book/live-site.ts';
 import { writeOutputDirectory } from '../../src/programs/book/output-directory.ts';
-import { search } from '../../src/programs/book/page/search.ts';
+import { SearchIndex } from '../../src/programs/book/page/search.ts';
 import { ProjectFiles } from '../../src/programs/book/project-files.ts';
 import { locateChange, locateQuotation } from '../../src/programs/book/quotation.ts';
 import { readNavigation } from '../../src/programs/book/render/navigation.ts';
@@ -20,9 +20,9 @@ const README = `= Small book
 [#chapters]
 == Chapters
 
-.Tutorial
+.Part I: Paxos
 |===
-| link:src/README.adoc[Read it] | The source.
+| link:src/README.adoc[1. Read it] | The source.
 |===
 
 .Reference
@@ -52,16 +52,16 @@ const siteOf = (root: string) => new Site(new ProjectFiles(root), null);
 
 test("the book's navigation lists pages in README order, then unlisted pages", async (t) => {
   const files = new ProjectFiles(createProject(t, { 'src/docs/extra.adoc': '= Extra\n' }));
-  const groups = readNavigation(await new Site(files, null).page('README.adoc'), files);
-  assert.deepEqual(groups, [
-    { title: '', chapters: [{ path: 'README.adoc', title: 'Introduction' }] },
-    { title: 'Tutorial', chapters: [{ path: 'src/README.adoc', title: 'Read it' }] },
-    {
-      title: 'Reference',
-      chapters: [{ path: '.github/CONTRIBUTING.adoc', title: 'Contributing' }],
-    },
-    { title: 'More pages', chapters: [{ path: 'src/docs/extra.adoc', title: 'Extra' }] },
-  ]);
+  const chapters = readNavigation(await new Site(files, null).page('README.adoc'), files);
+  assert.deepEqual(
+    chapters.map(({ group, part, title, path }) => [group, part, title, path]),
+    [
+      ['', null, 'Introduction', 'README.adoc'],
+      ['Part I: Paxos', 'I', '1. Read it', 'src/README.adoc'],
+      ['Reference', null, 'Contributing', '.github/CONTRIBUTING.adoc'],
+      ['More pages', null, 'Extra', 'src/docs/extra.adoc'],
+    ],
+  );
 });
 
 test('Site rewrites hyperlinks for the website, so .github/ becomes github/', async (t) => {
@@ -96,8 +96,9 @@ test('findProblems reports dead links, missing images and stale quotations', asy
 test('search finds word prefixes in pages and file headers, not in quiz answers', async (t) => {
   const page =
     '= Read it\n\nPlease.\n\n.Who wins?\n[%collapsible]\n====\nThe lease holder.\n====\n';
-  const index = await siteOf(createProject(t, { 'src/README.adoc': page })).searchIndex();
-  const urlsFor = (query: string) => search(index, query).map(({ entry }) => entry.url);
+  const site = siteOf(createProject(t, { 'src/README.adoc': page }));
+  const index = new SearchIndex(await site.searchIndex());
+  const urlsFor = (query: string) => index.search(query).map(({ entry }) => entry.url);
   assert.deepEqual(urlsFor('LEASE'), ['source.html#src/lease.ts']);
   assert.deepEqual(urlsFor('wins plea'), ['src/README.html']);
   assert.deepEqual(urlsFor('tests'), ['github/CONTRIBUTING.html#tests', 'index.html#chapters']);

@@ -107,7 +107,7 @@ suite('The static site, opened from file://', { skip }, () => {
   test('the Next link visits every chapter in order, and each fits a phone screen', async (t) => {
     const page = await open(t, fileUrl('index.html'), PHONE);
     const chapters: string[] = await page.evaluate(
-      `[...document.querySelectorAll('#book-navigation > ul > li > a')].map(({ href }) => href)`,
+      `[...document.querySelectorAll('#book-navigation > div > ul > li > a')].map(({ href }) => href)`,
     );
     assert.equal(chapters.pop(), fileUrl('source.html'));
     for (const chapter of chapters) {
@@ -128,7 +128,7 @@ suite('The static site, opened from file://', { skip }, () => {
     await assertAccessibleInBothThemes(page);
     await page.keyboard.press('/');
     await page.keyboard.type('xyloph');
-    await page.waitForSelector('#book-results mark:text-is("xyloph")');
+    await page.waitForSelector('#book-results mark:text-is("xylophone")');
     await assertAccessibleInBothThemes(page);
     await page.keyboard.press('Enter');
     await page.waitForURL(fileUrl(SAMPLE_PAGE));
@@ -320,5 +320,8 @@ test('book explains what to install if its development dependencies are missing'
   fs.renameSync(installed, checkout);
   const inCheckout = await startBook(checkout, '--port', '0').end();
   assert.equal(inCheckout.code, 1);
-  assert.match(inCheckout.stderr, /missing: @asciidoctor\/core, shiki\n.*npm ci --include=dev/);
+  assert.match(
+    inCheckout.stderr,
+    /missing: @asciidoctor\/core, minisearch, shiki\n.*npm ci --include=dev/,
+  );
 });

@@ -14,7 +14,7 @@ import { checkOutputDirectory, writeOutputDirectory } from './output-directory.t
 
 const PROJECT = join(import.meta.dirname, '..', '..', '..');
 const DEFAULT_PORT = 7_280;
-const DEVELOPMENT_DEPENDENCIES = ['@asciidoctor/core', 'shiki'];
+const DEVELOPMENT_DEPENDENCIES = ['@asciidoctor/core', 'minisearch', 'shiki'];
 
 const HELP = `
 While the book is served, edit a source file: the open page shows your change, reruns the story

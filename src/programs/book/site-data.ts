@@ -50,9 +50,11 @@ export interface SearchEntry {
   /** The URL, relative to the site's root. */
   readonly url: string;
   readonly title: string;
-  /** The title of the page that has the section, or null for a source file. */
-  readonly page: string | null;
+  /** Where the entry is in the book, such as "Part I · 4. The acceptor". */
+  readonly origin: string;
   readonly text: string;
+  /** The factor by which the search multiplies the entry's score. */
+  readonly weight: number;
 }
 
 /**

@@ -79,7 +79,9 @@ export class Site {
 
   async searchIndex(): Promise<SearchEntry[]> {
     const entries = [];
-    for (const page of await this.allPages()) entries.push(...(await indexPage(page)));
+    for (const chapter of readNavigation(await this.page(README), this.#files)) {
+      entries.push(...(await indexPage(await this.page(chapter.path), chapter)));
+    }
     const sources = await this.listSources();
     return [...entries, ...sources.map((path) => indexSource(this.#files, path))];
   }

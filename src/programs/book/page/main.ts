@@ -7,9 +7,11 @@ import { PLAYGROUND_PAGE } from '../../../learn/playground/site-paths.ts';
 import { SOURCE_PAGE } from '../site-data.ts';
 import { addCopyButtons, centreDiagrams, indentWrappedLines, linkFileNames } from './article.ts';
 import { selectAll, siteUrl, WIDE_WINDOW } from './dom.ts';
+import { openLinkedAnswers } from './fragment.ts';
 import { watchForEdits } from './live.ts';
 import { setUpNavigation } from './navigation.ts';
 import { Pane } from './pane.ts';
+import { setUpPrinting } from './print.ts';
 import { setUpSearch } from './search-dialog.ts';
 import { applyTheme, setUpThemeButton } from './theme.ts';
 
@@ -33,6 +35,8 @@ document.addEventListener('DOMContentLoaded', () => {
   setUpThemeButton();
   setUpNavigation();
   setUpSearch();
+  setUpPrinting();
+  openLinkedAnswers();
   const pane = new Pane();
   openFragment(pane);
   addEventListener('hashchange', () => openFragment(pane));

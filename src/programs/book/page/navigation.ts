@@ -23,7 +23,11 @@ export function setUpNavigation(): void {
     setOpen(false);
     button.focus();
   });
-  navigation.scrollTop = (current?.offsetTop ?? 0) - navigation.clientHeight / 2;
+  // The list stays at its top if the current chapter and its sections fit there.
+  const item = current?.parentElement;
+  if (item && item.offsetTop + item.offsetHeight > navigation.clientHeight) {
+    navigation.scrollTop = item.offsetTop - navigation.clientHeight / 4;
+  }
   markSectionWhileScrolling(selectAll('a[href^="#"]', navigation));
 }
 
@@ -38,4 +42,5 @@ function markSectionWhileScrolling(links: readonly HTMLElement[]): void {
     for (const link of links) link.classList.toggle('reached', link === reached);
   };
   addEventListener('scroll', mark, { passive: true });
+  mark();
 }

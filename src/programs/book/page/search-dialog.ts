@@ -1,13 +1,14 @@
 /// <reference lib="dom" />
-/**
- * The search dialog. `/` or Ctrl-K opens the dialog, the arrow keys select a result, and Enter
- * opens the result. `h` creates an HTML element.
- */
+/** The search dialog. `/` or Ctrl-K opens it, arrow keys select a result, and Enter follows it. */
+import type { SearchEntry } from '../site-data.ts';
 import { closestTo, elementById, h, hasModifier, selectAll, siteUrl } from './dom.ts';
 import { loadSearchIndex } from './load-data.ts';
-import { type SearchResult, search, splitAtMatches } from './search.ts';
+import { SearchIndex, type SearchResult, snippetOf, splitAtMatches } from './search.ts';
 
 const MAX_RESULTS = 40;
+
+/** The index of each version of the entries. A served book loads new entries after an edit. */
+const indexes = new WeakMap<readonly SearchEntry[], SearchIndex>();
 
 export function setUpSearch(): void {
   const dialog = elementById('book-search') as HTMLDialogElement;
@@ -15,14 +16,15 @@ export function setUpSearch(): void {
   const open = () => {
     dialog.showModal();
     input.select();
-    void loadSearchIndex();
+    void prepareIndex();
   };
   elementById('book-open-search').addEventListener('click', open);
   document.addEventListener('keydown', (event) => {
     const isShortcut =
       (event.key === '/' && !hasModifier(event)) ||
       (event.key === 'k' && (event.ctrlKey || event.metaKey));
-    if (!isShortcut || dialog.open) return;
+    const isTyping = closestTo(event, 'input, textarea') !== null;
+    if (!isShortcut || isTyping || dialog.open) return;
     event.preventDefault();
     open();
   });
@@ -49,18 +51,31 @@ async function openFirstResult(input: HTMLInputElement): Promise<void> {
   selectAll('#book-results a')[0]?.click();
 }
 
+/** Resolves to null if the entries cannot be loaded. */
+async function prepareIndex(): Promise<SearchIndex | null> {
+  const entries = await loadSearchIndex();
+  if (entries === null) return null;
+  const index = indexes.get(entries) ?? new SearchIndex(entries);
+  indexes.set(entries, index);
+  return index;
+}
+
 async function showResults(input: HTMLInputElement): Promise<void> {
   const status = elementById('book-search-status');
   status.textContent = 'Searching…';
-  const index = await loadSearchIndex();
+  const index = await prepareIndex();
+  if (index === null) {
+    status.textContent = 'The search cannot be loaded. Check your connection, and reload the page.';
+    return;
+  }
   const query = input.value.trim();
-  const results = search(index ?? [], query);
-  const items = results.slice(0, MAX_RESULTS).map((result) => resultView(result, query));
-  elementById('book-results').replaceChildren(...items);
-  status.textContent =
-    index === null
-      ? 'The search index cannot be loaded. Check your connection, and reload the page.'
-      : describeCount(results.length, query);
+  const exact = index.search(query);
+  const results = exact.length > 0 ? exact : index.searchSimilar(query);
+  elementById('book-results').replaceChildren(...results.slice(0, MAX_RESULTS).map(resultView));
+  const isSimilar = results.length > exact.length;
+  status.textContent = isSimilar
+    ? 'No exact match. These results are similar:'
+    : describeCount(results.length, query);
 }
 
 function describeCount(count: number, query: string): string {
@@ -70,18 +85,16 @@ function describeCount(count: number, query: string): string {
   return count === 1 ? '1 result' : `${count} results`;
 }
 
-function resultView({ entry, snippet }: SearchResult, query: string): HTMLElement {
-  // `splitAtMatches` alternates between other text and matches, so the odd parts are the matches.
+function resultView(result: SearchResult): HTMLElement {
+  const { entry, terms } = result;
   const marked = (text: string) =>
-    splitAtMatches(text, query).map((part, index) => (index % 2 === 1 ? h('mark', part) : part));
-  // `entry.page` is the title of the page that contains the result, or null for a source file.
-  const origin = entry.page === entry.title ? 'Page' : (entry.page ?? 'Source file');
+    splitAtMatches(text, terms).map((part, index) => (index % 2 === 1 ? h('mark', part) : part));
   const link = h(
     'a',
     { href: siteUrl(entry.url) },
     h('strong', ...marked(entry.title)),
-    h('small', origin),
-    h('span', ...marked(snippet)),
+    h('small', entry.origin),
+    h('span', ...marked(snippetOf(result))),
   );
   return h('li', link);
 }

@@ -1,69 +1,126 @@
-/** Finds and ranks the results of a search in the documentation site. */
+/** The book's full-text search. MiniSearch finds and ranks the results. */
+import MiniSearch, { type Query, type SearchOptions } from 'minisearch';
 import type { SearchEntry } from '../site-data.ts';
+import { partsOf, splitAtWords, termOf, termsOf, wordsOf } from './search-terms.ts';
 
-const CHARS_BEFORE_MATCH = 50;
-const SNIPPET_CHARS = 190;
-const TITLE_SCORE = 20;
-const PHRASE_SCORE = 10;
-/** At most this many occurrences of a word count, so that long sections do not rank too high. */
-const MAX_COUNTED_MATCHES = 8;
-/** A documentation page ranks above a source file's header comment that matches equally well. */
-const SOURCE_WEIGHT = 0.4;
+const TITLE_BOOST = 2;
+/** Boosts an entry that has the query's words next to each other. */
+const PHRASE_BOOST = 3;
+const MIN_PREFIX_LENGTH = 3;
+/** The share of a term's letters that may be mistyped, if the query has no exact result. */
+const FUZZINESS = 0.25;
+const WORDS_BEFORE_MATCH = 8;
+const SNIPPET_WORDS = 32;
+const QUOTED_PHRASE = /["“„«](.+?)["”“»]/g;
+/** The words that make a query a question. A result need not have them. */
+const STOP_WORDS = new Set(
+  wordsOf(
+    "a an the is are do does doesn't don't can i to of in it what when where which who why how",
+  ).map(termOf),
+);
 
 export interface SearchResult {
   readonly entry: SearchEntry;
-  /** The text around the first match. */
-  readonly snippet: string;
+  /** The terms of the entry that match the query. */
+  readonly terms: readonly string[];
 }
 
-/** Returns the entries that have every word of the query, the best first. */
-export function search(index: readonly SearchEntry[], query: string): SearchResult[] {
-  const words = wordsOf(query);
-  if (words.length === 0) return [];
-  const patterns = words.map((word) => patternFor([word]));
-  const phrase = patternFor([words.join(' ')]);
-  const scored = index.map((entry) => ({ entry, score: scoreOf(entry, patterns, phrase) }));
-  return scored
-    .filter(({ score }) => score > 0)
-    .toSorted((a, b) => b.score - a.score)
-    .map(({ entry }) => {
-      const position = entry.text.search(phrase);
-      const first = position === -1 ? entry.text.search(patternFor(words)) : position;
-      return { entry, snippet: snippetAt(entry.text, first) };
-    });
-}
-
-/** Splits a text so that the parts at odd indexes are the matches of the query's words. */
-export function splitAtMatches(text: string, query: string): string[] {
-  return text.split(patternFor(wordsOf(query)));
-}
-
-function wordsOf(query: string): string[] {
-  return query.split(/\s+/).filter((word) => word !== '');
-}
-
-/** Matches only at the start of a word, so that "lease" does not find "please". */
-function patternFor(words: readonly string[]): RegExp {
-  const escaped = words.map((word) => word.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&'));
-  return new RegExp(`(?<![\\p{L}\\p{N}])(${escaped.join('|')})`, 'giu');
-}
-
-function scoreOf(entry: SearchEntry, patterns: readonly RegExp[], phrase: RegExp): number {
-  const { title, text, page } = entry;
-  const scores = patterns.map((pattern) => {
-    const count = Math.min(MAX_COUNTED_MATCHES, text.match(pattern)?.length ?? 0);
-    return count + (title.search(pattern) === -1 ? 0 : TITLE_SCORE);
+export class SearchIndex {
+  readonly #entries: ReadonlyMap<string, SearchEntry & { readonly phrases: string }>;
+  readonly #index = new MiniSearch<SearchEntry>({
+    idField: 'url',
+    fields: ['title', 'text'],
+    tokenize: wordsOf,
+    processTerm: termsOf,
+    searchOptions: {
+      // A query's words are already terms when MiniSearch gets them.
+      processTerm: (term) => term,
+      prefix: (term) => term.length >= MIN_PREFIX_LENGTH,
+      boost: { title: TITLE_BOOST },
+    },
   });
-  if (scores.includes(0)) return 0;
-  const phraseScore = text.search(phrase) === -1 ? 0 : PHRASE_SCORE;
-  const isSourceFile = page === null;
-  return scores.reduce((sum, n) => sum + n, phraseScore) * (isSourceFile ? SOURCE_WEIGHT : 1);
+
+  constructor(entries: readonly SearchEntry[]) {
+    this.#index.addAll(entries);
+    this.#entries = new Map(
+      entries.map((entry) => {
+        return [entry.url, { ...entry, phrases: phraseOf(entry.title) + phraseOf(entry.text) }];
+      }),
+    );
+  }
+
+  /** Returns the entries that have every word and every quoted phrase, the best first. */
+  search(query: string): SearchResult[] {
+    const quoted = [...query.matchAll(QUOTED_PHRASE)].map(([phrase]) => phraseOf(phrase));
+    return this.#search(query, {
+      combineWith: 'AND',
+      filter: ({ id }) => quoted.every((phrase) => this.#entries.get(id)?.phrases.includes(phrase)),
+    });
+  }
+
+  /** Returns the entries that have some of the words, or words like them, the best first. */
+  searchSimilar(query: string): SearchResult[] {
+    return this.#search(query, { combineWith: 'OR', fuzzy: FUZZINESS });
+  }
+
+  #search(query: string, options: SearchOptions): SearchResult[] {
+    const words = keywordsOf(query);
+    const phrase = phraseOf(words.join(' '));
+    const boostDocument = (url: string) => {
+      const { weight = 0, phrases = '' } = this.#entries.get(url) ?? {};
+      return weight * (phrases.includes(phrase) ? PHRASE_BOOST : 1);
+    };
+    const queries = words.map(queryFor);
+    const hits = this.#index.search({ queries }, { ...options, boostDocument });
+    return hits.flatMap(({ id, terms }) => {
+      const entry = this.#entries.get(id);
+      return entry === undefined ? [] : [{ entry, terms }];
+    });
+  }
 }
 
-function snippetAt(text: string, position: number): string {
-  const start =
-    position <= CHARS_BEFORE_MATCH ? 0 : text.lastIndexOf(' ', position - CHARS_BEFORE_MATCH) + 1;
-  const end = text.indexOf(' ', start + SNIPPET_CHARS);
-  const snippet = end === -1 ? text.slice(start) : `${text.slice(start, end)} …`;
-  return start === 0 ? snippet : `… ${snippet}`;
+function keywordsOf(query: string): string[] {
+  const words = wordsOf(query);
+  const keywords = words.filter((word) => !STOP_WORDS.has(termOf(word)));
+  return keywords.length > 0 ? keywords : words;
+}
+
+/** A compound word matches as a whole, or if all of its parts match. */
+function queryFor(word: string): Query {
+  const parts = partsOf(word);
+  if (parts.length === 1) return termOf(word);
+  return { combineWith: 'OR', queries: [termOf(word), { combineWith: 'AND', queries: parts }] };
+}
+
+/** Returns a text's terms between spaces, so that `includes` finds one phrase in another. */
+function phraseOf(text: string): string {
+  return ` ${wordsOf(text).flatMap(partsOf).join(' ')} `;
+}
+
+/** Splits a text so that the words with one of these terms are at the odd indexes. */
+export function splitAtMatches(text: string, terms: readonly string[]): string[] {
+  const pieces = [''];
+  for (const piece of splitAtWords(text)) {
+    if (termsOf(piece).some((term) => terms.includes(term))) pieces.push(piece, '');
+    else pieces[pieces.length - 1] += piece;
+  }
+  return pieces;
+}
+
+/** Returns the first passage of a result's text that has the most of its terms. */
+export function snippetOf({ entry, terms }: SearchResult): string {
+  const words = entry.text.split(' ');
+  const matches = words.map((word) => {
+    return wordsOf(word)
+      .flatMap(termsOf)
+      .filter((term) => terms.includes(term));
+  });
+  const counts = matches.map((match, index) => {
+    if (match.length === 0) return 0;
+    return new Set(matches.slice(index, index + WORDS_BEFORE_MATCH).flat()).size;
+  });
+  const start = Math.max(0, counts.indexOf(Math.max(...counts)) - WORDS_BEFORE_MATCH);
+  const end = start + SNIPPET_WORDS;
+  const snippet = words.slice(start, end).join(' ');
+  return `${start > 0 ? '… ' : ''}${snippet}${end < words.length ? ' …' : ''}`;
 }

@@ -1,15 +1,16 @@
-/**
- * The page template of the book (the documentation site): the header, the navigation, the links to
- * the previous and next chapter, the pane that shows source code or a story, and the search dialog.
- */
+/** The page template: the header, the sidebar, Previous and Next, the pane and the search dialog. */
 import { PLAYGROUND_PAGE, sitePathOf } from '../../../learn/playground/site-paths.ts';
 import { SOURCE_PAGE } from '../site-data.ts';
 import { attributes, escapeHtml, rootUrlOf } from './html.ts';
-import type { Chapter, ChapterGroup } from './navigation.ts';
+import { type Chapter, createChapter } from './navigation.ts';
 import { SOURCE_PAGE_TITLE } from './source-page.ts';
 
 export const SCRIPT = 'book.js';
 export const STYLE_SHEET = 'book.css';
+
+const SOURCE_LIST = createChapter(SOURCE_PAGE, SOURCE_PAGE_TITLE, 'Code');
+/** Captures the number, if any, and the rest of a title such as "4. The acceptor". */
+const NUMBERED_TITLE = /^(\d+\. )?(.*)/;
 
 export interface LayoutOptions {
   /** The page's path in the project, or `SOURCE_PAGE` for the source code browser. */
@@ -18,7 +19,7 @@ export interface LayoutOptions {
   readonly bookTitle: string;
   readonly html: string;
   readonly sections: readonly { readonly id: string; readonly title: string }[];
-  readonly navigation: readonly ChapterGroup[];
+  readonly navigation: readonly Chapter[];
   /** Whether the code pane starts open in wide windows. */
   readonly hasCode: boolean;
   /** The version of the project's files, for live reload. Null in a static build. */
@@ -44,7 +45,7 @@ export function renderLayout(options: LayoutOptions): string {
 <script src="${root}${SCRIPT}"></script>
 </head>
 <body>
-${renderHeader(root, bookTitle)}
+${renderHeader(root, options)}
 ${renderNavigation(root, options)}
 <main id="book-text">
 <article>
@@ -77,11 +78,15 @@ const FAVICON = `data:image/svg+xml,${encodeURIComponent(
     '<circle cx="12.5" cy="12" r="3.5" fill="#b8b8b8"/></svg>',
 )}`;
 
-function renderHeader(root: string, bookTitle: string): string {
+/** Where the sidebar is a drawer, the button that opens it names the current part and chapter. */
+function renderHeader(root: string, { navigation, path, bookTitle }: LayoutOptions): string {
+  const chapter = [...navigation, SOURCE_LIST].find((other) => other.path === path);
+  const group = `<small>${escapeHtml(chapter?.group || bookTitle)}</small>`;
   return `<header id="book-header">
 <a class="skip" href="#book-text">Skip to the text</a>
-<button type="button" id="book-menu" aria-label="Chapters" aria-controls="book-navigation"
- aria-expanded="false">${MENU_ICON}<span class="label">Chapters</span></button>
+<button type="button" id="book-menu" aria-controls="book-navigation" aria-expanded="false"
+>${MENU_ICON}<span class="unseen">Chapters:</span>
+<span class="place">${group} <b>${escapeHtml(chapter?.title ?? 'Chapters')}</b></span></button>
 <a class="brand" href="${root}index.html">${escapeHtml(bookTitle)}</a>
 <button type="button" id="book-open-search" aria-label="Search" aria-keyshortcuts="/"
 >${SEARCH_ICON}<span class="label">Search</span><kbd class="label">/</kbd></button>
@@ -101,29 +106,40 @@ function renderNavigation(root: string, { navigation, path, sections }: LayoutOp
     const isCurrent = chapter.path === path;
     const href = root + sitePathOf(chapter.path);
     const linkAttributes = attributes({ href, 'aria-current': isCurrent ? 'page' : null });
+    const [, number, name = ''] = NUMBERED_TITLE.exec(chapter.title) ?? [];
+    const label = (number ? `<span class="number">${number}</span>` : '') + escapeHtml(name);
     const outline = isCurrent && sections.length > 0 ? `<ul>${sectionItems.join('')}</ul>` : '';
-    return `<li><a${linkAttributes}>${escapeHtml(chapter.title)}</a>${outline}</li>`;
+    return `<li><a${linkAttributes}>${label}</a>${outline}</li>`;
   };
-  const code = { title: 'Code', chapters: [{ path: SOURCE_PAGE, title: SOURCE_PAGE_TITLE }] };
-  const groups = [...navigation, code].map(({ title, chapters }) => {
-    const heading = title === '' ? '' : `<p class="group">${escapeHtml(title)}</p>`;
-    return `${heading}<ul>${chapters.map(renderItem).join('\n')}</ul>`;
+  const chapters = [...navigation, SOURCE_LIST];
+  const groups = [...new Set(chapters.map(({ group }) => group))].map((group) => {
+    const heading = group === '' ? '' : `<p class="group">${escapeHtml(group)}</p>`;
+    const items = chapters.filter((chapter) => chapter.group === group).map(renderItem);
+    return `<div>${heading}<ul>${items.join('\n')}</ul></div>`;
   });
   return `<nav id="book-navigation" aria-label="Chapters">\n${groups.join('\n')}\n</nav>`;
 }
 
+/** Renders Previous and Next. If the next chapter is optional, a third link leads past it. */
 function renderNeighbours(root: string, { navigation, path }: LayoutOptions): string {
-  const chapters = navigation.flatMap((group) => group.chapters);
-  const index = chapters.findIndex((chapter) => chapter.path === path);
+  const index = navigation.findIndex((chapter) => chapter.path === path);
   if (index === -1) return '';
-  const renderLink = (chapter: Chapter | undefined, rel: string, label: string) => {
+  const renderLink = (chapter: Chapter | undefined, rel: string | null, label: string) => {
     if (chapter === undefined) return '';
+    const { group, isOptional, title } = chapter;
+    const isSameGroup = group === '' || group === navigation[index]?.group;
+    const note = isOptional ? ' (optional)' : isSameGroup ? '' : ` · ${escapeHtml(group)}`;
     const linkAttributes = attributes({ rel, href: root + sitePathOf(chapter.path) });
-    return `<a${linkAttributes}><small>${label}</small> ${escapeHtml(chapter.title)}</a>`;
+    return `<a${linkAttributes}><small>${label}${note}</small> ${escapeHtml(title)}</a>`;
   };
-  const previous = renderLink(chapters[index - 1], 'prev', 'Previous');
-  const next = renderLink(chapters[index + 1], 'next', 'Next');
-  return `<nav class="neighbours" aria-label="Previous and next chapter">${previous}${next}</nav>`;
+  const following = navigation.slice(index + 1);
+  const nextRequired = following.find(({ isOptional }) => !isOptional);
+  const links = [
+    renderLink(navigation[index - 1], 'prev', 'Previous'),
+    renderLink(following[0], 'next', 'Next'),
+    nextRequired === following[0] ? '' : renderLink(nextRequired, null, 'Skip ahead'),
+  ];
+  return `<nav class="neighbours" aria-label="Previous and next chapter">${links.join('')}</nav>`;
 }
 
 /**
@@ -148,7 +164,6 @@ const PANE = `<aside id="book-pane" aria-label="Source code">
 </div>
 </aside>`;
 
-/** The search dialog. A *file header* is the comment at the top of a source file. */
 const SEARCH_DIALOG = `<dialog id="book-search" aria-label="Search">
 <form method="dialog">${SEARCH_ICON}
 <input id="book-query" type="search" aria-label="Search pages and file headers"

@@ -9,16 +9,24 @@ export const README = 'README.adoc';
 const DOCUMENT_TITLE = /^= (.+)/m;
 /** Captures the file that an AsciiDoc link points to. */
 const LINK_TARGET = /\b(?:link|xref):([^[#]+)/;
+/** Captures the numeral of a table's title such as "Part II: a key-value store". */
+const PART_TITLE = /^Part ([IVX]+)\b/;
+const OPTIONAL_TITLE = /\boptional\b/i;
 
 export interface Chapter {
   readonly path: string;
+  /** The title as the README lists it. In the tutorial, it begins with the chapter's number. */
   readonly title: string;
+  /** The title of the chapter's table in the README, or '' if it has none. */
+  readonly group: string;
+  /** The Roman numeral of the tutorial's part, or null outside the tutorial. */
+  readonly part: string | null;
+  readonly isOptional: boolean;
 }
 
-export interface ChapterGroup {
-  /** The title of the group's table, or '' if it has none. */
-  readonly title: string;
-  readonly chapters: readonly Chapter[];
+export function createChapter(path: string, title: string, group: string): Chapter {
+  const part = PART_TITLE.exec(group)?.[1] ?? null;
+  return { path, title, group, part, isOptional: OPTIONAL_TITLE.test(group) };
 }
 
 /** The part of an Asciidoctor table cell that the site reads. */
@@ -37,23 +45,21 @@ export function bodyRowsOf(table: AbstractBlock): readonly (readonly TableCell[]
  * Returns every page once, in reading order. If no table lists the README, it comes first. Other
  * pages that no table lists come last.
  */
-export function readNavigation(readme: RenderedPage, files: ProjectFiles): ChapterGroup[] {
+export function readNavigation(readme: RenderedPage, files: ProjectFiles): Chapter[] {
   const unlisted = new Set(files.paths.filter(isPage));
-  const readRow = ([cell]: readonly TableCell[]): Chapter[] => {
-    const [, target] = LINK_TARGET.exec(cell?.source() ?? '') ?? [];
-    // A link of the form `<<id>>` has no target file: it points into the README itself.
-    const path = target === undefined ? README : readme.context.resolve(target);
-    const isLink = target !== undefined || cell?.source().startsWith('<<');
-    return isLink && unlisted.delete(path) ? [{ path, title: textOf(cell?.text ?? path) }] : [];
-  };
   const [section] = readme.document.findBy({ id: 'chapters' });
-  const groups = (section?.findBy({ context: 'table' }) ?? []).map((table) => {
-    return { title: textOf(table.title ?? ''), chapters: bodyRowsOf(table).flatMap(readRow) };
+  const listed = (section?.findBy({ context: 'table' }) ?? []).flatMap((table) => {
+    return bodyRowsOf(table).flatMap(([cell]) => {
+      const [, target] = LINK_TARGET.exec(cell?.source() ?? '') ?? [];
+      const path = readme.context.resolve(target ?? '');
+      if (!unlisted.delete(path)) return [];
+      return [createChapter(path, textOf(cell?.text ?? path), textOf(table.title ?? ''))];
+    });
   });
-  const start = unlisted.delete(README) ? [{ path: README, title: 'Introduction' }] : [];
+  const start = unlisted.delete(README) ? [createChapter(README, 'Introduction', '')] : [];
   const rest = [...unlisted].map((path) => {
-    return { path, title: DOCUMENT_TITLE.exec(files.readText(path))?.[1] ?? path };
+    const title = DOCUMENT_TITLE.exec(files.readText(path))?.[1] ?? path;
+    return createChapter(path, title, 'More pages');
   });
-  const all = [{ title: '', chapters: start }, ...groups, { title: 'More pages', chapters: rest }];
-  return all.filter(({ chapters }) => chapters.length > 0);
+  return [...start, ...listed, ...rest];
 }

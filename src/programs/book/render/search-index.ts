@@ -1,18 +1,15 @@
-/**
- * Builds the documentation site's search index: one entry per section of a page, and one per source
- * file, with the text of its header comment.
- */
+/** Collects the search's entries: each section of a page, and each source file's header comment. */
 import { type AbstractBlock, Block, ListItem } from '@asciidoctor/core';
 import { sitePathOf } from '../../../learn/playground/site-paths.ts';
 import type { ProjectFiles } from '../project-files.ts';
 import { type SearchEntry, SOURCE_PAGE } from '../site-data.ts';
 import { textOf } from './html.ts';
-import { bodyRowsOf } from './navigation.ts';
+import { bodyRowsOf, type Chapter } from './navigation.ts';
 import type { RenderedPage } from './render-page.ts';
 
 /** Captures the first doc comment of a file, if only a shebang and line comments precede it. */
 const LEADING_DOC_COMMENT = /^(?:(?:#!|\/\/).*\n)*\/\*\*([\s\S]*?)\*\//;
-/** Captures a first line that is a `#` comment, such as the title of a story (a test script). */
+/** Captures a first line that is a `#` comment, such as the title of a story. */
 const LEADING_HASH_COMMENT = /^#+ (.*)/;
 /** Matches the asterisk that starts a comment's line, and the marks for bold text and for code. */
 const COMMENT_MARKUP = /^ *\*|\*\*|`/gm;
@@ -20,24 +17,45 @@ const COMMENT_MARKUP = /^ *\*|\*\*|`/gm;
 const EMPHASIS = /(?<= )\*(\w[\w ]*)\*/g;
 const SENTENCE_BOUNDARY = /(?<=[.?]) (?=[A-Z])/;
 
+/** A term is taught where it first appears, so the pages that are read first weigh the most. */
+const WEIGHTS = { partOne: 1, optional: 0.6, reference: 0.45, laterPart: 0.3, source: 0.1 };
+
 /** Returns one entry for the page's introduction, and one for each of its sections. */
-export async function indexPage({ document, context, title }: RenderedPage) {
-  const url = sitePathOf(context.path);
-  const entries: SearchEntry[] = [{ url, title, page: title, text: await readOwnText(document) }];
+export async function indexPage(
+  { document, title }: RenderedPage,
+  chapter: Chapter,
+): Promise<SearchEntry[]> {
+  const url = sitePathOf(chapter.path);
+  const origin = chapter.part === null ? chapter.title : `Part ${chapter.part} · ${chapter.title}`;
+  const weight = weightOf(chapter);
+  const entries = [{ url, title, origin, text: await readOwnText(document), weight }];
   for (const section of document.findBy({ context: 'section' })) {
     if (section.level === 0) continue;
     entries.push({
       url: `${url}#${section.id}`,
       title: textOf(section.title ?? ''),
-      page: title,
+      origin,
       text: await readOwnText(section),
+      weight,
     });
   }
   return entries;
 }
 
+function weightOf({ part, isOptional }: Chapter): number {
+  if (part === null) return WEIGHTS.reference;
+  if (part !== 'I') return WEIGHTS.laterPart;
+  return isOptional ? WEIGHTS.optional : WEIGHTS.partOne;
+}
+
 export function indexSource(files: ProjectFiles, path: string): SearchEntry {
-  return { url: `${SOURCE_PAGE}#${path}`, title: path, page: null, text: readHeader(files, path) };
+  return {
+    url: `${SOURCE_PAGE}#${path}`,
+    title: path,
+    origin: 'Source file',
+    text: readHeader(files, path),
+    weight: WEIGHTS.source,
+  };
 }
 
 /** Returns a file's header comment as one line: its first doc comment, or a story's first line. */
