@@ -68,6 +68,7 @@ class StoryRunnerBuilder {
       write: false,
       bundle: true,
       format: 'iife',
+      logLevel: 'error',
       globalName: 'story',
       footer: { js: 'story;' },
       keepNames: true, // layers report their names

@@ -240,11 +240,13 @@ suite('Server shutdown', () => {
   test('exits with 0 on one Ctrl-C while the server is leaving the cluster', async (t) => {
     const cluster = await prepareCluster(t, { uids: ['A'] });
     const file = join(cluster.directory, 'leaving.mjs');
-    const source = readFileSync('server.ts', 'utf8').replace(
-      'new PlainServer(options).run(replicaFor(options))',
-      `new (class extends PlainServer { onStarted() { this.leave(); } })(options)
-        .run(class extends PlainReplica { retire() {} })`,
-    );
+    const source = `
+      import { PlainReplica } from "./server.ts";
+      import { readPlainOptions } from "./src/shell/plain-options.ts";
+      import { PlainServer } from "./src/shell/plain-server.ts";
+      const options = await readPlainOptions(process.argv.slice(2));
+      await new (class extends PlainServer { onStarted() { this.leave(); } })(options)
+        .run(class extends PlainReplica { retire() {} });`;
     await transpileText(source, file);
     const program = new Program(file, cluster.server('A').commandLine());
     await program.waitForOutput(/no longer a member/);

@@ -46,7 +46,8 @@ test('on an unsupported Node version, the server prints the required version and
     platform: 'node',
     packages: 'external',
     write: false,
-    define: { 'import.meta.dirname': 'undefined' }, // as in Node 18
+    // Node 18 has neither of these.
+    define: { 'import.meta.dirname': 'undefined', 'process.getBuiltinModule': 'undefined' },
   });
   const input = outputFiles[0]?.text ?? '';
   const args = ['--input-type=module', '-', '--help'];

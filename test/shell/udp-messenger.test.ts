@@ -7,7 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { encodeDatagram } from '../../src/beyond/datagrams.ts';
 import type { TraceEvent } from '../../src/beyond/trace/events.ts';
-import { LocalMessenger } from '../../src/exports/shell/messengers.ts';
+import { LocalMessenger } from '../../src/exports/legacy/shell/messengers.ts';
 import type { PeerMessage, Reply } from '../../src/messages.ts';
 import { type Cluster, parseCluster } from '../../src/shell/config/cluster-file.ts';
 import { NO_AUTHENTICATION } from '../../src/shell/net/envelope.ts';

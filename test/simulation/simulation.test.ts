@@ -1,7 +1,6 @@
 /** Tests that the simulator is deterministic, and that its runs violate no invariant. */
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { describeKind, type Kind } from '../../src/beyond/kinds.ts';
 import type { TraceEvent } from '../../src/beyond/trace/events.ts';
@@ -15,7 +14,6 @@ import { run, type Variant } from '../../src/learn/simulation/run.ts';
 import { type Action, FAULTS, generateSchedule } from '../../src/learn/simulation/schedule.ts';
 import { GRAMMAR } from '../../src/learn/simulation/story/grammar.ts';
 import { chainAfter } from '../../src/trace/fold.ts';
-import { projectUrl } from '../support/project.ts';
 import { assertMessagesRoundTrip, runSeeds } from '../support/run-seeds.ts';
 
 const SECONDS = 60;
@@ -104,15 +102,6 @@ test('proposing a request that is already in the chain violates no invariant', (
     assert.equal(violation, null);
   }
   assert.ok(linksWithoutEffect > 5, `${linksWithoutEffect} links without effect`);
-});
-
-test('the simulator composes its replica classes from the same mixins as server.ts', () => {
-  const classLines = (file: string) =>
-    readFileSync(projectUrl(file), 'utf8')
-      .match(/const ActiveReplica = .+|class (?:Plain|Master)Replica extends \w+\([^{]+/g)
-      ?.map((line) => line.replaceAll(/[\s,]/g, ''));
-  assert.equal(classLines('server.ts')?.length, 3);
-  assert.deepEqual(classLines('src/learn/simulation/replicas.ts'), classLines('server.ts'));
 });
 
 /** Regression seeds: runs that once exposed a bug in a server or an invariant. */

@@ -26,5 +26,6 @@ export function listStaticImports(program: string): readonly string[] {
     for (const [, name = ''] of imports) visit(posix.join(posix.dirname(path), name));
   };
   visit(program);
+  if (program === 'server.ts') visit('src/shell/main.ts'); // every real server loads it
   return [...seen].sort();
 }

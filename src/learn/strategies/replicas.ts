@@ -5,6 +5,7 @@
  * replaces `CatchUp`, and `TakingTurns` replaces `BackoffResolution`.
  */
 import { ClientAnswers } from '../../client/answers.ts';
+import { LeaderTracking } from '../../client/tracking.ts';
 import type { Resolution } from '../../contracts.ts';
 import { MasterLeases } from '../../master-strategy.ts';
 import { type Constructor, ReplicatedValue } from '../../replicated-value.ts';
@@ -32,6 +33,7 @@ export function addRemainingLayers(
   ReplicaWithStrategies: Constructor<Resolution>,
   hasLeases: boolean,
 ): ReplicaClass {
-  if (hasLeases) return ClientAnswers(Rejoin(MasterLeases(UpdateQueue(ReplicaWithStrategies))));
-  return ClientAnswers(Rejoin(UpdateQueue(ReplicaWithStrategies)));
+  const Queued = UpdateQueue(ReplicaWithStrategies);
+  if (hasLeases) return LeaderTracking(ClientAnswers(Rejoin(MasterLeases(Queued))));
+  return ClientAnswers(Rejoin(Queued));
 }

@@ -43,6 +43,7 @@ async function compile(root: string, entryPoint: string): Promise<WorkerBundle> 
       bundle: true,
       platform: 'node',
       format: 'cjs',
+      external: ['*/shell/main.ts'], // stories need only the replica classes of `server.ts`
       banner: { js: "'use strict'; const storyProbe = {};" },
       keepNames: true, // the simulator finds a server's mixins by their class names
       supported: { 'template-literal': false }, // so that no string spans several lines

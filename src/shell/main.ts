@@ -1,0 +1,19 @@
+/** The command line of `server.ts`: reads the flags, and runs a server. */
+import { isPlain, type PlainOptions, readPlainOptions } from './plain-options.ts';
+import { PlainServer, type ReplicaClass } from './plain-server.ts';
+import { runProgram } from './program.ts';
+
+/**
+ * Runs a server with the class that `replicaFor` selects. The code of parts II and III is loaded
+ * only if one of their flags is given.
+ */
+export function main(replicaFor: (options: PlainOptions) => ReplicaClass): Promise<void> {
+  return runProgram(async (args) => {
+    if (isPlain(args)) {
+      const options = await readPlainOptions(args);
+      return new PlainServer(options).run(replicaFor(options));
+    }
+    const { runWithAllFlags } = await import('../beyond/shell/run-server.ts');
+    await runWithAllFlags(args, replicaFor);
+  });
+}
