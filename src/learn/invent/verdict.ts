@@ -2,7 +2,7 @@
  * Formats the verdict of `npm run invent` on a consensus protocol that the user has written, once
  * it has passed every check of the model checker. The verdict claims only what was checked.
  */
-import { quorumOf } from '../../composable-paxos.ts';
+import { majorityOf } from '../checker/specification.ts';
 import type { Protocol } from './checker.ts';
 import {
   COMPARED_IDS,
@@ -20,7 +20,7 @@ export function formatVerdict(protocol: Protocol, comparison: Comparison): strin
   // For each number of `servers`: the quorum sizes of phase 1 (`prepare`) and phase 2 (`accept`).
   const sizes = CLUSTER_SIZES.toSorted((a, b) => a - b).map((n) => quorumSizes(protocol, n));
   const areMajorities = sizes.every(({ servers, prepare, accept }) => {
-    return prepare === quorumOf(servers) && accept === quorumOf(servers);
+    return prepare === majorityOf(servers) && accept === majorityOf(servers);
   });
   if (comparison.kind === 'same' && areMajorities) {
     return [
@@ -28,8 +28,8 @@ export function formatVerdict(protocol: Protocol, comparison: Comparison): strin
       `Paxos does on every compared input, with sample ids from ${COMPARED_RANGE}`,
       `and up to ${MAX_COMPARED_PROMISES} promises.`,
       '',
-      'For the proof, see "Why a chosen value stays chosen" in README.adoc. To try other quorums,',
-      'or to run real servers with your rules, see src/learn/invent/README.adoc.',
+      'For the proof, see src/docs/tutorial/algorithm.adoc. To try other quorums,',
+      'or to run real servers with your rules, see src/docs/tutorial/own-rules.adoc.',
     ];
   }
   const checkedConfigurations =

@@ -14,9 +14,9 @@
  * only if a quorum has roughly accurate clocks. Whatever the clocks do, two values are never chosen
  * in one instance.
  */
-import { quorumOf, type Uid } from '../../composable-paxos.ts';
-import { HOLDER_WINDOW_MS, LEASE_WINDOW_MS } from '../../master-strategy.ts';
+import type { Uid } from '../../composable-paxos.ts';
 import { Invariants } from '../checker/invariants/checker.ts';
+import { MIN_RELATIVE_CLOCK_RATE, majorityOf } from '../checker/specification.ts';
 import {
   type Action,
   isPermanentFault,
@@ -36,11 +36,10 @@ export function serversThatMayOutlastLease({
   const isTooSlow = (uid: Uid) => {
     const others = uids.filter((other) => other !== uid).map(rateOf);
     // The quorum that would finish waiting first.
-    const fastest = others.sort((a, b) => b - a).slice(0, quorumOf(uids.length));
-    if (fastest.length < quorumOf(uids.length)) return false;
-    // The holder gives up its lease after `HOLDER_WINDOW_MS`, and the others wait for the longer
-    // `LEASE_WINDOW_MS`. The holder's clock is too slow if it uses up that margin.
-    return rateOf(uid) < (HOLDER_WINDOW_MS / LEASE_WINDOW_MS) * Math.min(...fastest);
+    const fastest = others.sort((a, b) => b - a).slice(0, majorityOf(uids.length));
+    if (fastest.length < majorityOf(uids.length)) return false;
+    // The holder gives up its lease early. Its clock is too slow if it uses up that margin.
+    return rateOf(uid) < MIN_RELATIVE_CLOCK_RATE * Math.min(...fastest);
   };
   // Whether the server's wall clock is set back during, or close to, a sleep or pause.
   const missesClockChange = (uid: Uid) =>
@@ -80,6 +79,6 @@ export function hasQuorumOfAccurateClocks({ uids, clockRates, actions }: Schedul
   const hasInaccurateClock = !uids.every(isAccurate);
   return (
     !hasInaccurateClock ||
-    uids.filter((uid) => isAccurate(uid) && isVoter(uid)).length >= quorumOf(uids.length)
+    uids.filter((uid) => isAccurate(uid) && isVoter(uid)).length >= majorityOf(uids.length)
   );
 }

@@ -5,7 +5,8 @@
  * A *link* is an entry of the chain (the replicated log). Each instance of Paxos chooses one.
  */
 import { type ChainState, EMPTY_CHAIN, type Link } from '../../../chain.ts';
-import { compareProposalIds, type ProposalId } from '../../../composable-paxos.ts';
+import type { ProposalId } from '../../../composable-paxos.ts';
+import { compareIds } from '../specification.ts';
 
 /** The maximum number of instances to remember, even if a lagging server still needs older ones. */
 const MAX_INSTANCES = 5_000;
@@ -92,7 +93,7 @@ function createInstance(number: number, { isForgotten }: Pick<Instance, 'isForgo
 export function findProposalById({ proposals }: Instance, id: ProposalId): Proposal | null {
   for (let index = proposals.length - 1; index >= 0; index -= 1) {
     const proposal = proposals[index];
-    if (proposal !== undefined && compareProposalIds(proposal.id, id) === 0) return proposal;
+    if (proposal !== undefined && compareIds(proposal.id, id) === 0) return proposal;
   }
   return null;
 }

@@ -5,7 +5,8 @@
  * to itself, so that promise tells the checker the round's proposal id.
  */
 import type { Link } from '../../../chain.ts';
-import { compareProposalIds, type ProposalId } from '../../../composable-paxos.ts';
+import type { ProposalId } from '../../../composable-paxos.ts';
+import { compareIds } from '../specification.ts';
 import { findProposalById } from './instances.ts';
 import type { Invariant } from './invariant.ts';
 import { describeLink, formatOptionalId, isSameLink } from './links.ts';
@@ -50,7 +51,7 @@ export const ONE_VALUE_PER_ID: Invariant = {
         const isNewInstance = round.instanceNumber !== instanceNumber;
         round.instanceNumber = instanceNumber;
         round.id = proposalId;
-        if (isNewInstance || compareProposalIds(proposalId, id) > 0) return null;
+        if (isNewInstance || compareIds(proposalId, id) > 0) return null;
         const earlier = `the server has begun a round with ${formatOptionalId(id)} before`;
         return `${earlier}, and now uses ${formatOptionalId(proposalId)} instead of a higher id`;
       },

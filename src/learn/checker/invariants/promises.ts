@@ -6,7 +6,7 @@
  * which it may vote again. The field `votesFrom` holds that instance, and is null until then.
  */
 import { isMembersLink } from '../../../beyond/store/members-link.ts';
-import { compareProposalIds } from '../../../composable-paxos.ts';
+import { compareIds } from '../specification.ts';
 import type { Invariant } from './invariant.ts';
 import { formatOptionalId } from './links.ts';
 import { INVARIANT } from './numbers.ts';
@@ -46,8 +46,7 @@ export const PROMISES_ONLY_GROW: Invariant = {
       promise: ({ instanceNumber, proposalId }, server) => {
         const { disk } = server;
         const isBelow =
-          instanceNumber === disk.instanceNumber &&
-          compareProposalIds(proposalId, disk.promisedId) < 0;
+          instanceNumber === disk.instanceNumber && compareIds(proposalId, disk.promisedId) < 0;
         const problem = isBelow
           ? `server ${server.uid} promises ${formatOptionalId(proposalId)}, ` +
             `although it has already promised the higher id ${formatOptionalId(disk.promisedId)}`
@@ -63,17 +62,17 @@ export const PROMISES_ONLY_GROW: Invariant = {
 /** Checks that the stored ids never decrease, and that accepted is at most promised. */
 function checkDisk({ uid, previousDisk, disk }: Server): string | null {
   const { acceptedId, promisedId } = disk;
-  if (compareProposalIds(acceptedId, promisedId) > 0) {
+  if (compareIds(acceptedId, promisedId) > 0) {
     const accepted = formatOptionalId(acceptedId);
     const promised = formatOptionalId(promisedId);
     return `the accepted id ${accepted} on the disk of ${uid} is above its promised id ${promised}`;
   }
   if (disk.instanceNumber !== previousDisk.instanceNumber) return null;
-  if (compareProposalIds(promisedId, previousDisk.promisedId) < 0) {
+  if (compareIds(promisedId, previousDisk.promisedId) < 0) {
     const previous = formatOptionalId(previousDisk.promisedId);
     return `the disk says promised ${formatOptionalId(promisedId)}, and it said ${previous} before`;
   }
-  if (compareProposalIds(acceptedId, previousDisk.acceptedId) < 0) {
+  if (compareIds(acceptedId, previousDisk.acceptedId) < 0) {
     const previous = formatOptionalId(previousDisk.acceptedId);
     const current = formatOptionalId(acceptedId);
     return `the accepted id on the disk of ${uid} has decreased from ${previous} to ${current}`;

@@ -1,6 +1,7 @@
 /** Invariant 6: an acceptor saves its state before it reports that state in a message. */
-import { compareProposalIds } from '../../../composable-paxos.ts';
+
 import type { Accepted, PeerMessage, Prepare, Promised } from '../../../messages.ts';
+import { compareIds } from '../specification.ts';
 import type { Invariant } from './invariant.ts';
 import { formatOptionalId } from './links.ts';
 import { INVARIANT } from './numbers.ts';
@@ -34,14 +35,14 @@ function checkAgainstDisk(message: Prepare | Promised | Accepted, disk: DiskStat
     return describeUnsaved(message, `is still at instance ${disk.instanceNumber}`);
   }
   if (type === 'accepted') {
-    if (compareProposalIds(disk.acceptedId, proposalId) === 0) return null;
+    if (compareIds(disk.acceptedId, proposalId) === 0) return null;
     return describeUnsaved(message, `says accepted ${formatOptionalId(disk.acceptedId)}`);
   }
-  if (compareProposalIds(disk.promisedId, proposalId) < 0) {
+  if (compareIds(disk.promisedId, proposalId) < 0) {
     return describeUnsaved(message, `says promised ${formatOptionalId(disk.promisedId)}`);
   }
   if (type === 'prepare') return null;
-  if (compareProposalIds(disk.acceptedId, message.lastAcceptedId) >= 0) return null;
+  if (compareIds(disk.acceptedId, message.lastAcceptedId) >= 0) return null;
   const saved = formatOptionalId(disk.acceptedId);
   const reported = formatOptionalId(message.lastAcceptedId);
   return describeUnsaved(message, `says accepted ${saved}, not ${reported}`);
