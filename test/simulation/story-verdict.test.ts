@@ -24,6 +24,7 @@ test('formatVerdict shows a diff if the output of a story differs from the recor
     `  first at step 5 (line ${line}): show`,
     '    - B #2 "y"',
     '    + B #2 "x"',
+    '✗ B ends with the value "x" instead of "y".',
   ]);
 });
 

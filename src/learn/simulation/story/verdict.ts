@@ -1,12 +1,13 @@
 /**
  * The verdict on a run of a story. A transcript has hundreds of lines, so the verdict repeats what
  * went wrong. It lists the violated invariants. If there are none, it shows where the output
- * differs from the output recorded in the story.
+ * differs from the output recorded in the story. Its last line says what that means.
  *
  * A *story* is a script of simulator commands (*steps*), each followed by its recorded output.
  */
 import { shorten } from '../../../trace/printable.ts';
 import { formatViolationHeadline } from '../../checker/violation.ts';
+import { findConsequence } from './consequence.ts';
 import type { StoryResult, StoryStepResult } from './story.ts';
 
 const MAX_COMMAND_COLUMNS = 60;
@@ -36,7 +37,10 @@ export function formatVerdict({ steps }: StoryResult): readonly string[] {
       `  ${shorten(why, MAX_REASON_COLUMNS)}`,
     ]),
   );
-  return violations.length > 0 ? violations : describeChanges(steps);
+  const details = violations.length > 0 ? violations : describeChanges(steps);
+  const consequence = details.length > 0 ? findConsequence(steps) : null;
+  if (consequence === null) return details;
+  return [...details, `✗ ${shorten(consequence.sentence, MAX_REASON_COLUMNS)}`];
 }
 
 /** Shows the first and the last step whose output has changed: the likely cause, and its effect. */
