@@ -10,6 +10,7 @@ import {
   PAXOS_DESIGN,
 } from '../../src/learn/invent/designs.ts';
 import {
+  ASSUMED_RULES,
   compareAllSchedules,
   INVENTED_RULES,
   paxosReplayScreens,
@@ -20,6 +21,7 @@ import type { ClusterPicture, Screen } from '../../src/learn/invent/screens.ts';
 import { Tour } from '../../src/learn/invent/tour.ts';
 import { CHAPTERS, rulesAfterChapters } from '../../src/learn/invent/tour-chapters.ts';
 import { runAllTrials, type TrialOutcome } from '../../src/learn/invent/trials.ts';
+import { readBookFile } from '../support/book.ts';
 
 const FAILING = ALL_DESIGNS.map(formatDesign).filter((name) => name !== formatDesign(PAXOS_DESIGN));
 const outcomesByProtocol = new Map<string, TrialOutcome[]>();
@@ -275,8 +277,10 @@ test('a screen that shows a nack defines the term', () => {
   }
 });
 
-test('the last screen lists one rule for each chapter of the tour', () => {
-  assert.equal(INVENTED_RULES.length, CHAPTERS.length);
+test('the last screen lists the five rules by their names in the book', () => {
+  const chapter = readBookFile('src/docs/tutorial/algorithm.adoc').replaceAll('\n', ' ');
+  const rules = [...INVENTED_RULES, ...ASSUMED_RULES];
+  assert.equal(rules.filter(({ name }) => chapter.includes(name)).length, 5);
 });
 
 test('the last screen shows Paxos choosing one value in all eight schedules of the tour', () => {

@@ -9,7 +9,7 @@ export interface LessonFollowUp {
    * Solving the exercise leads to the next lesson, so no two lessons may share a goal.
    */
   readonly goal: string;
-  /** The file and anchor of the section, such as `README.adoc#algorithm`. */
+  /** The file and anchor of the section, such as `src/docs/tutorial/algorithm.adoc#algorithm`. */
   readonly section: string;
   /** The heading of that section. If it has the form "Topic: question?", only the question. */
   readonly heading: string;
@@ -21,58 +21,58 @@ export interface LessonFollowUp {
 export const LESSON_FOLLOW_UPS: Readonly<Record<string, LessonFollowUp>> = {
   'first-round': {
     goal: 'first-value', // get a value chosen
-    section: 'README.adoc#algorithm',
-    heading: 'The algorithm in one page',
+    section: 'src/docs/tutorial/algorithm.adoc#algorithm',
+    heading: 'Two phases',
   },
   'a-quorum-is-enough': {
     goal: 'without-one', // get a value chosen while two of five servers hear nothing
-    section: 'README.adoc#algorithm',
-    heading: 'The algorithm in one page',
+    section: 'src/docs/tutorial/algorithm.adoc#algorithm',
+    heading: 'Two phases',
   },
   'two-at-once': {
     goal: 'refused', // make a server send a nack
-    section: 'src/README.adoc#duel',
+    section: 'src/docs/tutorial/algorithm.adoc#duel',
     heading: 'Two servers at once',
   },
   orphan: {
     goal: 'orphan', // complete the proposal of a crashed server
-    section: 'src/README.adoc#resolution-strategy',
+    section: 'src/docs/tutorial/resolution.adoc#resolution-strategy',
     heading: 'how does an instance end?',
   },
   'why-it-stays-chosen': {
     goal: 'unnoticed', // get a value chosen without any server learning it
-    section: 'README.adoc#stays',
+    section: 'src/docs/tutorial/algorithm.adoc#stays',
     heading: 'Why a chosen value stays chosen',
     hasQuorums: true,
   },
   'a-forgotten-promise': {
     goal: 'broken-word', // exploit a server that forgets its promises
-    section: 'src/learn/simulation/README.adoc#broken',
+    section: 'src/docs/tutorial/break-it.adoc#broken',
     heading: 'Broken on purpose',
   },
   'the-next-value': {
     goal: 'next-value', // get two values chosen, one after the other
-    section: 'src/README.adoc#replicated-value',
+    section: 'src/docs/tutorial/chain.adoc#replicated-value',
     heading: 'what must a server do to be safe?',
   },
   'a-server-that-was-away': {
     goal: 'laggard', // let a server fall behind and catch up
-    section: 'src/README.adoc#sync-strategy',
+    section: 'src/docs/tutorial/catch-up.adoc#sync-strategy',
     heading: 'what if a server has missed something?',
   },
   'a-master': {
     goal: 'one-round-trip', // get a value chosen without a prepare
-    section: 'src/README.adoc#master-strategy',
+    section: 'src/docs/tutorial/master-leases.adoc#master-strategy',
     heading: 'can it be faster?',
   },
   'the-master-dies': {
     goal: 'new-master', // make a second server become master
-    section: 'src/README.adoc#old-lease',
+    section: 'src/docs/tutorial/master-leases.adoc#old-lease',
     heading: 'How long a lease binds',
   },
   'nobody-leads': {
     goal: 'circle', // create a dependency cycle in EPaxos
-    section: 'src/beyond/leaderless/README.adoc#neither',
+    section: 'src/docs/tutorial/epaxos.adoc#neither',
     heading: 'Why does one of two commands always know the other?',
   },
 };

@@ -49,9 +49,9 @@ export function rulesView(): HTMLElement {
     h(
       'div',
       seatView([EXAMPLE_WINNER]),
-      h('h2', 'The rules that you found'),
+      h('h2', 'Your fixes add up to three of the five rules'),
       h('ol', ...INVENTED_RULES.map(ruleView)),
-      h('h2', 'Two more that real servers need'),
+      h('h2', 'The other two were given'),
       h('ol', { start: INVENTED_RULES.length + 1 }, ...ASSUMED_RULES.map(ruleView)),
     ),
   );
