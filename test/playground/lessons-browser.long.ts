@@ -271,7 +271,8 @@ suite('The exercises in a browser', { skip }, () => {
     const fragment = url.slice(url.indexOf('#'));
     const { page: other } = await openPlayground(t, { hash: fragment, reducedMotion: 'reduce' });
     assert.equal(await readHeading(other), 'I broke Paxos in 10 moves');
-    for (let press = 0; press < 10; press += 1) await other.keyboard.press('ArrowRight');
+    // One value, two hints, the request for the solution, and its eight moves.
+    for (let press = 0; press < 12; press += 1) await other.keyboard.press('ArrowRight');
     assert.match(
       await other.innerText('.violation-banner'),
       /^✗ “Agreement” is violated: .*“apple”.*“pear”/,
@@ -300,7 +301,7 @@ suite('The exercises in a browser', { skip }, () => {
     assert.ok(await page.isDisabled(key('lesson-back')), 'the key must not reach the page');
   });
 
-  test('can be finished with only the main button, which then opens the next lesson', async (t) => {
+  test('play the solution on request, and then open the next lesson', async (t) => {
     const hash = '#exercise=first-value';
     const { page } = await openPlayground(t, { hash, reducedMotion: 'reduce' });
     for (let press = 0; press < 10; press += 1) await page.keyboard.press('PageDown');

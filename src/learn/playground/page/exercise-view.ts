@@ -29,6 +29,7 @@ interface ExercisePageApi {
 }
 
 const SOLUTION_NOTE = 'The big button now plays a solution, one move at a time.';
+const YOUR_MOVE_NOTE = 'Your move: pick a message, a server or a connection, or let time pass.';
 const SERVER_STATUS_NOTE =
   'A server that “asks to accept” has answers from a quorum, and has sent out its value. ' +
   'A “waiting” value came from a client, and is not chosen yet.';
@@ -46,6 +47,7 @@ export function exerciseTextView(page: ExercisePageApi): (Node | null)[] {
     h('h2', goal?.title ?? 'You are the network'),
     h('p', colouredTextView(scene, task)),
     exercise.isShowingSolution ? h('p.quiet', SOLUTION_NOTE) : null,
+    progress === 'open' && exercise.awaitsUserMove ? h('p', h('b', YOUR_MOVE_NOTE)) : null,
     statusText === ''
       ? null
       : h('p.verdict', { role: 'status' }, colouredTextView(scene, statusText)),
