@@ -14,6 +14,7 @@ import { NEEDS_SIGNALS } from '../support/platform.ts';
 import { findAccessibilityViolations } from '../support/playground-page.ts';
 import { Program, temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
+import { assertRedirects, testNavigation, testRedirects } from './navigation-checks.ts';
 import {
   BOOK,
   CORE,
@@ -99,15 +100,20 @@ suite('The static site, opened from file://', { skip }, () => {
         const [file = '', fragment] = new URL(link, page).href.split('#');
         const id = ` id="${fragment?.replace(/:\d+$/, '')}"`;
         assert.ok(fs.existsSync(new URL(file)), `${page}: ${link}`);
-        assert.ok(fragment === undefined || texts.get(file)?.includes(id), `${page}: ${link}`);
+        // The build itself checks the playground's fragments, which are not ids.
+        if (fragment === undefined || file === urlOf('playground.html')) continue;
+        assert.ok(texts.get(file)?.includes(id), `${page}: ${link}`);
       }
     }
   });
 
+  testRedirects(open, fileUrl);
+  testNavigation(open, fileUrl);
+
   test('the Next link visits every chapter in order, and each fits a phone screen', async (t) => {
     const page = await open(t, fileUrl('index.html'), PHONE);
     const chapters: string[] = await page.evaluate(
-      `[...document.querySelectorAll('#book-navigation > div > ul > li > a')].map(({ href }) => href)`,
+      `[...document.querySelectorAll('#book-navigation a:not(ul ul a)')].map(({ href }) => href)`,
     );
     assert.equal(chapters.pop(), fileUrl('source.html'));
     for (const chapter of chapters) {
@@ -257,6 +263,10 @@ suite('The served book', () => {
     const syntaxError = await (await fetch(`${url}playground.html`)).text();
     assert.match(syntaxError, /composable-paxos.ts:\d+/);
     assert.doesNotMatch(syntaxError, /^ +at /m);
+  });
+
+  test('redirects old URLs', { skip }, async (t) => {
+    await assertRedirects(await open(t, url), (path) => url + path);
   });
 
   test('refuses an unknown Host header, a POST, and a path outside the book', async () => {

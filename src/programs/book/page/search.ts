@@ -7,6 +7,8 @@ const TITLE_BOOST = 2;
 /** Boosts an entry that has the query's words next to each other. */
 const PHRASE_BOOST = 3;
 const MIN_PREFIX_LENGTH = 3;
+/** How much a near match counts. It is little, so that "log" ranks the log above logging. */
+const NEAR_MATCH_WEIGHTS = { prefix: 0.1, fuzzy: 0.2 };
 /** The share of a term's letters that may be mistyped, if the query has no exact result. */
 const FUZZINESS = 0.25;
 const WORDS_BEFORE_MATCH = 8;
@@ -23,6 +25,8 @@ export interface SearchResult {
   readonly entry: SearchEntry;
   /** The terms of the entry that match the query. */
   readonly terms: readonly string[];
+  /** The terms of the query that the entry matches. */
+  readonly queryTerms: readonly string[];
 }
 
 export class SearchIndex {
@@ -36,6 +40,7 @@ export class SearchIndex {
       // A query's words are already terms when MiniSearch gets them.
       processTerm: (term) => term,
       prefix: (term) => term.length >= MIN_PREFIX_LENGTH,
+      weights: NEAR_MATCH_WEIGHTS,
       boost: { title: TITLE_BOOST },
     },
   });
@@ -72,9 +77,9 @@ export class SearchIndex {
     };
     const queries = words.map(queryFor);
     const hits = this.#index.search({ queries }, { ...options, boostDocument });
-    return hits.flatMap(({ id, terms }) => {
+    return hits.flatMap(({ id, terms, queryTerms }) => {
       const entry = this.#entries.get(id);
-      return entry === undefined ? [] : [{ entry, terms }];
+      return entry === undefined ? [] : [{ entry, terms, queryTerms }];
     });
   }
 }
@@ -107,8 +112,8 @@ export function splitAtMatches(text: string, terms: readonly string[]): string[]
   return pieces;
 }
 
-/** Returns the first passage of a result's text that has the most of its terms. */
-export function snippetOf({ entry, terms }: SearchResult): string {
+/** Returns the first passage of a result's text that has the most of the query's terms. */
+export function snippetOf({ entry, terms, queryTerms }: SearchResult): string {
   const words = entry.text.split(' ');
   const matches = words.map((word) => {
     return wordsOf(word)
@@ -117,7 +122,8 @@ export function snippetOf({ entry, terms }: SearchResult): string {
   });
   const counts = matches.map((match, index) => {
     if (match.length === 0) return 0;
-    return new Set(matches.slice(index, index + WORDS_BEFORE_MATCH).flat()).size;
+    const nearby = new Set(matches.slice(index, index + WORDS_BEFORE_MATCH).flat());
+    return Math.min(nearby.size, queryTerms.length);
   });
   const start = Math.max(0, counts.indexOf(Math.max(...counts)) - WORDS_BEFORE_MATCH);
   const end = start + SNIPPET_WORDS;

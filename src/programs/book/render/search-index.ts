@@ -18,7 +18,7 @@ const EMPHASIS = /(?<= )\*(\w[\w ]*)\*/g;
 const SENTENCE_BOUNDARY = /(?<=[.?]) (?=[A-Z])/;
 
 /** A term is taught where it first appears, so the pages that are read first weigh the most. */
-const WEIGHTS = { partOne: 1, optional: 0.6, reference: 0.45, laterPart: 0.3, source: 0.1 };
+const WEIGHTS = { partOne: 1, optional: 0.6, reference: 0.4, laterPart: 0.25, source: 0.1 };
 
 /** Returns one entry for the page's introduction, and one for each of its sections. */
 export async function indexPage(
@@ -79,12 +79,15 @@ function readHeaderLines(files: ProjectFiles, path: string): string {
   return withoutMarkup.replaceAll(EMPHASIS, '$1');
 }
 
-/** Returns the text of a section without its subsections. */
+/** Returns the text of a section without its subsections. Prose comes first, for the snippets. */
 async function readOwnText(section: AbstractBlock): Promise<string> {
   const blocks = section.blocks.filter(({ context }) => context !== 'section');
-  const texts = [];
-  for (const block of blocks) texts.push(await readText(block));
-  return collapseSpaces(texts.join(' '));
+  const prose: string[] = [];
+  const listings: string[] = [];
+  for (const block of blocks) {
+    (block.context === 'listing' ? listings : prose).push(await readText(block));
+  }
+  return collapseSpaces([...prose, ...listings].join(' '));
 }
 
 async function readText(block: AbstractBlock): Promise<string> {
