@@ -18,7 +18,9 @@ const EMPHASIS = /(?<= )\*(\w[\w ]*)\*/g;
 const SENTENCE_BOUNDARY = /(?<=[.?]) (?=[A-Z])/;
 
 /** A term is taught where it first appears, so the pages that are read first weigh the most. */
-const WEIGHTS = { partOne: 1, optional: 0.6, reference: 0.4, laterPart: 0.25, source: 0.1 };
+const WEIGHTS = { partOne: 1, optional: 0.6, other: 0.3, source: 0.1 };
+/** A whole page about a term ranks above a section about it. */
+const PAGE_BOOST = 1.5;
 
 /** Returns one entry for the page's introduction, and one for each of its sections. */
 export async function indexPage(
@@ -28,7 +30,8 @@ export async function indexPage(
   const url = sitePathOf(chapter.path);
   const origin = chapter.part === null ? chapter.title : `Part ${chapter.part} · ${chapter.title}`;
   const weight = weightOf(chapter);
-  const entries = [{ url, title, origin, text: await readOwnText(document), weight }];
+  const text = await readOwnText(document);
+  const entries = [{ url, title, origin, text, weight: weight * PAGE_BOOST }];
   for (const section of document.findBy({ context: 'section' })) {
     if (section.level === 0) continue;
     entries.push({
@@ -43,8 +46,7 @@ export async function indexPage(
 }
 
 function weightOf({ part, isOptional }: Chapter): number {
-  if (part === null) return WEIGHTS.reference;
-  if (part !== 'I') return WEIGHTS.laterPart;
+  if (part !== 'I') return WEIGHTS.other;
   return isOptional ? WEIGHTS.optional : WEIGHTS.partOne;
 }
 
