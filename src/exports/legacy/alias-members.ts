@@ -30,24 +30,72 @@ export function defineForwardingProperty(prototype: object, oldName: string, nam
     return Reflect.get(this, name);
   }
   function set(this: Record<string, unknown>, value: unknown): void {
-    const field = { value, writable: true, enumerable: true, configurable: true };
     if (name in this) this[name] = value;
-    else Object.defineProperty(this, oldName, field);
+    else defineField(this, oldName, value);
   }
   Object.defineProperty(prototype, oldName, { get, set, configurable: true });
+}
+
+/** Creates an ordinary field, even if the object inherits an accessor of that name. */
+export function defineField(object: object, name: string, value: unknown): void {
+  const field = { value, writable: true, enumerable: true, configurable: true };
+  Object.defineProperty(object, name, field);
+}
+
+/** The functions that `defineUnderBothNames` has installed, which are no reader's overrides. */
+const aliases = new WeakSet<object>();
+const reported = new Set<string>();
+
+/** Says on standard error, once, that a member with an old name is taken for an override. */
+export function reportOverride(
+  object: object,
+  oldName: string,
+  name: string,
+  condition = '',
+): void {
+  const owner = object.constructor.name || 'an unnamed class';
+  const notice =
+    `note: \`${oldName}\` of ${owner} overrides the hook \`${name}\`${condition}, because that is ` +
+    `the hook's old name. Rename it: to \`${name}\` if you mean the hook, or else to a new name.`;
+  if (!reported.has(notice)) console.warn(notice);
+  reported.add(notice);
+}
+
+/**
+ * Checks whether an object's member `oldName` has the kind of `member`, a method or getter, and so
+ * overrides it. If so, reports that.
+ */
+export function overridesByOldName(
+  object: object,
+  member: PropertyDescriptor,
+  oldName: string,
+  name: string,
+): boolean {
+  const { get, value } = findMember(object, oldName) ?? {};
+  if (aliases.has(get ?? value)) return true;
+  const isOverride = member.get === undefined ? typeof value === 'function' : get !== undefined;
+  if (isOverride) reportOverride(object, oldName, name);
+  return isOverride;
 }
 
 /** Defines `member` under two names. If a subclass overrides one, both names use the override. */
 function defineUnderBothNames(
   prototype: object,
   member: PropertyDescriptor,
-  ...names: readonly [string, string]
+  currentName: string,
+  oldName: string,
 ): void {
   const installed = new Map<string, unknown>();
-  const isOverridden = (object: object, name: string) =>
-    findImplementation(object, name) !== installed.get(name);
+  function isOverridden(object: object, name: string): boolean {
+    const { get, value } = findMember(object, name) ?? {};
+    if ((get ?? value) === installed.get(name)) return false;
+    return name === currentName || overridesByOldName(object, member, oldName, currentName);
+  }
 
-  for (const [name, otherName] of [names, [names[1], names[0]] as const]) {
+  for (const [name, otherName] of [
+    [currentName, oldName],
+    [oldName, currentName],
+  ] as const) {
     // If `name` itself is overridden, the call came through `super`. Forwarding it would loop.
     const shouldForward = (object: object) =>
       !isOverridden(object, name) && isOverridden(object, otherName);
@@ -61,14 +109,14 @@ function defineUnderBothNames(
     }
     const isMethod = 'value' in member;
     installed.set(name, isMethod ? value : get);
+    aliases.add(isMethod ? value : get);
     Object.defineProperty(prototype, name, { ...member, ...(isMethod ? { value } : { get }) });
   }
 }
 
-/** Returns the getter or the value that `name` has in an object or its prototype chain. */
-function findImplementation(object: object | null, name: string): unknown {
+/** Returns the member `name` of an object or its prototype chain. */
+export function findMember(object: object | null, name: string): PropertyDescriptor | undefined {
   if (object === null) return undefined;
   const member = Object.getOwnPropertyDescriptor(object, name);
-  if (member === undefined) return findImplementation(Object.getPrototypeOf(object), name);
-  return member.get ?? member.value;
+  return member ?? findMember(Object.getPrototypeOf(object), name);
 }

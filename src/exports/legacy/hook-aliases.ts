@@ -1,22 +1,18 @@
 /**
- * Makes renamed *hooks* (methods and getters that subclasses override) available under their old
- * names, for *layers* (mixin classes of the server) that were written for earlier releases.
- * Importing this file is enough: every server program and simulator program imports it.
+ * Makes the renamed members of replicas available under their old names, for layers that were
+ * written for earlier releases. Importing this file is enough.
  *
  * Forwarding calls is not enough, because each layer may override a hook and then call `super`. So
  * every class that has a hook under one name also gets it under the other, and `super` reaches the
  * next layer by either name.
  *
- * There are two groups of old names:
- *
- *   - The keys of `RENAMED` were replaced before version 1.2, so a layer may use such a name for an
- *     unrelated member. Such a member counts as a hook only if it calls `super` under the same
- *     name, or if the program has opted in by importing `old-hooks.ts`.
- *   - The names in `old-replica-members.ts` were renamed after 1.2, and always count as hooks.
+ * A layer may also use an old name for a member of its own: `roleOf` tells the two cases apart.
+ * That cannot always be right, so every member that is taken for a hook is reported.
  */
 import { Hooks } from '../../hooks.ts';
 import { ReplicatedValue } from '../../replicated-value.ts';
-import { defineForwardingProperty } from './alias-members.ts';
+import { defineField, reportOverride } from './alias-members.ts';
+import { hasSignatureOf, type Method, mentions, resultTypeOf } from './hook-signatures.ts';
 import { RENAMED_REPLICA_MEMBERS } from './old-replica-members.ts';
 
 /** Maps the old name of each hook that was renamed before version 1.2 to its current name. */
@@ -31,85 +27,177 @@ export const RENAMED = {
   inChain: 'countDone',
 };
 
-/** The hooks that are getters, by their current names. The others are methods. */
-const GETTERS = new Set(['listeners', 'knownServers', 'isCatchingUp']);
+/** The members that were renamed after version 1.2: their current names by their old names. */
+const RENAMED_LATER = new Map(
+  Object.values(RENAMED_REPLICA_MEMBERS).flatMap(Object.entries<string>),
+);
 
-/** Pairs of an old and a current name. */
-const RENAMED_AFTER_1_2 = Object.values(RENAMED_REPLICA_MEMBERS).flatMap(Object.entries<string>);
+/** The renamed members that are read-only fields, which no layer can override. */
+const FIELDS = new Set(['configuredServers', 'conflictIndex', 'executedInstances']);
 
-type Method = (this: unknown, ...args: unknown[]) => unknown;
+/** A member of a class under its two names. */
+interface Rename {
+  readonly prototype: object;
+  readonly oldName: string;
+  readonly name: string;
+}
 
-/** For each prototype with aliases: the old names that it or its parents use for something else. */
-const unrelatedNamesByPrototype = new WeakMap<object, ReadonlySet<string>>();
+/**
+ * What a member with an old name is: the layer's `own`, a `hook`, or `uncertain`. An uncertain
+ * member is used as the hook until it returns a result that the hook cannot have.
+ */
+type Role = 'own' | 'hook' | 'uncertain';
+
+/** Says whether an old name has turned out to be a layer's own. */
+type OwnNameTest = (replica: object) => boolean;
+const ALWAYS_OWN: OwnNameTest = () => true;
+
+/** For each prototype with aliases: the old names that it or a parent may use for its own members. */
+const ownNamesByPrototype = new WeakMap<object, ReadonlyMap<string, OwnNameTest>>();
 
 /** The arguments of each hook that is running, by its current name. */
 const runningArguments = new Map<string, readonly unknown[]>();
 
 let areOldNamesReserved = false;
 
-/** Makes a method or getter with an old name count as a hook even if it never calls `super`. */
+/** Lets a member with a name in `RENAMED` count as a hook even if it never calls `super`. */
 export function reserveOldNames(): void {
   areOldNamesReserved = true;
 }
 
-/** Adds the aliases to a prototype and its parents. Returns the names that are not aliased. */
-export function addAliases(prototype: object): ReadonlySet<string> {
-  if (prototype === Object.prototype) return new Set();
-  const cached = unrelatedNamesByPrototype.get(prototype);
-  if (cached !== undefined) return cached;
-  const unrelatedNames = new Set(addAliases(Object.getPrototypeOf(prototype)));
-  for (const [oldName, name] of Object.entries(RENAMED)) {
-    if (hasUnrelatedMember(prototype, oldName, name)) unrelatedNames.add(oldName);
-    if (!unrelatedNames.has(oldName)) addAlias(prototype, oldName, name);
+/** Adds the aliases to a prototype and its parents. */
+export function addAliases(outermost: object): void {
+  if (ownNamesByPrototype.has(outermost)) return;
+  const stack = stackOf(outermost);
+  let ownNames: ReadonlyMap<string, OwnNameTest> = new Map();
+  for (const prototype of stack) {
+    ownNames = ownNamesByPrototype.get(prototype) ?? addAliasesToLayer(prototype, stack, ownNames);
+    ownNamesByPrototype.set(prototype, ownNames);
   }
-  if (prototype !== Hooks.prototype) {
-    for (const [oldName, name] of RENAMED_AFTER_1_2) addUnwrappedAlias(prototype, oldName, name);
-  }
-  unrelatedNamesByPrototype.set(prototype, unrelatedNames);
-  return unrelatedNames;
 }
 
-/** Checks whether a class uses `oldName` for something that is not the hook. */
-function hasUnrelatedMember(prototype: object, oldName: string, name: string): boolean {
-  const member = Object.getOwnPropertyDescriptor(prototype, oldName);
-  if (member === undefined) return false;
-  const code: unknown = GETTERS.has(name) ? member.get : member.value;
-  if (typeof code !== 'function') return true;
-  // A member whose source calls `super` under the old name overrides the hook.
-  if (new RegExp(`\\bsuper\\.${oldName}\\b`).test(String(code))) return false;
-  return !areOldNamesReserved || Object.hasOwn(prototype, name);
+/** Returns a prototype and its parents, the innermost first. */
+function stackOf(prototype: object): object[] {
+  if (prototype === Object.prototype) return [];
+  return [...stackOf(Object.getPrototypeOf(prototype)), prototype];
 }
 
-/** Defines the hook's other name on a prototype that has only one of the two. */
-function addAlias(prototype: object, oldName: string, name: string): void {
-  const oldHook = Object.getOwnPropertyDescriptor(prototype, oldName);
-  const newHook = Object.getOwnPropertyDescriptor(prototype, name);
-  if (oldHook !== undefined && newHook !== undefined) return;
-  const hook = oldHook ?? newHook;
-  if (hook === undefined) return;
-  const alias = hook === oldHook ? name : oldName;
-  if (hook.get !== undefined) defineGetter(prototype, alias, hook.get);
-  else
-    Object.defineProperty(prototype, alias, { ...hook, value: withAllArguments(hook.value, name) });
-}
-
-/** Like `addAlias`, but does not add the wrapper that fills in missing arguments. */
-function addUnwrappedAlias(prototype: object, oldName: string, name: string): void {
-  const oldMember = Object.getOwnPropertyDescriptor(prototype, oldName);
-  const member = Object.getOwnPropertyDescriptor(prototype, name);
-  if (member === undefined) {
-    if (oldMember !== undefined) Object.defineProperty(prototype, name, oldMember);
-    return;
+/** Adds the aliases to one class of a stack. Returns the own names of it and its parents. */
+function addAliasesToLayer(
+  prototype: object,
+  stack: readonly object[],
+  inherited: ReadonlyMap<string, OwnNameTest>,
+): ReadonlyMap<string, OwnNameTest> {
+  const ownNames = new Map(inherited);
+  for (const [oldName, name] of [...Object.entries(RENAMED), ...RENAMED_LATER]) {
+    const rename = { prototype, oldName, name };
+    const isOwn = ownNames.get(oldName);
+    const oldMember = Object.getOwnPropertyDescriptor(prototype, oldName);
+    const member = Object.getOwnPropertyDescriptor(prototype, name);
+    if (typeof member?.value === 'function') checkHidesNoGetter(prototype, name);
+    // An alias would hide the member of a layer below.
+    if (isOwn === ALWAYS_OWN) continue;
+    if (oldMember === undefined) {
+      if (member !== undefined) defineOldName(rename, member, isOwn);
+      continue;
+    }
+    const role = roleOf(rename, oldMember, stack);
+    if (role === 'own') ownNames.set(oldName, ALWAYS_OWN);
+    else if (role === 'uncertain') ownNames.set(oldName, defineUncertainHook(rename, oldMember));
+    else if (member === undefined) defineHook(rename, oldMember);
   }
-  const isMethod = 'value' in member;
-  if (isMethod) checkHidesNoGetter(prototype, name);
-  if (oldMember !== undefined) return;
-  // Assigning a function to `replica[oldName]` must replace `replica[name]`.
+  return ownNames;
+}
+
+/** Decides what a class means by its member with an old name. */
+function roleOf(rename: Rename, member: PropertyDescriptor, stack: readonly object[]): Role {
+  const { prototype, oldName, name } = rename;
+  if (FIELDS.has(name)) return 'own';
+  if (mentions(member.get ?? member.value, 'super', oldName)) return 'hook';
+  // These names have been free for a layer's own members since version 1.2.
+  if (oldName in RENAMED && !areOldNamesReserved) return 'own';
+  if (Object.hasOwn(prototype, name)) return 'own';
+  const hooks = implementationsOf(name, stackOf(prototype));
+  if (hooks.length === 0) return needsImplementation(stack, name) ? 'hook' : 'own';
+  const isCalledByLayer = mentions(prototype.constructor, 'this', oldName);
+  return hasSignatureOf(hooks, member, isCalledByLayer) ? 'uncertain' : 'own';
+}
+
+function implementationsOf(name: string, stack: readonly object[]): PropertyDescriptor[] {
+  return stack.flatMap((prototype) => Object.getOwnPropertyDescriptor(prototype, name) ?? []);
+}
+
+/**
+ * Checks whether a stack uses a hook that none of its layers introduces. That is the case if an old
+ * layer replaces one of ours, such as `UpdateQueue`.
+ */
+function needsImplementation(stack: readonly object[], name: string): boolean {
+  const [innermost] = implementationsOf(name, stack);
+  if (innermost !== undefined) return mentions(innermost.get ?? innermost.value, 'super', name);
+  return stack.some((prototype) => mentions(prototype.constructor, 'this', name));
+}
+
+/** Gives a member with an old name its current name too. */
+function defineHook(rename: Rename, member: PropertyDescriptor): void {
+  reportOverride(rename.prototype, rename.oldName, rename.name);
+  defineCurrentName(rename, member);
+}
+
+/** Like `defineHook`, but the layers below take over once the member's result does not fit. */
+function defineUncertainHook(rename: Rename, member: PropertyDescriptor): OwnNameTest {
+  const { prototype, oldName, name } = rename;
+  const { description, fits } = resultTypeOf(name);
+  const isGetter = member.get !== undefined;
+  // An assignment replaces a method on the same object.
+  const replaced: Method | undefined = Object.getOwnPropertyDescriptor(prototype, name)?.value;
+  let isOwn = false;
+  function hook(this: object, ...args: unknown[]): unknown {
+    if (!isOwn) {
+      const result: unknown = (member.get ?? member.value).apply(this, args);
+      if (fits(result)) return result;
+      isOwn = true;
+    }
+    const below = replaced ?? Reflect.get(Object.getPrototypeOf(prototype), name, this);
+    return isGetter ? below : below.apply(this, args);
+  }
+  reportOverride(prototype, oldName, name, ` if it returns ${description}`);
+  defineCurrentName(rename, isGetter ? { get: hook } : { value: hook });
+  // The layer may read its getter before the server has.
+  return (replica) => isOwn || (isGetter && !fits(member.get?.call(replica)));
+}
+
+function defineCurrentName(rename: Rename, { get, value }: PropertyDescriptor): void {
+  const { prototype, name } = rename;
+  if (get !== undefined) return defineGetter(prototype, name, get);
+  const method = { value: withAllArguments(value, rename), writable: true, configurable: true };
+  Object.defineProperty(prototype, name, method);
+}
+
+/** Gives a member its old name too, for as long as no layer below turns out to own that name. */
+function defineOldName(rename: Rename, member: PropertyDescriptor, isOwn?: OwnNameTest): void {
+  const { prototype, oldName } = rename;
+  const method = member.get === undefined ? withAllArguments(member.value, rename) : undefined;
+  defineAlias(rename, function () {
+    if (isOwn?.(this)) return Reflect.get(Object.getPrototypeOf(prototype), oldName, this);
+    return method ?? member.get?.call(this);
+  });
+}
+
+/**
+ * Defines an old name with the getter `get`. Assigning a function to it replaces the hook, if the
+ * function fits. Any other assignment creates a field of the layer's own.
+ */
+function defineAlias({ prototype, oldName, name }: Rename, get: (this: object) => unknown): void {
   function set(this: object, value: unknown): void {
-    Reflect.set(this, name, value);
+    const hooks = implementationsOf(name, stackOf(this));
+    const canOverride = RENAMED_LATER.has(oldName) && !FIELDS.has(name) && hooks.length > 0;
+    const isOverride = canOverride && hasSignatureOf(hooks, { value }, false);
+    if (!isOverride) return defineField(this, oldName, value);
+    const rename = { prototype: this, oldName, name };
+    defineUncertainHook(rename, { value });
+    defineAlias(rename, () => value);
   }
-  const alias = isMethod ? { get: () => member.value, set, configurable: true } : member;
-  Object.defineProperty(prototype, oldName, alias);
+  Object.defineProperty(prototype, oldName, { get, set, configurable: true });
 }
 
 /**
@@ -128,17 +216,17 @@ function checkHidesNoGetter(prototype: object, name: string): void {
 /** Defines a getter. If a layer assigns to the same name, the assigned value hides the getter. */
 export function defineGetter(prototype: object, name: string, get: (this: never) => unknown): void {
   function set(this: object, value: unknown): void {
-    const field = { value, writable: true, enumerable: true, configurable: true };
-    Object.defineProperty(this, name, field);
+    defineField(this, name, value);
   }
   Object.defineProperty(prototype, name, { get, set, configurable: true });
 }
 
 /**
- * Wraps a hook so that it gets all its arguments. An old layer does not pass on to `super` the
- * parameters that were added later, so the wrapper takes them from the enclosing call of the hook.
+ * Wraps a hook of `RENAMED` so that it gets all its arguments. An old layer does not pass on to
+ * `super` the parameters that were added later, so the wrapper takes them from the enclosing call.
  */
-function withAllArguments(method: Method, name: string): Method {
+function withAllArguments(method: Method, { oldName, name }: Rename): Method {
+  if (!(oldName in RENAMED)) return method;
   return function (...args) {
     const outerArguments = runningArguments.get(name) ?? [];
     const allArguments = [...args, ...outerArguments.slice(args.length)];
@@ -174,10 +262,12 @@ abstract class AliasingHooks extends Hooks {
 }
 Object.setPrototypeOf(ReplicatedValue, AliasingHooks);
 addRemovedGetters(Hooks.prototype);
-// `addAliases` runs in the constructor and changes only prototypes. It does not cover instance
-// fields, or code that uses a prototype before any instance exists. For those cases, the base class
-// forwards each old name to the current name.
-for (const [oldName, name] of RENAMED_AFTER_1_2) {
-  if (Object.hasOwn(Hooks.prototype, name)) addUnwrappedAlias(Hooks.prototype, oldName, name);
-  else defineForwardingProperty(Hooks.prototype, oldName, name);
+addAliases(Hooks.prototype);
+// The constructor changes only prototypes. That does not cover instance fields, or code that uses a
+// prototype before any instance exists. So the base class forwards each old name to the current one.
+for (const [oldName, name] of RENAMED_LATER) {
+  if (Object.hasOwn(Hooks.prototype, oldName)) continue;
+  defineAlias({ prototype: Hooks.prototype, oldName, name }, function () {
+    return Reflect.get(this, name);
+  });
 }

@@ -1,8 +1,6 @@
 /**
  * Backward compatibility for subclasses of `PlainServer`, the class that runs a server process. Its
  * hooks were renamed after version 1.2. This module lets a subclass still override the old names.
- *
- * A hook is a method or getter that a subclass may override.
  */
 import type { Messenger } from '../../../environment.ts';
 import type { Constructor } from '../../../replicated-value.ts';
@@ -11,6 +9,7 @@ import type { UdpMessenger } from '../../../shell/net/udp-messenger.ts';
 import type { ClusterMembers, ReplicaClass } from '../../../shell/plain-server.ts';
 import type { Turns as EventRunner, Sink as TraceSink } from '../../../shell/runtime/turns.ts';
 import type { StateFile } from '../../../shell/storage/state-directory.ts';
+import { findMember, overridesByOldName } from '../alias-members.ts';
 
 /** The current name of each renamed hook, by its old name. */
 const RENAMED = {
@@ -60,22 +59,18 @@ export function withOldHooks(Base: Constructor<object>): unknown {
   for (const [oldName, name] of Object.entries(RENAMED)) {
     const hook = Object.getOwnPropertyDescriptor(Base.prototype, name) as PropertyDescriptor;
     Object.defineProperty(prototype, oldName, hook);
-    const forwarder = hook.get === undefined ? forwardCall(oldName) : forwardGetter(oldName);
-    Object.defineProperty(prototype, name, forwarder);
+    const implementationIn = (server: object): (() => unknown) => {
+      const member = findMember(server, oldName) ?? hook;
+      const isInherited = member.get === hook.get && member.value === hook.value;
+      const chosen =
+        !isInherited && overridesByOldName(server, hook, oldName, name) ? member : hook;
+      return chosen.get ?? chosen.value;
+    };
+    function forward(this: object, ...args: []): unknown {
+      return implementationIn(this).apply(this, args);
+    }
+    const forwarder = hook.get === undefined ? { value: forward } : { get: forward };
+    Object.defineProperty(prototype, name, { ...hook, ...forwarder });
   }
   return prototype.constructor;
-}
-
-function forwardCall(name: string): PropertyDescriptor {
-  function value(this: object, ...args: unknown[]): unknown {
-    return Reflect.get(this, name).apply(this, args);
-  }
-  return { value, writable: true, configurable: true };
-}
-
-function forwardGetter(name: string): PropertyDescriptor {
-  function get(this: object): unknown {
-    return Reflect.get(this, name);
-  }
-  return { get, configurable: true };
 }

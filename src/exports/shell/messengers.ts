@@ -1,1 +1,0 @@
-export * from '../legacy/shell/messengers.ts';
