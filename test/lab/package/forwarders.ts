@@ -4,14 +4,20 @@
  *
  *   - `dist/paths/` serves `multi-paxos-example/src/…`. Each *forwarder* in it re-exports one
  *     source file, so classes keep their identity, and adds the names that the file once had.
+ *   - `dist/types/` has the types of those paths.
  *   - `dist/old-entry-points/` serves each `multi-paxos-example/NAME` that is no longer documented.
  *
  * `src/exports/legacy/README.md` describes the tables. Their paths are relative to `src/`.
  */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join, posix } from 'node:path';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join, posix, sep } from 'node:path';
 import { PROJECT } from '../../support/project.ts';
-import { aliasCalls, classNameOf, readRenamedMembers } from './member-aliases.ts';
+import {
+  aliasCalls,
+  classNameOf,
+  readRenamedMembers,
+  withOldMemberTypes,
+} from './member-aliases.ts';
 
 const SOURCES = join(PROJECT, 'src');
 const TABLES = join(SOURCES, 'exports', 'legacy');
@@ -106,6 +112,31 @@ export function writeForwarders(): void {
       ...reexportLines(path, target, aliasesServedBy(target, aliases)),
       ...aliasFiles.map((file) => `import '${specifier(path, file)}';`),
     ]);
+  }
+}
+
+/**
+ * Writes `dist/types/`, where TypeScript finds the types of `multi-paxos-example/src/…`: a copy of
+ * the sources that also declares the old members of classes, and forwarders to that copy.
+ */
+export function writePathTypes(): void {
+  const write = (path: string, lines: readonly string[]) =>
+    writeIfChanged(`dist/types/${path}`, ['// @ts-nocheck', ...lines]);
+  const folders = ['src', 'test/lab/bench', 'test/lab/chaos'];
+  const sources = folders.flatMap((folder) => {
+    const names = readdirSync(join(PROJECT, folder), { recursive: true, encoding: 'utf8' });
+    return names.map((name) => `${folder}/${name.replaceAll(sep, '/')}`);
+  });
+  for (const path of [...sources, 'config.ts', 'server.ts']) {
+    if (!path.endsWith('.ts')) continue;
+    const source = readFileSync(join(PROJECT, path), 'utf8').replace(/^#!.*\n/, '');
+    write(path, [withOldMemberTypes(posix.relative('src', path), source)]);
+  }
+  const aliases = readAliases();
+  for (const [oldPath, target] of readTargets()) {
+    if (!target.endsWith('.ts')) continue;
+    const path = `paths/${oldPath}`;
+    write(path, reexportLines(path, target, aliasesServedBy(target, aliases)));
   }
 }
 
