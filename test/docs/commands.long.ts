@@ -150,15 +150,8 @@ const SETUP_STEPS: Readonly<Record<string, Readonly<Record<string, readonly stri
     'node --import tsx server.ts A --trace a.ndjson': [START_OVER],
     'rm state/B.json state/B.mark': stop('AB'),
   },
-  'src/docs/tutorial/rejoining.adoc': {
-    'rm state/B.json': [
-      START_OVER,
-      ...start('AB'),
-      client('A hello --wait'),
-      ...stop('AB'),
-      ...start('C'),
-    ],
-  },
+  'src/docs/tutorial/failover.adoc': { [client('B --transfer B')]: start('ABC', ' --master') },
+  'src/docs/tutorial/rejoining.adoc': { 'rm lost/B.json': stop('AB') },
   'src/programs/README.adoc': { [client('A hello --wait')]: start('ABC') },
   'src/trace/README.adoc': { 'npm run check -- a.ndjson b.ndjson c.ndjson': TRACED },
 };

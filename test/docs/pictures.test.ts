@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { after, before, suite, test } from 'node:test';
+import { PlainReplica } from '../../server.ts';
 import { Acceptor, Learner, Proposer } from '../../src/composable-paxos.ts';
 import { Hooks } from '../../src/hooks.ts';
 import { THEMES } from '../../src/learn/diagram/palette.ts';
-import { MasterReplica } from '../../src/learn/simulation/replicas.ts';
 import { HOLDER_WINDOW_MS, LEASE_WINDOW_MS, RENEW_AFTER_MS } from '../../src/master-strategy.ts';
 import {
   assertNoOverlap,
@@ -51,56 +51,34 @@ test('the lease figure shows the durations that the code uses', () => {
   }
 });
 
-/** The calls in the layers figure, left to right: method, calling layer, calling method. */
-const CALLS = [
-  ['submit', '', ''],
-  ['reasonToRefuse', 'UpdateQueue', 'submit'],
-  ['enqueue', 'UpdateQueue', 'submit'],
-  ['pursue', 'UpdateQueue', 'enqueue'],
-  ['drive', 'BackoffResolution', 'pursue'],
-  ['prepare', 'BackoffResolution', 'drive'],
-  ['ask', 'ReplicatedValue', 'prepare'],
-] as const;
+/** Returns the classes of `PlainReplica`, outermost first. */
+function plainLayers(): { readonly name: string; readonly prototype: object }[] {
+  const layers = [];
+  let layer = Object.getPrototypeOf(PlainReplica);
+  for (; layer !== Hooks; layer = Object.getPrototypeOf(layer)) layers.push(layer);
+  return layers;
+}
 
-test('the layers figure shows the mixins of MasterReplica, with a dot per override', () => {
-  const svg = textOf('layers-light.svg');
-  const server = readFileSync(projectUrl('server.ts'), 'utf8');
-  const layers = new Map<string, object>();
-  for (let prototype: object = MasterReplica.prototype; prototype !== Object.prototype; ) {
-    layers.set(prototype.constructor.name, prototype);
-    prototype = Object.getPrototypeOf(prototype);
-  }
-  const described = [...server.matchAll(/^ \* {3}- `(\w+)` +(.+)$/gm)].reverse();
-  const names = described.map(([, name = '']) => name);
-  const labels = textElementsIn(svg).join(' ');
-  assert.ok(
-    labels.startsWith(described.map(([, name, description]) => `${name} ${description}`).join(' ')),
-  );
-  assert.deepEqual(
-    [...layers.keys()].filter((name) => names.includes(name)),
-    names,
-  );
-  const hooks = Object.getPrototypeOf(layers.get('ReplicatedValue'));
-  const hasMethod = (name: string, method: string) =>
-    Object.hasOwn(layers.get(name) ?? {}, method) ||
-    (name === 'ReplicatedValue' && Object.hasOwn(hooks, method));
-  const dots = [...svg.matchAll(/<circle cx="([0-9.]+)" cy="([0-9.]+)"/g)].map(String);
-  for (const [column, [call, caller, method]] of CALLS.entries()) {
-    for (const [row, name] of names.entries()) {
-      const dot = `cx="${328 + 67 * column}" cy="${128 + 48 * row}"`;
-      const hasDot = dots.some((circle) => circle.includes(dot));
-      assert.equal(hasDot, hasMethod(name, call), `${call} in ${name}`);
+test('the loop figure leads from submit to advanced, with a dot per implementation', () => {
+  const svg = textOf('loop-light.svg');
+  const layers = plainLayers().slice(-4);
+  // Each column is headed by a layer's name, one word per line.
+  const names = layers.map(({ name }) => name).join('');
+  assert.equal(textElementsIn(svg).join('').slice(0, names.length), names);
+
+  const rows = [...svg.matchAll(/>([a-z]\w+)<\/text>.*\n<path.*\n(<circle.*)/g)];
+  assert.deepEqual([rows[0]?.[1], rows.at(-1)?.[1]], ['submit', 'advanced']);
+  for (const [, method = '', dots = ''] of rows) {
+    for (const [column, { name, prototype }] of layers.entries()) {
+      const isBase = name === 'ReplicatedValue';
+      const hasMethod = isBase ? method in prototype : Object.hasOwn(prototype, method);
+      assert.equal(dots.includes(`cx="${262 + 92 * column}"`), hasMethod, `${method} in ${name}`);
     }
-    if (caller === '') continue;
-    const implementation = Object.getOwnPropertyDescriptor(layers.get(caller), method)?.value;
-    assert.ok(String(implementation).includes(`this.${call}(`), `${caller}.${method}: ${call}`);
   }
 });
 
-test('the system figure shows the mixins of MasterReplica, outermost first', () => {
-  const layers: string[] = [];
-  let layer = Object.getPrototypeOf(MasterReplica);
-  for (; layer !== Hooks; layer = Object.getPrototypeOf(layer)) layers.push(layer.name);
+test('the system figure shows the mixins of PlainReplica, outermost first', () => {
+  const layers = plainLayers().map(({ name }) => name);
   const labels = textElementsIn(textOf('system-light.svg'));
   const classNames = labels.filter((label) => /^(?:[A-Z][a-z]+)+$/.test(label));
   assert.deepEqual(classNames, [...layers, Proposer.name, Acceptor.name, Learner.name]);

@@ -14,6 +14,7 @@ import { convert, LoggerManager, MemoryLogger } from '@asciidoctor/core';
 import { validateTraceEvent } from '../../src/beyond/trace/events.ts';
 import { GOALS } from '../../src/learn/playground/goals.ts';
 import { ALL_BUGS } from '../../src/learn/simulation/broken/all.ts';
+import { MOVED_CHAPTERS } from '../../src/programs/common/moved-chapters.ts';
 import {
   CHAPTERS,
   CODE_SPANS,
@@ -97,6 +98,9 @@ const HOSTS = {
   },
 } as const;
 
+/** A fragment that opens the playground, such as `lesson=orphan`. The site's build checks these. */
+const PLAYGROUND_FRAGMENT = /=|^(?:play|free)$/;
+
 for (const [host, options] of Object.entries(HOSTS)) {
   test(`${host} renders the book without a warning, and all links work`, async () => {
     const log = MemoryLogger.create();
@@ -109,6 +113,10 @@ for (const [host, options] of Object.entries(HOSTS)) {
     assert.deepEqual(warnings, []);
 
     const linked = new Set(['README.adoc']);
+    const deadLinks: string[] = [];
+    const exists = (file: string, id = '') => {
+      return isFile(file) && (id === '' || valuesOf(pages.get(file) ?? '', 'id').includes(id));
+    };
     for (const [chapter, page] of pages) {
       const ids = valuesOf(page, 'id');
       assert.equal(new Set(ids).size, ids.length, `${chapter} has an id twice`);
@@ -120,17 +128,32 @@ for (const [host, options] of Object.entries(HOSTS)) {
       for (const link of links.filter((link) => !/^(?:https?|data):/.test(link))) {
         const [path = '', id = ''] = link.split('#');
         const file = path === '' ? chapter : posix.join(posix.dirname(chapter), path);
-        assert.ok(isFile(file), `${chapter}: ${link}`);
-        const targetIds = valuesOf(pages.get(file) ?? '', 'id');
-        assert.ok(id === '' || targetIds.includes(id), `${chapter}: ${link}`);
+        const anchor = PLAYGROUND_FRAGMENT.test(id) ? '' : id;
+        if (!exists(file, anchor)) deadLinks.push(`${chapter}: ${link}`);
         linked.add(file);
       }
     }
+    for (const target of releasedLinkTargets()) {
+      const [file = '', id] = target.split('#');
+      if (!exists(file, id)) deadLinks.push(`an earlier release's link: ${target}`);
+    }
+    assert.deepEqual(deadLinks, []);
     assert.deepEqual(
       CHAPTERS.filter((chapter) => !linked.has(chapter)),
       [],
       'no page links to these chapters',
     );
+  });
+}
+
+/** Returns where the links to the pages and sections of earlier releases lead today. */
+function releasedLinkTargets(): string[] {
+  // Each line names a page of the last release, and then its anchors.
+  const released = readBookFile('test/docs/released-anchors.txt').trimEnd().split('\n');
+  return [...released, ...Object.keys(MOVED_CHAPTERS)].flatMap((line) => {
+    const [path = '', ...oldAnchors] = line.split(' ');
+    const { page, anchors } = MOVED_CHAPTERS[path] ?? { page: path, anchors: {} };
+    return [page, ...oldAnchors.map((anchor) => anchors[anchor] ?? `${page}#${anchor}`)];
   });
 }
 
