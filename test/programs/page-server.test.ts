@@ -58,12 +58,13 @@ suite('openBrowser', () => {
   const commandOn = (desktop: Partial<Desktop>) =>
     browserCommand(URL_WITH_SHELL_SYNTAX, { ...LINUX, ...desktop });
 
-  test('passes the URL on unchanged; --no-open opens nothing', { skip }, async (t: TestContext) => {
+  test('gives the URL to the first browser that exists', { skip }, async (t: TestContext) => {
     const { server, url } = await serve(t, 0);
     const fakeBrowser = join(temporaryDirectory(t), 'browser');
     const report = `fetch('${url}', { method: 'POST', body: process.argv.slice(2).join('\\n') });`;
     writeFileSync(fakeBrowser, `#!/usr/bin/env node\n${report}\n`, { mode: 0o755 });
-    const desktop = { ...LINUX, env: { PATH: process.env['PATH'], BROWSER: fakeBrowser } };
+    const browsers = `${fakeBrowser}-missing:${fakeBrowser}`;
+    const desktop = { ...LINUX, env: { PATH: process.env['PATH'], BROWSER: browsers } };
     const unusedDesktop = {
       ...LINUX,
       get env(): never {
@@ -91,6 +92,13 @@ suite('openBrowser', () => {
     assert.deepEqual(commandOn({}), ['xdg-open', URL_WITH_SHELL_SYNTAX]);
     assert.deepEqual(commandOn({ platform: 'darwin' }), ['open', URL_WITH_SHELL_SYNTAX]);
     assert.equal(commandOn({ platform: 'win32' })?.[0], 'rundll32');
+  });
+
+  test('reads BROWSER as a list, in which %s stands for the URL', () => {
+    const url = URL_WITH_SHELL_SYNTAX;
+    assert.deepEqual(commandOn({ env: { BROWSER: ':lynx -new %s:w3m' } }), ['lynx', '-new', url]);
+    const windows = { platform: 'win32', env: { BROWSER: 'C:\\My Web\\a.exe;b' } } as const;
+    assert.deepEqual(commandOn(windows), ['C:\\My Web\\a.exe', url]);
   });
 
   test('opens nothing without a terminal, without a display, or with BROWSER=none', () => {

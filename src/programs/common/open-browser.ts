@@ -27,30 +27,51 @@ export function addOpenOption(command: Command): Command {
  */
 export function openBrowser(url: string, command: Command, desktop: Desktop = THIS_DESKTOP): void {
   if (command.opts<{ open?: boolean }>().open === false) return;
-  const [program, ...args] = browserCommand(url, desktop) ?? [];
+  startFirstAvailable(browserCommands(url, desktop), desktop.env);
+}
+
+function startFirstAvailable(
+  commands: readonly (readonly string[])[],
+  env: NodeJS.ProcessEnv,
+): void {
+  const [program, ...args] = commands[0] ?? [];
   if (program === undefined) return;
+  const tryOthers = () => startFirstAvailable(commands.slice(1), env);
   try {
     // Detached, so that Ctrl-C ends the server but not the browser.
-    const child = spawn(program, args, { detached: true, stdio: 'ignore', env: desktop.env });
-    child.on('error', () => {}).unref();
+    spawn(program, args, { detached: true, stdio: 'ignore', env }).on('error', tryOthers).unref();
   } catch {
-    // `spawn` throws some errors instead of emitting them. The user can still click the URL.
+    tryOthers(); // `spawn` throws some errors instead of emitting them
   }
 }
 
-/**
- * Returns the program and arguments that open the URL, or null if no browser should be opened. The
- * variable `BROWSER` may name the program, or be `none`. No shell is involved.
- */
+/** Returns the first of `browserCommands`, or null if no browser should be opened. */
 export function browserCommand(url: string, desktop: Desktop): readonly string[] | null {
+  return browserCommands(url, desktop)[0] ?? null;
+}
+
+/**
+ * Returns the commands that may open the URL, in the order in which to try them. The variable
+ * `BROWSER` is `none`, or a list of programs, separated like `PATH`. An entry with `%s` is a
+ * command line, in which `%s` stands for the URL. No shell is involved.
+ */
+function browserCommands(url: string, desktop: Desktop): readonly (readonly string[])[] {
   const { isTerminal, platform, env } = desktop;
-  const browser = env['BROWSER'] ?? '';
-  if (!isTerminal || browser.toLowerCase() === 'none' || !/^https?:\/\//.test(url)) return null;
-  if (browser !== '') return [browser, url];
+  const browsers = env['BROWSER'] ?? '';
+  if (!isTerminal || browsers.toLowerCase() === 'none' || !/^https?:\/\//.test(url)) return [];
+  const entries = browsers.split(platform === 'win32' ? ';' : ':').map((entry) => entry.trim());
+  const commands = entries.map((entry) => {
+    if (!entry.includes('%s')) return [entry, url];
+    return entry.split(/\s+/).map((word) => word.split('%s').join(url));
+  });
+  return [...commands, systemCommand(url, desktop)].filter(([program = '']) => program !== '');
+}
+
+/** Returns the command that opens the system's default browser. It is empty if there is none. */
+function systemCommand(url: string, { platform, env }: Desktop): readonly string[] {
   if (platform === 'darwin') return ['open', url];
   // The usual `start` is a command of cmd.exe, which would interpret `&` and `%` in the URL.
   if (platform === 'win32') return ['rundll32', 'url.dll,FileProtocolHandler', url];
   // Without a display, as over SSH, `xdg-open` would start a text browser that nobody can see.
-  const hasDisplay = Boolean(env['DISPLAY'] || env['WAYLAND_DISPLAY']);
-  return hasDisplay ? ['xdg-open', url] : null;
+  return env['DISPLAY'] || env['WAYLAND_DISPLAY'] ? ['xdg-open', url] : [];
 }

@@ -33,10 +33,15 @@ export class ConditionWaiter {
   #waiters: (() => void)[] = [];
   #watchers: { close(): void }[] = [];
 
-  /** Notifies the waiters whenever a file in this directory changes. */
+  /** Notifies the waiters whenever a file in this directory changes, if the system can watch it. */
   watch(directory: string): void {
-    // On Windows, some Node releases abort if a watched path has a short name such as RUNNER~1.
-    this.#watchers.push(watch(realpathSync.native(directory), () => this.notifyAll()));
+    try {
+      // On Windows, some Node releases abort if a watched path has a short name such as RUNNER~1.
+      const watcher = watch(realpathSync.native(directory), () => this.notifyAll());
+      this.#watchers.push(watcher.on('error', () => watcher.close()));
+    } catch {
+      // The system limits the number of watchers. Polling finds the same changes a little later.
+    }
   }
 
   notifyAll(): void {
