@@ -150,14 +150,14 @@ suite('A client that talks to mock servers', () => {
     assertFails(exit, 1, /^error: refused permanently: B says: no need to shout\n$/);
   });
 
-  test('reads values from stdin, and reports the number of an invalid line', async (t) => {
+  test('reads values from stdin, skips blank lines, and names an invalid line', async (t) => {
     const { client, heard } = await fakeServers(t, {});
     const long = 'x'.repeat(MAX_VALUE_BYTES);
-    const exit = await client(['B', '-'], `one\r\ntwo\n${long}\nthree\n`);
+    const exit = await client(['B', '-'], `one\r\n \t\ntwo\n${long}\nthree\n`);
     assertFails(
       exit,
       1,
-      /^error: line 3: the value takes 32770 .*; the remaining lines were not sent\n$/,
+      /^error: line 4: the value takes 32770 .*; the remaining lines were not sent\n$/,
     );
     assert.deepEqual(
       heard.map(([, message]) => message),

@@ -70,6 +70,7 @@ suite('A mistyped flag', () => {
     [['--mastr'], '--master'],
     [['--matser', '--seed', '5'], '--master --seed 5'],
     [['-master'], '--master'],
+    [['--leader'], '--master'],
     [['--MASTER'], '--master'],
     [['--master=true'], '--master'],
     [['a.txt', '\u2014master'], 'a.txt --master'],

@@ -1,10 +1,7 @@
-/**
- * Generates a random schedule with the faults that apply to this kind of cluster.
- *
- * A *schedule* is the list of timed client operations and faults for one simulated run.
- */
+/** Generates a random schedule with the faults that apply to this kind of cluster. */
 import type { Kind } from '../../beyond/kinds.ts';
-import { generateLeaderlessSchedule } from './leaderless-schedule.ts';
+import { FAULT } from './fault-names.ts';
+import { FAULTS_NOT_IN_EPAXOS, generateLeaderlessSchedule } from './leaderless-schedule.ts';
 import { generateMembersSchedule } from './members-schedule.ts';
 import { type Fault, generateSchedule, type Schedule } from './schedule.ts';
 
@@ -19,4 +16,29 @@ export function generateScheduleFor(
   if (members === true) return generateMembersSchedule(seed, servers, seconds);
   const generate = leaderless === true ? generateLeaderlessSchedule : generateSchedule;
   return generate(seed, servers, seconds, faults);
+}
+
+/** The faults that need several servers, with the smallest cluster in which they can happen. */
+const MIN_SERVERS: Partial<Record<Fault, number>> = {
+  [FAULT.partitions]: 2,
+  [FAULT.mismatchedLeaseFlags]: 2,
+  [FAULT.temporarilyEmptyDisks]: 2,
+  [FAULT.faultyMinority]: 3,
+  [FAULT.lostDisks]: 3,
+};
+
+/** Returns why `fault`, one of `faults`, cannot happen in this cluster, or null if it can. */
+export function whyFaultCannotHappen(
+  fault: Fault,
+  faults: readonly Fault[],
+  { leases, leaderless }: Kind,
+  servers: number,
+): string | null {
+  if (leaderless === true && FAULTS_NOT_IN_EPAXOS.includes(fault)) return 'with --leaderless';
+  const minServers = MIN_SERVERS[fault] ?? 1;
+  if (servers < minServers) return `with fewer than ${minServers} servers`;
+  const togglesLeases =
+    faults.includes(FAULT.leaseToggling) || faults.includes(FAULT.mismatchedLeaseFlags);
+  const hasMaster = leases === true || togglesLeases;
+  return fault === FAULT.masterTransfers && !hasMaster ? 'without --master' : null;
 }

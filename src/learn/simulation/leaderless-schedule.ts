@@ -32,7 +32,7 @@ import {
 } from './schedule.ts';
 
 /** Faults that do not apply: this mode has no master, no leases, and no recovery of a lost disk. */
-const EXCLUDED_FAULTS: readonly Fault[] = [
+export const FAULTS_NOT_IN_EPAXOS: readonly Fault[] = [
   FAULT.masterTransfers,
   FAULT.leaseToggling,
   FAULT.mismatchedLeaseFlags,
@@ -55,7 +55,7 @@ export function generateLeaderlessSchedule(
   const random = new Random(seed, 'absences');
   const hasAbsences = faults === null && servers > 2 && random.chance(0.5);
   const faultMix = faults ?? generateSchedule(seed, servers, seconds, null).faults;
-  const applicableFaults = faultMix.filter((fault) => !EXCLUDED_FAULTS.includes(fault));
+  const applicableFaults = faultMix.filter((fault) => !FAULTS_NOT_IN_EPAXOS.includes(fault));
   if (!hasAbsences) return generateSchedule(seed, servers, seconds, applicableFaults);
   const sampledFaults = applicableFaults.filter(() => random.chance(OTHER_FAULT_PROBABILITY));
   const schedule = generateSchedule(seed, servers, seconds, sampledFaults);

@@ -72,9 +72,10 @@ class ValuePrompt {
   async run(): Promise<void> {
     this.#lines.prompt();
     for await (const value of this.#lines) {
-      if (EXIT_WORDS.test(value)) break;
-      if (value === 'help') this.#print(HELP);
-      else if (value !== '') await this.#submit(value);
+      const word = value.trim();
+      if (EXIT_WORDS.test(word)) break;
+      if (word === 'help') this.#print(HELP);
+      else if (word !== '') await this.#submit(value);
       if (this.#isOpen) this.#lines.prompt();
     }
     const problems = this.#failure === null ? [] : [this.#failure.message];

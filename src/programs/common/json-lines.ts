@@ -91,8 +91,8 @@ export class JsonLinesReader {
   end(): JsonLine | null {
     const rest = this.#textUpTo(this.#bytes.length);
     this.#consumed = this.#bytes.length;
-    const line = rest === '' || tryParseJson(rest) !== undefined ? this.#parseLine(rest) : null;
-    if (rest !== '' && line === null) this.#suspectLines.push(this.#lineNumber + 1);
+    const line = tryParseJson(rest) === undefined ? null : this.#parseLine(rest);
+    if (rest.trim() !== '' && line === null) this.#suspectLines.push(this.#lineNumber + 1);
     this.#noteTornLines();
     return line;
   }

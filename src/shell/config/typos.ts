@@ -16,6 +16,8 @@ const DASHES = /^[-\u2010-\u2015\u2212]+/;
 const MIN_FUZZY_LENGTH = 4;
 /** The minimum length of a prefix that is completed to a flag. */
 const MIN_PREFIX_LETTERS = 3;
+/** What other systems and papers call a master. */
+const MASTER_SYNONYMS = ['leader', 'primary'];
 
 /**
  * Returns the name that `typed` most likely stands for, or null if there is no single such name.
@@ -98,13 +100,15 @@ function guessOption(command: Command, typed: string): Option | undefined {
   const name = typed.replace(DASHES, '');
   const long = `--${name}`;
   const short = `-${name}`;
-  // A prefix may stand for a flag, if it is unambiguous.
+  // A prefix may stand for a flag, if it is unambiguous. `--leaderless` is no completion of
+  // `--leader`, but its opposite.
   const isLongEnough = name.length >= MIN_PREFIX_LETTERS;
   const [completion, secondCompletion] = flags.filter(
-    (flag) => isLongEnough && flag.startsWith(long),
+    (flag) => isLongEnough && flag.startsWith(long) && flag !== `${long}less`,
   );
+  const synonym = closestName(name, MASTER_SYNONYMS) === null ? null : '--master';
   const intended =
-    closestName(long, flags) ?? (secondCompletion === undefined ? completion : undefined);
+    closestName(long, flags) ?? synonym ?? (secondCompletion === undefined ? completion : null);
   return findOption(command, typed) ?? findOption(command, intended ?? short);
 }
 
