@@ -2,11 +2,9 @@
  * Terminal output that hides retransmissions. A server without a quorum retransmits every second,
  * for as long as it takes. Its terminal shows the first retransmission, names the servers that have
  * not answered, and stays quiet until something changes. Trace files and simulations show every
- * retransmission.
- *
- * A *turn* is one run of an event handler. Its events are shown or hidden together.
+ * retransmission. The events of one turn are shown or hidden together.
  */
-import type { Uid } from '../composable-paxos.ts';
+import { quorumOf, type Uid } from '../composable-paxos.ts';
 import type { Message } from '../messages.ts';
 import type { EventOf, TraceEvent } from '../wire/events.ts';
 import type { LineTone } from '../wire/text-providers.ts';
@@ -56,6 +54,7 @@ interface MessageCount {
 export class RetransmissionFilter {
   readonly #lines: ConsoleLines;
   readonly #isVerbose: boolean;
+  readonly #servers: number;
   readonly #counts = new RecentMap<string, MessageCount>(REMEMBERED_MESSAGES);
   /** This turn's events, held back in case it is only a retransmission; null once it is shown. */
   #held: TraceEvent[] | null = [];
@@ -66,12 +65,15 @@ export class RetransmissionFilter {
    * the report is hidden too.
    */
   #hiddenSeq: number | null = null;
-  /** The servers that have not answered; null unless this server lacks a quorum. */
+  /** The servers that have not answered; null unless too few others are left for a quorum. */
   #missing: Set<Uid> | null = null;
+  /** Whether the latest line about the quorum says that there is none. */
+  #hasReportedNoQuorum = false;
 
   constructor(options: ConsoleOptions) {
     this.#lines = new ConsoleLines(options);
     this.#isVerbose = options.verbose;
+    this.#servers = options.uids.length;
   }
 
   /** Shows an event now, at the end of its turn, or not at all. */
@@ -87,7 +89,7 @@ export class RetransmissionFilter {
     else this.#held.push(event);
 
     if (event.event === 'send' && count !== null) this.#reportMissing(event, count);
-    else if (this.#missing !== null) this.#reportQuorum(event);
+    else if (this.#hasReportedNoQuorum) this.#reportQuorum(event);
   }
 
   /** Ends the turn. The caller must call this after each one. */
@@ -110,7 +112,10 @@ export class RetransmissionFilter {
   #isFutile(event: TraceEvent): boolean {
     if (this.#missing === null) return false;
     // The first message from a missing server is always shown.
-    if (event.event === 'receive' && this.#missing.delete(event.from ?? '')) return false;
+    if (event.event === 'receive' && this.#missing.delete(event.from ?? '')) {
+      if (this.#servers - this.#missing.size >= quorumOf(this.#servers)) this.#missing = null;
+      return false;
+    }
     return DUEL_STEPS.has('message' in event ? event.message.type : event.event);
   }
 
@@ -137,6 +142,8 @@ export class RetransmissionFilter {
     const missing = to.filter((uid) => !hasAnswered(uid));
     if (missing.length === 0) return;
     this.#missing = new Set(missing);
+    if (this.#hasReportedNoQuorum) return;
+    this.#hasReportedNoQuorum = true;
     // Turns `A, B, C` into `A, B and C`.
     const names = missing.join(', ').replace(/, (?=\w+$)/, ' and ');
     this.#showQuorumLine(event, `none: no answer from ${names}; I keep asking`, 'trouble');
@@ -148,7 +155,9 @@ export class RetransmissionFilter {
       this.#showQuorumLine(event, 'back: enough servers answer again', 'quorum');
     // `advance` means that the server has moved to a later instance, so the pending request is
     // obsolete. The next request will show whether there is a quorum.
-    if (provesQuorum(event) || event.event === 'advance') this.#missing = null;
+    if (!provesQuorum(event) && event.event !== 'advance') return;
+    this.#missing = null;
+    this.#hasReportedNoQuorum = false;
   }
 
   /** Prints `text` after the label `quorum`, so that it reads "quorum none" or "quorum back". */

@@ -71,3 +71,14 @@ test('a verbose terminal shows every retransmission', () => {
   wait(5_500);
   assert.equal(wait(10_000).match(/→BC prepare/g)?.length, 10);
 });
+
+test('a server without a quorum shows the whole round of the peer that completes one', () => {
+  const { world, wait } = simulateCluster({}, 'ABC', 'A');
+  wait(3_100);
+  world.machine('B').start();
+  wait(100); // A hears B's sync request, and will not repeat its own prepare for a while
+  world.submit('B', 'second');
+  const lines = wait(100);
+  assert.match(lines, /A ←B +prepare +2\.B/);
+  assert.match(lines, /A →B +promise +2\.B/);
+});
