@@ -16,8 +16,9 @@ import {
   openPage,
   skip,
 } from '../support/browser.ts';
+import { seeds } from '../support/seeds.ts';
 
-const FUZZ_DURATION_MS = 30_000;
+const DIAGRAMS = 8;
 const KEYS = ['j', 'k', 'n', 'p', 'x', 'ArrowDown', 'ArrowUp', 'Home', 'End', 'Escape', 'Tab'];
 const KEYS_IN_A_ROW = 50;
 
@@ -26,22 +27,17 @@ suite('A random diagram in a browser', { skip }, () => {
   after(closeBrowser);
 
   test('keeps labels in their lanes, and survives random keys', async (t) => {
-    const firstSeed = Math.floor(Math.random() * 1e9);
     const page = await openPage(t);
     const errors: string[] = [];
     page.on('pageerror', (error) => errors.push(error.message));
-    const startedMs = performance.now();
-    let seed = firstSeed;
-    do {
+    for (const seed of seeds(DIAGRAMS)) {
       try {
         await checkLayoutAndPressKeys(t, page, seed);
       } catch (error) {
         throw new Error(`seed ${seed}`, { cause: error });
       }
       assert.deepEqual(errors, [], `seed ${seed}`);
-      seed += 1;
-    } while (performance.now() - startedMs < FUZZ_DURATION_MS);
-    t.diagnostic(`${seed - firstSeed} seeds from ${firstSeed} on`);
+    }
   });
 });
 

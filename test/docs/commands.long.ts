@@ -16,6 +16,7 @@ const NOT_RUN: Readonly<Record<string, string>> = {
   'npm run book': 'it serves until it is stopped; the tests in test/book cover it',
   'npm test': 'it runs tests',
   'npm run test:long': 'it runs this test',
+  'NEW_SEEDS=1 npm run test:long': 'it runs this test',
   'REWRITE=1 node --import tsx --test test/protocol/stories.test.ts': 'it changes the sources',
   'REWRITE=1 node --import tsx --test test/diagram/diagram.test.ts': 'it changes the sources',
   'REWRITE=1 node --import tsx --test test/playground/lessons.test.ts': 'it changes the sources',
@@ -37,7 +38,8 @@ const NOT_RUN: Readonly<Record<string, string>> = {
 const SPEEDUPS: readonly (readonly [RegExp, string])[] = [
   [/--seeds 1-[0-9]+/, '--seeds 1-10'],
   [/--seconds (?:20|120)\b/, '--seconds 5'],
-  [/--for 600\b/, '--for 5'],
+  [/--for 600\b/, '--seeds 1-10'],
+  [/^npm run chaos -- (?!.*--seed )/, '$&--seed 1 '],
 ];
 
 /** Slow commands that need no files from earlier commands. They run concurrently to save time. */

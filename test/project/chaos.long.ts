@@ -1,6 +1,4 @@
-/**
- * Runs `npm run chaos` for 30 s per configuration with random seeds, and tests its failure modes.
- */
+/** Runs `npm run chaos` for 30 s per configuration, and tests its failure modes. */
 import assert from 'node:assert/strict';
 import { appendFileSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,6 +13,7 @@ import {
   waitForChaosDirectory,
 } from '../support/chaos-program.ts';
 import { LONG_TEST_TIMEOUT_MS, run, startProgram } from '../support/processes.ts';
+import { FIRST_SEED } from '../support/seeds.ts';
 
 const SECONDS = '30';
 
@@ -31,7 +30,13 @@ suite('A chaos run of 30 seconds', () => {
     ['--leaderless'],
   ]) {
     test(`finds no violation with ${flags.join(' ') || 'the default options'}`, async (t) => {
-      const chaos = startProgram(t, CHAOS, ['--seconds', SECONDS, ...flags]);
+      const chaos = startProgram(t, CHAOS, [
+        '--seconds',
+        SECONDS,
+        '--seed',
+        `${FIRST_SEED}`,
+        ...flags,
+      ]);
       const { code, stdout, stderr } = await chaos.end(LONG_TEST_TIMEOUT_MS);
       t.diagnostic(stdout.split('\n')[0] ?? '');
       assert.deepEqual([code, stderr], [0, ''], stdout);

@@ -1,0 +1,19 @@
+/** The seeds of the long tests: fixed, so that a commit always gets the same verdict, or new. */
+
+const hasNewSeeds = process.env['NEW_SEEDS'] === '1';
+
+/** Above the seeds that other tests use. */
+const FIXED_FIRST_SEED = 10_001;
+const MAX_FIRST_SEED = 1e9;
+/** A search for new failures may take longer than the gate. */
+const NEW_SEEDS_FACTOR = 10;
+
+export const FIRST_SEED = hasNewSeeds
+  ? Math.floor(Math.random() * MAX_FIRST_SEED)
+  : FIXED_FIRST_SEED;
+
+/** Returns `count` seeds from `FIRST_SEED` on, or ten times as many with `NEW_SEEDS=1`. */
+export function seeds(count: number): number[] {
+  const length = hasNewSeeds ? count * NEW_SEEDS_FACTOR : count;
+  return Array.from({ length }, (_, index) => FIRST_SEED + index);
+}
