@@ -57,6 +57,6 @@ test('an EPaxos server ignores a proposed link that has no dependency list', () 
   const round = { instanceNumber: 3, proposalId: { number: 1, uid: 'C' }, proposalValue };
   for (const type of ['accept', 'accepted'] as const) {
     cluster.forge('C', 'A', { type, ...round });
-    assert.equal(cluster.ignored.at(-1), 'not believed: the value is not an EPaxos command');
+    assert.equal(cluster.ignored.at(-1), 'implausible: the value is not an EPaxos command');
   }
 });

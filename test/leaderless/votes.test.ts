@@ -128,7 +128,7 @@ suite('An EPaxos server that receives a snapshot', () => {
       const text = snapshot.text.replace(new RegExp(`\\["${name}",.*\\]`), piece);
       server.replica.receive('B', { ...snapshot, text, total: text.length });
       const last = server.decisions.at(-1);
-      assert.match(last?.event === 'ignore' ? last.why : '', /^not believed: invalid /);
+      assert.match(last?.event === 'ignore' ? last.why : '', /^implausible: invalid /);
     });
   }
 

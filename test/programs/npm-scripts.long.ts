@@ -83,7 +83,7 @@ test('one Ctrl-C stops npm run server cleanly', { skip }, async (t) => {
   await server.prints(/with a new state/);
   server.pressCtrlC();
   const { code, output } = await server.ended;
-  assert.match(output, /stop +in good order/);
+  assert.match(output, /stop +shut down gracefully/);
   assert.equal(code, 0);
 });
 

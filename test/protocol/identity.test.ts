@@ -233,7 +233,7 @@ suite('An implausibly high proposal or instance number', () => {
       cluster.hear('A', 'C', question(id(highest + 1, 'C')));
       assert.deepEqual(promiseAt(cluster), id(5, 'B'));
       const why = cluster.events.findLast((event) => event.event === 'ignore');
-      assert.equal(why?.event === 'ignore' && why.why, 'not believed: too high a number');
+      assert.equal(why?.event === 'ignore' && why.why, 'implausible: number too high');
       cluster.hear('A', 'C', question(id(highest, 'C')));
       assert.deepEqual(promiseAt(cluster), id(highest, 'C'));
     });

@@ -179,17 +179,6 @@ const LINE_CASES: readonly (readonly [string, readonly EventBody[], readonly str
       '←?  reject   127.0.0.1:5: invalid proposalId: expected an object',
     ],
   ],
-  [
-    'a request for the current instance number',
-    [
-      receive(null, { type: 'reach', requestId }),
-      reply({ type: 'reached', requestId, instanceNumber: 3 }),
-    ],
-    [
-      '←cl reach              how far is the chain?',
-      '→cl answer        #3   the chain has come this far here',
-    ],
-  ],
   ['a read', [receive(null, { type: 'read', requestId, isLocal: false })], ['←cl read']],
   [
     'a crash, and the data that a power cut lost',
@@ -253,14 +242,25 @@ const VERBOSE_ONLY_CASES: readonly (readonly [string, readonly EventBody[], read
     [
       'a status request and its reply',
       [receive(null, { type: 'status', requestId }), reply(report)],
-      ['←cl status', '→cl answer        #3   how I am'],
+      ['←cl status', '→cl answer        #3   my status'],
+    ],
+    [
+      'a request for the current instance number',
+      [
+        receive(null, { type: 'reach', requestId }),
+        reply({ type: 'reached', requestId, instanceNumber: 3 }),
+      ],
+      [
+        '←cl reach              which instance is open?',
+        '→cl answer        #3   this instance is open here',
+      ],
     ],
     [
       'a sync request between servers at the same instance',
-      [send(['B'], sync), receive('B', sync), ignore('we are equally far')],
+      [send(['B'], sync), receive('B', sync), ignore('we are in the same instance')],
       [
         '→B  sync          #3   have I missed anything?',
-        '←B  sync          #3   we are equally far',
+        '←B  sync          #3   we are in the same instance',
       ],
     ],
     [

@@ -138,7 +138,7 @@ suite('A lagging store server', () => {
       server.replica.receive('A', { type: 'snapshot_chunk', ...part });
     };
     sendInvalidChunk();
-    assert.match(lastIgnoreReason(server), /^not believed/);
+    assert.match(lastIgnoreReason(server), /^implausible/);
     server.replica.submit('set color blue');
     assert.equal(server.lastSent('prepare').instanceNumber, 1);
     server.sent.length = 0;
@@ -330,7 +330,7 @@ suite('A received snapshot', () => {
     const server = atInstance(10);
     const { digest } = server.replica;
     for (const part of splitIntoChunks(text, 1_000)) server.replica.receive('A', part);
-    assert.equal(lastIgnoreReason(server), 'we have got there already');
+    assert.equal(lastIgnoreReason(server), 'I have reached that instance already');
     assert.equal(server.replica.digest, digest);
   });
 
@@ -380,7 +380,7 @@ suite('A received snapshot', () => {
         event.event === 'ignore' ? [event.why] : [],
       );
       const refusal = refusals.find((reason) =>
-        /^not believed: (the|invalid|duplicate) /.test(reason),
+        /^implausible: (the|invalid|duplicate) /.test(reason),
       );
       assert.match(refusal ?? '', why);
       assert.equal(server.replica.digest, digest);
@@ -418,7 +418,7 @@ suite('A received snapshot', () => {
   test('is rejected if its instance number is implausibly high', () => {
     const server = startC();
     for (const part of splitIntoChunks(text, 1_000, 2 ** 40)) server.replica.receive('A', part);
-    assert.match(lastIgnoreReason(server), /^not believed/);
+    assert.match(lastIgnoreReason(server), /^implausible/);
   });
 });
 

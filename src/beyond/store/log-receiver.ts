@@ -128,7 +128,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
 
     #receiveLinks(from: Uid, message: LinksMessage): void {
       if (this.isImplausible(message)) return; // its instance is too far ahead to be trusted
-      if (!this.#hasNewLinks(message)) return this.ignore('we have got there already');
+      if (!this.#hasNewLinks(message)) return this.ignore('I have reached that instance already');
       const { instanceNumber, first, links, until = first + links.length } = message;
       this.#progress = {
         ...this.#progress,
@@ -177,7 +177,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     #receiveSnapshotChunk(from: Uid, chunk: SnapshotChunk): void {
       if (this.isImplausible(chunk)) return;
       if (!this.isLaterInstance(chunk.instanceNumber))
-        return this.ignore('we have got there already');
+        return this.ignore('I have reached that instance already');
       if (chunk.offset === 0) this.#startDownload(from, chunk);
       const { incoming } = this.#download;
       const outcome = this.#download.addChunk(from, chunk);

@@ -25,7 +25,7 @@ import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
 
 const GOSSIP_INTERVAL_MS = 500;
 /** The reason in the trace for ignoring a peer that is in the same instance as this server. */
-const SAME_INSTANCE = 'we are equally far';
+const SAME_INSTANCE = 'we are in the same instance';
 
 /**
  * Sends the chain to random peers, and adopts the chain of a peer that is ahead. Can be applied
