@@ -19,7 +19,7 @@ import { listStaticImports } from '../support/sources.ts';
 import { ONE_FILE_SERVER, STARTER } from './servers.ts';
 
 const WIRE_PAGE = 'src/docs/wire-protocol.adoc';
-const CHAPTER = 'src/learn/conformance/README.adoc';
+const CHAPTER = 'src/docs/tutorial/build-it.adoc';
 const UIDS = ['A', 'B', 'C'];
 const BETWEEN_SERVERS = { ...PEER_SCHEMAS, ...REJOIN_SCHEMAS, ...FORWARDING_SCHEMAS };
 const SCHEMAS = {

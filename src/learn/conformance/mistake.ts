@@ -6,20 +6,20 @@ import type { Transcript, TranscriptEntry } from './transcript.ts';
 
 /** The section of the documentation for each rule, as a path from the root of the package. */
 export const RULE_DOC_PATHS = {
-  quorum: 'src/README.adoc#rule-quorum',
-  promise: 'src/README.adoc#rule-promise',
-  'highest-id': 'src/README.adoc#rule-highest-id',
-  'unique-id': 'src/README.adoc#rule-unique-id',
-  save: 'src/README.adoc#rule-save', // save state to disk before replying
-  roles: 'src/README.adoc#composable-paxos', // the proposer, acceptor and learner
-  retry: 'src/README.adoc#resolution-strategy',
-  queue: 'src/README.adoc#update-queue', // the queue of clients' values
-  'catch-up': 'src/README.adoc#sync-strategy',
+  quorum: 'src/docs/tutorial/acceptor.adoc#rule-quorum',
+  promise: 'src/docs/tutorial/acceptor.adoc#rule-promise',
+  'highest-id': 'src/docs/tutorial/proposer.adoc#rule-highest-id',
+  'unique-id': 'src/docs/tutorial/proposer.adoc#rule-unique-id',
+  save: 'src/docs/tutorial/chain.adoc#rule-save', // save state to disk before replying
+  roles: 'src/docs/tutorial/acceptor.adoc#composable-paxos', // the proposer, acceptor and learner
+  retry: 'src/docs/tutorial/resolution.adoc#resolution-strategy',
+  queue: 'src/docs/tutorial/catch-up.adoc#update-queue', // the queue of clients' values
+  'catch-up': 'src/docs/tutorial/catch-up.adoc#sync-strategy',
   chain: 'src/docs/wire-protocol.adoc#chain',
   digest: 'src/docs/wire-protocol.adoc#digest',
   datagrams: 'src/docs/wire-protocol.adoc#datagrams',
   binary: 'src/docs/wire-protocol.adoc#binary', // datagrams that are not JSON
-  program: 'src/learn/conformance/README.adoc#program', // what the tested program must do
+  program: 'src/docs/tutorial/build-it.adoc#program', // what the tested program must do
 } as const;
 
 export type Rule = keyof typeof RULE_DOC_PATHS;

@@ -85,7 +85,7 @@ function writeStarter(file: string): void {
   if (!/\.m?ts$/.test(file)) {
     throw new UsageError(
       `--init writes a TypeScript file, so the name ${name} must end in .ts; ` +
-        'for another language, see src/learn/conformance/README.adoc',
+        'for another language, see src/docs/tutorial/build-it.adoc',
     );
   }
   const starter = readFileSync(join(import.meta.dirname, 'starter.ts'));

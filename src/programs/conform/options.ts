@@ -20,7 +20,7 @@ where C is your server's name. This program simulates the other servers over UDP
 on 127.0.0.1, and stops at the first failed check. The exit code is 0 if all
 stages pass, 1 after a failed check, and 2 if the command line is wrong or your
 command cannot be started.
-The tutorial is src/learn/conformance/README.adoc.
+The tutorial is src/docs/tutorial/build-it.adoc.
 
 Examples:
   npm run conform -- --init

@@ -3,7 +3,7 @@
  * `receive`.
  *
  * Arguments: NAME --cluster FILE --state-dir DIR
- * The test cases (stages) that it must pass are in src/learn/conformance/README.adoc.
+ * The test cases (stages) that it must pass are in src/docs/tutorial/build-it.adoc.
  * The messages are in src/docs/wire-protocol.adoc.
  */
 import { createSocket } from 'node:dgram';
