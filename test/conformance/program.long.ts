@@ -128,7 +128,10 @@ suite('The command line of npm run conform', { concurrency: 3 }, () => {
     assert.deepEqual([code, passed], [1, false]);
     const statuses = stages.map(({ status }: { status: string }) => status);
     assert.deepEqual(statuses, ['passed', 'failed', 'not run']);
-    assert.deepEqual([failure.stage, failure.link], [3, 'src/docs/tutorial/acceptor.adoc#rule-promise']);
+    assert.deepEqual(
+      [failure.stage, failure.link],
+      [3, 'src/docs/tutorial/acceptor.adoc#rule-promise'],
+    );
     assert.equal(failure.messages.length, 3);
     assert.match(notChecked[0], /fsync/);
   });

@@ -24,7 +24,7 @@ async function assertPasses(words: readonly string[], numbers: readonly number[]
   }
 }
 
-const ALL_STAGES = STAGES.map(({ number }) => number);
+const ALL_STAGES = STAGES.filter((stage) => 'run' in stage).map(({ number }) => number);
 const IS_BELOW_PROMISE = 'compare(proposalId, state.promisedId) < 0';
 const LOAD = "state = JSON.parse(fs.readFileSync(stateFile, 'utf8'))";
 

@@ -1,8 +1,4 @@
-/**
- * Works out what the server under test (`TESTED_UID`) can know about the chain, from the transcript
- * of the messages that it has sent and received in the conformance test. The *chain* is the
- * replicated log. Each Paxos instance chooses one entry of it, a *link*.
- */
+/** Works out from the transcript what the server under test can know about the chain. */
 import { applyLink, type ChainState, chainOf, EMPTY_CHAIN, type Link } from '../../chain.ts';
 import { compareProposalIds, type ProposalId, type Uid } from '../../composable-paxos.ts';
 import { isRecord } from '../../wire/shapes.ts';
@@ -90,7 +86,6 @@ export function knownChain(
   quorum: number,
 ): ChainState | null {
   if (instanceNumber === 1) return EMPTY_CHAIN;
-  // A peer's `catchup` message contains the state before its instance. `chainOf` extracts it.
   const [catchUp] = receivedByServer(inInstance(transcript, instanceNumber), 'catchup');
   if (catchUp !== undefined) return chainOf(catchUp.message);
 
@@ -103,6 +98,7 @@ export function knownChain(
 
 /** Compares two JSON values. The order of an object's fields does not matter. */
 export function isSameJson(a: unknown, b: unknown): boolean {
+  if (JSON.stringify(a) === JSON.stringify(b)) return true; // the usual case, and much faster
   return JSON.stringify(a, sortFields) === JSON.stringify(b, sortFields);
 }
 

@@ -1,7 +1,4 @@
-/**
- * The conformance test throws a `Mistake` when the server under test breaks a rule of the protocol.
- * This file also lists where each rule is documented. A *transcript* is the log of one test case.
- */
+/** The mistakes of a server under test, and where each rule is documented. */
 import type { Transcript, TranscriptEntry } from './transcript.ts';
 
 /** The section of the documentation for each rule, as a path from the root of the package. */
@@ -10,21 +7,21 @@ export const RULE_DOC_PATHS = {
   promise: 'src/docs/tutorial/acceptor.adoc#rule-promise',
   'highest-id': 'src/docs/tutorial/proposer.adoc#rule-highest-id',
   'unique-id': 'src/docs/tutorial/proposer.adoc#rule-unique-id',
-  save: 'src/docs/tutorial/chain.adoc#rule-save', // save state to disk before replying
-  roles: 'src/docs/tutorial/acceptor.adoc#composable-paxos', // the proposer, acceptor and learner
-  retry: 'src/docs/tutorial/resolution.adoc#resolution-strategy',
-  queue: 'src/docs/tutorial/catch-up.adoc#update-queue', // the queue of clients' values
-  'catch-up': 'src/docs/tutorial/catch-up.adoc#sync-strategy',
+  save: 'src/docs/tutorial/chain.adoc#rule-save',
+  roles: 'src/docs/wire-protocol.adoc#paxos',
+  retry: 'src/docs/wire-protocol.adoc#proposer',
+  queue: 'src/docs/wire-protocol.adoc#propose',
+  'catch-up': 'src/docs/wire-protocol.adoc#catch-up',
   chain: 'src/docs/wire-protocol.adoc#chain',
   digest: 'src/docs/wire-protocol.adoc#digest',
   datagrams: 'src/docs/wire-protocol.adoc#datagrams',
-  binary: 'src/docs/wire-protocol.adoc#binary', // datagrams that are not JSON
-  program: 'src/docs/tutorial/build-it.adoc#program', // what the tested program must do
+  binary: 'src/docs/wire-protocol.adoc#binary',
+  program: 'src/docs/tutorial/build-it.adoc#program',
 } as const;
 
 export type Rule = keyof typeof RULE_DOC_PATHS;
 
-/** A broken rule or a missing reply. Throwing it fails the current test case. */
+/** A broken rule or a missing reply. Throwing it fails the current stage. */
 export class Mistake extends Error {
   readonly rule: Rule;
   /** The few entries of the transcript that show the mistake. */

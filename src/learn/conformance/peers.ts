@@ -1,11 +1,8 @@
 /**
- * Simulates the peers and the client of the server under test, for the conformance test.
+ * Plays the peers and the client of the server under test, for the stages with a fixed script.
  *
- * A test case needs no timeout to check that the server does *not* answer a message. It sends the
+ * A stage needs no timeout to check that the server does *not* answer a message. It sends the
  * message, and then a prepare with a higher id. Once the promise arrives, the server has read both.
- *
- * The *chain* is the replicated log, and a *link* is one of its entries. The *open* instance is the
- * first one that is not decided yet. The session's *transcript* lists all messages so far.
  */
 import { type ChainState, chainOf, EMPTY_CHAIN, isUpdate, type Link } from '../../chain.ts';
 import { compareProposalIds, type ProposalId, quorumOf, type Uid } from '../../composable-paxos.ts';
@@ -14,7 +11,7 @@ import { shorten } from '../../trace/printable.ts';
 import { digestOf } from '../../wire/digest.ts';
 import { chosenLink } from './knowledge.ts';
 import { withHighestId } from './safety-checks.ts';
-import type { Session } from './session.ts';
+import { CHAIN_REQUEST, type Session } from './session.ts';
 import {
   CLIENT,
   inInstance,
@@ -124,15 +121,8 @@ export class Peers {
     });
   }
 
-  /**
-   * Asks for the server's chain, by sending a sync request as a peer that is still at instance 1.
-   */
   requestServerChain(from: Uid): void {
-    this.session.send(from, {
-      type: 'sync_request',
-      instanceNumber: 1,
-      digest: digestOf(EMPTY_CHAIN),
-    });
+    this.session.send(from, CHAIN_REQUEST);
   }
 
   sendCatchUp(from: Uid, instanceNumber = this.instanceNumber, chain = this.#chain): void {
@@ -165,9 +155,7 @@ export class Peers {
     };
   }
 
-  // Exchanges. Each one repeats its messages until the server answers. In `session.expect`, `find`
-  // looks for that answer among the recent messages. If none comes, the user sees "Expected:"
-  // followed by `description`, and a link to the documentation section that `rule` names.
+  // Exchanges. Each one repeats its messages until the server answers.
 
   /**
    * Sends prepares from `uid` until the server promises, and returns the promised id. Calls
@@ -178,6 +166,7 @@ export class Peers {
     return this.session.expect({
       description: `a promise to ${uid} in #${this.instanceNumber}, in answer to its prepare`,
       rule: 'roles',
+      isImmediate: true,
       sendRequest: () => {
         beforeAttempt();
         id = this.#highestIdFor(uid, id);
@@ -205,6 +194,7 @@ export class Peers {
     const acceptedId = await this.session.expect({
       description: `an "accepted" to ${uid} in #${this.instanceNumber}, in answer to its accept`,
       rule: 'roles',
+      isImmediate: true,
       sendRequest: () => {
         id = this.#highestIdFor(uid, id);
         attempts += 1;
@@ -233,6 +223,7 @@ export class Peers {
     const { message } = await this.session.expect({
       description: `a catchup with instance ${instanceNumber}, in answer to a sync_request for #1`,
       rule: 'catch-up',
+      isImmediate: true,
       sendRequest: () => this.requestServerChain('B'),
       find: (recent) => {
         return sentByServer(recent, 'catchup').find(({ peer, message }) => {

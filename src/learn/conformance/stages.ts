@@ -1,31 +1,39 @@
 /**
  * The *stages* of the conformance test: its test cases, in the order in which one writes a Paxos
- * server. Each stage gets a new server process with an empty state directory. A stage only sends
- * messages and waits for replies. `safety-checks.ts` decides whether a reply is unsafe.
- *
- * The *chain* is the replicated log, and a *link* is one of its entries. An id is a proposal id.
+ * server. A stage only sends messages and waits. The safety checks decide whether a reply is unsafe.
  */
 import type { Uid } from '../../composable-paxos.ts';
+import { generateScenarios } from './generated/scenarios.ts';
 import type { Peers } from './peers.ts';
 import * as acceptor from './stages/acceptor.ts';
 import * as catchUp from './stages/catch-up.ts';
 import * as learner from './stages/learner.ts';
 import * as proposer from './stages/proposer.ts';
 
-export interface Stage {
-  /** The position in the table, from 1. */
+/** A run of a new server process with an empty state directory. */
+export interface Scenario {
+  /** The servers of the cluster, including the one under test. */
+  readonly uids: readonly Uid[];
+  /** Rejects with a `Mistake` if the server fails. */
+  readonly run: (peers: Peers) => Promise<void>;
+}
+
+interface StageName {
+  /** The position among all stages, from 1. */
   readonly number: number;
   /** The part of a server that the stage tests. */
   readonly topic: string;
   readonly title: string;
-  /** The servers of the cluster, including the one under test. */
-  readonly uids: readonly Uid[];
-  /**
-   * Runs the stage. `peers` plays the other servers. Rejects with a `Mistake` if the server under
-   * test fails the stage.
-   */
-  readonly run: (peers: Peers) => Promise<void>;
 }
+
+/** A stage with several scenarios, which follow from a seed. */
+interface GeneratedStage extends StageName, Pick<Scenario, 'uids'> {
+  readonly generate: (seed: number, startEpisode: () => boolean) => readonly Scenario[];
+}
+
+export type Stage = (StageName & Scenario) | GeneratedStage;
+
+export const DEFAULT_SEED = 1;
 
 const THREE_SERVERS = ['A', 'B', 'C'];
 /**
@@ -37,7 +45,7 @@ const FIVE_SERVERS = ['A', 'B', 'C', 'D', 'E'];
 const TABLE: readonly (readonly [
   topic: string,
   title: string,
-  run: Stage['run'],
+  run: Scenario['run'],
   uids?: readonly Uid[],
 ])[] = [
   ['acceptor', 'Promise, then accept', acceptor.promiseAndAccept],
@@ -62,11 +70,18 @@ const TABLE: readonly (readonly [
   ['optional', 'Reject invalid values', catchUp.rejectInvalidValues],
 ];
 
-export const STAGES: readonly Stage[] = TABLE.map(
-  ([topic, title, run, uids = THREE_SERVERS], index) => {
+export const STAGES: readonly Stage[] = [
+  ...TABLE.map(([topic, title, run, uids = THREE_SERVERS], index) => {
     return { number: index + 1, topic, title, uids, run };
+  }),
+  {
+    number: TABLE.length + 1,
+    topic: 'everything',
+    title: 'Survive generated schedules',
+    uids: FIVE_SERVERS,
+    generate: (seed, startEpisode) => generateScenarios(FIVE_SERVERS, seed, startEpisode),
   },
-);
+];
 
 /** The stages that run by default. They let a server assume that clients send valid values. */
 export const REQUIRED_STAGES = STAGES.filter(({ topic }) => topic !== 'optional');
@@ -75,7 +90,7 @@ export const REQUIRED_STAGES = STAGES.filter(({ topic }) => topic !== 'optional'
 export const BLIND_SPOTS: readonly string[] = [
   'a missing fsync, or a save that is not atomic: kill -9 is not a power cut',
   'whether it polls its peers to catch up, or finishes the round of a dead proposer',
-  'a race between threads, or any order of messages that no stage produces',
+  'a race between threads, or an order of messages that no stage and no seed produces',
   'a leak that shows only under a long load',
   'whether it ignores messages of another cluster',
   'whether it answers a rejoin_request, which a peer sends after losing its disk',

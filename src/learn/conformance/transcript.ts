@@ -1,5 +1,5 @@
 /**
- * The record of one test case of the conformance test: the messages that the server under test sent
+ * The record of one scenario: the messages that the server under test sent
  * and received, and the faults that were injected.
  */
 import type { Uid } from '../../composable-paxos.ts';
@@ -59,33 +59,49 @@ function select<Type extends MessageType>(
 ): EntryOf<Type>[] {
   return transcript.filter((entry): entry is EntryOf<Type> => {
     if (entry.kind !== kind || entry.peer === CLIENT) return false;
-    return types.some((type) => type === entry.message.type);
+    return (types as readonly string[]).includes(entry.message.type);
   });
 }
 
-/** Returns the messages between servers that belong to one instance. */
+/** The messages of each instance, among the first `length` entries of a transcript. */
+const INDEXES = new WeakMap<Transcript, { length: number; byInstance: TranscriptEntry[][] }>();
+
+/**
+ * Returns the messages between servers that belong to one instance. A transcript only grows, so each
+ * call indexes just the new entries.
+ */
 export function inInstance(transcript: Transcript, instanceNumber: number): Transcript {
-  return transcript.filter((entry) => {
-    if (!('message' in entry) || !isPeerMessage(entry.message)) return false;
-    return entry.message.instanceNumber === instanceNumber;
-  });
+  const index = INDEXES.get(transcript) ?? { length: 0, byInstance: [] };
+  INDEXES.set(transcript, index);
+  for (const entry of transcript.slice(index.length)) {
+    if (!('message' in entry) || !isPeerMessage(entry.message)) continue;
+    index.byInstance[entry.message.instanceNumber] ??= [];
+    index.byInstance[entry.message.instanceNumber]?.push(entry);
+  }
+  index.length = transcript.length;
+  return index.byInstance[instanceNumber]?.slice() ?? [];
 }
 
 /**
- * Returns the entries that show a server's mistake (`evidence`), in the order of the transcript.
- * Also includes likely causes from the same period: each time that the server was killed or
- * received a `catchup` message.
+ * Returns `evidence` in the order of the transcript, with the likely causes from the same period:
+ * the last crash, a broken disk, and the last `catchup` that the server has received.
  */
 export function excerptOf(transcript: Transcript, evidence: Transcript): Transcript {
   const first = transcript.findIndex((entry) => evidence.includes(entry));
   const last = transcript.findLastIndex((entry) => evidence.includes(entry));
-  const catchUps: Transcript = receivedByServer(transcript, 'catchup');
-  return transcript.filter((entry, index) => {
-    if (evidence.includes(entry)) return true;
-    // A broken disk has lasting effects, so it is shown even if it broke before the first entry.
-    if (entry.kind === 'disk') return index < last;
-    return index > first && index < last && (entry.kind === 'kill' || catchUps.includes(entry));
-  });
+  const period = transcript.slice(first, last + 1);
+  const faults = transcript
+    .slice(0, first)
+    .filter(({ kind }) => kind === 'disk' || kind === 'kill');
+  const causes = [
+    // A disk stays broken until the next crash.
+    faults.at(-1)?.kind === 'disk' ? faults.at(-1) : period.findLast(({ kind }) => kind === 'disk'),
+    period.findLast(({ kind }) => kind === 'kill'),
+    receivedByServer(period, 'catchup').findLast(({ message }) => {
+      return inInstance(evidence, message.instanceNumber).length > 0;
+    }),
+  ];
+  return transcript.filter((entry) => evidence.includes(entry) || causes.includes(entry));
 }
 
 /** The word that a fault's line shows in the column for the message type. */
@@ -96,13 +112,10 @@ const TIME_COLUMNS = 10;
 /** Formats an entry as a line of a server's terminal, without the time. */
 export function formatEntry(entry: TranscriptEntry, colours: ColourScheme = NO_COLOURS): string {
   const [line = ''] = formatLine(
-    // `at` and `turn` say when an event happened. A transcript records neither, so both are 0.
     { at: 0, server: TESTED_UID, turn: 0 },
     directionOf(entry),
-    // `mood` selects the highlighting of the line: none.
     { ...contentOf(entry), mood: 'plain' },
     {
-      // Leaves the server's name (`tag`) uncoloured.
       paint: { ...colours, tag: NO_COLOURS.tag },
       time: 'short',
       tagColumns: 3,
@@ -120,7 +133,6 @@ function directionOf(entry: TranscriptEntry): string {
 
 function contentOf(entry: TranscriptEntry): LineContent {
   if (!('message' in entry)) {
-    // `words.before` is the free text of a line.
     return lineContent(FAULT_VERBS[entry.kind], { words: { before: entry.text } });
   }
   const { message, peer } = entry;

@@ -1,11 +1,12 @@
 /**
  * `npm run conform`: tests whether a Paxos server, written in any language, follows the wire
- * protocol. The test cases are called *stages*, and run in order until the server fails one.
+ * protocol. The stages run in order until the server fails one.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
-import { join, resolve } from 'node:path';
-import { STAGES } from '../../learn/conformance/stages.ts';
+import { extname, join, resolve } from 'node:path';
+import { EPISODE_COUNT } from '../../learn/conformance/generated/scenarios.ts';
+import { REQUIRED_STAGES, STAGES } from '../../learn/conformance/stages.ts';
 import { formatEntry } from '../../learn/conformance/transcript.ts';
 import { createColourScheme } from '../../shell/output/colours.ts';
 import { runProgram } from '../../shell/program.ts';
@@ -13,12 +14,32 @@ import { describeError, errorCodeOf, Failure, UsageError } from '../../shell/run
 import { npmScript, rewriteCommandsForNpx, shellQuote } from '../../shell/runtime/invocation.ts';
 import { printable } from '../../trace/printable.ts';
 import { readOptions, type TestOptions } from './options.ts';
-import { formatResult, formatStage, formatSuccess, toJson } from './report.ts';
+import {
+  formatNextSteps,
+  formatResult,
+  formatStage,
+  formatSuccess,
+  PACKAGE_DIRECTORY,
+  toJson,
+} from './report.ts';
 import { runStage, type StageOptions, type StageResult } from './run-stage.ts';
 
 const SIGNAL_EXIT_CODE_BASE = 128;
 /** The directory in which the user typed the command. `npm run` changes the working directory. */
 const USER_DIRECTORY = (npmScript() === null ? null : process.env['INIT_CWD']) ?? process.cwd();
+
+const TYPESCRIPT = { template: 'starter.ts', interpreter: 'node --import tsx' };
+const PYTHON = {
+  template: 'starter.py',
+  interpreter: process.platform === 'win32' ? 'py' : 'python3',
+};
+const STARTER_BY_EXTENSION = new Map([
+  ['.ts', TYPESCRIPT],
+  ['.mts', TYPESCRIPT],
+  ['.py', PYTHON],
+]);
+/** Unless stderr is a terminal, progress is printed once for this many episodes. */
+const EPISODES_PER_PROGRESS_LINE = 30;
 
 await runProgram(async (args) => {
   const options = readOptions(args);
@@ -32,15 +53,13 @@ await runProgram(async (args) => {
   process.exitCode = (await testServer(options)) ? 0 : 1;
 });
 
-/**
- * Runs the stages and prints their results. Stops after the first stage that finds a `mistake`: a
- * protocol violation or a missing reply. Returns true if all stages pass.
- */
+/** Runs the stages until one fails, and prints their results. Returns true if all pass. */
 async function testServer(options: TestOptions): Promise<boolean> {
-  const { stages, isJson } = options;
+  const { stages, serverArgv, seed, isJson } = options;
   const results: StageResult[] = [];
   for (const stage of stages) {
     const result = await runStage(stage, stageOptionsFor(options));
+    clearProgress();
     results.push(result);
     const lines = formatResult(result, createColourScheme(stage.uids), USER_DIRECTORY);
     if (!isJson) console.log(lines.join('\n'));
@@ -48,11 +67,17 @@ async function testServer(options: TestOptions): Promise<boolean> {
   }
   const hasPassed = results.every(({ mistake }) => mistake === null);
   if (isJson) console.log(JSON.stringify(toJson(stages, results), null, 2));
-  else if (hasPassed) console.log(formatSuccess(stages).join('\n'));
-  return hasPassed;
+  if (isJson || !hasPassed) return hasPassed;
+  console.log(formatSuccess(stages, results).join('\n'));
+  const lastStage = REQUIRED_STAGES.at(-1);
+  if (lastStage !== undefined && stages.includes(lastStage)) {
+    console.log(formatNextSteps(serverArgv, lastStage, seed).join('\n'));
+  }
+  return true;
 }
 
-function stageOptionsFor({ serverArgv, timeoutMs, isVerbose }: TestOptions): StageOptions {
+function stageOptionsFor(options: TestOptions): StageOptions {
+  const { serverArgv, timeoutMs, failsFast, seed, isVerbose } = options;
   const printOutput = (text: string) => {
     for (const line of text.trimEnd().split(/\r?\n/)) console.error(`    | ${printable(line)}`);
   };
@@ -63,34 +88,47 @@ function stageOptionsFor({ serverArgv, timeoutMs, isVerbose }: TestOptions): Sta
       onOutput: isVerbose ? printOutput : undefined,
     },
     timeoutMs,
-    // Called for each entry of the stage's transcript, such as a datagram.
+    failsFast,
+    seed,
+    onEpisode: (episodes) => showProgress(episodes, isVerbose),
     onEntry: (entry) => {
       if (isVerbose) console.error(`    ${formatEntry(entry)}`);
     },
-    onSlowWait: (description, limitMs) => {
+    onSlowWait: (description, limitMs, diagnosis) => {
+      clearProgress();
       console.error(`still waiting, up to ${limitMs / 1_000} s, for ${description}`);
+      if (diagnosis !== '') console.error(`  ${printable(diagnosis)}`);
     },
   };
+}
+
+function showProgress(episodes: number, isVerbose: boolean): void {
+  const line = `      generated schedules: episode ${episodes} of ${EPISODE_COUNT}`;
+  if (process.stderr.isTTY && !isVerbose) process.stderr.write(`\r${line}`);
+  else if (episodes % EPISODES_PER_PROGRESS_LINE === 1) console.error(line);
+}
+
+function clearProgress(): void {
+  if (process.stderr.isTTY) process.stderr.write('\r\x1b[K');
 }
 
 function listStages(): void {
   for (const stage of STAGES) console.log(`${stage.topic.padEnd(11)}${formatStage(stage)}`);
 }
 
-/**
- * Copies the server template, `starter.ts`, to a new file. Throws a `Failure` if the file exists.
- */
+/** Copies the starter for the file's language to it. Throws a `Failure` if the file exists. */
 function writeStarter(file: string): void {
   const name = JSON.stringify(file);
-  if (!/\.m?ts$/.test(file)) {
+  const starter = STARTER_BY_EXTENSION.get(extname(file));
+  if (starter === undefined) {
     throw new UsageError(
-      `--init writes a TypeScript file, so the name ${name} must end in .ts; ` +
+      `--init writes TypeScript or Python, so the name ${name} must end in .ts or .py; ` +
         'for another language, see src/docs/tutorial/build-it.adoc',
     );
   }
-  const starter = readFileSync(join(import.meta.dirname, 'starter.ts'));
+  const text = readFileSync(join(PACKAGE_DIRECTORY, 'src/programs/conform', starter.template));
   try {
-    writeFileSync(resolve(USER_DIRECTORY, file), starter, { flag: 'wx' });
+    writeFileSync(resolve(USER_DIRECTORY, file), text, { flag: 'wx' });
   } catch (error) {
     if (errorCodeOf(error) !== 'EEXIST') {
       throw new Failure(`cannot write ${name}: ${describeError(error)}`);
@@ -98,7 +136,8 @@ function writeStarter(file: string): void {
     throw new Failure(`${name} already exists and was left unchanged; give --init another name`);
   }
   const conformCommand = rewriteCommandsForNpx('npm run conform --');
-  const test = `${conformCommand} node --import tsx ${shellQuote(file)}`;
+  const test = `${conformCommand} ${starter.interpreter} ${shellQuote(file)}`;
   console.log(printable(`Wrote ${file}. Implement its receive() function, and test it with:`));
   console.log(printable(`  ${test}`));
+  if (starter !== PYTHON) console.log(`For Python instead: ${conformCommand} --init my_server.py`);
 }

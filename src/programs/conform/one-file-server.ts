@@ -3,9 +3,6 @@
  * src/docs/wire-protocol.adoc, so it can run in one cluster with `server.ts`. It trusts its peers
  * to send valid messages.
  *
- * The *chain* is the replicated log, of which a server keeps only the resulting state. Each of its
- * entries, a *link*, is chosen in one numbered instance of Paxos.
- *
  * Arguments: NAME --cluster FILE --state-dir DIR
  */
 import { randomBytes } from 'node:crypto';

@@ -1,9 +1,11 @@
-/**
- * The command line of `npm run conform`, which tests a user's own Paxos server. The test consists
- * of numbered *stages* (test cases).
- */
+/** The command line of `npm run conform`. */
 import { Command } from 'commander';
-import { REQUIRED_STAGES, STAGES, type Stage } from '../../learn/conformance/stages.ts';
+import {
+  DEFAULT_SEED,
+  REQUIRED_STAGES,
+  STAGES,
+  type Stage,
+} from '../../learn/conformance/stages.ts';
 import { parseArguments, parseWholeNumber } from '../../shell/program.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
 import { commandLine } from '../../shell/runtime/invocation.ts';
@@ -25,6 +27,7 @@ The tutorial is src/docs/tutorial/build-it.adoc.
 Examples:
   npm run conform -- --init
   npm run conform -- node --import tsx ${DEFAULT_STARTER_FILE}
+  npm run conform -- --init my_server.py
   npm run conform -- python3 my_server.py
   npm run conform -- --stage 5 --verbose ./my-server
   npm run conform -- --json --stage 1-6 java MyServer.java`;
@@ -35,6 +38,9 @@ export interface TestOptions {
   readonly serverArgv: readonly string[];
   readonly stages: readonly Stage[];
   readonly timeoutMs: number;
+  /** Whether an idle server fails before the timeout. An explicit `--timeout` turns that off. */
+  readonly failsFast: boolean;
+  readonly seed: number;
   readonly isJson: boolean;
   readonly isVerbose: boolean;
 }
@@ -50,6 +56,7 @@ export function readOptions(args: readonly string[]): Options {
     .usage('[options] COMMAND...')
     .description('Test a Paxos server of your own, written in any language.')
     .option('--stage <N>', 'run only stage N, or a range such as 1-6')
+    .option('--seed <N>', 'generate other schedules for the last stage', String(DEFAULT_SEED))
     .option('--json', 'print the result as one JSON object')
     .option('--verbose', "print every message, and your server's output, on stderr")
     .option(
@@ -58,12 +65,14 @@ export function readOptions(args: readonly string[]): Options {
       String(DEFAULT_TIMEOUT_SECONDS),
     )
     .option('--list', 'list the stages')
-    .option('--init [FILE]', `write a TypeScript starter (default: ${DEFAULT_STARTER_FILE})`)
+    .option(
+      '--init [FILE]',
+      `write a starter: FILE.ts or FILE.py (default: ${DEFAULT_STARTER_FILE})`,
+    )
     .addHelpText('after', HELP);
   const { ownArgs, serverArgv } = splitArguments(command, args);
-  // An error message may suggest a corrected command line. `rest` is appended to that suggestion.
   parseArguments(command, ownArgs, { rest: serverArgv });
-  const { init, list, stage, timeout, json = false, verbose = false } = command.opts();
+  const { init, list, stage, seed, timeout, json = false, verbose = false } = command.opts();
 
   if (init !== undefined || list !== undefined) {
     const flag = init === undefined ? '--list' : '--init';
@@ -82,6 +91,8 @@ export function readOptions(args: readonly string[]): Options {
     serverArgv,
     stages: stage === undefined ? REQUIRED_STAGES : selectStages(stage),
     timeoutMs: 1_000 * parseWholeNumber('--timeout', timeout, 1, MAX_TIMEOUT_SECONDS),
+    failsFast: command.getOptionValueSource('timeout') === 'default',
+    seed: parseWholeNumber('--seed', seed, 0, Number.MAX_SAFE_INTEGER),
     isJson: json,
     isVerbose: verbose,
   };

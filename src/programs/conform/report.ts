@@ -1,9 +1,6 @@
-/**
- * `npm run conform` tests a user's own Paxos server. This file formats the results, as text for
- * people and as JSON for grading scripts. A *stage* is one test case, and a *mistake* is the reason
- * why a stage failed.
- */
+/** Formats the results of `npm run conform`, as text for people and as JSON for grading scripts. */
 import { join, relative } from 'node:path';
+import { EPISODE_COUNT } from '../../learn/conformance/generated/scenarios.ts';
 import { RULE_DOC_PATHS, type Rule } from '../../learn/conformance/mistake.ts';
 import {
   BLIND_SPOTS,
@@ -12,14 +9,17 @@ import {
   type Stage,
 } from '../../learn/conformance/stages.ts';
 import { formatEntry } from '../../learn/conformance/transcript.ts';
+import { commandLine, rewriteCommandsForNpx, shellQuote } from '../../shell/runtime/invocation.ts';
 import type { ColourScheme } from '../../trace/line.ts';
 import { printable, shorten } from '../../trace/printable.ts';
 import type { StageResult } from './run-stage.ts';
 
-const PACKAGE_DIRECTORY = join(import.meta.dirname, '..', '..', '..');
+export const PACKAGE_DIRECTORY = join(import.meta.dirname, '..', '..', '..');
 /** Enough for the error and the stack trace of Node or Python. */
-const MAX_STDERR_LINES = 20;
-const MAX_STDERR_COLUMNS = 200;
+const MAX_OUTPUT_LINES = 20;
+const MAX_OUTPUT_COLUMNS = 200;
+/** The cluster in which a finished server joins A and B. */
+const JOINT_CLUSTER = { A: '127.0.0.1:1234', B: '127.0.0.1:1235', C: '127.0.0.1:1236' };
 
 /** Formats the number and title of a stage, as in " 5. Survive kill -9". */
 export function formatStage({ number, title }: Stage): string {
@@ -32,30 +32,71 @@ export function formatResult(
   colours: ColourScheme,
   directory: string,
 ): string[] {
-  // `excerpt` is the part of the recorded messages that shows the mistake.
-  const { stage, mistake, excerpt, stderr } = result;
-  if (mistake === null) return [`✓ ${formatStage(stage)}`];
-  const stderrLines = lastLines(stderr).map((line) => `    | ${printable(line)}`);
+  const { stage, uids, mistake, excerpt, generated } = result;
+  if (mistake === null) return [`✓ ${formatStage(stage)}`, ...formatShortfall(result)];
+  const output = (['stdout', 'stderr'] as const).flatMap((stream) => {
+    const lines = lastLines(result[stream]).map((line) => `    | ${printable(line)}`);
+    return lines.length === 0 ? [] : [`  The end of the server's ${stream}:`, ...lines];
+  });
   return [
-    colours.trouble(`✗ ${formatStage(stage)}`), // the colour of errors
+    colours.trouble(`✗ ${formatStage(stage)}`),
+    ...(generated === undefined
+      ? []
+      : [`  With --seed ${generated.seed}, in a cluster of ${uids.length} servers:`]),
     ...excerpt.map((entry) => `    ${formatEntry(entry, colours)}`),
     ...mistake.message.split('\n').map((line) => `  ${printable(line)}`),
-    ...(stderrLines.length === 0 ? [] : ["  The end of the server's stderr:", ...stderrLines]),
+    ...output,
     `  See ${docPathOf(mistake.rule, directory)}`,
   ];
 }
 
+/** Returns a line that says so if a server has passed only a part of the generated stage. */
+function formatShortfall({ mistake, generated }: StageResult): string[] {
+  if (mistake !== null || generated === undefined || generated.episodes === EPISODE_COUNT)
+    return [];
+  return [
+    `  The server was slow, so it was tested less: ${generated.episodes} of ${EPISODE_COUNT} ` +
+      'episodes. A longer --timeout runs more.',
+  ];
+}
+
 /** Formats the closing lines of a run in which all selected stages have passed. */
-export function formatSuccess(stages: readonly Stage[]): string[] {
+export function formatSuccess(
+  stages: readonly Stage[],
+  results: readonly StageResult[] = [],
+): string[] {
   const count = stages.length;
+  const caveat = results.flatMap(formatShortfall).length > 0 ? ', the last one only in part' : '';
   const isComplete = REQUIRED_STAGES.every((stage) => stages.includes(stage));
-  if (!isComplete) return [`Passed ${count} of ${count} selected stages.`];
+  if (!isComplete) return [`Passed ${count} of ${count} selected stages${caveat}.`];
   const optional = STAGES.filter((stage) => !stages.includes(stage));
   return [
-    `Passed all ${count} stages. That is not a proof. This test cannot see:`,
+    `Passed all ${count} stages${caveat}. That is not a proof. This test cannot see:`,
     ...BLIND_SPOTS.map((text) => `  - ${text}`),
     ...optional.map(({ number, title }) => `Optional: --stage ${number} (${title})`),
   ];
+}
+
+/** Formats the commands that run a server in one cluster with the real A and B. */
+export function formatNextSteps(
+  serverArgv: readonly string[],
+  stage: Stage,
+  seed: number,
+): string[] {
+  const [cluster, state] = ['--cluster my-cluster.json', '--state-dir state/build-it'];
+  const otherSeed = ['--stage', String(stage.number), '--seed', String(seed + 1), ...serverArgv];
+  const ownCommand = (line: string) => `  ${rewriteCommandsForNpx(`node --import tsx ${line}`)}`;
+  return [
+    `Other schedules: ${commandLine('conform', otherSeed)}`,
+    '',
+    'Now let your server vote beside the real A and B. Stop any servers that are running, and',
+    'write a cluster file. Then run each of the other commands in a terminal of its own:',
+    `  echo '${JSON.stringify(JOINT_CLUSTER)}' > my-cluster.json`,
+    ownCommand(`server.ts A ${cluster} ${state}`),
+    ownCommand(`server.ts B ${cluster} ${state}`),
+    `  ${serverArgv.map(shellQuote).join(' ')} C ${cluster} ${state}`,
+    ownCommand(`client.ts C hello ${cluster}`),
+  ].map((line) => printable(line));
 }
 
 /** Builds the output of `--json`. The selected stages after a failure have the status "not run". */
@@ -63,7 +104,13 @@ export function toJson(selected: readonly Stage[], results: readonly StageResult
   const stages = selected.map(({ number, topic, title }, index) => {
     const result = results[index];
     if (result === undefined) return { number, topic, title, status: 'not run' };
-    return { number, topic, title, status: result.mistake === null ? 'passed' : 'failed' };
+    return {
+      number,
+      topic,
+      title,
+      status: result.mistake === null ? 'passed' : 'failed',
+      ...result.generated,
+    };
   });
   const failed = results.find(({ mistake }) => mistake !== null);
   const failure = failed?.mistake && {
@@ -72,13 +119,14 @@ export function toJson(selected: readonly Stage[], results: readonly StageResult
     link: RULE_DOC_PATHS[failed.mistake.rule],
     explanation: failed.mistake.message,
     messages: failed.excerpt.map((entry) => formatEntry(entry)),
+    stdout: lastLines(failed.stdout),
     stderr: lastLines(failed.stderr),
   };
   return {
     passed: failed === undefined,
     stages,
     failure: failure ?? null,
-    notChecked: BLIND_SPOTS,
+    notChecked: [...BLIND_SPOTS, ...results.flatMap(formatShortfall).map((line) => line.trim())],
   };
 }
 
@@ -86,7 +134,10 @@ function docPathOf(rule: Rule, directory: string): string {
   return relative(directory, join(PACKAGE_DIRECTORY, RULE_DOC_PATHS[rule]));
 }
 
+/** Returns the last lines of a program's output, without empty lines and direct repeats. */
 function lastLines(text: string): string[] {
-  const lines = text.split(/\r?\n/).filter((line) => line.trim() !== '');
-  return lines.slice(-MAX_STDERR_LINES).map((line) => shorten(line, MAX_STDERR_COLUMNS));
+  const lines = text
+    .split(/\r*\n/)
+    .filter((line, index, all) => line.trim() !== '' && line !== all[index - 1]);
+  return lines.slice(-MAX_OUTPUT_LINES).map((line) => shorten(line, MAX_OUTPUT_COLUMNS));
 }

@@ -3,7 +3,7 @@
  * `receive`.
  *
  * Arguments: NAME --cluster FILE --state-dir DIR
- * The test cases (stages) that it must pass are in src/docs/tutorial/build-it.adoc.
+ * The stages that it must pass are in src/docs/tutorial/build-it.adoc.
  * The messages are in src/docs/wire-protocol.adoc.
  */
 import { createSocket } from 'node:dgram';
@@ -18,7 +18,6 @@ type Message = { type: string; [field: string]: any };
 const STORAGE_QUERY = 4;
 /** The reply "no". Without a reply, that server waits half a second before it starts. */
 const STORAGE_REPLY_NO = Uint8Array.of(5, 0);
-/** The digest (checksum) of the empty replicated log. */
 const EMPTY_CHAIN_DIGEST = '5645545f';
 
 const { positionals, values } = parseArgs({

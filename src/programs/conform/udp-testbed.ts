@@ -1,7 +1,6 @@
 /**
- * The environment for one test case of the conformance test: loopback sockets, a temporary
- * directory and the process of the server under test. The test acts as that server's peers and as
- * its client, with one socket for each.
+ * The real surroundings of one scenario: the server's process, a temporary directory, and a loopback
+ * socket for each peer and for the client.
  */
 import type { Socket } from 'node:dgram';
 import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +12,9 @@ import { MAX_DATAGRAMS, type Testbed, type Wait } from '../../learn/conformance/
 import { CLIENT, TESTED_UID } from '../../learn/conformance/transcript.ts';
 import { openSocket } from '../../shell/net/udp-socket.ts';
 import { freePort, LOOPBACK } from '../common/free-port.ts';
-import { type ServerCommand, ServerUnderTest } from './server-under-test.ts';
+import { PING_INTERVAL_MS, Pinger } from './pinger.ts';
+import { type ServerCommand, ServerUnderTest, startError } from './server-under-test.ts';
+import { Terminal } from './terminal.ts';
 
 /**
  * The timeout is multiplied by this for a server's first datagram, because the server may have to
@@ -28,21 +29,30 @@ const OPTIONAL_WAIT_MS = 1_000;
  */
 const STARTING_RETRY_MS = 30;
 const RUNNING_RETRY_MS = 400;
-/** `onSlowWait` is called after a wait has lasted this long. */
+/** `onSlowWait` is called after a wait has lasted this long, or as soon as there is a diagnosis. */
 const SLOW_WAIT_MS = 5_000;
+/** The tester looks for a wrong address when a server has been silent this long since its start. */
+const ADDRESS_CHECK_MS = 2_000;
 
 export interface TestbedOptions {
   readonly command: ServerCommand;
   /** How long the server may take for each expected message. */
   readonly timeoutMs: number;
-  /** Called once for each wait that exceeds `SLOW_WAIT_MS`. */
-  readonly onSlowWait: (description: string, limitMs: number) => void;
+  /** Whether a wait ends early if the server is idle, although it should have answered at once. */
+  readonly failsFast?: boolean;
+  /** Called once for each slow wait. `diagnosis` is empty if the tester knows no cause. */
+  readonly onSlowWait: (description: string, limitMs: number, diagnosis: string) => void;
 }
+
+const STILL_ANSWERS = `${TESTED_UID} is running and reacts to other messages.`;
+
+type Failure = NonNullable<Awaited<ReturnType<Testbed['wait']>>>;
 
 export class UdpTestbed implements Testbed {
   /** Receives each datagram that arrives at the port of a peer. */
   onDatagram: (to: Uid, datagram: Uint8Array, isFromServerPort: boolean) => void = () => {};
   readonly #options: TestbedOptions;
+  readonly #isFirstStage: boolean;
   readonly #directory = mkdtempSync(join(tmpdir(), 'paxos-conform-'));
   readonly #clusterFile = join(this.#directory, 'cluster.json');
   readonly #stateDirectory = join(this.#directory, 'state');
@@ -50,18 +60,24 @@ export class UdpTestbed implements Testbed {
   readonly #sockets = new Map<Uid, Socket>();
   #serverPort = 0;
   #server: ServerUnderTest | null = null;
+  #terminal: Terminal | null = null;
   #isDiskBroken = false;
   /** The number of datagrams that have arrived since the server was last started. */
   #datagramCount = 0;
   /** Ends the current `#pause` early, so that `wait` checks its condition again. */
   #wake = () => {};
 
-  constructor(options: TestbedOptions) {
+  constructor(options: TestbedOptions, { isFirstStage } = { isFirstStage: false }) {
+    this.#isFirstStage = isFirstStage;
     this.#options = options;
     process.on('exit', this.#cleanUp);
   }
 
-  /** The tail of the stderr output of the server's latest process. */
+  /** The end of what the server's latest process has printed. Complete after `close`. */
+  get stdout(): string {
+    return this.#server?.stdout ?? '';
+  }
+
   get stderr(): string {
     return this.#server?.stderr ?? '';
   }
@@ -86,6 +102,7 @@ export class UdpTestbed implements Testbed {
     });
     writeFileSync(this.#clusterFile, JSON.stringify(Object.fromEntries(addresses)));
     mkdirSync(this.#stateDirectory);
+    this.#terminal = await Terminal.open();
   }
 
   send(from: Uid, datagram: Uint8Array): void {
@@ -101,13 +118,18 @@ export class UdpTestbed implements Testbed {
     }
     this.#datagramCount = 0;
     const args = [TESTED_UID, '--cluster', this.#clusterFile, '--state-dir', this.#stateDirectory];
-    this.#server = new ServerUnderTest(this.#options.command, args, () => this.#wake());
+    const { command } = this.#options;
+    try {
+      this.#server = new ServerUnderTest(command, args, () => this.#wake(), this.#terminal);
+    } catch (error) {
+      throw startError(error, command);
+    }
     await this.#server.spawned();
   }
 
   async kill(): Promise<void> {
     await this.#server?.kill();
-    await this.#readPendingDatagrams();
+    await this.readPendingDatagrams();
   }
 
   /**
@@ -130,57 +152,100 @@ export class UdpTestbed implements Testbed {
    * Sends a request repeatedly until `isSatisfied` holds, and then returns null. If the server
    * exits or the time runs out first, returns the reason and whether the server is still running.
    */
-  async wait({
-    description,
-    isSatisfied,
-    sendRequest,
-    isOptional,
-  }: Wait): ReturnType<Testbed['wait']> {
-    let startMs = performance.now();
-    let isStarting = this.#datagramCount === 0;
-    let nextResendAtMs = 0;
-    let hasNotified = false;
-    while (!isSatisfied()) {
+  async wait(wait: Wait): ReturnType<Testbed['wait']> {
+    const failure = (await this.#waitWhile(wait, true)) ?? (await this.#waitWhile(wait, false));
+    if (failure === null) return null;
+    // The answer may be waiting unread in a socket, if this process was suspended.
+    await (failure.isRunning ? this.readPendingDatagrams() : this.kill());
+    return wait.isSatisfied() ? null : failure;
+  }
+
+  /** Closes the sockets and removes the directory. Call `kill` first. */
+  async close(): Promise<void> {
+    for (const socket of this.#sockets.values()) socket.close();
+    this.#cleanUp();
+    process.off('exit', this.#cleanUp);
+    await this.#terminal?.close();
+  }
+
+  /** Runs one phase of a wait: until the server's first datagram if `isStarting`, or else after it. */
+  async #waitWhile(wait: Wait, isStarting: boolean): Promise<Failure | null> {
+    const { timeoutMs, failsFast, onSlowWait } = this.#options;
+    const requiredMs = timeoutMs * (isStarting ? START_TIMEOUT_FACTOR : 1);
+    const limitMs = wait.isOptional ? OPTIONAL_WAIT_MS : requiredMs;
+    const pinger = new Pinger(() => this.#ping(wait), wait.isImmediate);
+    const startMs = performance.now();
+    let [resendAtMs, hasNotified] = [0, false];
+    let addressHint: string | undefined;
+    while (!wait.isSatisfied() && !(isStarting && this.#datagramCount > 0)) {
       const exitDescription = this.#server?.exitDescription ?? null;
-      if (exitDescription !== null) {
-        await this.kill();
-        return isSatisfied()
-          ? null
-          : { why: `${TESTED_UID} ${exitDescription}.`, isRunning: false };
-      }
-      if (isStarting && this.#datagramCount > 0) {
-        isStarting = false;
-        startMs = performance.now();
-      }
+      if (exitDescription !== null)
+        return { why: `${TESTED_UID} ${exitDescription}.`, isRunning: false };
       const waitedMs = performance.now() - startMs;
-      const limitMs = isOptional ? OPTIONAL_WAIT_MS : this.#limitMs(isStarting);
-      if (waitedMs >= limitMs) {
-        // The answer may be waiting unread in a socket, if this process was suspended.
-        await this.#readPendingDatagrams();
-        return isSatisfied()
-          ? null
-          : { why: describeTimeout(limitMs, isStarting), isRunning: true };
+      if (isStarting && waitedMs >= ADDRESS_CHECK_MS) addressHint ??= this.#describeWrongAddress();
+      if (!wait.isOptional && !isStarting) pinger.update(waitedMs);
+      const isIgnored = pinger.isServerIdle && wait.isImmediate;
+      if (waitedMs >= limitMs || (isIgnored && failsFast)) {
+        return { why: this.#describeSilence(wait, pinger, isStarting, limitMs), isRunning: true };
       }
-      if (waitedMs >= SLOW_WAIT_MS && !hasNotified) {
+      const diagnosis = pinger.isServerIdle ? STILL_ANSWERS : (addressHint ?? '');
+      if (!hasNotified && (waitedMs >= SLOW_WAIT_MS || diagnosis !== '')) {
         hasNotified = true;
-        this.#options.onSlowWait(description, limitMs);
+        onSlowWait(wait.description, limitMs, diagnosis);
       }
-      if (performance.now() >= nextResendAtMs) {
-        sendRequest();
+      if (waitedMs >= resendAtMs) {
+        wait.sendRequest();
         // The pauses grow with the time waited, more slowly while the server is starting.
-        const pauseMs = isStarting ? STARTING_RETRY_MS + waitedMs / 4 : RUNNING_RETRY_MS + waitedMs;
-        nextResendAtMs = performance.now() + pauseMs;
+        resendAtMs =
+          waitedMs + (isStarting ? STARTING_RETRY_MS + waitedMs / 4 : RUNNING_RETRY_MS + waitedMs);
       }
-      await this.#pause(Math.min(nextResendAtMs, startMs + limitMs) - performance.now());
+      await this.#pause(Math.min(resendAtMs, limitMs) - waitedMs);
     }
     return null;
   }
 
-  /** Closes the sockets and removes the directory. Call `kill` first. */
-  close(): void {
-    for (const socket of this.#sockets.values()) socket.close();
-    this.#cleanUp();
-    process.off('exit', this.#cleanUp);
+  /** In the first stage, a server may answer nothing yet. Then it shows life by printing. */
+  #ping(wait: Wait): ReturnType<Wait['ping']> {
+    // A server that waits for a busy disk is not idle, so the ping waits for the disk too.
+    writeFileSync(join(this.#directory, 'ping'), 'ping', { flush: true });
+    const isAnswered = wait.ping();
+    if (isAnswered !== null || !this.#isFirstStage) return isAnswered;
+    const printCount = this.#server?.printCount;
+    wait.sendRequest();
+    return () => this.#server?.printCount !== printCount;
+  }
+
+  #describeSilence(
+    wait: Wait,
+    { isServerIdle }: Pinger,
+    isStarting: boolean,
+    limitMs: number,
+  ): string {
+    const seconds = limitMs / 1_000;
+    if (isServerIdle) {
+      const cause = wait.isImmediate
+        ? 'This part is probably not written yet.'
+        : `It did not send the expected one within ${seconds} s: is this part, or its timer, written yet?`;
+      return `${STILL_ANSWERS} ${cause}\n(If ${TESTED_UID} is meant to wait, set a longer --timeout.)`;
+    }
+    if (isStarting) {
+      const advice =
+        this.#describeWrongAddress() || 'Does it listen on its address in the cluster file?';
+      return `${TESTED_UID} has sent nothing in the ${seconds} s since its start. ${advice}`;
+    }
+    return (
+      `${TESTED_UID} did not send the expected message within ${seconds} s, and does not answer others promptly.\n` +
+      'Is this part written? Is the server stuck? If it is only slow, raise --timeout.'
+    );
+  }
+
+  /** Says where the server listens, if that is only on other addresses; otherwise returns ''. */
+  #describeWrongAddress(): string {
+    const addresses = this.#server?.listeningAddresses() ?? [];
+    const [own, wildcard] = [`${LOOPBACK}:${this.#serverPort}`, `*:${this.#serverPort}`];
+    if (addresses.length === 0 || addresses.includes(own) || addresses.includes(wildcard))
+      return '';
+    return `It is bound to ${addresses.join(' and ')}, but its address in the cluster file is ${own}.`;
   }
 
   readonly #cleanUp = (): void => {
@@ -188,14 +253,10 @@ export class UdpTestbed implements Testbed {
     rmSync(this.#directory, { recursive: true, force: true, maxRetries: 5 });
   };
 
-  #limitMs(isStarting: boolean): number {
-    return this.#options.timeoutMs * (isStarting ? START_TIMEOUT_FACTOR : 1);
-  }
-
-  /** Waits for a datagram or the server's exit, but at most this long. */
+  /** Waits for a datagram, the server's output or its exit, but at most this long. */
   #pause(ms: number): Promise<void> {
     return new Promise((resolve) => {
-      const timer = setTimeout(resolve, Math.min(Math.max(0, ms), RUNNING_RETRY_MS));
+      const timer = setTimeout(resolve, Math.min(Math.max(0, ms), PING_INTERVAL_MS));
       this.#wake = () => {
         clearTimeout(timer);
         resolve();
@@ -205,29 +266,16 @@ export class UdpTestbed implements Testbed {
 
   /**
    * Runs the event loop until it has polled the sockets without finding a datagram. Gives up if the
-   * server floods its peers, which means more than `MAX_DATAGRAMS` since its start.
+   * server floods its peers.
    */
-  async #readPendingDatagrams(): Promise<void> {
+  async readPendingDatagrams(): Promise<void> {
+    const maxCount = this.#datagramCount + MAX_DATAGRAMS;
     let previousCount: number;
     do {
       previousCount = this.#datagramCount;
       // The event loop polls the sockets at least once between two immediates.
       await nextImmediate();
       await nextImmediate();
-    } while (this.#datagramCount > previousCount && this.#datagramCount <= MAX_DATAGRAMS);
+    } while (this.#datagramCount > previousCount && this.#datagramCount <= maxCount);
   }
-}
-
-function describeTimeout(limitMs: number, isStarting: boolean): string {
-  const seconds = limitMs / 1_000;
-  if (!isStarting) {
-    return (
-      `${TESTED_UID} did not send the expected message within ${seconds} s. ` +
-      'If it is meant to wait that long, raise --timeout.'
-    );
-  }
-  return (
-    `${TESTED_UID} has sent nothing in the ${seconds} s since its start. ` +
-    'Does it listen on its address in the cluster file?'
-  );
 }

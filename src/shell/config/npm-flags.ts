@@ -41,9 +41,14 @@ interface SwallowedFlag {
 
 /**
  * Throws a `UsageError` with the corrected command if npm kept flags of this program. If all those
- * flags may have been meant for npm, prints a warning instead.
+ * flags may have been meant for npm, prints a warning instead. `rest` are the arguments after
+ * the program's own, such as a command that it runs.
  */
-export function checkNpmFlags(command: Command, args: readonly string[]): void {
+export function checkNpmFlags(
+  command: Command,
+  args: readonly string[],
+  rest: readonly string[] = [],
+): void {
   if (npmScript() === null || !process.env['npm_config_user_agent']?.startsWith('npm/')) return;
   // A user's own script may read such variables on purpose.
   if (!isScriptOfThisPackage()) return;
@@ -53,7 +58,10 @@ export function checkNpmFlags(command: Command, args: readonly string[]): void {
   });
   if (swallowed.length === 0) return;
   const flags = swallowed.map(({ flag }) => flag);
-  const corrected = commandLine(command.name(), withFlagsRestored(args, swallowed));
+  // The values of the swallowed flags have ended up at the start of `rest`.
+  const valueCount = swallowed.filter(isMissingValue).length;
+  const ownArgs = withFlagsRestored([...args, ...rest.slice(0, valueCount)], swallowed);
+  const corrected = commandLine(command.name(), [...ownArgs, ...rest.slice(valueCount)]);
   const why = `npm kept ${flags.join(', ')} for itself`;
   const hint = `${why}; all flags go after --, as in: ${corrected}`;
   if (flags.some((flag) => !FLAGS_SHARED_WITH_NPM.includes(flag))) throw new UsageError(hint);
@@ -118,7 +126,7 @@ function readSettingNames(file: string): readonly string[] {
  * flag only if no other word can be that value. Otherwise the result has placeholders.
  */
 function withFlagsRestored(args: readonly string[], flags: readonly SwallowedFlag[]): string[] {
-  const flagsMissingValue = flags.filter(({ option, value }) => option?.required && value === null);
+  const flagsMissingValue = flags.filter(isMissingValue);
   const valueIndexes = new Map<SwallowedFlag, number>();
   for (const flag of flagsMissingValue) {
     const [valueIndex, otherIndex] = candidatesFor(flag, args);
@@ -134,6 +142,10 @@ function withFlagsRestored(args: readonly string[], flags: readonly SwallowedFla
   const others = args.filter((_, index) => !usedIndexes.has(index));
   if (isCertain) return [...others, ...restored];
   return args.length > flagsMissingValue.length ? ['…', ...restored] : restored;
+}
+
+function isMissingValue({ option, value }: SwallowedFlag): boolean {
+  return option?.required === true && value === null;
 }
 
 /** Returns the indexes of the arguments that look most like a value for this flag. */

@@ -1,10 +1,4 @@
-/**
- * The conformance tests for the acceptor and its disk. `peers` simulates the servers A and B around
- * the server under test. These functions only send messages: `safety-checks.ts` checks every reply.
- *
- * A *vote* is the server's acceptance of a proposal. `PLUM_LINK`, `PEAR_LINK` and `FIG_LINK` are
- * three sample values; a *link* is an entry of the replicated log.
- */
+/** The stages for the acceptor and its disk. */
 import type { ProposalId } from '../../../composable-paxos.ts';
 import type { Peers } from '../peers.ts';
 import { sentByServer } from '../transcript.ts';
@@ -55,32 +49,33 @@ export async function surviveKill(peers: Peers): Promise<void> {
  */
 export async function saveBeforeAnswering(peers: Peers): Promise<void> {
   const { session } = peers;
-  await peers.prepareUntilPromised('A');
   for (const replyType of ['promise', 'accepted'] as const) {
+    const previousId = await peers.prepareUntilPromised('B');
     const id = peers.nextId('B');
     session.breakDisk();
     await session.waitBriefly({
       description: `no reply, or a "${replyType}" reply that is sent only after a successful save`,
-      rule: 'save', // the Paxos rule under test: save the state before replying
+      rule: 'save',
       sendRequest: () =>
         replyType === 'promise' ? peers.sendPrepare(id) : peers.sendAccept({ id, link: PLUM_LINK }),
-      find: (newTranscript) => sentByServer(newTranscript, replyType).at(0),
+      find: (recent) => sentByServer(recent, replyType).at(0),
     });
     await session.restart();
-    await sendLowerIds(peers, id);
+    // A server that answers first may have died while it saved its previous promise, and never have
+    // read the request. Then it has lost that promise.
+    await sendLowerIds(peers, previousId, id);
   }
 }
 
 /**
- * Sends prepares and accepts that the server must refuse, because their ids are just below the
- * given id, which belongs to B. Ids are ordered by number, then by server name: for the id
- * (5, B), this function sends (4, A) and then (5, A).
+ * Sends prepares and accepts that the server must refuse, because their ids are just below
+ * these ids of B. For 5.B, it sends 4.A and then 5.A.
  */
-function sendLowerIds(peers: Peers, { number }: ProposalId): Promise<void> {
+function sendLowerIds(peers: Peers, ...ids: readonly ProposalId[]): Promise<void> {
   return peers.sendAndWaitUntilRead(() => {
-    peers.sendPrepare({ number: number - 1, uid: 'A' });
-    peers.sendAccept({ id: { number: number - 1, uid: 'A' }, link: FIG_LINK });
-    peers.sendPrepare({ number, uid: 'A' });
-    peers.sendAccept({ id: { number, uid: 'A' }, link: FIG_LINK });
+    for (const number of ids.flatMap((id) => [id.number - 1, id.number])) {
+      peers.sendPrepare({ number, uid: 'A' });
+      peers.sendAccept({ id: { number, uid: 'A' }, link: FIG_LINK });
+    }
   });
 }

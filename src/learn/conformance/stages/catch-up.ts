@@ -1,12 +1,4 @@
-/**
- * The conformance tests for catch-up, and for other datagrams that a server receives in a real
- * cluster. `peers` simulates the servers A and B around the server under test. These functions only
- * send messages: `safety-checks.ts` checks every reply.
- *
- * The *chain* is the replicated log, and a *link* is one of its entries. `PLUM_LINK`, `PEAR_LINK`
- * and `FIG_LINK` are sample links. The chain's state includes a bounded table of recent client
- * requests, with which a server skips duplicates.
- */
+/** The stages for catch-up, and for the other datagrams of a real cluster. */
 import {
   applyLink,
   type ChainState,
@@ -51,6 +43,7 @@ export async function helpLaggingPeer(peers: Peers): Promise<void> {
     await peers.session.expect({
       description: `a catchup to A, in answer to its ${type} for a decided instance`,
       rule: 'catch-up',
+      isImmediate: true,
       sendRequest,
       find: (recent) => sentByServer(recent, 'catchup').find(({ peer }) => peer === 'A'),
     });
@@ -110,7 +103,6 @@ export async function continueAfterCatchUp(peers: Peers): Promise<void> {
   await expectSyncRequest(peers, 'sync_request', () => peers.sendSyncRequest('A'));
   await peers.expectInstance(INSTANCE_AFTER_MANY_CLIENTS);
 
-  // A request id includes an instance that the cluster had reached when the request was created.
   const newClientRequest = (offset: number, sinceInstance: number) =>
     requestId({ client: NEW_CLIENT_BASE + offset, sinceInstance, counter: 1 });
   const links: readonly Link[] = [
@@ -163,6 +155,7 @@ async function expectSyncRequest(
   await peers.session.expect({
     description: `a sync_request, since the ${cause} of A shows that A is ahead`,
     rule: 'catch-up',
+    isImmediate: true,
     sendRequest,
     find: (recent) => sentByServer(recent, 'sync_request').at(0),
   });
@@ -179,8 +172,7 @@ export async function ignoreStrayDatagrams(peers: Peers): Promise<void> {
   );
   await peers.sendAndWaitUntilRead(() => {
     session.sendBytes('A', FRAGMENT_PROBE, 'the byte 2 and eight zeros, which are not JSON');
-    // Two message types that the server need not implement: a client's query for the server's
-    // current instance, and a request from a peer that has lost its disk.
+    // Two message types that the server need not implement.
     session.send(CLIENT, {
       type: 'reach',
       requestId: requestId({ client: 1, sinceInstance: 1, counter: 1 }),

@@ -1,10 +1,6 @@
 /**
- * The conformance tests for the learner and the chain (the replicated log, whose entries are
- * *links*). `peers` simulates A and B, the two peers of the server under test. `PLUM_LINK`,
- * `PEAR_LINK` and `FIG_LINK` are sample links that set the value to "plum", "pear" and "fig".
- *
- * A server shows what it has learned only in a `catchup` message, so these tests repeatedly request
- * its chain. `safety-checks.ts` checks every reply.
+ * The stages for the learner and the chain. A server shows what it has learned only in a `catchup`
+ * message, so these stages repeatedly request its chain.
  */
 import type { Link } from '../../../chain.ts';
 import type { Peers } from '../peers.ts';
@@ -61,8 +57,6 @@ export async function openNextInstance(peers: Peers): Promise<void> {
 
 /** The server must apply reads and client requests to its chain, and skip repeated requests. */
 export async function applyLinks(peers: Peers): Promise<void> {
-  // A request id consists of the client, the earliest instance that could contain the request, and
-  // the client's request counter. A link id names the server that created the link.
   const request = (client: number, counter: number) =>
     requestId({ client, sinceInstance: FIRST_INSTANCE, counter });
   const links: readonly Link[] = [

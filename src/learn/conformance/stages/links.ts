@@ -1,7 +1,4 @@
-/**
- * Sample links (log entries) and ids for the simulated peers of the conformance test. The field
- * `update` of a link holds a client's value, here the name of a fruit.
- */
+/** Sample links and ids for the simulated peers. */
 import type { UpdateLink } from '../../../chain.ts';
 import type { Uid } from '../../../composable-paxos.ts';
 
@@ -12,10 +9,7 @@ export const PLUM_LINK: UpdateLink = { update: 'plum', id: linkId('A', 1) };
 export const PEAR_LINK: UpdateLink = { update: 'pear', id: linkId('B', 1) };
 export const FIG_LINK: UpdateLink = { update: 'fig', id: linkId('A', 2) };
 
-/**
- * Returns a link id such as `A-0000000a-1`: the server that created the link, a hexadecimal
- * *run id* that is new each time that server starts, and a counter.
- */
+/** Returns a link id such as `A-0000000a-1`. */
 export function linkId(uid: Uid, counter: number): string {
   return `${uid}-${uid.toLowerCase().padStart(RUN_ID_DIGITS, '0')}-${counter}`;
 }

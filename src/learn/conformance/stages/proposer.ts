@@ -1,15 +1,4 @@
-/**
- * The conformance tests for the proposer and its queue of values. `peers` simulates the other
- * servers around the server under test. The server under test is C, and its peers are A and B,
- * or A, B, D and E. These functions only drive the scenario: `safety-checks.ts` checks every
- * message of the server. The fruits are sample values.
- *
- * `peers.prepareUntilPromised(X)` has peer X send prepares until the server promises, and returns
- * the promised id. After `peers.autoReplyAs(X)`, X answers like a correct acceptor.
- * `session.expect` waits until `find` returns a result. If that never happens, the user is shown
- * `description` and the section of the documentation that `rule` names. If the server has exited or
- * has never sent anything, the section on how to run a server is shown instead.
- */
+/** The stages for the proposer and its queue of values. */
 import type { Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId, type Uid } from '../../../composable-paxos.ts';
 import type { PrepareOrAccept } from '../../../messages.ts';
@@ -18,23 +7,34 @@ import { inInstance, receivedByServer, sentByServer, TESTED_UID } from '../trans
 import { linkId, PEAR_LINK, PLUM_LINK } from './links.ts';
 
 /**
- * Peer A sends one prepare, which shows that the server is up, and then stays silent. A quorum
- * therefore needs the server's own promise and its own vote. The server must also tell B of that
- * vote, or B cannot learn the result.
+ * After instance 1, peer A stays silent. A quorum therefore needs the server's own promise and its
+ * own vote. The server must also tell B of that vote, or B cannot learn the result.
  */
 export async function proposeValue(peers: Peers): Promise<void> {
   const { session } = peers;
-  await peers.prepareUntilPromised('A');
+  // In a new instance, the server has no rival's round to wait for.
+  await peers.makeChosen({ id: await peers.prepareUntilPromised('A'), link: PLUM_LINK });
   peers.autoReplyAs('B');
   peers.sendClientValue('kiwi');
-  await peers.expectPrepare('B');
+  await session.expect({
+    description: "a prepare, to propose the client's value",
+    rule: 'retry',
+    isImmediate: true,
+    bystander: 'A',
+    find: (recent) => sentByServer(recent, 'prepare').at(0),
+  });
   await peers.expectAccept();
   await session.expect({
     description: `an "accepted" from ${TESTED_UID} to B, since an "accept" is not a vote`,
     rule: 'roles',
-    // A `catchup` carries the server's state, so it also tells B the result.
-    find: () =>
-      sentByServer(session.transcript, 'accepted', 'catchup').find(({ peer }) => peer === 'B'),
+    bystander: 'A',
+    // A `catchup` for the next instance also tells B the result.
+    find: () => {
+      return [
+        ...sentByServer(inInstance(session.transcript, peers.instanceNumber), 'accepted'),
+        ...sentByServer(inInstance(session.transcript, peers.instanceNumber + 1), 'catchup'),
+      ].find(({ peer }) => peer === 'B');
+    },
   });
   await peers.expectChosen('kiwi');
 }
