@@ -7,6 +7,7 @@ import * as fs from 'node:fs';
 import { join, relative } from 'node:path';
 import { quorumOf, type Uid } from '../composable-paxos.ts';
 import { newNameFor } from '../trouble/new-name.ts';
+import type { IdRecord, StorageId } from '../trouble/storage-ids.ts';
 import { formatAddress, normalizeUid } from './config/cluster.ts';
 import type { PlainOptions } from './plain-options.ts';
 import { RECOVERY_GUIDE } from './runtime/failure.ts';
@@ -54,6 +55,34 @@ export function adviceToUseNewDirectory({ stateDirectory }: AdviceOptions): stri
   ];
 }
 
+/** Explains how to give an intact state the storage id back by which the peers know it. */
+export function adviceToRestoreId(id: StorageId, { uid, stateDirectory }: AdviceOptions): string[] {
+  const path = join(stateDirectory, `${uid}.ids`);
+  const record: IdRecord = { id, hasState: true, predatesId: true, olderPeers: [], peers: {} };
+  return [
+    `To keep the data, put the original ${uid}.ids back at ${path}. If it is gone, write it again,`,
+    `but only if ${uid} last voted in this cluster with this very state, and it is no older copy:`,
+    ...indent(
+      `echo ${shellQuote(JSON.stringify(record))} > ${shellQuote(path)}`,
+      restartCommand([]),
+    ),
+  ];
+}
+
+/** Explains how to keep the data of a new cluster after `peer` has returned from an earlier one. */
+export function adviceForOutdatedPeer(peer: Uid, { uid }: AdviceOptions): string[] {
+  return [
+    `If you have reset the cluster, and ${peer} still has the state of the old one, keep the new data:`,
+    `stop ${peer}, and move only its files (${peer}.*) out of its state directory. Do the same with any`,
+    `other old server. Then start all servers again, ${uid} with the files that it has now.`,
+  ];
+}
+
+/** Returns the commands that start the server without this file, and keep the file. */
+export function adviceToSetAside(path: string): string[] {
+  return indent(renameCommand(path), restartCommand([]));
+}
+
 /** Explains how to keep the cluster's data after this server has lost its state. */
 export function adviceToReplaceLostState(options: AdviceOptions, peer?: Uid): string[] {
   const { uid, cluster, stateDirectory, hasMembers, isLeaderless } = options;
@@ -80,7 +109,7 @@ export function adviceToReplaceLostState(options: AdviceOptions, peer?: Uid): st
   return [
     `If the state is lost, start the other servers, and let ${uid} rejoin them:`,
     ...indent(
-      ...ownFiles.map((name) => renameCommand(stateDirectory, name)),
+      ...ownFiles.map((name) => renameCommand(join(stateDirectory, name))),
       restartCommand(['--rejoin']),
     ),
   ];
@@ -174,8 +203,7 @@ export function hasJsonState(path: string): boolean {
  * Formats a command that renames a file. The file is not deleted, because it may be the only copy
  * of the data.
  */
-function renameCommand(directory: string, name: string): string {
-  const path = join(directory, name);
+function renameCommand(path: string): string {
   return `mv ${shellQuote(path)} ${shellQuote(unusedPath(`${path}.old`))}`;
 }
 

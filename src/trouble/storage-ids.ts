@@ -26,6 +26,11 @@
  *
  * No step depends on timing or on the order in which servers start.
  *
+ * **An id belongs to a state.** A server without a state draws a new id at every start, whatever
+ * other files it finds. The id becomes permanent with the first save. Until then peers only keep it
+ * in memory, so that the server may restart. Such a server has not voted, but its answer to a read
+ * or to a rejoining server counts. The argument covers that answer until the server restarts.
+ *
  * **What this cannot catch.** A quorum in which no server has recorded `x`: to its members, B looks
  * exactly like a new server. When such a server later meets one that has recorded `x`, rule 3 makes
  * them drop each other's messages. That is intended: they may have chosen different values. An old
@@ -40,19 +45,7 @@
  * missed the rejoin may count B's vote under `y` before it learns of `x`, although B has forgotten
  * its votes under `x`.
  *
- * **Legacy peers** run an earlier release, and send no claim. Their messages are counted unchecked,
- * so the argument does not cover them. If B is a legacy peer, A records only that B has a state.
- * After an upgrade B sends claims. A cannot compare B's id with an earlier one, so it accepts the
- * id if the claim shows that B has a state, and also shows one of these facts:
- *
- *   - B saved its state before it had an id (`predatesId`).
- *   - B received a message from A before A was upgraded (`olderPeers` lists A).
- *
- * This has two consequences:
- *
- *   - If B's disk is empty, A refuses B, unless they exchanged messages before A was upgraded.
- *   - A also refuses a healthy new server B if, before A was upgraded, messages went from B to A
- *     but never from A to B.
+ * The argument does not cover a *legacy peer*, which sends no claim: see `acceptsFirstId`.
  */
 import type { Uid } from '../composable-paxos.ts';
 import { FatalStateError } from './cluster-check.ts';
@@ -64,7 +57,7 @@ export type StorageIds = Readonly<Record<Uid, StorageId>>;
 /** Recorded in place of an id: the peer has a state, but has never sent its id. */
 export const UNKNOWN_ID = 'unknown';
 
-/** The messages that an idle server sends, which never count as a vote. Mixins add theirs. */
+/** The messages that only compare progress, and never count in a quorum. Layers add theirs. */
 export const POLL_MESSAGE_TYPES = new Set<string>(['sync_request']);
 
 /** What one server keeps on disk about storage ids. */
@@ -73,8 +66,8 @@ export interface IdRecord {
   /** Whether a state has been saved under `id`. */
   readonly hasState: boolean;
   /**
-   * Whether this server may have voted before it had an id. Any peer may then have recorded
-   * `UNKNOWN_ID` for it.
+   * Whether the state is older than `id`, which was drawn because no id was found with the state.
+   * Any peer may then have recorded `UNKNOWN_ID` for this server.
    */
   readonly predatesId: boolean;
   /**
@@ -100,6 +93,8 @@ export interface IdStorage {
   load(): IdRecord | null;
   /** Returns once the record would survive a power cut. Throws otherwise. */
   save(record: IdRecord): void;
+  /** A second place for the record. It comes into being with the state, and is never older. */
+  readonly copy?: Pick<IdStorage, 'load' | 'save'>;
 }
 
 /** What the check needs to know of a replica. */
@@ -116,7 +111,7 @@ export interface Voter {
 
 /** The reason to drop a message. */
 export interface Conflict {
-  /** The server that has run under two ids; null if the message has the wrong sender. */
+  /** The server that has had two states; null if the conflict does not prove that. */
   readonly uid: Uid | null;
   /** The explanation for the operator. */
   readonly why: string;
@@ -125,13 +120,17 @@ export interface Conflict {
 /** Stops a server whose peer knows it by another storage id. */
 export class WrongStorageError extends FatalStateError {
   readonly peer: Uid;
+  /** The id that `peer` has recorded, if this server has found its state without an id. */
+  readonly missingId: StorageId | null;
 
-  constructor(peer: Uid) {
-    super(
-      `this server's state was lost or replaced: ${peer} has recorded votes ` +
-        'from it under a different storage id',
-    );
+  constructor(peer: Uid, missingId: StorageId | null = null) {
+    const problem =
+      missingId === null
+        ? "this server's state was lost or replaced"
+        : "this server's state is intact, but its storage id was missing";
+    super(`${problem}: ${peer} has recorded votes from it under a different storage id`);
     this.peer = peer;
+    this.missingId = missingId;
   }
 }
 
@@ -139,12 +138,15 @@ export class WrongStorageError extends FatalStateError {
 export class StorageIdCheck {
   readonly #voter: Voter;
   readonly #storage: IdStorage;
+  readonly #hasStaleId: boolean;
   #record: IdRecord;
   #savedRecord: IdRecord | null;
   /** The latest claim of this server, with the record and the voters from which it was built. */
   #cached: { claim: Claim; record: IdRecord; voters: readonly Uid[] } | null = null;
   /** The latest claim of each peer that has passed the check. Claims rarely change. */
   readonly #verifiedClaims = new Map<Uid, Claim>();
+  /** The id of each peer that has answered without a state, and has not restarted since. */
+  readonly #provisionalIds = new Map<Uid, StorageId>();
   /** The peers that reject this server's id, and whose ids this server rejects too. */
   readonly #mutuallyRefusing = new Set<Uid>();
 
@@ -153,17 +155,26 @@ export class StorageIdCheck {
     this.#voter = voter;
     this.#storage = storage;
     const { hasState } = storage;
-    const stored = storage.load();
-    // A record must not outlive its state: the new state has promised nothing.
-    const isStale = stored?.hasState === true && !hasState;
-    this.#savedRecord = isStale ? null : stored;
-    this.#record = this.#savedRecord ?? {
-      id: randomId(random),
-      hasState,
-      predatesId: hasState,
-      olderPeers: [],
-      peers: {},
-    };
+    const { record, isSaved } = loadRecord(storage);
+    const fresh = { id: randomId(random), hasState, predatesId: hasState };
+    if (hasState) {
+      this.#record = record ?? { ...fresh, olderPeers: [], peers: {} };
+    } else {
+      // An id found without a state may have been used for votes since it was saved. The ids of
+      // the peers are kept, unless they belong to a state that is gone.
+      const { olderPeers = [], peers = {} } = record?.hasState === false ? record : {};
+      this.#record = { ...fresh, olderPeers, peers };
+    }
+    this.#hasStaleId = !hasState && record !== null;
+    this.#savedRecord = isSaved ? record : null;
+  }
+
+  /**
+   * Overwrites an id that was found without a state, so that the next state cannot inherit it. Call
+   * it before the replica starts.
+   */
+  discardStaleId(): void {
+    if (this.#hasStaleId) this.#save();
   }
 
   /** Returns the claim for an outgoing datagram: the same object until something changes. */
@@ -195,18 +206,14 @@ export class StorageIdCheck {
    * Applies all four rules to a message. Returns null if the replica may handle it. Otherwise
    * returns the conflict. If that is about the sender's id, the caller must send `claimAbout(from)`
    * to the sender. Throws a `WrongStorageError` if this server must stop (rule 2).
-   *
-   * Does not record the sender's id if the sender has no state yet and the message is one that even
-   * an idle server sends (`POLL_MESSAGE_TYPES`). So a server that was started once and never used
-   * may start again from another directory.
    */
   admit(from: Uid, claim: Claim, messageType: string): Conflict | null {
     if (this.#verifiedClaims.get(from) === claim) return null;
     const conflict = this.verify(from, claim) ?? this.#conflictAboutOthers(claim);
     if (conflict !== null) return conflict;
 
-    const shouldRecordId = claim.hasState || !POLL_MESSAGE_TYPES.has(messageType);
-    if (claim.id !== null && shouldRecordId) this.#recordIdIfNewer(from, claim.id);
+    if (claim.hasState && claim.id !== null) this.#recordIdIfNewer(from, claim.id);
+    this.#updateProvisionalId(claim, messageType);
     for (const [uid, id] of Object.entries(claim.peers)) {
       // Only a server's own claim can replace `UNKNOWN_ID`, never the report of a third server.
       const needsOwnClaim = id === UNKNOWN_ID || this.#record.peers[uid] === UNKNOWN_ID;
@@ -214,7 +221,7 @@ export class StorageIdCheck {
     }
     this.#save();
     // A server that may not vote yet skips rule 2, so it must check this claim again later.
-    if (shouldRecordId && this.#voter.isAllowedToVote) this.#verifiedClaims.set(from, claim);
+    if (claim.hasState && this.#voter.isAllowedToVote) this.#verifiedClaims.set(from, claim);
     return null;
   }
 
@@ -230,9 +237,10 @@ export class StorageIdCheck {
     }
     const { uid, quorum } = this.#voter;
     const ownClaim = { ...this.#record, uid, id: this.#ownId, hasState: this.#storage.hasState };
-    const peerRefusesUs = !acceptsId(ownClaim, from, claim.peers[uid]);
+    const recordedByPeer = claim.peers[uid];
+    const peerRefusesUs = !acceptsId(ownClaim, from, recordedByPeer);
     if (acceptsId(claim, uid, this.#record.peers[from])) {
-      if (peerRefusesUs) throw new WrongStorageError(from);
+      if (peerRefusesUs) throw this.#refusalBy(from, recordedByPeer);
       this.#mutuallyRefusing.delete(from);
       return null;
     }
@@ -274,14 +282,29 @@ export class StorageIdCheck {
     return votesFrom === 1 ? this.#record.id : `r${votesFrom}`;
   }
 
+  #refusalBy(peer: Uid, recordedId: StorageId = UNKNOWN_ID): WrongStorageError {
+    // After a rejoin, the peer knows a later state than this one.
+    const mayBeSameState = recordedId !== UNKNOWN_ID && generationOf(recordedId) === 1;
+    const isIdMissing = mayBeSameState && this.#storage.hasState && this.#record.predatesId;
+    return new WrongStorageError(peer, isIdMissing ? recordedId : null);
+  }
+
+  #updateProvisionalId({ uid, id, hasState }: Claim, messageType: string): void {
+    if (hasState || this.#provisionalIds.get(uid) !== id) this.#provisionalIds.delete(uid);
+    if (hasState || id === null || POLL_MESSAGE_TYPES.has(messageType)) return;
+    this.#provisionalIds.set(uid, id);
+  }
+
   /** Applies rule 3. Returns null if the claim agrees with the ids recorded for third servers. */
   #conflictAboutOthers({ peers }: Claim): Conflict | null {
     for (const [uid, claimedId] of Object.entries(peers)) {
-      const recordedId = this.#record.peers[uid] ?? claimedId;
+      const savedId = this.#record.peers[uid];
+      const recordedId = savedId ?? this.#provisionalIds.get(uid) ?? claimedId;
       if (recordedId === claimedId || recordedId === UNKNOWN_ID || claimedId === UNKNOWN_ID)
         continue;
       if (generationOf(recordedId) !== generationOf(claimedId)) continue;
-      return { uid, why: `it knows ${uid} with a different state than I do, so I ignore it` };
+      const why = `it knows ${uid} with a different state than I do, so I ignore it`;
+      return { uid: savedId === undefined ? null : uid, why };
     }
     return null;
   }
@@ -303,9 +326,30 @@ export class StorageIdCheck {
 
   #save(): void {
     if (this.#savedRecord === this.#record) return;
+    if (this.#record.hasState) this.#storage.copy?.save(this.#record);
     this.#storage.save(this.#record);
     this.#savedRecord = this.#record;
   }
+}
+
+/**
+ * Loads the record, or its copy if the record is missing, damaged or not that of the state.
+ * `isSaved` tells whether both places hold the result.
+ */
+function loadRecord(storage: IdStorage): { record: IdRecord | null; isSaved: boolean } {
+  const copy = storage.copy?.load() ?? null;
+  let record: IdRecord | null = null;
+  try {
+    record = storage.load();
+  } catch (error) {
+    const isNeeded = storage.hasState && copy === null;
+    if (isNeeded || error instanceof FatalStateError) throw error;
+  }
+  if (copy === null) return { record, isSaved: storage.copy === undefined };
+  // An id that was drawn for an existing state gives way if the state's own record is put back.
+  const isOwn = record?.hasState === true && (record.id === copy.id || copy.predatesId);
+  const isSaved = JSON.stringify(record) === JSON.stringify(copy);
+  return { record: isOwn ? record : copy, isSaved };
 }
 
 /**
@@ -316,8 +360,22 @@ function acceptsId(claim: Claim, recorder: Uid, recorded: StorageId | undefined)
   const { id } = claim;
   if (id === null || recorded === undefined || recorded === id) return true;
   if (generationOf(id) > generationOf(recorded)) return true;
-  if (recorded !== UNKNOWN_ID || !claim.hasState) return false;
-  return claim.predatesId || claim.olderPeers.includes(recorder);
+  return recorded === UNKNOWN_ID && acceptsFirstId(claim, recorder);
+}
+
+/**
+ * Returns whether `recorder` accepts the first id of a former legacy peer B. It has counted B's
+ * messages unchecked, and recorded only that B has a state. With no id to compare, the claim must
+ * show that B has a state, and one of these facts:
+ *
+ *   - B saved its state before it had an id (`predatesId`).
+ *   - B received a message from `recorder` before that server was upgraded (`olderPeers`).
+ *
+ * So B is refused with an empty disk, unless the two exchanged messages before `recorder` was
+ * upgraded. A healthy new B is refused too if, until then, messages only went from B to `recorder`.
+ */
+function acceptsFirstId(claim: Claim, recorder: Uid): boolean {
+  return claim.hasState && (claim.predatesId || claim.olderPeers.includes(recorder));
 }
 
 /**

@@ -131,16 +131,35 @@ suite('StorageIdCheck', () => {
     assert.equal(a.check.claim(), a.check.claim());
   });
 
-  test("records a stateless peer's id, unless the message is sync_request or progress", () => {
+  test('lets a peer without a state restart, although it has answered', () => {
     const a = new Server('A');
     const b = new Server('B', { hasState: false });
-    a.receive(new Server('B', { hasState: false }), 'sync_request');
-    a.receive(new Server('B', { hasState: false }), 'progress');
-    assert.equal(a.receive(b, 'sync_request'), 'counts');
-    assert.equal(a.receive(b, 'rejoin_answer'), 'counts');
-    assert.equal(a.receive(new Server('B', { hasState: false }), 'sync_request'), 'drops');
+    for (const type of ['sync_request', 'rejoin_answer', 'rejoin_answer']) {
+      b.restart();
+      assert.deepEqual([a.receive(b, type), b.receive(a)], ['counts', 'counts']);
+    }
+  });
+
+  test('does not count an answer without a state together with a server that knew the state', () => {
+    const [a, c, b] = [new Server('A'), new Server('C'), new Server('B')];
+    a.receive(b);
+    c.receive(new Server('B', { hasState: false }), 'sync_request');
+    c.receive(new Server('B', { hasState: false }), 'rejoin_answer');
+    assert.equal(c.receive(a), 'drops');
+    assert.deepEqual([c.receive(b), c.receive(a)], ['counts', 'counts'], 'B has its state again');
+  });
+
+  test('does not give a new state the id of a record from before the first save', () => {
+    const a = new Server('A');
+    const b = new Server('B', { hasState: false });
+    b.check.claim();
+    const early = b.record;
+    b.hasState = true;
+    a.receive(b);
+    Object.assign(b, { hasState: false, record: early }).restart().discardStaleId();
+    b.hasState = true; // it saves, and is killed before it sends anything
     b.restart();
-    assert.equal(b.receive(a), 'counts', 'its id survives a restart without a state');
+    assert.equal(a.receive(b), 'drops');
   });
 
   test('generates a new storage id if the state is lost but the old id is still on disk', () => {

@@ -1,6 +1,6 @@
 /** The commands that a refused server prints lead to a working cluster when typed as they are. */
 import assert from 'node:assert/strict';
-import { renameSync, rmSync } from 'node:fs';
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { Uid } from '../../src/composable-paxos.ts';
@@ -34,6 +34,8 @@ async function runCommands(t: TestContext, commands: readonly string[][]) {
       for (const path of words.filter((word) => word !== '-r')) rmSync(path, { recursive: true });
     } else if (name === 'mv') {
       renameSync(words[0] ?? '', words[1] ?? '');
+    } else if (name === 'echo') {
+      writeFileSync(words[2] ?? '', words[0]?.replaceAll("'", '') ?? '');
     } else if (file === 'client.ts') {
       const exit = await run(file, ...args);
       assert.equal(exit.code, 0, exit.stderr);
@@ -83,6 +85,32 @@ test('a server that lost its files prints shell commands that make it rejoin', a
   await b.waitForOutput(/VOTE again/);
   await cluster.server('A').kill();
   assert.match(await set(cluster, 'B', 'three'), /instance 6/);
+});
+
+test('a server that has only its state file prints shell commands that keep it', async (t) => {
+  const cluster = await startClusterWithData(t);
+  await cluster.server('B').kill();
+  removeState(cluster, 'B', 'ids', 'mark');
+  const refusal = await startAndExpectRefusal(cluster, 'B');
+  assert.match(refusal, /state is intact.*\nTo keep the data/);
+  await runCommands(t, commandsAfter(refusal, /^but only if/));
+  await cluster.server('C').kill();
+  assert.match(await set(cluster, 'B', 'kept'), /instance 4/);
+});
+
+test('a new cluster keeps its data if a server returns from the old one', async (t) => {
+  const cluster = await startClusterWithData(t);
+  await cluster.kill();
+  for (const uid of ['A', 'B']) removeState(cluster, uid, 'json', 'mark', 'ids');
+  for (const uid of ['A', 'B']) await cluster.server(uid).start();
+  await set(cluster, 'A', 'new');
+  await cluster.server('C').start();
+  const { stderr } = await cluster.server('A').program.end();
+  assert.match(stderr, /stop C, and move only its files.*--rejoin.*To start over/s);
+  await cluster.kill();
+  removeState(cluster, 'C', 'json', 'mark', 'ids');
+  await cluster.start();
+  assert.match((await client(cluster, 'C', '--read')).stdout, /new/);
 });
 
 test('a member that lost its state prints shell commands that replace it', async (t) => {

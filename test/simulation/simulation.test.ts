@@ -165,6 +165,7 @@ test('formatAction turns the actions of a simulation into valid story commands',
     'switch',
     'spoil',
     'wipe disk',
+    'lose file',
   ];
   // Crowds and rushes use client names that stories do not accept.
   const faults = FAULTS.filter((fault) => fault !== 'crowds' && fault !== 'rushes');

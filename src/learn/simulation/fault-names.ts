@@ -38,7 +38,8 @@ export const FAULT = {
   /** Some servers run with master leases, and some without. */
   mismatchedLeaseFlags: 'mixed flags',
   /**
-   * A server restarts on an empty disk without `--rejoin`. Later it gets its original disk back.
+   * A server restarts without its state and without `--rejoin`, and later gets its disk back.
+   * Other servers keep their state, but lose another file.
    */
   temporarilyEmptyDisks: 'wiped disks',
 } as const;

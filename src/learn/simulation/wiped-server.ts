@@ -1,10 +1,8 @@
 /**
  * Simulates a *wiped* server: one that starts with an empty disk, but without the flag `--rejoin`
- * that declares its state lost. That happens when someone starts a server from the wrong directory.
- * The wiped server uses the address of the original server, which is down.
- *
- * A *storage id* is a random id of a server's disk. Peers record it, and must not count the votes
- * of a server whose id has changed.
+ * that declares its state lost. That happens when someone starts a server from the wrong directory,
+ * or from a backup that is older than its state. The wiped server uses the address of the original
+ * server, which is down.
  *
  * The wiped server's events are not traced, so the invariant checker knows nothing of its promises
  * and acceptances. If the peers wrongly count these votes, an invariant fails.
@@ -14,6 +12,10 @@ import { WrongStorageError } from '../../trouble/storage-ids.ts';
 import { MachineClock } from './clock.ts';
 import { Machine, type MachineHost } from './machine.ts';
 import type { World } from './world.ts';
+
+/** What a wiped disk may still hold: the file of storage ids, current or from before any save. */
+export const LEFTOVERS = ['nothing', 'ids', 'early ids'] as const;
+export type Leftover = (typeof LEFTOVERS)[number];
 
 /**
  * Tests whether `uid` is an initial member whose storage id every other server has recorded. A
@@ -30,16 +32,20 @@ export function isKnownToAll(world: World, uid: Uid): boolean {
   return founders.includes(uid) && [...machines.values()].every(hasRecordedId);
 }
 
-/** Creates a machine with an empty disk for server `uid`. The caller starts it. */
-export function createWipedMachine(world: World, uid: Uid): Machine {
+/** Creates a machine without a state for server `uid`. The caller starts it. */
+export function createWipedMachine(
+  world: World,
+  uid: Uid,
+  leftover: Leftover = 'nothing',
+): Machine {
   const { founders, replicaClass, skippedSaveSteps, hasJournals } = world;
   // The machine uses the world's network and timers, but none of its tracing and checks.
   const host: MachineHost = {
     seed: `${world.seed}/wiped at ${world.nowMs}`,
     founders,
     replicaClass,
-    skippedSaveSteps, // steps, such as an fsync, that a deliberately broken server leaves out
-    hasJournals, // whether servers append to a write-ahead log instead of rewriting a state file
+    skippedSaveSteps,
+    hasJournals,
     get nowMs() {
       return world.nowMs;
     },
@@ -52,14 +58,16 @@ export function createWipedMachine(world: World, uid: Uid): Machine {
       }
     },
     carryToClient: (to, answer) => world.carryToClient(to, answer),
-    // Tells the sender of a rejected datagram which storage id is recorded for that sender.
     sendIdConflict: (rejected, storageIds) => world.sendIdConflict(rejected, storageIds),
     beforeSend: () => {},
-    afterTurn: () => {}, // called after the server has handled a datagram or timer
+    afterTurn: () => {},
     // The server is expected to stop when it learns that its storage id is wrong.
     failed(_uid, error) {
       if (!(error instanceof WrongStorageError)) world.failed(uid, error);
     },
   };
-  return new Machine(host, uid, new MachineClock());
+  const wiped = new Machine(host, uid, new MachineClock());
+  if (leftover === 'ids') wiped.storageIds = world.machine(uid).storageIds;
+  if (leftover === 'early ids') wiped.storageIds = world.machine(uid).earlyStorageIds;
+  return wiped;
 }

@@ -49,7 +49,7 @@ export interface FileSystem
 const { O_RDONLY, O_WRONLY, O_CREAT, O_EXCL } = constants;
 const { O_NOFOLLOW, O_NONBLOCK, O_DIRECTORY } = constants;
 /** The first line of the marker file, for people who open it. The server ignores this line. */
-const MARKER_TEXT =
+export const MARKER_TEXT =
   'A server has saved its state here. If the state file is missing, start the server for advice.\n';
 const DIRECTORY_MODE = 0o700;
 const FILE_MODE = 0o600;

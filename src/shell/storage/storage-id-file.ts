@@ -1,10 +1,7 @@
 /**
- * The file `<uid>.ids`, in which a server keeps its storage id and those of its peers
- * (`trouble/storage-ids.ts`). The ids are not in the state file, because that would prevent a
- * downgrade: earlier releases refuse a state file with unknown fields.
- *
- * A *storage id* is a random id of a saved state, by which peers notice a lost disk. The *marker*
- * is the file `<uid>.mark`, which records that this server has saved a state here before.
+ * The file `<uid>.ids`, in which a server keeps its `IdRecord`. The marker holds a copy, so the
+ * server can lose either file. The ids are not in the state file, because a field more there would
+ * prevent a downgrade.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -21,28 +18,25 @@ import {
 } from '../../wire/shapes.ts';
 import { STORAGE_ID } from '../../wire/storage-id-claims.ts';
 import { parseStateFile, withChecksum } from './json-state-file.ts';
-import { StateDirectory, withFileErrors } from './state-directory.ts';
+import { MARKER_TEXT, StateDirectory, withFileErrors } from './state-directory.ts';
 
 const isIdRecord = isObjectOf({
   id: isStringMatching(new RegExp(`^${STORAGE_ID}$`)),
-  /** Whether a state has been saved under this id. */
   hasState: isBoolean,
-  /** Whether this server may have voted before it had a storage id. */
   predatesId: isBoolean,
-  /** The peers that ran an earlier release, and so sent this server messages without an id. */
   olderPeers: isListOf(isUid),
-  /** Each peer's id; `UNKNOWN_ID` if the peer has a state but has never sent its id. */
   peers: isRecordByUid(isStringMatching(new RegExp(`^(?:${STORAGE_ID}|${UNKNOWN_ID})$`))),
 });
 
-/**
- * Releases 1.1 and 1.2 append a line like `B has voted` to the marker for each peer that is known
- * to have saved a state.
- */
-const MARKER_NOTE = /^([A-Z][0-9]*) has voted$/gm;
+/** The line of the marker that holds the copy. */
+const COPY_LINE = /^\{.*\n?/m;
 
 export class StorageIdFile implements IdStorage {
   readonly path: string;
+  readonly copy = {
+    load: () => this.#loadCopy(),
+    save: (record: IdRecord) => this.#replaceCopy(String(withChecksum(record))),
+  };
   readonly #directory: StateDirectory;
   readonly #markerPath: string;
   #hasState: boolean;
@@ -65,15 +59,7 @@ export class StorageIdFile implements IdStorage {
   /** Throws an `Error` if the file is damaged, and a `Failure` if it cannot be read. */
   load(): IdRecord | null {
     const bytes = withFileErrors(this.path, 'read', () => this.#directory.read(this.path));
-    if (bytes === null) return null;
-    const { state } = parseStateFile(bytes);
-    if (!isIdRecord(state, ANY_UID)) {
-      const fields = 'id, hasState, predatesId, olderPeers and peers';
-      throw new Error(
-        `the file is not a valid record of storage ids: expected the fields ${fields}`,
-      );
-    }
-    return state;
+    return bytes === null ? null : parseRecord(bytes);
   }
 
   save(record: IdRecord): void {
@@ -82,17 +68,44 @@ export class StorageIdFile implements IdStorage {
     );
   }
 
-  /** Removes the file. A server that has lost its disk learns its peers' ids again later. */
+  /** Removes the file and its copy. A server that has lost its disk learns the ids again. */
   remove(): void {
+    if (this.#loadCopy() !== null) this.#replaceCopy('');
     withFileErrors(this.path, 'removed', () => fs.rmSync(this.path, { force: true }));
   }
 
-  /** Returns the peers that release 1.1 or 1.2 has listed in the marker as having voted. */
+  /** Migrates a marker of release 1.1 or 1.2, which lists the peers that have saved a state. */
   readLegacyPeers(): readonly Uid[] {
-    const bytes = withFileErrors(this.#markerPath, 'read', () =>
-      this.#directory.read(this.#markerPath),
-    );
-    const notes = bytes?.toString('latin1').matchAll(MARKER_NOTE) ?? [];
+    const notes = this.#readMarker().matchAll(/^([A-Z][0-9]*) has voted$/gm);
     return Array.from(notes, ([, uid = '']) => uid);
   }
+
+  /** Returns null if the copy is missing or damaged. */
+  #loadCopy(): IdRecord | null {
+    const [line = ''] = COPY_LINE.exec(this.#readMarker()) ?? [];
+    try {
+      return parseRecord(Buffer.from(line));
+    } catch {
+      return null;
+    }
+  }
+
+  #replaceCopy(line: string): void {
+    const text = this.#readMarker().replace(COPY_LINE, '') || MARKER_TEXT;
+    const bytes = Buffer.from(`${text.trimEnd()}\n${line}`);
+    const path = this.#markerPath;
+    withFileErrors(path, 'written', () => this.#directory.replace(path, bytes));
+  }
+
+  #readMarker(): string {
+    const path = this.#markerPath;
+    return String(withFileErrors(path, 'read', () => this.#directory.read(path)) ?? '');
+  }
+}
+
+function parseRecord(bytes: Uint8Array): IdRecord {
+  const { state } = parseStateFile(bytes);
+  if (isIdRecord(state, ANY_UID)) return state;
+  const fields = 'id, hasState, predatesId, olderPeers and peers';
+  throw new Error(`the file is not a valid record of storage ids: expected the fields ${fields}`);
 }

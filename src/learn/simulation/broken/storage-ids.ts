@@ -1,7 +1,4 @@
-/**
- * Broken on purpose: servers that do not check storage ids. A *storage id* is a random id of a
- * server's disk, by which its peers notice that the server has started with an empty disk.
- */
+/** Broken on purpose: servers that do not check storage ids. */
 
 import { INVARIANT } from '../../checker/invariants/numbers.ts';
 import { FAULT } from '../fault-names.ts';

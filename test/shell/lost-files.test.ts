@@ -1,0 +1,112 @@
+/** Every combination of a server's files: it runs with its votes, or it is never counted. */
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
+import { JournalFile } from '../../src/beyond/shell/journal-file.ts';
+import { membersReplica, StoreReplica } from '../../src/beyond/store/replicas.ts';
+import { offlineEnvironment } from '../../src/beyond/store/rescue.ts';
+import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
+import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
+import { StorageIdFile } from '../../src/shell/storage/storage-id-file.ts';
+import { type Claim, StorageIdCheck, WrongStorageError } from '../../src/trouble/storage-ids.ts';
+import { temporaryDirectory } from '../support/processes.ts';
+
+const KINDS = [
+  ['a plain server', PlainReplica, JsonStateFile],
+  ['a server with --members', membersReplica(false, false, 4), JsonStateFile],
+  ['a server with --store', StoreReplica, JournalFile],
+  ['a server with --leaderless', LeaderlessReplica, JournalFile],
+] as const;
+type Kind = (typeof KINDS)[number];
+
+/** `early` is the file as it was before the first vote. Only `B.ids` exists by then. */
+type Condition = 'present' | 'missing' | 'empty' | 'early';
+type Conditions = Readonly<Record<string, Condition>>;
+
+function start([, Replica, File]: Kind, directory: string) {
+  const storage = new File(directory, 'B');
+  const replica = new Replica('B', ['A', 'B', 'C'], { ...offlineEnvironment(null), storage });
+  const check = new StorageIdCheck(replica, new StorageIdFile(directory, 'B'), Math.random);
+  check.discardStaleId();
+  replica.start();
+  check.claim();
+  return { replica, check };
+}
+
+/** Starts B, and shows it the claim of a peer. */
+function outcomeOf(kind: Kind, directory: string, peerClaim: Claim): string {
+  let check: StorageIdCheck;
+  try {
+    ({ check } = start(kind, directory));
+  } catch {
+    return 'does not start';
+  }
+  try {
+    check.verify(peerClaim.uid, peerClaim);
+    return 'runs';
+  } catch (error) {
+    assert.ok(error instanceof WrongStorageError);
+    return error.missingId === peerClaim.peers['B'] ? 'is told its id' : 'is refused';
+  }
+}
+
+function expectedOutcome(files: Conditions): string {
+  const state = files['B.journal'] ?? files['B.json'];
+  if (state === 'present') {
+    if (files['B.mark'] === 'present') return 'runs';
+    if (files['B.ids'] === 'missing') return 'is told its id';
+    return files['B.ids'] === 'empty' ? 'does not start' : 'runs';
+  }
+  const hasTraces = [state, files['B.json'], files['B.mark']].some((file) => file !== 'missing');
+  return hasTraces ? 'does not start' : 'is refused';
+}
+
+function combinations([name, ...others]: readonly string[]): Conditions[] {
+  if (name === undefined) return [{}];
+  const conditions: Condition[] = ['present', 'missing', 'empty'];
+  if (name === 'B.ids') conditions.push('early');
+  return combinations(others).flatMap((rest) => conditions.map((it) => ({ ...rest, [name]: it })));
+}
+
+function readFiles(directory: string): Map<string, Buffer> {
+  return new Map(readdirSync(directory).map((name) => [name, readFileSync(join(directory, name))]));
+}
+
+for (const kind of KINDS) {
+  test(`${kind[0]} votes only with its state, whichever of its files are lost`, (t) => {
+    const directory = temporaryDirectory(t);
+    const { replica, check } = start(kind, directory);
+    const early = readFiles(directory);
+    assert.deepEqual([...early.keys()], ['B.ids']);
+    const proposalId = { number: 2, uid: 'A' };
+    replica.receive('A', { type: 'prepare', instanceNumber: 1, proposalId });
+    const claim = check.claim();
+    const peerClaim = { ...claim, uid: 'A', id: '0a1b2c3d', peers: { B: claim.id ?? '' } };
+    const present = readFiles(directory);
+
+    for (const files of combinations([...present.keys()])) {
+      for (const [name, condition] of Object.entries(files)) {
+        const path = join(directory, name);
+        const bytes = (condition === 'early' ? early : present).get(name) ?? '';
+        if (condition === 'missing') rmSync(path, { force: true });
+        else writeFileSync(path, condition === 'empty' ? '' : bytes);
+      }
+      const outcome = outcomeOf(kind, directory, peerClaim);
+      assert.equal(outcome, expectedOutcome(files), `${JSON.stringify(files)}: ${outcome}`);
+    }
+  });
+}
+
+test('a state keeps its id if the file of ids is that of another state', (t) => {
+  const [own, other] = [temporaryDirectory(t), temporaryDirectory(t)];
+  const [kind] = KINDS;
+  const [id] = [own, other].map((directory) => {
+    const { replica, check } = start(kind, directory);
+    replica.submit('a value');
+    return check.claim().id;
+  });
+  writeFileSync(join(own, 'B.ids'), readFileSync(join(other, 'B.ids')));
+  assert.equal(start(kind, own).check.claim().id, id);
+});
