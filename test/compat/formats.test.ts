@@ -4,7 +4,7 @@
  */
 
 import assert from 'node:assert/strict';
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
@@ -23,7 +23,9 @@ import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { readClusterFile } from '../../src/shell/config/cluster-file.ts';
 import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
 import type { StateFile } from '../../src/shell/storage/state-directory.ts';
+import { StorageIdFile } from '../../src/shell/storage/storage-id-file.ts';
 import type { ServerState } from '../../src/state.ts';
+import { StorageIdCheck } from '../../src/trouble/storage-ids.ts';
 import { encodeDatagram, protocolVersionOf } from '../../src/wire/datagrams.ts';
 import { NEWER_VERSION_MESSAGE } from '../../src/wire/version.ts';
 import { writeForwarders } from '../lab/package/forwarders.ts';
@@ -82,6 +84,8 @@ suite('From an earlier release, this version reads', () => {
   const FIXTURES = [
     ['b0a1f58/plain', JsonStateFile],
     ['b0a1f58/journal', JournalFile],
+    ['dc47437d/plain', JsonStateFile],
+    ['dc47437d/journal', JournalFile],
     ['627b37e/plain', JsonStateFile],
     ['627b37e/plain', JournalFile],
   ] as const;
@@ -126,6 +130,24 @@ suite('From an earlier release, this version reads', () => {
       assert.match(JSON.stringify(answerTo(11, 2)), /"seen":.*set open 1/);
     }
   });
+
+  for (const [name, Replica] of [
+    ['dc47437d/store', membersReplica(true, false, 4)],
+    ['dc47437d/leaderless', LeaderlessReplica],
+  ] as const) {
+    test(`the keys and storage ids in ${name}`, (t) => {
+      const directory = copyFixture(t, name);
+      const { id, peers } = JSON.parse(readFileSync(join(directory, 'A.ids'), 'utf8'));
+      for (const _ of ['the first time', 'from the copy that this version has made']) {
+        const server = startAndStop(new JournalFile(directory, 'A'), Replica);
+        assert.deepEqual(readKeys(server, 'a key', 'n'), ['ein Wort mit ü', '7']);
+        const idFile = new StorageIdFile(directory, 'A');
+        const claim = new StorageIdCheck(server.replica, idFile, Math.random).claim();
+        assert.deepEqual([claim.id, claim.peers], [id, peers]);
+        rmSync(idFile.path);
+      }
+    });
+  }
 
   test('a cluster file', () => {
     const cluster = readClusterFile(join(EARLIER, 'b0a1f58/cluster.json'));

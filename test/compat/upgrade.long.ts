@@ -20,11 +20,12 @@ for (const [servers, ...flags] of CLUSTER_KINDS) {
 }
 
 const CLUSTER_KINDS_BY_RELEASE: readonly (readonly [release: string, ...flags: string[]])[] = [
-  ['80536e9'],
   ['80536e9', '--store', '--master', '--members'],
   ['3fe5297', '--master'],
-  ['3fe5297', '--store', '--members'],
   ['3fe5297', '--leaderless'],
+  ['dc47437d'],
+  ['dc47437d', '--store', '--master', '--members'],
+  ['dc47437d', '--leaderless'],
 ];
 
 for (const [release, ...flags] of CLUSTER_KINDS_BY_RELEASE) {
