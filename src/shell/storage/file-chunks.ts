@@ -9,10 +9,15 @@ const CHUNK_BYTES = 256 * 1_024;
  */
 export function chunkReader(
   file: number,
-  fs: Pick<FileSystem, 'readSync'>,
+  fs: Pick<FileSystem, 'readSync' | 'readFileSync'>,
 ): (offset: number) => Uint8Array {
+  const { readSync } = fs;
+  if (readSync === undefined) {
+    const bytes = fs.readFileSync(file);
+    return (offset) => bytes.subarray(offset);
+  }
   return (offset) => {
     const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
-    return chunk.subarray(0, fs.readSync(file, chunk, 0, chunk.length, offset));
+    return chunk.subarray(0, readSync(file, chunk, 0, chunk.length, offset));
   };
 }

@@ -22,20 +22,20 @@ import { retryWhileLocked } from './retry-while-locked.ts';
 /** The subset of `node:fs` that is used. Tests substitute one that fails, like a full disk. */
 export interface FileSystem
   extends Pick<
-    typeof nodeFs,
-    | 'openSync'
-    | 'closeSync'
-    | 'fstatSync'
-    | 'readFileSync'
-    | 'readSync'
-    | 'fsyncSync'
-    | 'fdatasyncSync'
-    | 'ftruncateSync'
-    | 'renameSync'
-    | 'mkdirSync'
-    | 'rmSync'
-    | 'readdirSync'
-  > {
+      typeof nodeFs,
+      | 'openSync'
+      | 'closeSync'
+      | 'fstatSync'
+      | 'readFileSync'
+      | 'fsyncSync'
+      | 'fdatasyncSync'
+      | 'ftruncateSync'
+      | 'renameSync'
+      | 'mkdirSync'
+      | 'rmSync'
+      | 'readdirSync'
+    >,
+    Partial<Pick<typeof nodeFs, 'readSync'>> {
   /** Writes up to `length` bytes at the file offset `position`, and returns how many it wrote. */
   writeSync(
     file: number,
