@@ -1,5 +1,2 @@
 export * from '../trouble/rejoin-strategy.ts';
-export {
-  /** @deprecated Use `REJOIN_SCHEMAS`. */
-  REJOIN_SCHEMAS as REJOINING,
-} from '../trouble/rejoin-strategy.ts';
+export * from './legacy/entry-points/rejoin-strategy.ts';
