@@ -33,6 +33,16 @@ for (const release of ['627b37e', '80536e9', '3fe5297', 'dc47437d']) {
   });
 }
 
+test('the package publishes no path that version 1.3 did not have', () => {
+  const privatePaths = [
+    'src/shell/main.ts',
+    'src/exports/legacy/old-paths.json',
+    'legacy/hook-signatures',
+    'server.ts',
+  ];
+  assert.deepEqual(privatePaths.filter(isPacked), []);
+});
+
 test('each alias in old-names.json points to an existing type or value export', () => {
   const brokenAliases = [...readAliases().values()].flat().filter(({ name, file, isType }) => {
     const kind = isType

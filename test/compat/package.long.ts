@@ -91,6 +91,24 @@ new Logging('A', ['A', 'B'], environment).start();
 for (const run of timers.splice(0)) run();
 `;
 
+/** A program for version 1.2 that imports by path, and builds objects of the exported types. */
+const OLD_PATHS_PROGRAM = `
+import { type Entry, stateAfter } from '${PACKAGE_NAME}/src/beyond/store/journal.ts';
+import type { World } from '${PACKAGE_NAME}/src/simulation/world.ts';
+import { StoreReplica } from '${PACKAGE_NAME}/src/store/replicas.ts';
+
+const entry: Entry = { entry: 1, state: {}, change: {}, isPart: false, checksum: 0, endsAt: 9 };
+stateAfter(null, entry);
+export const votes = (world: World): boolean | undefined => world.machine('A').replica?.votes;
+// @ts-expect-error: the types are real, and not \`any\`
+export const wrong = (world: World): string => world.ask;
+export class SmallStore extends StoreReplica {
+  protected override get mostClients(): number {
+    return 5;
+  }
+}
+`;
+
 suite('The installed npm package', () => {
   before(async () => {
     appDirectory = mkdtempSync(join(tmpdir(), 'paxos-app-'));
@@ -153,14 +171,15 @@ suite('The installed npm package', () => {
 
   test('still has the class members of version 1.2, with their types', async () => {
     writeFileSync(join(appDirectory, 'members.ts'), OLD_MEMBERS_PROGRAM);
+    writeFileSync(join(appDirectory, 'paths.ts'), OLD_PATHS_PROGRAM);
     const compilerOptions = { ...SETTINGS['strict compiler options'], noEmit: true };
-    const config = { compilerOptions, files: ['members.ts'] };
+    const config = { compilerOptions, files: ['members.ts', 'paths.ts'] };
     writeFileSync(join(appDirectory, 'tsconfig.json'), JSON.stringify(config));
     assert.equal(await run(TSC), '');
     assert.match(await run(TSX, 'members.ts'), /^limit 2\n(heartbeat after 0 with 0 waiting\n)+$/);
   });
 
-  for (const release of ['627b37e', '80536e9']) {
+  for (const release of ['627b37e', '80536e9', 'dc47437d']) {
     test(`keeps every runtime export of commit ${release} at its old import path`, async () => {
       const imports = join(PROJECT, 'test', 'earlier', release, 'imports.txt');
       const lines = readFileSync(imports, 'utf8').trim().split('\n');

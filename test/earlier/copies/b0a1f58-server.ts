@@ -1,6 +1,11 @@
 /** `server.ts` of b0a1f58, as a reader may have copied it. Only the import paths are adjusted. */
 import { ClientAnswers } from '../../../src/client-answers.ts';
-import { keeping, MasterStoreReplica, membersReplica, StoreReplica } from '../../../src/log/replicas.ts';
+import {
+  keeping,
+  MasterStoreReplica,
+  membersReplica,
+  StoreReplica,
+} from '../../../src/log/replicas.ts';
 import { MasterLeases } from '../../../src/master-strategy.ts';
 import { runProgram } from '../../../src/node/program.ts';
 import { runServer } from '../../../src/node/run-server.ts';
