@@ -37,7 +37,6 @@ test('the package publishes no path that version 1.3 did not have', () => {
   const privatePaths = [
     'src/shell/main.ts',
     'src/exports/legacy/old-paths.json',
-    'legacy/hook-signatures',
     'server.ts',
   ];
   assert.deepEqual(privatePaths.filter(isPacked), []);

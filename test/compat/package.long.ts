@@ -93,9 +93,9 @@ for (const run of timers.splice(0)) run();
 
 /** A program for version 1.2 that imports by path, and builds objects of the exported types. */
 const OLD_PATHS_PROGRAM = `
-import { type Entry, stateAfter } from '${PACKAGE_NAME}/src/beyond/store/journal.ts';
-import type { World } from '${PACKAGE_NAME}/src/simulation/world.ts';
-import { StoreReplica } from '${PACKAGE_NAME}/src/store/replicas.ts';
+import { type Entry, stateAfter } from "${PACKAGE_NAME}/src/beyond/store/journal.ts";
+import type { World } from "${PACKAGE_NAME}/src/simulation/world.ts";
+import { StoreReplica } from "${PACKAGE_NAME}/src/store/replicas.ts";
 
 const entry: Entry = { entry: 1, state: {}, change: {}, isPart: false, checksum: 0, endsAt: 9 };
 stateAfter(null, entry);
