@@ -34,11 +34,7 @@ for (const release of ['627b37e', '80536e9', '3fe5297', 'dc47437d']) {
 }
 
 test('the package publishes no path that version 1.3 did not have', () => {
-  const privatePaths = [
-    'src/shell/main.ts',
-    'src/exports/legacy/old-paths.json',
-    'server.ts',
-  ];
+  const privatePaths = ['src/shell/main.ts', 'src/exports/legacy/old-paths.json', 'server.ts'];
   assert.deepEqual(privatePaths.filter(isPacked), []);
 });
 

@@ -55,8 +55,9 @@ export function reportOverride(
 ): void {
   const owner = object.constructor.name || 'an unnamed class';
   const notice =
-    `note: \`${oldName}\` of ${owner} overrides the hook \`${name}\`${condition}, because that is ` +
-    `the hook's old name. Rename it: to \`${name}\` if you mean the hook, or else to a new name.`;
+    `note: \`${oldName}\` of ${owner} overrides the hook \`${name}\`${condition}, ` +
+    "because that is the hook's old name. " +
+    `Rename it: to \`${name}\` if you mean the hook, or else to a new name.`;
   if (!reported.has(notice)) console.warn(notice);
   reported.add(notice);
 }

@@ -52,7 +52,7 @@ type Role = 'own' | 'hook' | 'uncertain';
 type OwnNameTest = (replica: object) => boolean;
 const ALWAYS_OWN: OwnNameTest = () => true;
 
-/** For each prototype with aliases: the old names that it or a parent may use for its own members. */
+/** For each prototype with aliases: the old names that it or a parent may use as its own. */
 const ownNamesByPrototype = new WeakMap<object, ReadonlyMap<string, OwnNameTest>>();
 
 /** The arguments of each hook that is running, by its current name. */
@@ -264,7 +264,7 @@ Object.setPrototypeOf(ReplicatedValue, AliasingHooks);
 addRemovedGetters(Hooks.prototype);
 addAliases(Hooks.prototype);
 // The constructor changes only prototypes. That does not cover instance fields, or code that uses a
-// prototype before any instance exists. So the base class forwards each old name to the current one.
+// prototype before any instance exists. So the base class forwards each old name.
 for (const [oldName, name] of RENAMED_LATER) {
   if (Object.hasOwn(Hooks.prototype, oldName)) continue;
   defineAlias({ prototype: Hooks.prototype, oldName, name }, function () {
