@@ -1,0 +1,116 @@
+/**
+ * `ForwardedValues`: the part of `ClientAnswers` that gets fire-and-forget values to the master. A
+ * follower passes them to its `Forwarder`, and the master treats that follower as a client.
+ */
+import type { Link, RequestId } from '../chain.ts';
+import type { Uid } from '../composable-paxos.ts';
+import type { ClientAddress } from '../environment.ts';
+import type { PeerMessage, Reply } from '../messages.ts';
+import type { Constructor } from '../replicated-value.ts';
+import { Forwarder } from './forwarding.ts';
+import { type Requests, SERVER_PREFIX } from './requests.ts';
+
+/** Sends and receives `forward` messages. Without leases, it changes nothing. */
+export function ForwardedValues<TBase extends Constructor<Requests>>(Base: TBase) {
+  return class ForwardedValues extends Base {
+    readonly #forwarder = new Forwarder({
+      environment: this.environment,
+      instanceNumber: () => this.instanceNumber,
+      master: () => this.master,
+      isMaster: () => this.isMaster,
+      newLinkId: () => this.newLinkId(),
+      requestStatus: (request) => this.requestStatus(request),
+      send: (master, requestId, value) => {
+        const { instanceNumber } = this;
+        this.#sendTo(master, { type: 'forward', instanceNumber, requestId, value });
+      },
+      submit: (value) => this.submitHeld(value),
+    });
+
+    override get waitingCount(): number {
+      return super.waitingCount + this.#forwarder.waitingCount;
+    }
+
+    /** The number of values that wait to be forwarded to the master. */
+    protected get waitingToForward(): number {
+      return this.#forwarder.waitingCount;
+    }
+
+    /**
+     * Called when a graceful shutdown begins. Forwards all waiting values before the base class
+     * gives up the lease, because this server may still win the lease while it forwards.
+     */
+    override retire(done: () => void): void {
+      this.#forwarder.shutDownGracefully(() => super.retire(done));
+    }
+
+    override stop(): void {
+      this.#forwarder.stop();
+      super.stop();
+    }
+
+    override receive(from: Uid, message: PeerMessage): void {
+      switch (message.type) {
+        case 'forward':
+          return this.receiveForward(from, message.requestId, message.value);
+        case 'forward_refused':
+          return this.#forwarder.onRefused(message.requestId, message.why);
+        default:
+          return super.receive(from, message);
+      }
+    }
+
+    /** Treats a forwarded value as a request, so that it passes the checks of all layers. */
+    protected receiveForward(from: Uid, requestId: RequestId, value: string): void {
+      if (this.requestStatus(requestId) !== 'new') {
+        this.ignore('this request is settled');
+        // The sender does not know that the request is settled. A sync request shows the sender
+        // that it is behind. It then catches up, and forwards its next value.
+        const { instanceNumber, digest } = this;
+        if (from !== this.uid) this.#sendTo(from, { type: 'sync_request', instanceNumber, digest });
+        return;
+      }
+      const isDuplicate = this.isWaiting(requestId);
+      this.receiveFromClient(SERVER_PREFIX + from, { type: 'request', requestId, value });
+      if (isDuplicate) this.ignore('this request waits already');
+    }
+
+    /** Queues a value here, or holds it for the master. */
+    override submit(value: string): void {
+      this.endReadSharing();
+      // A new master first moves the values that it held for forwarding into its own queue. A new
+      // value must not overtake them.
+      const canQueueHere = this.isMaster && !this.#forwarder.hasValuesOutsideOwnQueue;
+      if (!this.hasLeases || canQueueHere) return super.submit(value);
+      const refusal = this.#forwarder.reasonToRefuse();
+      if (refusal !== null) return this.turnAway(value, refusal.why);
+      this.#forwarder.add(value);
+    }
+
+    /** Queues a value that this server held until it became master. */
+    protected submitHeld(value: string): void {
+      super.submit(value);
+    }
+
+    protected override advanced(link: Link | null): void {
+      super.advanced(link);
+      this.#forwarder.onChainAdvanced();
+    }
+
+    protected override reply(client: ClientAddress, message: Reply): void {
+      if (!client.startsWith(SERVER_PREFIX)) return super.reply(client, message);
+      // A forwarding server is told only of final refusals and of a full key-value store. It sees
+      // in its own chain what is chosen, and it retries by itself.
+      if (message.type !== 'refused' || !(message.isFinal || message.isFull)) return;
+      const { requestId, why } = message;
+      const { instanceNumber } = this;
+      const uid = client.slice(SERVER_PREFIX.length);
+      this.#sendTo(uid, { type: 'forward_refused', instanceNumber, requestId, why });
+    }
+
+    #sendTo(uid: Uid, message: PeerMessage): void {
+      if (uid === this.uid) this.receive(uid, message);
+      else this.environment.messenger.send([uid], message);
+    }
+  };
+}

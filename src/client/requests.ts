@@ -1,0 +1,308 @@
+/**
+ * `Requests`: the part of `ClientAnswers` that serves deduplicated writes and linearizable reads.
+ *
+ * A client that waits for an answer retries when none comes, perhaps at another server: it cannot
+ * tell whether the request was lost, the answer was lost, or the server is down. So its request
+ * carries an id, and the chain remembers which requests took effect. However often a request is
+ * proposed, it takes effect once. A request is *settled* when it can no longer take effect: it has
+ * already taken effect, or a later request of its client has, or it is so old that the chain no
+ * longer remembers its outcome.
+ *
+ * Since a client asks several servers, the same request may wait in several queues. A server that
+ * finds the request in the chain answers it, and does not propose it again. A server drops a
+ * request if its client has not retried for a while. A refusal is *final* if a retry is pointless,
+ * whether later or at another server.
+ *
+ * A read must reflect every result that any client has already received. While a master's lease
+ * lasts, no other server confirms a write or answers such a read. So the master knows all those
+ * results, and reads from memory. Without a lease, a read is a link in the chain that changes
+ * nothing. All clients that ask before the link is first proposed can share it. A client that asks
+ * later needs a new link: the proposed link may be chosen already, and another client may have been
+ * told of a later change.
+ */
+
+import {
+  isUpdate,
+  type Link,
+  type LinkId,
+  type RequestId,
+  type RequestStatus,
+  requestStatusOf,
+  unbatchLink,
+} from '../chain.ts';
+import type { AbstractAnswers, Queue, Refusal } from '../contracts.ts';
+import type { ClientAddress } from '../environment.ts';
+import type { ClientMessage, PrepareOrAccept, Reply } from '../messages.ts';
+import type { Constructor } from '../replicated-value.ts';
+import { MAX_WAITING, type QueuedLink } from '../update-queue.ts';
+import { type ReadMessage, type RequestMessage, UNSUPPORTED_REQUEST_MESSAGES } from './messages.ts';
+
+/**
+ * A request expires if its client has not repeated it for this long. A waiting client retries at
+ * least every four seconds, so this tolerates two lost retries.
+ */
+export const REQUEST_EXPIRY_MS = 10_000;
+
+/** A server that forwards a value acts as a client. Its address is this prefix plus its uid. */
+export const SERVER_PREFIX = 'server ';
+
+/** Where to send the answer, and when the client last asked. */
+interface WaitingClient {
+  readonly client: ClientAddress;
+  readonly askedAtMs: number;
+}
+
+/** A client whose read is answered when the link `linkId` is chosen. */
+interface Reader extends WaitingClient {
+  readonly linkId: LinkId;
+}
+
+type WaitingClients = readonly (readonly [RequestId, WaitingClient])[];
+
+/** Answers a write when its value is in the chain, and a read with the current value. */
+export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
+  return class Requests extends (Base as TBase & Constructor<AbstractAnswers>) {
+    /** The clients whose requests are in the queue. The queue's limit also bounds this map. */
+    #requests = new Map<RequestId, WaitingClient>();
+    /** The clients that wait for a read. Several may wait for one link of the queue. */
+    #readers = new Map<RequestId, Reader>();
+    /** A read link that was not proposed yet: new readers can share it. */
+    #sharedRead: LinkId | null = null;
+    override receiveFromClient(client: ClientAddress, message: ClientMessage): void {
+      switch (message.type) {
+        case 'request':
+          return this.#receiveRequest(client, message);
+        case 'read':
+          return this.#receiveRead(client, message);
+        case 'reach': // asks which instance this server has reached
+          return this.#replyWithInstanceNumber(client, message.requestId);
+        default:
+          return this.#refuseOrDelegate(client, message);
+      }
+    }
+
+    /** Refuses a request that needs a mixin which this server lacks. Passes other messages down. */
+    #refuseOrDelegate(client: ClientAddress, message: ClientMessage): void {
+      const why =
+        message.type === 'propose' ? undefined : UNSUPPORTED_REQUEST_MESSAGES[message.type];
+      if (why === undefined || !('requestId' in message)) {
+        return super.receiveFromClient(client, message);
+      }
+      this.refuseClient(client, message.requestId, { why, master: null, isFinal: true });
+    }
+
+    /** Returns whether this request has taken effect, and in which instance. */
+    protected requestStatus(request: RequestId): RequestStatus {
+      return requestStatusOf(this.chain, request);
+    }
+
+    /** Whether this request is in the queue. */
+    protected isWaiting(request: RequestId): boolean {
+      return this.#requests.has(request);
+    }
+
+    override submit(value: string): void {
+      this.endReadSharing();
+      super.submit(value);
+    }
+
+    /** Makes later reads use a new link, so that they see a value that arrives now. */
+    protected endReadSharing(): void {
+      this.#sharedRead = null;
+    }
+
+    /**
+     * Called when a prepare or an accept is sent to all acceptors. Stops sharing a read link once
+     * it is proposed, because the link may then be chosen at any time.
+     */
+    protected override ask(request: PrepareOrAccept): void {
+      if (request.type === 'accept') {
+        for (const innerLink of unbatchLink(request.proposalValue)) this.#stopSharing(innerLink);
+      }
+      super.ask(request);
+    }
+
+    /**
+     * Called when the chain has advanced: by `link`, or by a catch-up if `link` is null. Answers
+     * the requests that are now settled.
+     */
+    protected override advanced(link: Link | null): void {
+      super.advanced(link);
+      if (link === null) {
+        for (const requestId of this.#requests.keys()) this.#answerIfSettled(requestId);
+      } else {
+        for (const innerLink of unbatchLink(link)) {
+          if ('request' in innerLink) this.#answerIfSettled(innerLink.request);
+        }
+      }
+    }
+
+    /** Drops a link if its request is settled already, or if no client waits for it any more. */
+    protected override reasonToDrop(link: QueuedLink): string | null {
+      if ('request' in link) {
+        const status = this.requestStatus(link.request);
+        if (typeof status === 'number') return `it was chosen in instance ${status}`;
+        // `overtaken`: a later request of the same client has taken effect. `forgotten`: the chain
+        // no longer remembers requests of this age.
+        if (status === 'overtaken') return 'a later request of the same client has taken effect';
+        if (status === 'forgotten') return 'the request is too old: nobody knows if it was chosen';
+      }
+      // A request or a read expires if its client has not retried for `REQUEST_EXPIRY_MS`.
+      return this.#isWanted(link) ? super.reasonToDrop(link) : 'nobody has asked for it for long';
+    }
+
+    /** Called when a queued link is in the chain. Answers the reads that waited for it. */
+    protected override onQueuedLinkChosen(link: QueuedLink): void {
+      super.onQueuedLinkChosen(link);
+      if (!('read' in link)) return;
+      for (const [requestId, { client }] of this.#takeWaiters(link)) {
+        this.#replyValue(client, requestId, { isCurrent: true });
+      }
+    }
+
+    /** Called when a link leaves the queue without being chosen. Refuses the clients that wait. */
+    protected override dropped(link: QueuedLink, why: string, isFinal = false): void {
+      super.dropped(link, why, isFinal);
+      for (const [requestId, { client }] of this.#takeWaiters(link)) {
+        // The base class drops a link that is too long to send from this machine. A client can then
+        // try another server. A forwarding server cannot, so its refusal is final.
+        const isUndeliverable =
+          client.startsWith(SERVER_PREFIX) && super.reasonToDrop(link) !== null;
+        this.refuseClient(client, requestId, {
+          why,
+          master: this.master,
+          isFinal: isFinal || isUndeliverable,
+        });
+      }
+    }
+
+    /** Returns whether a client still waits for this link. Fire-and-forget values never expire. */
+    #isWanted(link: QueuedLink): boolean {
+      const sinceMs = this.environment.clock.now() - REQUEST_EXPIRY_MS;
+      if (isUpdate(link) && !('request' in link)) return true;
+      return this.#waitersFor(link).some(([, { askedAtMs }]) => askedAtMs >= sinceMs);
+    }
+
+    /** Removes and returns the clients that wait for this link. */
+    #takeWaiters(link: QueuedLink): WaitingClients {
+      this.#stopSharing(link);
+      const waiters = this.#waitersFor(link);
+      for (const [requestId] of waiters) {
+        this.#requests.delete(requestId);
+        this.#readers.delete(requestId);
+      }
+      return waiters;
+    }
+
+    #waitersFor(link: QueuedLink): WaitingClients {
+      if ('read' in link) return [...this.#readers].filter(([, { linkId }]) => linkId === link.id);
+      if (!('request' in link)) return [];
+      const waiter = this.#requests.get(link.request);
+      return waiter === undefined ? [] : [[link.request, waiter]];
+    }
+
+    #stopSharing({ id }: Link): void {
+      if (this.#sharedRead === id) this.#sharedRead = null;
+    }
+
+    #receiveRequest(client: ClientAddress, { requestId, value }: RequestMessage): void {
+      const isSettled = this.requestStatus(requestId) !== 'new';
+      // With leases, only the master may tell a client what is chosen (`mayAnswer`).
+      if (isSettled && this.mayAnswer) return this.#answerRequest(client, requestId);
+      const refusal = this.reasonToRefuse();
+      if (refusal !== null) {
+        this.turnAway(value, refusal.why); // only traces the refusal
+        return this.refuseClient(client, requestId, refusal);
+      }
+      const isDuplicate = this.#requests.has(requestId);
+      this.#requests.set(requestId, { client, askedAtMs: this.environment.clock.now() });
+      if (isDuplicate) return;
+      this.enqueue({ update: value, id: this.newLinkId(), request: requestId });
+    }
+
+    #receiveRead(client: ClientAddress, { requestId, isLocal }: ReadMessage): void {
+      if (isLocal) return this.#replyValue(client, requestId, { isCurrent: false });
+      // A master has the newest value in memory, so its reads need no link.
+      if (this.mayReadMemory) return this.#replyValue(client, requestId, { isCurrent: true });
+
+      const refusal = this.reasonToRefuse() ?? this.#checkReaderLimit();
+      if (refusal !== null) return this.refuseClient(client, requestId, refusal);
+      const askedAtMs = this.environment.clock.now();
+      const existingLinkId = this.#readers.get(requestId)?.linkId ?? this.#sharedRead;
+      const linkId = existingLinkId ?? this.newLinkId();
+      this.#readers.set(requestId, { client, askedAtMs, linkId });
+      if (existingLinkId !== null) return;
+      this.#sharedRead = linkId;
+      const readLink = { read: null, id: linkId };
+      this.enqueue(readLink);
+    }
+
+    /** Limits the number of readers. The queue's own limit counts a shared link only once. */
+    #checkReaderLimit(): Refusal | null {
+      if (this.#readers.size < MAX_WAITING) return null;
+      const why = `this server is overloaded: ${MAX_WAITING} reads are already waiting`;
+      return { why, master: null };
+    }
+
+    /** Answers the client of this request, if the request is settled. */
+    #answerIfSettled(requestId: RequestId): void {
+      if (this.requestStatus(requestId) === 'new') return;
+      const waiter = takeWaiter(this.#requests, requestId);
+      if (waiter === null) return;
+      if (this.mayAnswer) return this.#answerRequest(waiter.client, requestId);
+      const { master } = this;
+      const why = master === null ? 'there is no master yet' : `the master is ${master}`;
+      this.refuseClient(waiter.client, requestId, { why, master });
+    }
+
+    #answerRequest(client: ClientAddress, requestId: RequestId): void {
+      const status = this.requestStatus(requestId);
+      if (status === 'forgotten') {
+        // A final refusal would claim that the request had no effect. After a non-final refusal the
+        // client retries, and in the end reports an unknown outcome.
+        const why =
+          'too many later requests were chosen: the outcome of this one is no longer known';
+        return this.refuseClient(client, requestId, { why, master: null });
+      }
+      if (typeof status !== 'number') return; // overtaken: its client no longer waits
+      this.reply(client, { type: 'chosen', requestId, instanceNumber: status });
+    }
+
+    #replyValue(
+      client: ClientAddress,
+      requestId: RequestId,
+      { isCurrent }: { readonly isCurrent: boolean },
+    ): void {
+      const { instanceNumber, chain } = this;
+      const value = chain.currentValue;
+      this.reply(client, { type: 'value', requestId, instanceNumber, value, isCurrent });
+    }
+
+    #replyWithInstanceNumber(client: ClientAddress, requestId: RequestId): void {
+      this.reply(client, { type: 'reached', requestId, instanceNumber: this.instanceNumber });
+    }
+
+    /** Sends a client a refusal, with the reason and the master to ask instead. */
+    protected refuseClient(client: ClientAddress, requestId: RequestId, refusal: Refusal): void {
+      const { isFinal = false, ...fields } = refusal;
+      this.reply(client, { type: 'refused', requestId, ...fields, isFinal });
+    }
+
+    /** Sends a client its answer. */
+    protected reply(client: ClientAddress, message: Reply): void {
+      this.environment.messenger.reply(client, message);
+    }
+  };
+}
+
+/** Removes and returns the client that waits for this request. */
+function takeWaiter(
+  waiting: Map<RequestId, WaitingClient>,
+  requestId: RequestId,
+): WaitingClient | null {
+  const waiter = waiting.get(requestId) ?? null;
+  waiting.delete(requestId);
+  return waiter;
+}
+
+export type Requests = InstanceType<ReturnType<typeof Requests<Constructor<Queue>>>>;

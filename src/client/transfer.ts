@@ -1,0 +1,80 @@
+/** `MasterTransfer`: the part of `ClientAnswers` that makes another server master on request. */
+import type { Link, RequestId } from '../chain.ts';
+import type { Uid } from '../composable-paxos.ts';
+import type { ClientAddress } from '../environment.ts';
+import { RENEW_AFTER_MS } from '../master-strategy.ts';
+import type { ClientMessage } from '../messages.ts';
+import type { Constructor } from '../replicated-value.ts';
+import type { TransferMessage } from './messages.ts';
+import type { StatusReports } from './status.ts';
+
+/** A peer that is silent for this long has missed two lease renewals, and is probably down. */
+const SILENT_AFTER_MS = 2 * RENEW_AFTER_MS + 1_000;
+
+/** Answers `transfer` requests. */
+export function MasterTransfer<TBase extends Constructor<StatusReports>>(Base: TBase) {
+  return class MasterTransfer extends Base {
+    /** When this server became master; null if it is not master. */
+    #masterSinceMs: number | null = null;
+    /** The transfer request for which this server last gave up its lease. */
+    #resignedFor: RequestId | null = null;
+
+    override receiveFromClient(client: ClientAddress, message: ClientMessage): void {
+      if (message.type === 'transfer') return this.#transfer(client, message);
+      super.receiveFromClient(client, message);
+    }
+
+    protected override advanced(link: Link | null): void {
+      super.advanced(link);
+      if (this.isMaster) this.#masterSinceMs ??= this.environment.clock.now();
+      else this.#masterSinceMs = null;
+    }
+
+    /**
+     * Transfers leadership to `to`. The master gives up its lease and redirects the client to `to`,
+     * which then asks for the lease at once. If another server wins it, the client goes there next.
+     */
+    #transfer(client: ClientAddress, { requestId, to }: TransferMessage): void {
+      const redirect = (why: string, master: Uid) =>
+        this.refuseClient(client, requestId, { why, master });
+      const refuseFinally = (why: string) =>
+        this.refuseClient(client, requestId, { why, master: null, isFinal: true });
+      if (!this.hasLeases)
+        return refuseFinally('this cluster has no master: start all servers with --master');
+      if (this.isMaster && to === this.uid) {
+        const { leaseLeftMs } = this;
+        return this.reply(client, { type: 'transferred', requestId, leaseLeftMs });
+      }
+      if (this.isMaster) {
+        const why = this.#checkTransferTarget(to, requestId);
+        if (why !== null) return refuseFinally(why);
+        // `to` may have crashed during an earlier handover, so wait for a recent message from it.
+        if (!this.#hasHeardFromSinceElection(to))
+          return redirect(`the master has not heard from ${to} since its election`, this.uid);
+        return this.resign(() => {
+          this.#resignedFor = requestId;
+          redirect('the lease is handed back', to);
+        });
+      }
+      if (to === this.uid && this.isAllowedToVote) this.stand();
+      const master = this.master ?? to;
+      // In the reason "it stands for master", "it" is `to`, which may be the master already.
+      redirect(master === to ? 'it stands for master' : `the master is ${master}`, master);
+    }
+
+    /** Returns why the lease should not be handed to this server, or null if it may be. */
+    #checkTransferTarget(to: Uid, requestId: RequestId): string | null {
+      if (!this.uids.includes(to)) return `${to} has no vote, so it cannot be master`;
+      if (this.#resignedFor === requestId) return `${to} did not take the lease when it was free`;
+      const silentMs = this.peerSilenceMs(to);
+      if (silentMs < SILENT_AFTER_MS) return null;
+      const seconds = Math.round(silentMs / 1_000);
+      return `${to} has been silent for ${seconds} s: start it before you make it master`;
+    }
+
+    /** Returns whether `uid` has sent a message since this server became master. */
+    #hasHeardFromSinceElection(uid: Uid): boolean {
+      return (this.lastMessageAtMs(uid) ?? Number.NEGATIVE_INFINITY) >= (this.#masterSinceMs ?? 0);
+    }
+  };
+}
