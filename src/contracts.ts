@@ -24,11 +24,27 @@ import type { ReplicatedValue } from './replicated-value.ts';
  * A replica that gets a value chosen in the *open instance*, the first one that is undecided. It
  * retries after a lost message or a refusal, and finishes a round whose proposer has died.
  *
- * An implementation uses three *hooks*, methods of `ReplicatedValue` that layers override:
+ * An implementation overrides nine methods of `ReplicatedValue`, and calls `super` in each:
  *
- *   - `pursue`    is called by other layers when there may be something to propose.
- *   - `nextLink`  returns the next log entry to propose. Start rounds until it returns null.
- *   - `drive`     starts one round, and must call `prepare`. Start every round through it.
+ *   - `pursue`     starts or schedules a round if `nextLink` has a link to propose, and the server
+ *                  is neither busy nor catching up (`isCatchingUp`).
+ *   - `drive`      calls `prepare`. Start every round through it. An outer layer may suppress the
+ *                  round, or skip its first phase, so a round has begun only when `ask` is called.
+ *   - `ask`        repeats the same request with `sendToPeers` until the phase ends. Set the timer
+ *                  before calling `super`, which may end the phase.
+ *   - `preempted`  stops repeating, and schedules another round.
+ *   - `heard`      (re)starts a timeout if the sender is a peer, the server is not busy, and
+ *                  `mayBeUnfinished` is true. When it expires, the server starts a round.
+ *   - `rested`     stops repeating. Starts that timeout if the acceptor has accepted a value.
+ *   - `start`      starts that timeout if the acceptor has accepted a value.
+ *   - `advanced`   cancels all timers, and forgets the rounds of the closed instance.
+ *   - `stop`       cancels all timers.
+ *
+ * Every round writes to disk, so two rules let an idle cluster go quiet:
+ *
+ *   - A server that gets no answer repeats its request. It must not keep starting new rounds.
+ *   - After a round that found nothing to propose (`rested`), a server takes over in that instance
+ *     only if it has accepted a value.
  */
 export declare class Resolution extends ReplicatedValue {
   /** True while this server runs a round in the open instance, or waits to retry one. */
