@@ -44,7 +44,7 @@ export const EXTENSION_FLAGS: readonly FlagHelp[] = [
 ];
 
 const NOT_A_STORE =
-  'this server is not a store: start all servers with --store, and with an empty --state-dir';
+  'this server is not a store: start all servers with --store, and with a new --state-dir';
 const FIXED_MEMBERS = 'the members of this cluster never change: start all servers with --members';
 
 /** The reason for refusing each type of client request that only an extension handles. */
