@@ -2,30 +2,45 @@
  * `ForwardedValues`: the part of `ClientAnswers` that gets fire-and-forget values to the master. A
  * follower passes them to its `Forwarder`, and the master treats that follower as a client.
  */
-import type { Link, RequestId } from '../chain.ts';
+import { isUpdate, type Link, parseRequestId, type RequestId } from '../chain.ts';
 import type { Uid } from '../composable-paxos.ts';
 import type { ClientAddress } from '../environment.ts';
-import type { PeerMessage, Reply } from '../messages.ts';
+import type { ClientMessage, PeerMessage, Reply } from '../messages.ts';
 import type { Constructor } from '../replicated-value.ts';
+import type { QueuedLink } from '../update-queue.ts';
 import { Forwarder } from './forwarding.ts';
+import type { RequestMessage } from './messages.ts';
 import { type Requests, SERVER_PREFIX } from './requests.ts';
+
+/** A forwarded request, and the reason to refuse it. */
+interface RefusedForward {
+  readonly requestId: RequestId;
+  readonly why: string;
+}
 
 /** Sends and receives `forward` messages. Without leases, it changes nothing. */
 export function ForwardedValues<TBase extends Constructor<Requests>>(Base: TBase) {
   return class ForwardedValues extends Base {
-    readonly #forwarder = new Forwarder({
-      environment: this.environment,
-      instanceNumber: () => this.instanceNumber,
-      master: () => this.master,
-      isMaster: () => this.isMaster,
-      newLinkId: () => this.newLinkId(),
-      requestStatus: (request) => this.requestStatus(request),
-      send: (master, requestId, value) => {
-        const { instanceNumber } = this;
-        this.#sendTo(master, { type: 'forward', instanceNumber, requestId, value });
+    readonly #forwarder = new Forwarder(
+      {
+        environment: this.environment,
+        instanceNumber: () => this.instanceNumber,
+        master: () => this.master,
+        isMaster: () => this.isMaster,
+        newLinkId: () => this.newLinkId(),
+        requestStatus: (request) => this.requestStatus(request),
+        send: (master, requestId, value) => {
+          const { instanceNumber } = this;
+          this.#sendTo(master, { type: 'forward', instanceNumber, requestId, value });
+        },
+        submit: (value) => this.submitHeld(value),
       },
-      submit: (value) => this.submitHeld(value),
-    });
+      this.arrivalOrder,
+    );
+    /** The forwarded request that is passing through `submit`. It is refused unless it is queued. */
+    #submitting: RefusedForward | null = null;
+    /** The latest request of each server that this server has refused for good. */
+    readonly #latestRefusals = new Map<Uid, RefusedForward>();
 
     override get waitingCount(): number {
       return super.waitingCount + this.#forwarder.waitingCount;
@@ -70,9 +85,58 @@ export function ForwardedValues<TBase extends Constructor<Requests>>(Base: TBase
         if (from !== this.uid) this.#sendTo(from, { type: 'sync_request', instanceNumber, digest });
         return;
       }
+      // After a refusal the sender goes on to later values, so a late copy must be refused too.
+      const refused = this.#latestRefusals.get(from);
+      if (refused !== undefined && isSameOrEarlier(requestId, refused.requestId)) {
+        this.ignore('this request was refused');
+        return this.#sendRefusal(from, refused);
+      }
       const isDuplicate = this.isWaiting(requestId);
       this.receiveFromClient(SERVER_PREFIX + from, { type: 'request', requestId, value });
       if (isDuplicate) this.ignore('this request waits already');
+    }
+
+    /**
+     * Keeps a client here while values that arrived before its request wait to be forwarded. If it
+     * were sent to the master, its request would overtake them.
+     */
+    override receiveFromClient(client: ClientAddress, message: ClientMessage): void {
+      if (message.type === 'request' && this.#mustWait(client, message.requestId)) {
+        const why = 'earlier values wait here for the master';
+        return this.refuseRequest(client, message, { why, master: this.uid });
+      }
+      super.receiveFromClient(client, message);
+    }
+
+    #mustWait(client: ClientAddress, requestId: RequestId): boolean {
+      if (this.waitingToForward === 0 || client.startsWith(SERVER_PREFIX)) return false;
+      if (this.requestStatus(requestId) !== 'new') return false;
+      return this.#forwarder.hasValueBefore(this.arrivalOrder.recordRequest(requestId));
+    }
+
+    /** Passes a forwarded value through `submit` of the inner layers, which have not seen it yet. */
+    protected override enqueueRequest(client: ClientAddress, message: RequestMessage): void {
+      if (!client.startsWith(SERVER_PREFIX)) return super.enqueueRequest(client, message);
+      const { requestId, value } = message;
+      this.#submitting = { requestId, why: 'the master has not queued it' };
+      super.submit(value);
+      if (this.#submitting === null) return;
+      const { why } = this.#submitting;
+      this.#submitting = null;
+      this.dropped({ update: value, id: this.newLinkId(), request: requestId }, why, true);
+    }
+
+    /** Gives the link of a forwarded value its request id. */
+    protected override enqueue(link: QueuedLink): void {
+      if (this.#submitting === null || !isUpdate(link)) return super.enqueue(link);
+      const request = this.#submitting.requestId;
+      this.#submitting = null;
+      super.enqueue({ ...link, request });
+    }
+
+    protected override turnAway(value: string, why: string): void {
+      if (this.#submitting !== null) this.#submitting = { ...this.#submitting, why };
+      super.turnAway(value, why);
     }
 
     /** Queues a value here, or holds it for the master. */
@@ -102,9 +166,13 @@ export function ForwardedValues<TBase extends Constructor<Requests>>(Base: TBase
       // A forwarding server is told only of final refusals and of a full key-value store. It sees
       // in its own chain what is chosen, and it retries by itself.
       if (message.type !== 'refused' || !(message.isFinal || message.isFull)) return;
-      const { requestId, why } = message;
-      const { instanceNumber } = this;
       const uid = client.slice(SERVER_PREFIX.length);
+      this.#latestRefusals.set(uid, message);
+      this.#sendRefusal(uid, message);
+    }
+
+    #sendRefusal(uid: Uid, { requestId, why }: RefusedForward): void {
+      const { instanceNumber } = this;
       this.#sendTo(uid, { type: 'forward_refused', instanceNumber, requestId, why });
     }
 
@@ -113,4 +181,10 @@ export function ForwardedValues<TBase extends Constructor<Requests>>(Base: TBase
       else this.environment.messenger.send([uid], message);
     }
   };
+}
+
+/** Returns whether `request` is `other`, or an earlier request of the same client. */
+function isSameOrEarlier(request: RequestId, other: RequestId): boolean {
+  const [a, b] = [parseRequestId(request), parseRequestId(other)];
+  return a.client === b.client && a.number <= b.number;
 }

@@ -3,13 +3,15 @@
  *
  * A client that waits for an answer is redirected to the master. A fire-and-forget client does not
  * wait for a reply, so the server sends the value to the master on the client's behalf. The server
- * gives the value a request id, and repeats the request until it sees that id in its own chain (the
- * replicated log). The chain remembers requests, so the value is chosen at most once, even if
- * datagrams are duplicated or delayed, the master restarts, or another server becomes master.
+ * gives the value a request id, and repeats the request until it sees that id in its own chain. The
+ * chain remembers requests, so the value is chosen at most once, even if datagrams are duplicated
+ * or delayed, the master restarts, or another server becomes master.
  *
  * The chain remembers only the latest request of each client, so values go one at a time, in order.
- * They wait in memory, also during an election, and a crash loses them. A server never passes on a
- * value that was forwarded to it: a value travels one hop at most.
+ * They wait in memory, also during an election, and a crash loses them. Before each attempt, the
+ * server drops the values that are too late (`arrival-order.ts`). It cannot recall a datagram, so a
+ * value that was sent may still be chosen. A server never passes on a value that was forwarded to
+ * it: a value travels one hop at most.
  */
 import type { LinkId, RequestId, RequestStatus } from '../chain.ts';
 import type { Uid } from '../composable-paxos.ts';
@@ -17,15 +19,12 @@ import type { Refusal } from '../contracts.ts';
 import type { Environment, Timer } from '../environment.ts';
 import { checkQueueMemory, MAX_WAITING } from '../update-queue.ts';
 import type { ReplicaEvents } from '../wire/replica-events.ts';
+import { type Arrival, ArrivalOrder, MAX_VALUE_AGE_MS } from './arrival-order.ts';
 
 /** Time between two attempts. A master drops a request that is not repeated for ten seconds. */
 export const FORWARD_RETRY_MS = 2_000;
-/**
- * Maximum number of attempts to send a value to the same master, or to find a master. That many
- * attempts take longer than two of the master's lease periods, which is enough time to replace a
- * dead master. The limit keeps a very old value from overwriting newer values.
- */
-export const MAX_FORWARD_ATTEMPTS = 15;
+/** The number of attempts that fit into the lifetime of a value. */
+export const MAX_FORWARD_ATTEMPTS = MAX_VALUE_AGE_MS / FORWARD_RETRY_MS;
 
 /** The size of a character in a JavaScript string. */
 const BYTES_PER_CHARACTER = 2;
@@ -59,24 +58,22 @@ export interface ForwardingServer {
 interface InFlight {
   readonly request: RequestId;
   readonly master: Uid;
-  readonly attempts: number;
-  /** Whether this server has become master, and so has sent the latest attempt to itself. */
-  readonly isQueuedHere: boolean;
 }
 
 /** Queues fire-and-forget values, and forwards them to the master, oldest first. */
 export class Forwarder {
   readonly #server: ForwardingServer;
-  readonly #values: string[] = [];
+  readonly #arrivalOrder: ArrivalOrder;
+  readonly #values: { readonly value: string; readonly arrival: Arrival }[] = [];
   /** The memory that the values take. */
   #bytes = 0;
   #inFlight: InFlight | null = null;
   #timer: Timer | null = null;
-  #attemptsWithoutMaster = 0;
   /** Set during a graceful shutdown: called once no value is left to forward. */
   #whenEmpty: (() => void) | null = null;
 
-  constructor(server: ForwardingServer) {
+  constructor(server: ForwardingServer, arrivalOrder = new ArrivalOrder(server.environment)) {
+    this.#arrivalOrder = arrivalOrder;
     this.#server = server;
   }
 
@@ -85,18 +82,18 @@ export class Forwarder {
     return this.#values.length;
   }
 
-  /**
-   * Whether the forwarder holds values that it has not yet passed to this server's own queue of
-   * values to propose. A server that has become master must not let a new value overtake them.
-   */
+  /** Whether any value waits here. A new master must not let a new value overtake it. */
   get hasValuesOutsideOwnQueue(): boolean {
-    return this.waitingCount > (this.#inFlight?.isQueuedHere ? 1 : 0);
+    return this.waitingCount > 0;
   }
 
-  /**
-   * Returns why another value cannot be taken, or null if it can. `master: null` means that the
-   * refusal does not redirect the client to a master.
-   */
+  /** Returns whether a value that came before `arrival` still waits. */
+  hasValueBefore(arrival: Arrival): boolean {
+    const [head] = this.#values;
+    return head !== undefined && head.arrival.number < arrival.number;
+  }
+
+  /** Returns why another value cannot be taken, or null if it can. */
   reasonToRefuse(): Refusal | null {
     if (this.#whenEmpty !== null) return { why: 'this server is stopping', master: null };
     if (this.waitingCount >= MAX_WAITING)
@@ -106,7 +103,7 @@ export class Forwarder {
 
   /** Takes a value, and sends it at once if it is next. Call `reasonToRefuse` first. */
   add(value: string): void {
-    this.#values.push(value);
+    this.#values.push({ value, arrival: this.#arrivalOrder.next() });
     this.#bytes += BYTES_PER_CHARACTER * value.length;
     if (this.waitingCount === 1 && this.#server.master() !== null) return this.#send();
     if (this.waitingCount === 1) this.#scheduleSend(FORWARD_RETRY_MS);
@@ -118,7 +115,6 @@ export class Forwarder {
   onChainAdvanced(): void {
     const sent = this.#inFlight;
     const status = sent === null ? 'new' : this.#server.requestStatus(sent.request);
-    // If the request was chosen, the status is the number of that instance.
     if (typeof status === 'number') this.#removeHead('chosen', 'it is in the chain');
     else if (status !== 'new')
       this.#removeHead('abandoned', 'its request is too old to tell whether it was chosen');
@@ -151,61 +147,55 @@ export class Forwarder {
     this.dropAll('the server stops before it is chosen');
   }
 
-  /**
-   * Drops all values. A value that was never sent is traced as `lost`. The one in flight is traced
-   * as `abandoned`, because it may still be chosen.
-   */
   dropAll(why: string): void {
-    while (this.waitingCount > 0)
-      this.#removeHead(this.#inFlight === null ? 'lost' : 'abandoned', why);
+    while (this.waitingCount > 0) this.#dropHead(why);
+  }
+
+  /** Traces the value as `abandoned` if it was sent and may still be chosen, or else as `lost`. */
+  #dropHead(why: string): void {
+    this.#removeHead(this.#inFlight === null ? 'lost' : 'abandoned', why);
   }
 
   #send(): void {
-    const [value] = this.#values;
     const master = this.#server.master();
-    if (value === undefined) return;
-    if (master === null) return this.#waitForMaster();
-    this.#attemptsWithoutMaster = 0;
-    const isMaster = this.#server.isMaster();
+    this.#dropLateValues(master);
+    const [head] = this.#values;
+    if (head === undefined) return;
+    // `onChainAdvanced` resends only to a different master, and the same one may be re-elected.
+    if (master === null) return this.#scheduleSend(FORWARD_RETRY_MS);
     // A value that was sent before must keep its request id, even if this server is now master: the
-    // previous master may have proposed it.
-    if (!isMaster || this.#inFlight !== null) this.#sendRequest(master, value, isMaster);
-    if (isMaster) this.#queueUnsent();
+    // previous master may have proposed it. The other values wait until that request is settled.
+    if (this.#server.isMaster() && this.#inFlight === null) return this.#queueAll();
+    this.#sendRequest(master, head.value);
   }
 
-  /**
-   * Schedules another attempt, or drops all values after too many. The timer is needed because
-   * `onChainAdvanced` resends only to a different master, and the same one may be re-elected.
-   */
-  #waitForMaster(): void {
-    this.#attemptsWithoutMaster += 1;
-    if (this.#attemptsWithoutMaster < MAX_FORWARD_ATTEMPTS) this.#scheduleSend(FORWARD_RETRY_MS);
-    else this.dropAll('there has been no master for too long');
-  }
-
-  #sendRequest(master: Uid, value: string, isQueuedHere: boolean): void {
-    const previous = this.#inFlight;
-    const attempts = previous?.master === master ? previous.attempts + 1 : 1;
-    if (attempts > MAX_FORWARD_ATTEMPTS) {
-      return this.dropAll(
-        `master ${master} has not confirmed it in ${MAX_FORWARD_ATTEMPTS} attempts; ` +
-          `${master} may be overloaded or too old for forwarding, so send values to it directly`,
-      );
+  #dropLateValues(master: Uid | null): void {
+    const cutoff = this.#arrivalOrder.forwardingCutoff();
+    for (let head = this.#values[0]; head !== undefined; head = this.#values[0]) {
+      if (head.arrival.number < cutoff) this.#dropHead('a later request may take effect first');
+      else if (this.#arrivalOrder.isTooOld(head.arrival)) this.#dropHead(tooOldMessage(master));
+      else return;
     }
+  }
+
+  #sendRequest(master: Uid, value: string): void {
+    const previous = this.#inFlight;
     const request = previous?.request ?? this.#newRequestId();
-    this.#inFlight = { request, master, attempts, isQueuedHere };
+    this.#inFlight = { request, master };
     this.#scheduleSend(FORWARD_RETRY_MS);
-    this.#trace('sent', value, attempts === 1 ? `the master is ${master}` : NOT_CHOSEN_YET);
+    const why = previous?.master === master ? NOT_CHOSEN_YET : `the master is ${master}`;
+    this.#trace('sent', value, why);
     this.#server.send(master, request, value);
   }
 
-  /** Moves all values that were never sent into this server's own queue of values to propose. */
-  #queueUnsent(): void {
-    const values = this.#values.splice(this.#inFlight === null ? 0 : 1);
-    this.#bytes = BYTES_PER_CHARACTER * (this.#values[0]?.length ?? 0);
-    if (this.waitingCount === 0) this.#timer?.cancel();
-    for (const value of values) this.#server.submit(value);
-    if (this.waitingCount === 0) this.#finishShutdown();
+  /** Moves all values into this server's own queue. */
+  #queueAll(): void {
+    this.#bytes = 0;
+    this.#timer?.cancel();
+    for (const { value, arrival } of this.#values.splice(0)) {
+      this.#arrivalOrder.resubmit(arrival, () => this.#server.submit(value));
+    }
+    this.#finishShutdown();
   }
 
   #finishShutdown(): void {
@@ -232,11 +222,10 @@ export class Forwarder {
   }
 
   #removeHead(step: ForwardStep, why: string): void {
-    const value = this.#values.shift() ?? '';
+    const value = this.#values.shift()?.value ?? '';
     this.#bytes -= BYTES_PER_CHARACTER * value.length;
     this.#inFlight = null;
     this.#timer?.cancel();
-    this.#attemptsWithoutMaster = 0;
     this.#trace(step, value, why);
     if (this.waitingCount === 0) this.#finishShutdown();
   }
@@ -245,4 +234,12 @@ export class Forwarder {
     const to = step === 'sent' ? (this.#inFlight?.master ?? null) : null;
     this.#server.environment.trace({ event: 'forward', what: step, value, to, why });
   }
+}
+
+function tooOldMessage(master: Uid | null): string {
+  if (master === null) return 'there has been no master for too long';
+  return (
+    `master ${master} has not confirmed it in ${MAX_VALUE_AGE_MS / 1_000} s; ` +
+    `${master} may be overloaded or too old for forwarding, so send values to it directly`
+  );
 }

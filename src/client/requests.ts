@@ -35,6 +35,7 @@ import type { ClientAddress } from '../environment.ts';
 import type { ClientMessage, PrepareOrAccept, Reply } from '../messages.ts';
 import type { Constructor } from '../replicated-value.ts';
 import { MAX_WAITING, type QueuedLink } from '../update-queue.ts';
+import { type Arrival, ArrivalOrder, MAX_VALUE_AGE_MS } from './arrival-order.ts';
 import { type ReadMessage, type RequestMessage, UNSUPPORTED_REQUEST_MESSAGES } from './messages.ts';
 
 /**
@@ -46,10 +47,10 @@ export const REQUEST_EXPIRY_MS = 10_000;
 /** A server that forwards a value acts as a client. Its address is this prefix plus its uid. */
 export const SERVER_PREFIX = 'server ';
 
-/** Where to send the answer, and when the client last asked. */
+/** Where to send the answer, and the arrival of the client's latest attempt. */
 interface WaitingClient {
   readonly client: ClientAddress;
-  readonly askedAtMs: number;
+  readonly arrival: Arrival;
 }
 
 /** A client whose read is answered when the link `linkId` is chosen. */
@@ -68,6 +69,13 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
     #readers = new Map<RequestId, Reader>();
     /** A read link that was not proposed yet: new readers can share it. */
     #sharedRead: LinkId | null = null;
+    /** The arrival of each queued value whose client does not wait. */
+    readonly #arrivals = new WeakMap<QueuedLink, Arrival>();
+    readonly #arrivalOrder = new ArrivalOrder(this.environment);
+
+    protected get arrivalOrder(): ArrivalOrder {
+      return this.#arrivalOrder;
+    }
     override receiveFromClient(client: ClientAddress, message: ClientMessage): void {
       switch (message.type) {
         case 'request':
@@ -106,6 +114,12 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
       super.submit(value);
     }
 
+    protected override enqueue(link: QueuedLink): void {
+      if (isUpdate(link) && !('request' in link))
+        this.#arrivals.set(link, this.arrivalOrder.next());
+      super.enqueue(link);
+    }
+
     /** Makes later reads use a new link, so that they see a value that arrives now. */
     protected endReadSharing(): void {
       this.#sharedRead = null;
@@ -129,7 +143,8 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       if (link === null) {
-        for (const requestId of this.#requests.keys()) this.#answerIfSettled(requestId);
+        const requests = [...this.#requests.keys(), ...this.arrivalOrder.openRequests];
+        for (const requestId of requests) this.#answerIfSettled(requestId);
       } else {
         for (const innerLink of unbatchLink(link)) {
           if ('request' in innerLink) this.#answerIfSettled(innerLink.request);
@@ -137,18 +152,22 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
       }
     }
 
-    /** Drops a link if its request is settled already, or if no client waits for it any more. */
+    /** Drops a link if its request is settled, if no client waits for it, or if it is too late. */
     protected override reasonToDrop(link: QueuedLink): string | null {
       if ('request' in link) {
         const status = this.requestStatus(link.request);
         if (typeof status === 'number') return `it was chosen in instance ${status}`;
-        // `overtaken`: a later request of the same client has taken effect. `forgotten`: the chain
-        // no longer remembers requests of this age.
         if (status === 'overtaken') return 'a later request of the same client has taken effect';
         if (status === 'forgotten') return 'the request is too old: nobody knows if it was chosen';
       }
-      // A request or a read expires if its client has not retried for `REQUEST_EXPIRY_MS`.
-      return this.#isWanted(link) ? super.reasonToDrop(link) : 'nobody has asked for it for long';
+      if (!this.#isWanted(link)) return 'nobody has asked for it for long';
+      const arrival =
+        'request' in link ? this.#requests.get(link.request)?.arrival : this.#arrivals.get(link);
+      if (arrival === undefined) return super.reasonToDrop(link);
+      if (this.arrivalOrder.isOvertaken(arrival)) return 'a later value has taken effect';
+      if (this.arrivalOrder.isTooOld(arrival))
+        return `it is over ${MAX_VALUE_AGE_MS / 1_000} s old`;
+      return super.reasonToDrop(link);
     }
 
     /** Called when a queued link is in the chain. Answers the reads that waited for it. */
@@ -176,11 +195,11 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
       }
     }
 
-    /** Returns whether a client still waits for this link. Fire-and-forget values never expire. */
+    /** Returns false if the link's clients wait for answers, and have all stopped retrying. */
     #isWanted(link: QueuedLink): boolean {
       const sinceMs = this.environment.clock.now() - REQUEST_EXPIRY_MS;
       if (isUpdate(link) && !('request' in link)) return true;
-      return this.#waitersFor(link).some(([, { askedAtMs }]) => askedAtMs >= sinceMs);
+      return this.#waitersFor(link).some(([, { arrival }]) => arrival.atMs >= sinceMs);
     }
 
     /** Removes and returns the clients that wait for this link. */
@@ -205,19 +224,39 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
       if (this.#sharedRead === id) this.#sharedRead = null;
     }
 
-    #receiveRequest(client: ClientAddress, { requestId, value }: RequestMessage): void {
+    #receiveRequest(client: ClientAddress, message: RequestMessage): void {
+      const { requestId } = message;
       const isSettled = this.requestStatus(requestId) !== 'new';
-      // With leases, only the master may tell a client what is chosen (`mayAnswer`).
       if (isSettled && this.mayAnswer) return this.#answerRequest(client, requestId);
       const refusal = this.reasonToRefuse();
-      if (refusal !== null) {
-        this.turnAway(value, refusal.why); // only traces the refusal
-        return this.refuseClient(client, requestId, refusal);
-      }
+      if (refusal !== null) return this.refuseRequest(client, message, refusal);
+      this.#recordRequest(client, requestId);
       const isDuplicate = this.#requests.has(requestId);
-      this.#requests.set(requestId, { client, askedAtMs: this.environment.clock.now() });
+      this.#requests.set(requestId, { client, arrival: this.arrivalOrder.next() });
       if (isDuplicate) return;
+      this.enqueueRequest(client, message);
+    }
+
+    /** Queues the value of a request that is not in the queue yet. */
+    protected enqueueRequest(_client: ClientAddress, { requestId, value }: RequestMessage): void {
       this.enqueue({ update: value, id: this.newLinkId(), request: requestId });
+    }
+
+    /** Refuses a write. Its client may still get it chosen at another server. */
+    protected refuseRequest(
+      client: ClientAddress,
+      { requestId, value }: RequestMessage,
+      refusal: Refusal,
+    ): void {
+      if (refusal.isFinal !== true) this.#recordRequest(client, requestId);
+      this.turnAway(value, refusal.why);
+      this.refuseClient(client, requestId, refusal);
+    }
+
+    /** A forwarded value has its place in the order of the server that its client sent it to. */
+    #recordRequest(client: ClientAddress, requestId: RequestId): void {
+      if (client.startsWith(SERVER_PREFIX) || this.requestStatus(requestId) !== 'new') return;
+      this.arrivalOrder.recordRequest(requestId);
     }
 
     #receiveRead(client: ClientAddress, { requestId, isLocal }: ReadMessage): void {
@@ -227,10 +266,9 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
 
       const refusal = this.reasonToRefuse() ?? this.#checkReaderLimit();
       if (refusal !== null) return this.refuseClient(client, requestId, refusal);
-      const askedAtMs = this.environment.clock.now();
       const existingLinkId = this.#readers.get(requestId)?.linkId ?? this.#sharedRead;
       const linkId = existingLinkId ?? this.newLinkId();
-      this.#readers.set(requestId, { client, askedAtMs, linkId });
+      this.#readers.set(requestId, { client, arrival: this.arrivalOrder.next(), linkId });
       if (existingLinkId !== null) return;
       this.#sharedRead = linkId;
       const readLink = { read: null, id: linkId };
@@ -247,8 +285,10 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
     /** Answers the client of this request, if the request is settled. */
     #answerIfSettled(requestId: RequestId): void {
       if (this.requestStatus(requestId) === 'new') return;
-      const waiter = takeWaiter(this.#requests, requestId);
-      if (waiter === null) return;
+      this.arrivalOrder.recordSettled(requestId);
+      const waiter = this.#requests.get(requestId);
+      if (waiter === undefined) return;
+      this.#requests.delete(requestId);
       if (this.mayAnswer) return this.#answerRequest(waiter.client, requestId);
       const { master } = this;
       const why = master === null ? 'there is no master yet' : `the master is ${master}`;
@@ -293,16 +333,6 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
       this.environment.messenger.reply(client, message);
     }
   };
-}
-
-/** Removes and returns the client that waits for this request. */
-function takeWaiter(
-  waiting: Map<RequestId, WaitingClient>,
-  requestId: RequestId,
-): WaitingClient | null {
-  const waiter = waiting.get(requestId) ?? null;
-  waiting.delete(requestId);
-  return waiter;
 }
 
 export type Requests = InstanceType<ReturnType<typeof Requests<Constructor<Queue>>>>;

@@ -4,14 +4,21 @@ import { test } from 'node:test';
 import { MasterStoreReplica } from '../../src/beyond/store/replicas.ts';
 import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import { isUpdate, type RequestStatus } from '../../src/chain.ts';
+import { ClientAnswers } from '../../src/client/answers.ts';
+import { MAX_VALUE_AGE_MS } from '../../src/client/arrival-order.ts';
 import { FORWARD_RETRY_MS, Forwarder, MAX_FORWARD_ATTEMPTS } from '../../src/client/forwarding.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { Environment } from '../../src/environment.ts';
+import { createClientSession } from '../../src/learn/simulation/clients.ts';
 import type { Machine, ReplicaClass } from '../../src/learn/simulation/machine.ts';
-import { MasterReplica } from '../../src/learn/simulation/replicas.ts';
+import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { World } from '../../src/learn/simulation/world.ts';
+import { MasterLeases } from '../../src/master-strategy.ts';
 import type { PeerMessage } from '../../src/messages.ts';
-import { MAX_WAITING } from '../../src/update-queue.ts';
+import { ReplicatedValue } from '../../src/replicated-value.ts';
+import { BackoffResolution } from '../../src/resolution-strategy.ts';
+import { CatchUp } from '../../src/sync-strategy.ts';
+import { MAX_WAITING, UpdateQueue } from '../../src/update-queue.ts';
 import { NoShouting } from '../examples/no-shouting.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
@@ -37,6 +44,13 @@ function startCluster(replicaClass: ReplicaClass = MasterReplica, seed = 1, uids
     master,
     follower,
     fire: (value: string) => follower.runTurn(() => follower.replica?.submit(value)),
+    /** Writes through a client that starts at the follower, and may fail over. */
+    write: (value: string) => {
+      const options = { server: follower.uid, timeoutMs: 35_000, mayMove: true, reached: 1 };
+      createClientSession(world, 'c1').inquire({ type: 'request', value }, options, () => {});
+    },
+    /** Cuts the follower's connections to the other servers, in that direction only. */
+    muteFollower: () => world.network.setCuts(uids.map((uid) => [follower.uid, uid])),
     forwards: () =>
       events.filter((event) => event.event === 'send' && event.message.type === 'forward'),
     outcomes: () =>
@@ -292,4 +306,68 @@ test('a follower without a master expires a queued value even if the one before 
   forwarder.onChainAdvanced();
   harness.wait((MAX_FORWARD_ATTEMPTS + 1) * FORWARD_RETRY_MS);
   assert.deepEqual(outcomes, ['sent', 'held', 'chosen', 'lost']);
+});
+
+test('a request waits for the values that reached the follower before it', () => {
+  const { world, fire, write, muteFollower, wait, chosen } = startCluster();
+  muteFollower();
+  for (const value of ['x', 'y']) fire(value);
+  write('final');
+  wait(3_000);
+  world.network.setCuts([]);
+  wait(3_000);
+  assert.deepEqual(chosen(), ['x', 'y', 'final']);
+});
+
+test('a request waits for earlier values during a change of master', () => {
+  for (let seed = 1; seed <= 4; seed += 1) {
+    const { fire, write, wait, chosen, master } = startCluster(MasterReplica, seed);
+    master.crash('now', false);
+    for (const value of ['x', 'y']) fire(value);
+    write('final');
+    wait(FAILOVER_MS);
+    assert.deepEqual(chosen(), ['x', 'y', 'final']);
+  }
+});
+
+for (const Replica of [MasterReplica, PlainReplica]) {
+  test(`${Replica.name} drops values that a later request has overtaken at another server`, () => {
+    const { world, fire, write, muteFollower, wait, chosen } = startCluster(Replica);
+    muteFollower();
+    for (const value of ['x', 'y']) fire(value);
+    write('final');
+    wait(20_000);
+    world.network.setCuts([]);
+    wait(FAILOVER_MS);
+    assert.deepEqual(chosen(), ['final']);
+  });
+
+  test(`${Replica.name} drops each waiting value by its own age`, () => {
+    const { world, fire, muteFollower, wait, chosen } = startCluster(Replica);
+    muteFollower();
+    for (const value of ['old', 'old too']) fire(value);
+    wait(MAX_VALUE_AGE_MS - 5_000);
+    fire('young');
+    wait(6_000);
+    world.network.setCuts([]);
+    wait(FAILOVER_MS);
+    assert.deepEqual(chosen(), ['young']);
+  });
+}
+
+test('`submit` of an inner layer sees a forwarded value once, and may change or refuse it', () => {
+  const seen: string[] = [];
+  class Checked extends MasterLeases(UpdateQueue(BackoffResolution(CatchUp(ReplicatedValue)))) {
+    override submit(value: string): void {
+      seen.push(value);
+      if (value === 'bad') this.turnAway(value, 'it is bad');
+      else super.submit(`${value}!`);
+    }
+  }
+  const { world, fire, wait, chosen, outcomes } = startCluster(ClientAnswers(Checked));
+  world.network.conditions = { ...world.network.conditions, duplicate: 1 };
+  for (const value of ['bad', 'good']) fire(value);
+  wait(100);
+  assert.deepEqual([seen, chosen()], [['bad', 'good'], ['good!']]);
+  assert.equal(outcomes().find(({ what }) => what === 'refused')?.why, 'it is bad');
 });

@@ -22,6 +22,7 @@ import type { PeerMessage, Reply } from '../../src/messages.ts';
 import { BackoffResolution } from '../../src/resolution-strategy.ts';
 import { isShortEnough } from '../../src/shell/net/udp-messenger.ts';
 import { Rejoin } from '../../src/trouble/rejoin-strategy.ts';
+import type { QueuedLink } from '../../src/update-queue.ts';
 import { UpdateQueue } from '../../src/update-queue.ts';
 import { encodedBytes } from '../../src/wire/fields.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
@@ -175,18 +176,18 @@ suite('A proposed batch', () => {
     assert.deepEqual(server.answers, ['1', '2', '3', '4']);
   });
 
-  test('omits a command that is already chosen, but includes those queued after it', () => {
+  test('omits a command that is already chosen and those it has overtaken, but not those queued after it', () => {
     const server = new TestServer().submit('add n 1');
     const request = server.request(7, 1, 'add n 10');
     server.submit('add n 100');
     server.choose({ update: 'add n 10', id: 'B-00000000-1', request });
     assert.deepEqual(server.answers, ['10']);
-    assert.deepEqual(commandsIn(server.deliverPromise()), ['add n 1', 'add n 100']);
+    assert.deepEqual(commandsIn(server.deliverPromise()), ['add n 100']);
     server.deliverAccepted();
     server.query(9, 'get n');
     server.deliverPromise();
     server.deliverAccepted();
-    assert.equal(server.answers.at(-1), 'found 111');
+    assert.equal(server.answers.at(-1), 'found 110');
   });
 
   test('is unchanged in a second round, even if one of its requests has expired', () => {
@@ -387,8 +388,9 @@ suite('A batch in the chain', () => {
 test('proposing an already chosen request again violates no invariant, even in a batch', () => {
   const withoutDeduplication = (Base: ReplicaClass): ReplicaClass =>
     class Careless extends (Base as typeof SmallStoreReplica) {
-      protected override reasonToDrop(): string | null {
-        return null;
+      protected override reasonToDrop(link: QueuedLink): string | null {
+        const isSettled = 'request' in link && this.requestStatus(link.request) !== 'new';
+        return isSettled ? null : super.reasonToDrop(link);
       }
     };
   let batchesWithDuplicates = 0;

@@ -444,6 +444,19 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
       }
     },
   },
+  'redirects-past-held-values': {
+    description: 'a follower sends a client to the master while it still holds earlier values',
+    invariants: [INVARIANT.correctReplies],
+    leases: true,
+    replicaClass: class RedirectsPastHeldValues extends MasterReplica {
+      override receiveFromClient(client: ClientAddress, message: ClientMessage): void {
+        const refusal = this.reasonToRefuse();
+        if (message.type !== 'request' || refusal === null)
+          super.receiveFromClient(client, message);
+        else this.refuseClient(client, message.requestId, refusal);
+      }
+    },
+  },
   'forgetful-queue': {
     description: 'a value is forgotten when its instance chooses another one',
     invariants: [INVARIANT.correctReplies],
