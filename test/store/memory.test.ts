@@ -184,20 +184,36 @@ suite('A store at its memory limit', () => {
     assert.equal((server.replies.at(-1) as { answer?: string }).answer, '1');
   });
 
+  test('drops a queued command if its peers fill the store first, but keeps a deletion', () => {
+    const server = new LimitedServer(MEMORY_BYTES, null, ['A', 'B', 'C']);
+    server.request('set n 1');
+    server.request('delete k1');
+    const links = Array.from({ length: 40 }, (_, n) => ({
+      update: `set k${n} ${VALUE}`,
+      id: `B-1-${n + 1}`,
+    }));
+    server.replica.receive('B', { type: 'links', instanceNumber: 41, first: 1, links });
+    const refusals = server.replies.map((reply) => reply.type === 'refused' && reply.isFull);
+    assert.deepEqual([refusals, server.replica.waitingCount], [[true], 1]);
+  });
+
   test('does not refuse a duplicate of a request that it has already queued', () => {
     const server = new LimitedServer(MEMORY_BYTES, null, ['A', 'B', 'C']);
     const requestId = '00000000000000aa-1-1';
     const set = { type: 'request', requestId, value: 'set n 1' } as const;
     server.replica.receiveFromClient('client', set);
-    const count = Math.ceil(MEMORY_BYTES / 8 / VALUE.length);
-    for (let first = 1; first <= count; first += 1) {
-      const links = [{ update: `set k${first} ${VALUE}`, id: `B-1-${first}` }];
-      server.replica.receive('B', { type: 'links', instanceNumber: count + 1, first, links });
-    }
-    assert.match(server.request('set new 1'), /full/);
+    for (let n = 0; n < 7; n += 1) server.request(`set k${n} ${'é'.repeat(VALUE.length)}`);
+    assert.match(server.request('set new 1'), /reserved/);
     const replies = server.replies.length;
     server.replica.receiveFromClient('client', set);
-    assert.deepEqual([server.replies.length, server.replica.waitingCount], [replies, 1]);
+    assert.equal(server.replies.length, replies);
+  });
+
+  test('without a leader, reserves only its share of the free memory', () => {
+    const server = new LimitedServer(MEMORY_BYTES, null, ['A', 'B', 'C'], LeaderlessReplica);
+    for (let n = 0; n < 40; n += 1) server.request(`set k${n} ${VALUE}`);
+    const share = MEMORY_BYTES / 8 / 3;
+    assert.equal(server.replica.waitingCount, Math.ceil(share / entryBytes(`set k1 ${VALUE}`)));
   });
 
   test('can restart with a lower limit, and still applies commands chosen by its peers', () => {
@@ -227,7 +243,7 @@ for (const Replica of [StoreReplica, LeaderlessReplica]) {
     // The peers never answer, so every accepted command stays in the queue.
     const server = new LimitedServer(MEMORY_BYTES, null, ['A', 'B', 'C'], Replica);
     const submit = () => {
-      server.replica.submit(`set k ${VALUE}`);
+      server.replica.submit(`delete k${' '.repeat(VALUE.length)}`); // needs no room in the store
       const { decisions } = server;
       return decisions.findLast((event) => event.event === 'update');
     };
