@@ -116,7 +116,7 @@ suite('runStories on an edited copy of the sources', () => {
   }
 
   async function errorOfDuel(maxCommandMs?: number): Promise<string> {
-    const results = await runStories([DUEL], root, maxCommandMs);
+    const results = await runStories([DUEL], root, { maxCommandMs });
     assert.ok('error' in results, 'the story has run');
     return results.error;
   }

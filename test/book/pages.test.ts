@@ -3,12 +3,13 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { applyBreak } from '../../src/programs/book/break-it.ts';
 import { diffLines } from '../../src/programs/book/line-diff.ts';
 import { LiveSite } from '../../src/programs/book/live-site.ts';
 import { writeOutputDirectory } from '../../src/programs/book/output-directory.ts';
 import { SearchIndex } from '../../src/programs/book/page/search.ts';
 import { ProjectFiles } from '../../src/programs/book/project-files.ts';
-import { locateChange, locateQuotation } from '../../src/programs/book/quotation.ts';
+import { locateQuotation } from '../../src/programs/book/quotation.ts';
 import { readNavigation } from '../../src/programs/book/render/navigation.ts';
 import { createBookServer } from '../../src/programs/book/serve.ts';
 import { Site } from '../../src/programs/book/site.ts';
@@ -179,11 +180,29 @@ test('locateQuotation matches the quoted lines in order, skipping the source at 
   assert.equal(locateQuotation(['c', '…', 'a'], lines), null);
 });
 
-test('locateChange picks the match inside the named method if several lines match', () => {
-  const lines = ['first() {', '  save();', '}', 'override #second(x) {', '  save();', '}'];
-  assert.equal(locateChange('save', '#second', lines), 4);
-  assert.equal(locateChange('save', '', lines), 1);
-  assert.equal(locateChange('load', 'first', lines), null);
+test('applyBreak edits only the named method, and rejects an ambiguous or missing place', () => {
+  const source = 'first() {\n  save();\n}\noverride #second(x) {\n  save();\n}';
+  const edit = (text: string) => applyBreak(source, `Break it: ${text}`);
+  assert.equal(edit('in `first`, change `+save+` to `$&`'), source.replace('save', '$$&'));
+  assert.match(edit('in `#second`, delete the line with `save`'), /save.*second\(x\) \{\n\}$/s);
+  assert.throws(() => edit('delete `save`'), /must occur once in the file, not 2 times/);
+  assert.throws(() => edit('in `first`, delete `load`'), /once in first, not 0 times/);
+});
+
+test('a link to a lesson opens the playground, and names the link as the way back', async (t) => {
+  const page = '= Read it\n\nlink:../README.adoc#lesson=orphan[Lesson 4]\n';
+  const site = siteOf(createProject(t, { 'src/README.adoc': page }));
+  const href = '../playground.html?from=src/README.html%23to-lesson-orphan#lesson=orphan';
+  const { html } = await site.page('src/README.adoc');
+  assert.ok(html.includes(`<a id="to-lesson-orphan" href="${href}">Lesson 4</a>`), html);
+  assert.deepEqual(await site.findProblems(), []);
+});
+
+test('a quotation is coloured as in its file, and a diff by its signs', async (t) => {
+  const page = '= Read it\n\n.src/a.ts\n----\nconst b\n----\n\n[source,diff]\n----\n-x\n+y\n----\n';
+  const files = { 'src/README.adoc': page, 'src/a.ts': '/*\nconst b\n*/\n' };
+  const { html } = await siteOf(createProject(t, files)).page('src/README.adoc');
+  assert.match(html, /"comment">const b<.*"removed">-x<.*"added">\+y</s);
 });
 
 test('diffLines keeps the common lines between two separate edits', () => {

@@ -72,6 +72,8 @@ $ npm run story -- ${STORY}
 $ git checkout ${CORE}
 ----
 
+link:learn/playground/README.adoc#lesson=orphan[Lesson 4] has more.
+
 ${FILLER}`;
 
 /** Copies the project, without its dependencies, into `root`. */

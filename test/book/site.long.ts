@@ -169,24 +169,68 @@ suite('The static site, opened from file://', { skip }, () => {
     assert.equal(await page.getAttribute('html', 'data-theme'), 'dark');
   });
 
-  for (const [device, viewport] of Object.entries({ desktop: DESKTOP, phone: PHONE })) {
-    test(`on a ${device}, clicking a story line shows the code that caused it`, async (t) => {
-      const page = await open(t, fileUrl(SAMPLE_PAGE), viewport);
-      assert.equal(await page.isVisible('#book-pane'), viewport === DESKTOP);
-      await page.getByRole('button', { name: 'older than my promise' }).click();
-      await waitForMarkedLine(page, GUARD);
-      assert.equal(await page.textContent('#book-frames button'), 'Acceptor.receiveAccept');
-      await assertAccessibleInBothThemes(page);
+  test('Step and Back move the stage, the terminal line and the code line together', async (t) => {
+    const page = await open(t, fileUrl(`${SAMPLE_PAGE}#story`));
+    const story = page.locator('#story');
+    const waitForStep = async (message: string, line: string) => {
+      await story.locator('.stage .next-message', { hasText: message }).waitFor();
+      await story.locator('.selected:visible', { hasText: line }).waitFor();
+    };
+    await waitForStep('A → B accept 2.A', 'older than my promise');
+    await waitForMarkedLine(page, GUARD);
+    assert.equal(await page.isVisible('#accept pre'), false, 'the pane shows this code');
+    await assertAccessibleInBothThemes(page);
 
-      await page.locator('#book-frames').getByText('CatchUp.').click();
-      await page.waitForSelector('#book-file:text-is("src/sync-strategy.ts")');
-      await page.getByRole('button', { name: 'Step' }).click();
-      assert.match((await page.textContent('#story .selected')) ?? '', /nack/);
-      await page.getByRole('button', { name: 'Back' }).click();
-      assert.match((await page.textContent('#story .selected')) ?? '', /older than my promise/);
-      await waitForMarkedLine(page, GUARD);
-    });
-  }
+    await story.getByRole('button', { name: 'Step' }).click();
+    await waitForStep('B → A nack 2.A', 'refused: I promised');
+    await story.getByRole('button', { name: 'Back' }).click();
+    await waitForStep('A → B accept 2.A', 'older than my promise');
+    await waitForMarkedLine(page, GUARD);
+    await story.locator('.frames').getByText('CatchUp.').click();
+    await page.waitForSelector('#book-file:text-is("src/sync-strategy.ts")');
+    await story.getByRole('button', { name: 'Back' }).click();
+    await story.getByRole('group', { name: 'The whole story' }).waitFor();
+  });
+
+  test('on a phone, the text has the code, and one click plays a break to its end', async (t) => {
+    const page = await open(t, fileUrl(`${SAMPLE_PAGE}#story`), PHONE);
+    assert.equal(await page.isVisible('#accept pre'), true);
+    await page.locator('#story .cause-code', { hasText: 'isBelowPromise' }).waitFor();
+
+    await page.emulateMedia({ reducedMotion: 'no-preference' });
+    await page.clock.install();
+    const exercise = page.locator('#exercise');
+    await exercise.getByRole('button', { name: 'Break it' }).click();
+    assert.equal(await exercise.locator('del.row').textContent(), CORE_LINES[GUARD]);
+    await page.clock.runFor(10_000);
+    await exercise.getByRole('status').getByText('✗ The servers disagree: C learns').waitFor();
+    await exercise.locator('.stage .collision').waitFor();
+    await page.emulateMedia({ reducedMotion: 'reduce' });
+    await assertAccessibleInBothThemes(page);
+    await exercise.getByRole('button', { name: 'Undo' }).click();
+    await exercise.locator('.stage').waitFor({ state: 'hidden' });
+  });
+
+  test('a link opens its lesson, which leads back to that link', async (t) => {
+    const page = await open(t, fileUrl(SAMPLE_PAGE));
+    await page.getByRole('link', { name: 'Lesson 4' }).click();
+    await page.waitForURL(/playground\.html.*#lesson=orphan:0$/);
+    await page.locator('[data-key=press]').click();
+    await page.getByRole('link', { name: 'Back to the book' }).click();
+    await page.waitForSelector('a:target:text-is("Lesson 4")');
+  });
+
+  test('"Invent it" runs in its chapter, and its last button opens the next one', async (t) => {
+    const page = await open(t, fileUrl('src/docs/tutorial/invent-it.html'));
+    const next = await page.evaluate(`document.querySelector('a[rel=next]').href`);
+    const tour = page.frameLocator('iframe');
+    await tour.getByText('last seat').first().waitFor();
+    await page.getByRole('button', { name: 'Dark theme' }).click();
+    await tour.locator('html[data-theme=dark]').waitFor();
+    await page.frames()[1]?.evaluate(`location.hash = 'invent=tour/end:1'`);
+    await tour.getByRole('button', { name: 'Next chapter' }).click();
+    await page.waitForURL(String(next));
+  });
 
   test('index.html redirects playground URLs, and the playground links to it', async (t) => {
     const page = await open(t, fileUrl('index.html#chapters'));
@@ -235,22 +279,23 @@ suite('The served book', () => {
     t.after(() => writeCore(CORE_LINES));
     const page = await open(t, `${url}${SAMPLE_PAGE}#exercise`);
     await waitForMarkedLine(page, GUARD);
-    await page.waitForSelector('#book-verdict[data-state=passed]');
+    const verdict = page.locator('#exercise .verdict');
     const scrollY = await page.evaluate('scrollY');
 
     writeCore(CORE_LINES.toSpliced(GUARD, 1));
-    await page.waitForSelector('#book-verdict[data-state=failed]:has-text("Agreement")');
-    assert.equal(await page.textContent('del.row'), CORE_LINES[GUARD]);
-    assert.match((await page.textContent('#book-story-lines .violation')) ?? '', /^✗/);
+    await verdict.getByText('The servers disagree').waitFor();
+    assert.equal(await page.textContent('#book-code del'), CORE_LINES[GUARD]);
+    assert.match((await page.textContent('#exercise .run .violation')) ?? '', /^✗/);
     await assertAccessibleInBothThemes(page);
 
     writeCore(CORE_LINES.with(GUARD, 'if (<img src=x>'));
-    await page.waitForSelector('#book-verdict[data-state=failed]:has-text("cannot run")');
-    assert.equal(await page.textContent('ins.row'), 'if (<img src=x>');
+    await verdict.getByText('cannot run').waitFor();
+    assert.equal(await page.textContent('#book-code ins'), 'if (<img src=x>');
+    assert.equal((await fetch(`${url}book.js`)).status, 200, 'the script needs no Paxos code');
 
     writeCore(CORE_LINES);
-    await page.waitForSelector('#book-verdict[data-state=passed]');
-    await page.waitForSelector('del.row', { state: 'detached' });
+    await verdict.waitFor({ state: 'hidden' });
+    await page.waitForSelector('#book-code del', { state: 'detached' });
     assert.equal(await page.evaluate('scrollY'), scrollY);
   });
 

@@ -48,6 +48,7 @@ suite('npm run play', { concurrency: true }, () => {
     assert.equal(page.status, 200);
     assert.match(await page.text(), /<title>Paxos playground<\/title>/);
     assert.equal((await fetch(`${url}package.json`)).status, 404);
+    assert.match(await (await fetch(`${url}index.html`)).text(), /id="book-navigation"/);
     // Some chat programs percent-encode the `#` of a shared URL.
     const rewritten = await fetch(`${url}%23lesson%3Dorphan`, { redirect: 'manual' });
     assert.deepEqual(

@@ -5,12 +5,11 @@
  * tutorial "Invent it", `lessons` has the lessons and exercises, and `free` is the expert view. In
  * each view, the *stage* is the picture of the servers and their messages.
  */
-import { declareVariables, THEMES, type ThemeName } from '../diagram/palette.ts';
 import { FONT_FAMILY } from '../diagram/text.ts';
 import { INVENT_CONTAINERS, INVENT_STYLE } from '../invent/page-html.ts';
 import { LESSON_STYLE } from '../playground/lesson-style.ts';
 import { pxToRem } from '../playground/px-to-rem.ts';
-import { STAGE_STYLE } from '../playground/stage-style.ts';
+import { colourDeclarations, STAGE_STYLE } from '../playground/stage-style.ts';
 
 /**
  * Returns the complete HTML page.
@@ -136,21 +135,6 @@ function escapeScript(text: string): string {
   return text.replaceAll(/<(?=!--|\/?script)/gi, '\\x3c');
 }
 
-/**
- * `--label` is for secondary text. Its contrast is at least 4.5:1 against the background tint of
- * each server.
- */
-const PAGE_COLOURS: Readonly<Record<ThemeName, string>> = {
-  light: `--panel: #f4f7f9; --strong: #1a1a1a; --onStrong: #ffffff; --good: #05683b;
-    --label: #505050;`,
-  dark: `--panel: #1b2024; --strong: #eceff1; --onStrong: #14181b; --good: #7fd6a4;
-    --label: #c4cacd;`,
-};
-
-function colourDeclarations(name: ThemeName): string {
-  return `color-scheme: ${name}; ${declareVariables(THEMES[name])} ${PAGE_COLOURS[name]}`;
-}
-
 const COLOURS = `
 :root, :root[data-theme=light] { ${colourDeclarations('light')} }
 @media (prefers-color-scheme: dark) { :root { ${colourDeclarations('dark')} } }
@@ -177,6 +161,10 @@ h2 { font-size: 12px; margin: 14px 0 4px; color: var(--quiet); }
 p { margin: 0 0 8px; overflow-wrap: anywhere; }
 a { color: inherit; }
 .quiet { color: var(--quiet); }
+.book-link { align-self: center; padding: 4px; white-space: nowrap; }
+.book-link.back { color: var(--hue0); font-weight: bold; }
+[data-embedded] :is(#invent-top h1, .book-link, [data-key$=-of-invent], [data-key=invent-theme],
+  [data-key=share-invent]) { display: none; }
 button, select, input, textarea { font: inherit; color: inherit; background: var(--background);
   border: 1px solid var(--quiet); border-radius: 6px; padding: 4px 9px; max-width: 100%; }
 button { cursor: pointer; }
@@ -292,6 +280,8 @@ th { text-align: left; padding-right: 16px; white-space: nowrap; vertical-align:
   #stage { height: 560px; }
 }
 @media (max-width: 700px) {
+  .book-link span { display: none; }
+  .book-link b { text-transform: capitalize; }
   #free main { display: flex; flex-direction: column; }
   #side, #narration-panel { display: contents; }
   #side > *, #narration-panel > * { margin: 6px 12px; }

@@ -8,7 +8,8 @@
  *     const chosen = [{ number: 1, values: ['plum'] }];
  *     drawStage(element, { ...EMPTY_SCENE, servers, chosen, owners: new Map([['plum', 'A']]) });
  */
-import { quorumOf, type Uid } from '../../composable-paxos.ts';
+import type { Uid } from '../../composable-paxos.ts';
+import { majorityOf } from '../checker/specification.ts';
 import type { Membership, ServerSnapshot } from './cluster-snapshot.ts';
 
 /** An instance of the chain, as one server knows it. */
@@ -184,7 +185,7 @@ export function possibleQuorums({
   if (accepted === undefined) return [];
   const promised = groups.find(({ kind }) => kind === 'promised')?.uids ?? [];
   const allUids = servers.map(({ uid }) => uid);
-  return subsets(allUids, quorumOf(allUids.length)).map((uids) => ({
+  return subsets(allUids, majorityOf(allUids.length)).map((uids) => ({
     uids,
     know: uids.filter((uid) => accepted.uids.includes(uid)),
     isNow: uids.length === promised.length && uids.every((uid) => promised.includes(uid)),

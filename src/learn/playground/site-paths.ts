@@ -3,6 +3,13 @@
 /** The playground's path in the site. */
 export const PLAYGROUND_PAGE = 'playground.html';
 
+/** The query parameter with which the book names the place to return to, as `PAGE#ID`. */
+export const RETURN_PARAMETER = 'from';
+/** The query parameter that makes the playground show only "Invent it", for a frame in the book. */
+export const EMBEDDED_PARAMETER = 'embedded';
+/** The message that this frame posts to the book when the reader has finished. */
+export const INVENTED_MESSAGE = 'invented';
+
 /** The URL of the book, relative to the playground, when both are in the same site. */
 export const SAME_DIRECTORY_BOOK_URL = '.';
 

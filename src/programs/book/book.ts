@@ -2,19 +2,17 @@
  * `npm run book`: serves the documentation (the *book*) as a website that shows the source code
  * beside the text. With `--output`, it writes the site to a directory instead.
  */
-import { createRequire } from 'node:module';
-import { join, sep } from 'node:path';
+import { join } from 'node:path';
 import { Command, Option } from 'commander';
 import { parseArguments, runProgram } from '../../shell/program.ts';
-import { FailureWithAdvice, UsageError } from '../../shell/runtime/failure.ts';
+import { UsageError } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
 import { addOpenOption, openBrowser } from '../common/open-browser.ts';
 import { addListenOptions, parseListenOptions, startHttpServer } from '../common/page-server.ts';
+import { findCheckoutProblem, PROJECT } from './checkout.ts';
 import { checkOutputDirectory, writeOutputDirectory } from './output-directory.ts';
 
-const PROJECT = join(import.meta.dirname, '..', '..', '..');
 const DEFAULT_PORT = 7_280;
-const DEVELOPMENT_DEPENDENCIES = ['@asciidoctor/core', 'minisearch', 'shiki'];
 
 const HELP = `
 While the book is served, edit a source file: the open page shows your change, reruns the story
@@ -47,36 +45,10 @@ await runProgram(async (args) => {
   if (picture !== undefined && !/^https?:\/\/\S+$/.test(picture)) {
     throw new UsageError(`--picture must be a URL like https://…, not "${picture}"`);
   }
-  checkIsCheckout();
+  const problem = findCheckoutProblem();
+  if (problem !== null) throw problem;
   await (output === undefined ? serve(command) : write(output, picture));
 });
-
-/**
- * Throws unless this is a clone of the repository with its development dependencies installed. The
- * modules that need those dependencies are imported only after this check.
- */
-function checkIsCheckout(): void {
-  if (PROJECT.split(sep).includes('node_modules')) {
-    throw new FailureWithAdvice('the book needs a checkout, and this is an installed package', [
-      'To read the book, clone the repository, run npm ci in it, and run the npm script "book".',
-    ]);
-  }
-  const missing = DEVELOPMENT_DEPENDENCIES.filter((name) => !isInstalled(name));
-  if (missing.length === 0) return;
-  throw new FailureWithAdvice(
-    `the book needs a checkout with its development dependencies; missing: ${missing.join(', ')}`,
-    ['To install them, run: npm ci --include=dev'],
-  );
-}
-
-function isInstalled(name: string): boolean {
-  try {
-    createRequire(import.meta.url).resolve(name);
-    return true;
-  } catch {
-    return false;
-  }
-}
 
 async function serve(command: Command): Promise<void> {
   const listenOptions = parseListenOptions(command);

@@ -3,15 +3,19 @@
  * stories (scripted simulations) that they show, the highlighted sources, and the playground (the
  * simulator in the browser). The build is strict: any problem fails it.
  */
+import { availableParallelism } from 'node:os';
 import { PLAYGROUND_PAGE, sitePathOf } from '../../learn/playground/site-paths.ts';
 import { FailureWithAdvice } from '../../shell/runtime/failure.ts';
 import { buildSitePlayground, bundleScript, bundleStyleSheet } from './assets.ts';
-import { readSourceData, readStoryData } from './pane-data.ts';
+import type { Break } from './break-it.ts';
+import { readBreakData, readSourceData, readStoryData } from './pane-data.ts';
 import { ProjectFiles } from './project-files.ts';
 import { SCRIPT, STYLE_SHEET } from './render/layout.ts';
 import { listMovedPages } from './render/redirects.ts';
 import { Site, wrapAsDataScript } from './site.ts';
 import {
+  BREAK_SCRIPTS,
+  type BreakData,
   SEARCH_SCRIPT,
   SOURCE_PAGE,
   SOURCE_SCRIPTS,
@@ -59,6 +63,14 @@ export async function buildSite(
     output.set(scriptPathOf(STORY_SCRIPTS, path), wrapAsDataScript(story));
   }
 
+  const breaks = pages.flatMap((page) => page.breaks);
+  onProgress(`running ${breaks.length} breaks`);
+  const brokenRuns = await readAllBreaks(files, breaks);
+  failOn([...brokenRuns].flatMap(([{ title }, { run }]) => findBreakProblems(title, run)));
+  for (const [{ id }, data] of brokenRuns) {
+    output.set(scriptPathOf(BREAK_SCRIPTS, id), wrapAsDataScript(data));
+  }
+
   const sources = await site.listSources();
   onProgress(`highlighting ${sources.length} source files`);
   for (const path of sources) {
@@ -71,6 +83,25 @@ export async function buildSite(
   onProgress('building the playground');
   output.set(PLAYGROUND_PAGE, await buildSitePlayground(root, previewImageUrl));
   return output;
+}
+
+/** Runs the breaks, one for each core at a time. */
+async function readAllBreaks(
+  files: ProjectFiles,
+  breaks: readonly Break[],
+): Promise<Map<Break, BreakData>> {
+  const results = new Map<Break, BreakData>();
+  const remaining = breaks.values();
+  const work = async () => {
+    for (const next of remaining) results.set(next, await readBreakData(files, next));
+  };
+  await Promise.all(Array.from({ length: availableParallelism() }, work));
+  return new Map(breaks.map((next) => [next, results.get(next) as BreakData]));
+}
+
+function findBreakProblems(title: string, run: StoryData): string[] {
+  if ('error' in run) return [`"${title}": the story cannot run: ${run.error}`];
+  return run.consequence === null ? [`"${title}": the story shows no consequence`] : [];
 }
 
 function findStoryProblems(path: string, story: StoryData): string[] {

@@ -3,24 +3,44 @@
  * of stories (scripted simulations). The reader may edit the sources, so each file is compared with
  * its original, and each story's output with the recorded output.
  */
-import { posix } from 'node:path';
+import { applyBreak, type Break } from './break-it.ts';
 import { diffLines } from './line-diff.ts';
 import type { ProjectFiles } from './project-files.ts';
-import { highlight } from './render/highlight.ts';
-import { escapeHtml } from './render/html.ts';
-import type { SourceData, StoryData } from './site-data.ts';
+import { highlightFile } from './render/highlight.ts';
+import type { BreakData, SourceData, StoryData } from './site-data.ts';
 import { runStories, type StoryRun } from './stories/run-stories.ts';
 
 /** Returns a file's highlighted lines, with the lines that the reader added or removed marked. */
 export async function readSourceData(files: ProjectFiles, path: string): Promise<SourceData> {
-  const original = await files.readOriginalLines(path);
-  const lines = files.readLines(path);
-  const highlighted = await highlight(lines, posix.extname(path).slice(1));
+  return compareSources(path, await files.readOriginalLines(path), files.readLines(path));
+}
+
+/** Applies a break to the original of its file, in memory, and runs its story. */
+export async function readBreakData(
+  files: ProjectFiles,
+  { file, story, title }: Break,
+): Promise<BreakData> {
+  const original = await files.readOriginalLines(file);
+  const text = applyBreak(original.join('\n'), title);
+  const results = await runStories([story], files.root, { edited: { path: file, text } });
+  return {
+    source: await compareSources(file, original, text.split('\n')),
+    run: 'error' in results ? results : compareWithFile(results.runs[0] as StoryRun, files),
+  };
+}
+
+async function compareSources(
+  path: string,
+  original: readonly string[],
+  lines: readonly string[],
+): Promise<SourceData> {
+  const before = await highlightFile(path, original);
+  const after = await highlightFile(path, lines);
   const rows = diffLines(original, lines).map(({ oldIndex, newIndex }) => {
     if (newIndex === null) {
-      return { html: escapeHtml(original[oldIndex ?? 0] ?? ''), change: 'removed' as const };
+      return { html: before[oldIndex ?? 0] ?? '', change: 'removed' as const };
     }
-    const html = highlighted[newIndex] ?? '';
+    const html = after[newIndex] ?? '';
     return oldIndex === null ? { html, change: 'added' as const } : { html };
   });
   return { rows };
@@ -41,12 +61,12 @@ export async function readStoryData(
  * expected output. The number is null if the file lacks the line.
  */
 function compareWithFile(run: StoryRun, files: ProjectFiles): StoryData {
-  const { path, lines, verdict, matchesFile } = run;
+  const { path, lines, ...outcome } = run;
   const texts = lines.map(({ text }) => text);
   const compared = diffLines(files.readLines(path), texts).flatMap(({ oldIndex, newIndex }) => {
     const line = newIndex === null ? undefined : lines[newIndex];
     const recordedLine = oldIndex === null ? null : oldIndex + 1;
     return line === undefined ? [] : [{ ...line, recordedLine }];
   });
-  return { lines: compared, verdict, matchesFile };
+  return { ...outcome, lines: compared };
 }

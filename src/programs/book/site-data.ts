@@ -5,7 +5,7 @@
  * A page that is opened from `file://` cannot fetch, so each piece of data is a script that passes
  * its value to a global callback.
  */
-import type { StoryLine } from './stories/results.ts';
+import type { StoryLine, StoryRun } from './stories/results.ts';
 
 export const DATA_CALLBACK = 'receiveBookData';
 /** The page that lists the source files. The fragment `#src/chain.ts` opens one of them. */
@@ -13,6 +13,7 @@ export const SOURCE_PAGE = 'source.html';
 export const SEARCH_SCRIPT = 'data/search.js';
 export const SOURCE_SCRIPTS = 'data/source/';
 export const STORY_SCRIPTS = 'data/story/';
+export const BREAK_SCRIPTS = 'data/break/';
 /** The URL path that a page polls for `Changes`. Only the local web server provides it. */
 export const CHANGES_ROUTE = 'changes';
 
@@ -34,16 +35,18 @@ export interface ComparedStoryLine extends StoryLine {
   readonly recordedLine: number | null;
 }
 
-/** A run of a story against the current sources, or the reason why it could not run. */
-export type StoryData =
-  | { readonly error: string }
-  | {
-      readonly lines: readonly ComparedStoryLine[];
-      /** The failure message, or null if the run is correct. */
-      readonly verdict: string | null;
-      /** Whether every command printed the output that the story's file records. */
-      readonly matchesFile: boolean;
-    };
+export interface RecordedRun extends Omit<StoryRun, 'path' | 'lines'> {
+  readonly lines: readonly ComparedStoryLine[];
+}
+
+/** A run of a story, or the reason why it could not run. */
+export type StoryData = RecordedRun | { readonly error: string };
+
+/** A source file with the edit of a "Break it" listing, and the run of its story with that edit. */
+export interface BreakData {
+  readonly source: SourceData;
+  readonly run: StoryData;
+}
 
 /** Where a page and its sections have moved. The URLs are relative to the page. */
 export interface Redirects {

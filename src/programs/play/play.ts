@@ -2,11 +2,13 @@
  * `npm run play`: serves the playground (a web page that simulates a Paxos cluster), or writes it
  * to a file.
  */
-import { createServer } from 'node:http';
+import { createServer, type Server } from 'node:http';
 import { Command } from 'commander';
+import { PLAYGROUND_PAGE, SAME_DIRECTORY_BOOK_URL } from '../../learn/playground/site-paths.ts';
 import { parseArguments, runProgram } from '../../shell/program.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
+import { findCheckoutProblem, PROJECT } from '../book/checkout.ts';
 import { warnAboutIgnoredFlags } from '../common/ignored-flags.ts';
 import { addOpenOption, openBrowser } from '../common/open-browser.ts';
 import {
@@ -26,12 +28,11 @@ const PLAYGROUND: OutputKind = {
 
 /** A path that starts with a `#` that was percent-encoded once (%23) or repeatedly (%2523). */
 const ENCODED_FRAGMENT = /^\/%(?:25)*23(.*)$/;
-/** The root path, with or without a query. */
-const PAGE_PATH = /^\/(?:\?.*)?$/;
+const PAGE_PATHS = ['/', `/${PLAYGROUND_PAGE}`];
 const DEFAULT_PORT = 7_270;
 
 const HELP = `
-In a terminal, the page opens in your browser. The browser keeps your progress for each port.
+In a terminal, the page opens in your browser. In a checkout, the book is served with it.
 The page needs no server: the file that --output writes works from the disk, without a network.
 
 Examples:
@@ -58,9 +59,10 @@ await runProgram(async (args) => {
     checkOutput(PLAYGROUND, output);
     warnAboutIgnoredFlags(command, ['--port', '--host'], 'with --output');
   }
-  const page = await buildPlayground(picture, book);
+  const hasBook = output === undefined && findCheckoutProblem() === null;
+  const page = await buildPlayground(picture, book ?? (hasBook ? SAME_DIRECTORY_BOOK_URL : null));
   if (output !== undefined) return writePage(output, page);
-  const url = await serveUntilInterrupted(page, listenOptions);
+  const url = await serveUntilInterrupted(page, hasBook, listenOptions);
   openBrowser(url, command);
 });
 
@@ -71,16 +73,33 @@ function writePage(output: string, page: string): void {
   console.log(printable(`the playground is in ${output}: ${size}${replacedNote}`));
 }
 
+/** Creates the book's server, to pass requests to it. The playground starts faster without it. */
+async function loadBookServer(listenOptions: ListenOptions): Promise<Server> {
+  const { createBookServer } = await import('../book/serve.ts');
+  return createBookServer(PROJECT, listenOptions, (problem) => {
+    console.error(printable(`warning: ${problem}`));
+  });
+}
+
 /** Starts a server that runs until Ctrl-C, and returns the page's URL. */
-async function serveUntilInterrupted(page: string, listenOptions: ListenOptions): Promise<string> {
-  const server = createServer((request, response) => {
+async function serveUntilInterrupted(
+  page: string,
+  hasBook: boolean,
+  listenOptions: ListenOptions,
+): Promise<string> {
+  let bookServer: Promise<Server> | null = null;
+  const server = createServer(async (request, response) => {
     const { url = '' } = request;
     // Chat apps and mail filters may encode a URL's # as %23. Redirect to the real fragment.
     const [, fragment] = ENCODED_FRAGMENT.exec(url) ?? [];
     if (fragment !== undefined) {
       return response.writeHead(302, { location: `/#${fragment}` }).end();
     }
-    const isPage = PAGE_PATH.test(url);
+    const isPage = PAGE_PATHS.includes(url.replace(/\?.*/, ''));
+    if (!isPage && hasBook) {
+      bookServer ??= loadBookServer(listenOptions);
+      return (await bookServer).emit('request', request, response);
+    }
     const isRead = request.method === 'GET' || request.method === 'HEAD';
     const headers = { 'content-type': 'text/html; charset=utf-8', 'cache-control': 'no-store' };
     if (!isPage)

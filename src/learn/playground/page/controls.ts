@@ -4,6 +4,8 @@
  * tutorial. `h(tag, attributes, ...children)` creates an HTML element.
  */
 import { h, type Props } from './dom.ts';
+import { writeStorage } from './storage.ts';
+import { THEME_STORAGE_KEY } from './theme.ts';
 
 /** Creates a button. `key` becomes its `data-key`, used to restore the focus after a render. */
 export function button(
@@ -69,4 +71,5 @@ export function toggleTheme(): void {
   const isDark = matchMedia('(prefers-color-scheme: dark)').matches;
   const theme = root.dataset['theme'] ?? (isDark ? 'dark' : 'light');
   root.dataset['theme'] = theme === 'dark' ? 'light' : 'dark';
+  writeStorage(THEME_STORAGE_KEY, root.dataset['theme']);
 }

@@ -1,5 +1,21 @@
 /// <reference lib="dom" />
-/** Reads and writes `localStorage` and `sessionStorage`. The data never leaves the browser. */
+/**
+ * Reads and writes `localStorage` and `sessionStorage`.
+ *
+ * `npm run book` and `npm run play` serve one site on two ports, but each port has a `localStorage`
+ * of its own. Cookies do not depend on the port, so a page on a port keeps a copy in a cookie.
+ */
+
+const COOKIE_LIFETIME_SECONDS = 365 * 24 * 3_600;
+
+function usesCookie(storageArea: string): boolean {
+  return storageArea === 'localStorage' && Boolean(globalThis.location?.port);
+}
+
+function readCookie(key: string): string | null {
+  const cookie = document.cookie.split('; ').find((entry) => entry.startsWith(`${key}=`));
+  return cookie === undefined ? null : decodeURIComponent(cookie.slice(key.length + 1));
+}
 
 /** Reads the text stored under `key`. Returns '' if there is none. */
 export function readStorage(
@@ -7,7 +23,8 @@ export function readStorage(
   storageArea: 'localStorage' | 'sessionStorage' = 'localStorage',
 ) {
   try {
-    return globalThis[storageArea].getItem(key) ?? '';
+    const shared = usesCookie(storageArea) ? readCookie(key) : null;
+    return shared ?? globalThis[storageArea].getItem(key) ?? '';
   } catch {
     return ''; // the browser denies access to storage
   }
@@ -21,6 +38,10 @@ export function writeStorage(
 ): void {
   try {
     globalThis[storageArea].setItem(key, text);
+    if (!usesCookie(storageArea)) return;
+    const attributes = `path=/; max-age=${COOKIE_LIFETIME_SECONDS}; samesite=strict`;
+    // biome-ignore lint/suspicious/noDocumentCookie: the Cookie Store API needs HTTPS
+    document.cookie = `${key}=${encodeURIComponent(text)}; ${attributes}`;
   } catch {
     // Storage is denied or full. The page works without it.
   }

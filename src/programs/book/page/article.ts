@@ -3,8 +3,7 @@
  * The parts of a documentation page that need a script, such as copy buttons and hyperlinks to
  * source files. `h('tag.class', attributes, ...children)` creates an HTML element.
  */
-import { SOURCE_PAGE } from '../site-data.ts';
-import { h, selectAll, siteUrl } from './dom.ts';
+import { h, selectAll } from './dom.ts';
 
 const FEEDBACK_MS = 1_500;
 
@@ -17,9 +16,13 @@ export function addCopyButtons(): void {
         button.textContent = 'Copy';
       }, FEEDBACK_MS);
     });
-    const wrapper = h('div.copyable');
-    listing.replaceWith(wrapper);
-    wrapper.append(listing, button);
+    const caption = listing.previousElementSibling;
+    if (caption?.localName === 'figcaption' && !listing.matches('.prompt')) caption.append(button);
+    else {
+      const wrapper = h('div.copyable');
+      listing.replaceWith(wrapper);
+      wrapper.append(listing, button);
+    }
   }
 }
 
@@ -34,10 +37,11 @@ async function copyText(element: HTMLElement): Promise<boolean> {
   }
 }
 
-export function linkFileNames(): void {
-  for (const name of selectAll('code[data-path]')) {
+/** Links the inline code that names a source file, or a place in the playground. */
+export function linkNames(): void {
+  for (const name of selectAll('code[data-href]')) {
     if (name.closest('a, summary') !== null) continue;
-    const link = h('a.file', { href: siteUrl(`${SOURCE_PAGE}#${name.dataset['path']}`) });
+    const link = h('a.file', { href: name.dataset['href'] ?? '' });
     name.replaceWith(link);
     link.append(name);
   }

@@ -7,6 +7,8 @@
  * passes its value to a global callback.
  */
 import {
+  BREAK_SCRIPTS,
+  type BreakData,
   DATA_CALLBACK,
   SEARCH_SCRIPT,
   type SearchEntry,
@@ -38,7 +40,16 @@ export function loadSource(path: string): Promise<SourceData | null> {
 
 export async function loadStory(path: string): Promise<StoryData> {
   const story = await load<StoryData>(scriptPathOf(STORY_SCRIPTS, path));
-  return story ?? { error: `${path} cannot be loaded. Is the book’s server still running?` };
+  return story ?? { error: describeLoadFailure(path) };
+}
+
+export async function loadBreak(id: string): Promise<BreakData> {
+  const data = await load<BreakData>(scriptPathOf(BREAK_SCRIPTS, id));
+  return data ?? { source: { rows: [] }, run: { error: describeLoadFailure('The run') } };
+}
+
+export function describeLoadFailure(name: string): string {
+  return `${name} cannot be loaded. Is the book’s server still running?`;
 }
 
 /** Resolves to null if the index cannot be loaded. */

@@ -3,9 +3,10 @@
  * The entry point of the script on every page of the documentation site. It runs in `<head>`,
  * before the first paint.
  */
-import { addCopyButtons, centreDiagrams, indentWrappedLines, linkFileNames } from './article.ts';
+import { addCopyButtons, centreDiagrams, indentWrappedLines, linkNames } from './article.ts';
 import { selectAll, WIDE_WINDOW } from './dom.ts';
 import { followFragment, followRedirects } from './fragment.ts';
+import { continueAfterInventing } from './invent-it.ts';
 import { watchForEdits } from './live.ts';
 import { setUpNavigation } from './navigation.ts';
 import { Pane } from './pane.ts';
@@ -21,7 +22,8 @@ classList.toggle('pane-open', classList.contains('has-code') && WIDE_WINDOW.matc
 
 document.addEventListener('DOMContentLoaded', () => {
   addCopyButtons();
-  linkFileNames();
+  linkNames();
+  continueAfterInventing();
   centreDiagrams();
   indentWrappedLines(selectAll('figure.quotation .line')); // in excerpts of source files
   setUpThemeButton();

@@ -1,16 +1,15 @@
 /// <reference lib="dom" />
 /**
- * The code pane of the documentation site. It shows a source file, and below it the run of a
- * *story* (a scripted simulation).
+ * The code pane of the documentation site. It shows a source file.
  *
  * In a wide window the pane is beside the text, and shows the file of the listing that the reader
  * has scrolled to. In a narrow window it is a sheet over the text, and shows only what the reader
  * selects.
  */
 import { SOURCE_PAGE } from '../site-data.ts';
-import { CodeView } from './code-view.ts';
+import { type CodeRequest, CodeView, type Focus } from './code-view.ts';
 import { closestTo, elementById, hasModifier, selectAll, WIDE_WINDOW } from './dom.ts';
-import { StoryView } from './story-view.ts';
+import { BreakFigure, type LiveFigure, StoryFigure } from './figures.ts';
 
 /** Selects the *targets*: the listings and headings that name a file or a story for the pane. */
 const TARGETS = 'article [data-file], article [data-story]';
@@ -23,14 +22,20 @@ const READING_LINE = 0.55;
 const PIN_DISTANCE_PX = 200;
 /** What the pane shows on a page that quotes no source file. */
 const DEFAULT_FILE = 'server.ts';
-const IS_STATIC_BUILD = document.documentElement.dataset['version'] === undefined;
-const EXERCISE_HINT = IS_STATIC_BUILD
-  ? 'In a checkout, “npm run book” reruns this story whenever you edit the source.'
-  : 'Make the change in your editor and save the file. The story then runs again here.';
+/** A story is loaded when its listing comes this close to the window. */
+const PRELOAD_MARGIN = '50%';
 
 export class Pane {
   readonly #code = new CodeView();
-  readonly #story = new StoryView(this.#code);
+  readonly #figures = new Map<Element, LiveFigure>();
+  readonly #observer = new IntersectionObserver(
+    (entries) => {
+      for (const { target, isIntersecting } of entries) {
+        if (isIntersecting) void this.#figures.get(target)?.update();
+      }
+    },
+    { rootMargin: PRELOAD_MARGIN },
+  );
   readonly #targets = selectAll(TARGETS);
   readonly #toggle = elementById('book-toggle-pane');
   /** The target at the reading line when the pane last followed a scroll or pinned a selection. */
@@ -39,6 +44,14 @@ export class Pane {
   #pinnedAtY: number | null = null;
 
   constructor() {
+    for (const target of this.#targets.filter(({ dataset }) => dataset['story'])) {
+      const Figure = target.dataset['break'] === undefined ? StoryFigure : BreakFigure;
+      const figure = new Figure(target, (code, opensPane) =>
+        this.#showFor(target, code, opensPane),
+      );
+      this.#figures.set(target, figure);
+    }
+    this.#updateFigures();
     this.#toggle.ariaExpanded = String(this.#isOpen);
     this.#toggle.addEventListener('click', () => {
       this.#setOpen(!this.#isOpen);
@@ -58,29 +71,39 @@ export class Pane {
   openFile(location: string): void {
     const [path = '', line] = location.split(':');
     this.#openForReader(null);
-    this.#story.hide();
-    void this.#code.show(path, line ? { kind: 'line', line: Number(line) } : { kind: 'top' });
+    const focus: Focus = line ? { kind: 'line', line: Number(line) } : { kind: 'top' };
+    void this.#code.show({ path, focus });
   }
 
-  /**
-   * Shows a source file that the reader has edited. If the page has an exercise on that file,
-   * reruns the exercise's story. Otherwise reruns the open story, or the one nearest to the reader.
-   */
+  /** Shows a source file that the reader has edited, and reruns the stories in view. */
   showEdit(path: string): void {
-    const visible = this.#visibleTargets();
-    const exercises = visible.filter(({ dataset }) => dataset['file'] === path && dataset['story']);
+    const exercises = this.#visibleTargets().filter(({ dataset }) => {
+      return dataset['file'] === path && dataset['story'];
+    });
     const exercise = nearestToReader(exercises);
-    const nearestStory = nearestToReader(visible.filter(({ dataset }) => dataset['story']));
-    const story = exercise?.dataset['story'] ?? this.#story.path ?? nearestStory?.dataset['story'];
+    exercise?.scrollIntoView({ block: 'nearest' });
     this.#openForReader(exercise);
-    void this.#code.show(path, { kind: 'edits' });
-    if (story !== undefined) void this.#story.show(story);
+    void this.#code.show({ path, focus: { kind: 'edits' } });
+    this.#updateFigures();
   }
 
-  /** Shows the current versions of the file and the story that are open. */
+  /** Shows the current versions of the open file and of the stories in view. */
   reload(): void {
     void this.#code.reload();
-    if (this.#story.path !== null) void this.#story.show(this.#story.path);
+    this.#updateFigures();
+  }
+
+  /** Updates the figures near the window now, and the others when the reader gets there. */
+  #updateFigures(): void {
+    this.#observer.disconnect();
+    for (const target of this.#figures.keys()) this.#observer.observe(target);
+  }
+
+  /** Shows the code that the reader has selected in a figure. */
+  #showFor(target: HTMLElement, code: CodeRequest, opensPane: boolean): void {
+    if (!opensPane && !this.#isOpen) return;
+    this.#openForReader(target);
+    void this.#code.show(code);
   }
 
   get #isOpen(): boolean {
@@ -111,13 +134,15 @@ export class Pane {
   }
 
   #onClick(event: MouseEvent): void {
-    const control = closestTo(event, 'a[href], button[data-line]');
+    // Beside the pane, the whole caption of a quotation works like its link.
+    const quotation = closestTo(event, '.pane-open figure.quotation');
+    const control = closestTo(event, 'a[href], button') ?? quotation?.querySelector('a') ?? null;
     if (control === null || hasModifier(event) || event.shiftKey) return;
     const target = control.closest<HTMLElement>(TARGETS);
     const [, location] = control.getAttribute('href')?.split(`${SOURCE_PAGE}#`) ?? [];
-    if (target !== null && control.matches('[data-show], [data-line]')) {
+    if (target !== null && control.matches('.quotation [data-show], .break-it [data-show]')) {
       this.#openForReader(target);
-      this.#show(target, control.dataset['line']);
+      void this.#show(target);
     } else if (location !== undefined && !location.endsWith('/')) {
       this.openFile(location);
     } else return;
@@ -136,12 +161,11 @@ export class Pane {
 
   #showNearest(): void {
     this.#followed = this.#targetAtReadingLine();
-    if (this.#followed !== null) return this.#show(this.#followed);
+    if (this.#followed !== null) return void this.#show(this.#followed);
     // Above the first listing, the pane shows the beginning of the page's first file.
     const first = this.#targets.find(({ dataset }) => dataset['file'] !== undefined);
     this.#markActive(null);
-    this.#story.hide();
-    void this.#code.show(first?.dataset['file'] ?? DEFAULT_FILE, { kind: 'top' });
+    void this.#code.show({ path: first?.dataset['file'] ?? DEFAULT_FILE, focus: { kind: 'top' } });
   }
 
   /** Returns all targets except those inside a collapsed answer to an exercise. */
@@ -159,23 +183,22 @@ export class Pane {
     return targets.find(isLinked) ?? targets.findLast(isAbove) ?? null;
   }
 
-  #show(target: HTMLElement, selectedLine?: string): void {
-    const { file, story, text = '', name = '' } = target.dataset;
+  async #show(target: HTMLElement): Promise<void> {
     this.#markActive(target);
-    if (file !== undefined && story !== undefined) {
-      // An exercise: the reader must edit the line that contains `text` in the declaration `name`.
-      void this.#story.show(story, EXERCISE_HINT);
-      void this.#code.show(file, { kind: 'exercise', text, name });
-    } else if (story !== undefined) {
-      const quoted = selectAll('[data-line]', target).map(({ dataset }) => dataset['line']);
-      const lines = (selectedLine === undefined ? quoted : [selectedLine]).map(Number);
-      void (lines.length > 0 ? this.#story.showLines(story, lines) : this.#story.show(story));
-    } else if (file !== undefined) {
-      // Each row ends with a newline, which is dropped.
-      const lines = selectAll('.line', target).map((row) => (row.textContent ?? '').slice(0, -1));
-      this.#story.hide();
-      void this.#code.show(file, lines.length > 0 ? { kind: 'quotation', lines } : { kind: 'top' });
+    const figure = this.#figures.get(target);
+    if (figure !== undefined) {
+      await figure.update();
+      const fallback: CodeRequest = {
+        path: this.#code.path ?? DEFAULT_FILE,
+        focus: { kind: 'edits' },
+      };
+      if (target.matches('.active')) await this.#code.show(figure.code ?? fallback);
+      return;
     }
+    // Each row ends with a newline, which is dropped.
+    const lines = selectAll('.line', target).map((row) => (row.textContent ?? '').slice(0, -1));
+    const focus: Focus = lines.length > 0 ? { kind: 'quotation', lines } : { kind: 'top' };
+    await this.#code.show({ path: target.dataset['file'] ?? null, focus });
   }
 
   #markActive(active: HTMLElement | null): void {

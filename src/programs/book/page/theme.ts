@@ -1,15 +1,15 @@
 /// <reference lib="dom" />
 /** The light and dark themes. The page follows the system until the reader chooses one. */
 import { readStorage, writeStorage } from '../../../learn/playground/page/storage.ts';
+import { THEME_STORAGE_KEY } from '../../../learn/playground/page/theme.ts';
 import { elementById } from './dom.ts';
 
-const STORAGE_KEY = 'paxos-book-theme';
 const SYSTEM_IS_DARK = matchMedia('(prefers-color-scheme: dark)');
 
 /** Sets the theme. Call this before the first paint, so that the other theme does not flash. */
 export function applyTheme(): void {
   const systemTheme = SYSTEM_IS_DARK.matches ? 'dark' : 'light';
-  document.documentElement.dataset['theme'] = readStorage(STORAGE_KEY) || systemTheme;
+  document.documentElement.dataset['theme'] = readStorage(THEME_STORAGE_KEY) || systemTheme;
 }
 
 export function setUpThemeButton(): void {
@@ -20,7 +20,7 @@ export function setUpThemeButton(): void {
   };
   button.addEventListener('click', () => {
     dataset['theme'] = dataset['theme'] === 'dark' ? 'light' : 'dark';
-    writeStorage(STORAGE_KEY, dataset['theme']);
+    writeStorage(THEME_STORAGE_KEY, dataset['theme']);
     updateButton();
   });
   SYSTEM_IS_DARK.addEventListener('change', () => {

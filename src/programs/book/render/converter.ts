@@ -6,10 +6,11 @@ import {
   type Inline,
   type Section,
 } from '@asciidoctor/core';
+import { EMBEDDED_PARAMETER } from '../../../learn/playground/site-paths.ts';
 import { attributes, textOf } from './html.ts';
 import { renderImage } from './images.ts';
 import { renderListing } from './listings.ts';
-import type { PageContext } from './page-context.ts';
+import { type PageContext, PLAYGROUND_PLACE } from './page-context.ts';
 
 export class SiteConverter extends Html5Converter {
   readonly #context: PageContext;
@@ -31,6 +32,15 @@ export class SiteConverter extends Html5Converter {
     return renderImage(block, this.#context);
   }
 
+  /** On a screen, the running tour of "Invent it" replaces the block with that role. */
+  override async convert_open(block: Block): Promise<string> {
+    const html = await super.convert_open(block);
+    if (!block.hasRole('invent-it')) return html;
+    const src = this.#context.playgroundUrlOf(EMBEDDED_PARAMETER, '#invent');
+    const frame = attributes({ class: 'invent-it', title: 'Invent it', src });
+    return `<iframe${frame}></iframe><div class="paper-only">${html}</div>`;
+  }
+
   /** If a heading names a source file, the code pane opens that file when the reader gets there. */
   override async convert_section(section: Section): Promise<string> {
     const title = section.title ?? '';
@@ -49,7 +59,12 @@ export class SiteConverter extends Html5Converter {
     return `<div class="scrolls table" tabindex="0">${html}</div>`;
   }
 
-  override convert_inline_anchor(anchor: Inline): Promise<string> {
+  override async convert_inline_anchor(anchor: Inline): Promise<string> {
+    const [place] = PLAYGROUND_PLACE.exec(anchor.target ?? '') ?? [];
+    if (place !== undefined && anchor.target?.endsWith(`.adoc${place}`)) {
+      this.#context.urlOf(anchor.target.slice(0, -place.length)); // GitHub opens that page
+      return `<a${attributes(this.#context.linkToPlayground(place))}>${anchor.text}</a>`;
+    }
     if (anchor.target !== null && (anchor.type === 'link' || anchor.type === 'xref')) {
       // Asciidoctor has already given a cross reference to another page the suffix `.html`.
       const isXref = anchor.type === 'xref';
@@ -65,15 +80,20 @@ export class SiteConverter extends Html5Converter {
   }
 
   /**
-   * Marks the name of a source file. The page's script turns the name into a hyperlink, unless it
-   * is already inside one.
+   * Marks the name of a source file, or a place in the playground. The page's script turns it into
+   * a hyperlink, unless it is already inside one.
    */
   override async convert_inline_quoted(quoted: Inline): Promise<string> {
     const code = quoted.type === 'monospaced' ? (quoted.text ?? '') : '';
     // A line must not break after the dashes of a flag.
     if (code.startsWith('--')) quoted.text = code.replace(/^--\w+/, '<span class="flag">$&</span>');
+    if (PLAYGROUND_PLACE.exec(code)?.[0] === code) {
+      const { id, href } = this.#context.linkToPlayground(code);
+      return `<code${attributes({ id, 'data-href': href })}>${code}</code>`;
+    }
     const path = this.#context.findSource(code);
     if (path === null) return super.convert_inline_quoted(quoted);
-    return `<code${attributes({ id: quoted.id, 'data-path': path })}>${quoted.text}</code>`;
+    const href = this.#context.sourceUrlOf(path);
+    return `<code${attributes({ id: quoted.id, 'data-href': href })}>${quoted.text}</code>`;
   }
 }

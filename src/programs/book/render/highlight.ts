@@ -1,4 +1,5 @@
 /** Syntax highlighting with Shiki. Tokens get classes, which the style sheet colours per theme. */
+import { posix } from 'node:path';
 import type { HighlighterCore, ThemedToken } from 'shiki/core';
 import { escapeHtml } from './html.ts';
 
@@ -30,6 +31,19 @@ const THEME_NAME = 'classes';
 
 /** Shiki is loaded on first use, so that a page without code does not wait for it. */
 let highlighter: Promise<HighlighterCore> | null = null;
+
+/** The first version of each file that was highlighted. Many listings quote the same file. */
+const highlightedFiles = new Map<string, { text: string; html: Promise<string[]> }>();
+
+/** Returns the HTML of each line of a file. */
+export function highlightFile(path: string, lines: readonly string[]): Promise<string[]> {
+  const text = lines.join('\n');
+  const cached = highlightedFiles.get(path);
+  if (cached?.text === text) return cached.html;
+  const html = highlight(lines, posix.extname(path).slice(1));
+  if (cached === undefined) highlightedFiles.set(path, { text, html });
+  return html;
+}
 
 /** Returns the HTML of each line. `language` is a language name or a file extension. */
 export async function highlight(lines: readonly string[], language: string): Promise<string[]> {

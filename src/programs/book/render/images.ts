@@ -3,6 +3,8 @@ import type { Block } from '@asciidoctor/core';
 import { attributes, textOf } from './html.ts';
 import type { PageContext } from './page-context.ts';
 
+/** The folder of the diagrams of story excerpts. On a screen, the stage takes their place. */
+const STORY_FIGURES = 'test/figures/';
 /** The offsets of the image's size in a PNG file, within its IHDR chunk. */
 const PNG_WIDTH_OFFSET = 16;
 const PNG_HEIGHT_OFFSET = 20;
@@ -12,9 +14,10 @@ export function renderImage(block: Block, context: PageContext): string {
   const alt = textOf(block.getAlt());
   const path = context.resolve(target);
   const darkPath = path.replace(/-light(\.\w+)$/, '-dark$1');
+  const loading = path.startsWith(STORY_FIGURES) ? null : 'lazy'; // a hidden image must print
   const renderVariant = (file: string, themeClass: string | null) => {
     const src = context.imageUrlOf(file);
-    const imageAttributes = attributes({ src, alt, loading: 'lazy', ...readSize(file, context) });
+    const imageAttributes = attributes({ src, alt, loading, ...readSize(file, context) });
     return `<a${attributes({ href: src, class: themeClass })}><img${imageAttributes}></a>`;
   };
   let images: string;
@@ -22,7 +25,8 @@ export function renderImage(block: Block, context: PageContext): string {
   else if (darkPath === path || !context.files.has(darkPath)) images = renderVariant(path, null);
   else images = renderVariant(path, 'light-only') + renderVariant(darkPath, 'dark-only');
   const caption = block.hasTitle() ? `<figcaption>${block.title}</figcaption>` : '';
-  const figureClass = path.endsWith('.svg') ? 'picture diagram' : 'picture';
+  const kind = path.endsWith('.svg') ? 'picture diagram' : 'picture';
+  const figureClass = path.startsWith(STORY_FIGURES) ? `${kind} paper-only` : kind;
   const figureAttributes = attributes({ id: block.id, class: figureClass });
   return `<figure${figureAttributes}><div class="scrolls">${images}</div>${caption}</figure>`;
 }

@@ -149,26 +149,13 @@ function renderNeighbours(root: string, { navigation, path }: LayoutOptions): st
   return `<nav class="neighbours" aria-label="Previous and next chapter">${links.join('')}</nav>`;
 }
 
-/**
- * The side pane. It shows a source file, and lets the reader step through a story. `book-frames`
- * holds the call stack, and `book-verdict` says whether the story printed its recorded output.
- */
+/** The side pane, which shows a source file. */
 const PANE = `<aside id="book-pane" aria-label="Source code">
 <div class="bar">
 <span id="book-file"></span><span id="book-file-note" class="hint"></span>
 <button type="button" id="book-close-pane" aria-label="Close the code pane">${CLOSE_ICON}</button>
 </div>
 <div id="book-code" tabindex="0" role="group" aria-label="Lines of the file"></div>
-<div id="book-story" hidden>
-<div id="book-frames" aria-live="polite"></div>
-<div class="bar">
-<span id="book-story-name"></span>
-<button type="button" id="book-back" aria-keyshortcuts="ArrowLeft">Back</button>
-<button type="button" id="book-step" aria-keyshortcuts="ArrowRight">Step</button>
-</div>
-<div id="book-story-lines" tabindex="0" role="group" aria-label="Lines of the story"></div>
-<div id="book-verdict" role="status" tabindex="0"></div>
-</div>
 </aside>`;
 
 const SEARCH_DIALOG = `<dialog id="book-search" aria-label="Search">

@@ -6,11 +6,11 @@
  * The `data-` attributes tell the page's script what to show in the code pane beside the text. A
  * click on a link with `data-show` opens its listing there.
  */
-import { posix } from 'node:path';
 import type { Block } from '@asciidoctor/core';
+import { applyBreak } from '../break-it.ts';
 import { isStory } from '../project-files.ts';
 import { locateQuotation } from '../quotation.ts';
-import { highlight } from './highlight.ts';
+import { highlight, highlightFile } from './highlight.ts';
 import { attributes, escapeHtml, textOf } from './html.ts';
 import type { PageContext } from './page-context.ts';
 
@@ -20,8 +20,9 @@ const PROJECT_PATH = /^(?:src|test)\/\S+\.\w+$/;
 const OUTPUT_BOUNDARY = /^(?:----)?$/;
 /** Captures a shell command: a line after `$ `, with its backslash continuations. */
 const SHELL_COMMAND = /^\$ ((?:.*\\\n)*.*)\n/m;
-const CODE_SPAN = /<code[^>]*>(.*?)<\/code>/g;
 const FLAG = /(?<= )--?[\w-]+/g;
+/** Matches a removed or added line in the verdict on a story. */
+const VERDICT_DIFF = /^ {4}[-+] /;
 const TIMESTAMP = /^\d\d:\d\d\.\d{3}/;
 
 /** The parts of a listing's `<figure>`. A `quotation` is an excerpt of a source file. */
@@ -30,12 +31,12 @@ interface Figure {
   readonly caption: string;
   readonly body: string;
   /** The figure's `data-` attributes. */
-  readonly data?: Readonly<Record<string, string | undefined>>;
+  readonly data?: Readonly<Record<string, string | number>>;
 }
 
 export async function renderListing(block: Block, context: PageContext): Promise<string> {
   const { kind, caption, body, data } = await describeListing(block, context);
-  if (kind !== 'plain') context.hasCode = true; // the page needs the code pane
+  if (kind === 'quotation' || kind === 'break-it') context.hasCode = true;
   const figure = attributes({ id: block.id, class: `listing ${kind}`, ...data });
   return `<figure${figure}>${caption && `<figcaption>${caption}</figcaption>`}${body}</figure>`;
 }
@@ -53,11 +54,15 @@ async function describeListing(block: Block, context: PageContext): Promise<Figu
   if (PROJECT_PATH.test(title) && !context.files.has(title)) {
     context.problems.add(`a listing quotes ${title}, which does not exist`);
   }
-  if (title.startsWith('Break it:')) return describeBreakIt(caption, lines, context);
+  if (title.startsWith('Break it:')) return describeBreakIt(block, context);
   if (language === 'console') return { kind: 'plain', caption, body: renderConsole(lines) };
   const isText = language === 'text';
-  const html = isText ? lines.map(renderOutputLine) : await highlight(lines, language);
-  const body = `<pre tabindex="0" data-copy><code>${html.join('\n')}</code></pre>`;
+  const isOutput = isText || language === 'diff';
+  const html = isOutput
+    ? lines.map(isText ? renderOutputLine : renderDiffLine)
+    : await highlight(lines, language);
+  const copy = isOutput && caption === '' ? '' : ' data-copy';
+  const body = `<pre tabindex="0"${copy}><code>${html.join('\n')}</code></pre>`;
   return { kind: 'plain', caption, body };
 }
 
@@ -79,25 +84,22 @@ async function describeQuotation(
   lines: readonly string[],
   context: PageContext,
 ): Promise<Figure> {
-  const numbers = findLineNumbers(path, lines, context).filter((number) => number !== null);
+  const lineNumbers = findLineNumbers(path, lines, context);
+  const numbers = lineNumbers.filter((number) => number !== null);
   const [first, last] = [numbers[0], numbers.at(-1)];
   const range = first === last ? `line ${first}` : `lines ${first}–${last}`;
   const link = `<a href="${context.sourceUrlOf(path)}" data-show>${escapeHtml(path)}</a>`;
-  const html = await highlightExcerpt(lines, posix.extname(path).slice(1));
-  const rows = html.map((line) => `<span class="line">${line}\n</span>`);
+  // Only the whole file shows whether a line is in a class, a comment or a string.
+  const html = await highlightFile(path, context.files.readLines(path));
+  const rows = lines.map((line, index) => {
+    return `<span class="line">${html[(lineNumbers[index] ?? 0) - 1] ?? escapeHtml(line)}\n</span>`;
+  });
   return {
     kind: 'quotation',
     caption: first === undefined ? link : `${link}<span class="hint">${range}</span>`,
     body: `<pre class="wrapped" data-copy><code>${rows.join('')}</code></pre>`,
     data: { 'data-file': path },
   };
-}
-
-/** Highlights lines that may begin in the middle of a block comment. */
-async function highlightExcerpt(lines: readonly string[], language: string): Promise<string[]> {
-  const isInComment = language === 'ts' && /^ *\* /.test(lines[0] ?? '');
-  if (!isInComment) return highlight(lines, language);
-  return (await highlight(['/*', ...lines], language)).slice(1);
 }
 
 function describeStory(path: string, lines: readonly string[], context: PageContext): Figure {
@@ -116,7 +118,7 @@ function describeStory(path: string, lines: readonly string[], context: PageCont
   const link = `<a href="${context.sourceUrlOf(path)}" data-show>${escapeHtml(path)}</a>`;
   return {
     kind: 'story',
-    caption: `${link}<span class="hint">Select a line to see its code</span>`,
+    caption: link,
     body: `<pre class="wrapped"><code>${rows.join('')}</code></pre>`,
     data: { 'data-story': path },
   };
@@ -131,41 +133,44 @@ function isOutputLine(storyLines: readonly string[], index: number): boolean {
 }
 
 /**
- * Describes a "Break it" listing. Its commands name the story to run, and the file that Git
- * restores afterwards. Its caption names the edit, as in "Break it: in `FUNCTION`, change `CODE` to
- * …". The function is optional.
+ * Describes a "Break it" listing. Its title names the edit. Its commands name the story to run, and
+ * the file that Git restores afterwards.
  */
-function describeBreakIt(caption: string, lines: readonly string[], context: PageContext): Figure {
-  const commands = lines.filter((line) => line.startsWith('$ '));
+async function describeBreakIt(block: Block, context: PageContext): Promise<Figure> {
+  const caption = block.title ?? '';
+  const title: string = block.getAttribute('title');
+  const { files, breaks, problems } = context;
+  const commands = block.lines.filter((line) => line.startsWith('$ '));
   const paths = commands.flatMap((line) => line.split(' '));
-  const story = paths.find((path) => isStory(path) && context.files.has(path));
-  const file = paths.findLast((path) => path.endsWith('.ts') && context.files.has(path));
-  const body = renderConsole(lines);
-  if (story === undefined || file === undefined) {
-    context.problems.add(
-      `the listing "${textOf(caption)}" is incomplete: its commands must name ` +
-        'an existing story to run and an existing source file to restore',
-    );
+  const story = paths.find((path) => isStory(path) && files.has(path));
+  const file = paths.findLast((path) => path.endsWith('.ts') && files.has(path));
+  const body = renderConsole(block.lines);
+  try {
+    if (story === undefined || file === undefined) {
+      throw new Error('its commands must name a story to run and a source file to restore');
+    }
+    const original = await files.readOriginalLines(file);
+    const edited = applyBreak(original.join('\n'), title).split('\n');
+    const editedLine = original.findIndex((line, index) => line !== edited[index]) + 1;
+    const id = `${context.path}/${breaks.length + 1}`;
+    breaks.push({ id, file, story, title });
+    context.stories.add(story);
+    const link = `<a href="${context.sourceUrlOf(file)}" data-show>${escapeHtml(file)}</a>`;
+    return {
+      kind: 'break-it',
+      caption: `<span>${caption.replace('Break it:', '<strong>$&</strong>')} ${link}</span>`,
+      body: `<details><summary>Or do it in your editor</summary>${body}</details>`,
+      data: {
+        'data-file': file,
+        'data-story': story,
+        'data-break': id,
+        'data-edited-line': editedLine,
+      },
+    };
+  } catch (error) {
+    problems.add(`the listing "${textOf(caption)}" is invalid: ${(error as Error).message}`);
     return { kind: 'plain', caption, body };
   }
-  context.stories.add(story);
-  const spans = [...caption.matchAll(CODE_SPAN)].map(([span]) => textOf(span));
-  const [functionName, codeToChange] = caption.startsWith('Break it: in <code')
-    ? spans
-    : ['', ...spans];
-  const link = `<a href="${context.sourceUrlOf(file)}" data-show>${escapeHtml(file)}</a>`;
-  const task = caption.replace('Break it:', '<strong>Break it:</strong>');
-  return {
-    kind: 'break-it',
-    caption: `<span>${task}</span>${link}`,
-    body,
-    data: {
-      'data-file': file,
-      'data-story': story,
-      'data-name': functionName,
-      'data-text': codeToChange,
-    },
-  };
 }
 
 /** Renders a terminal session. Each command is a block of its own, so that it can be copied. */
@@ -192,7 +197,13 @@ function renderCommand(command: string): string {
  */
 function renderOutputLine(line: string): string {
   if (line.startsWith('✗')) return `<span class="violation">${escapeHtml(line)}</span>`;
+  if (VERDICT_DIFF.test(line)) return renderDiffLine(line);
   return escapeHtml(line)
     .replace(TIMESTAMP, '<span class="time">$&</span>')
     .replace(/★.*/, '<span class="chosen">$&</span>');
+}
+
+function renderDiffLine(line: string): string {
+  const kind = { '+': 'added', '-': 'removed' }[line.trimStart().charAt(0)];
+  return kind === undefined ? escapeHtml(line) : `<span class="${kind}">${escapeHtml(line)}</span>`;
 }

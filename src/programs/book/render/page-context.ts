@@ -3,12 +3,20 @@
  * the build and its checks.
  */
 import { posix } from 'node:path';
-import { sitePathOf } from '../../../learn/playground/site-paths.ts';
+import {
+  PLAYGROUND_PAGE,
+  RETURN_PARAMETER,
+  sitePathOf,
+} from '../../../learn/playground/site-paths.ts';
+import type { Break } from '../break-it.ts';
 import { isImage, isPage, type ProjectFiles } from '../project-files.ts';
 import { SOURCE_PAGE } from '../site-data.ts';
 import { relativeUrl } from './html.ts';
 
 const ABSOLUTE_URL = /^(?:[a-z]+:|\/\/)/i;
+/** Matches the fragment of a place in the playground, such as `#lesson=orphan`. */
+export const PLAYGROUND_PLACE =
+  /#(?:(?:lesson|exercise|goal|break|at|invent)=[\w,:/-]+|play|free)$/;
 const FILE_NAME = /^[\w./-]+\.\w+$/;
 
 export class PageContext {
@@ -21,12 +29,12 @@ export class PageContext {
   readonly sources = new Set<string>();
   readonly stories = new Set<string>();
   readonly images = new Set<string>();
+  readonly breaks: Break[] = [];
+  /** The ids of the links to the playground, in order. */
+  readonly #playgroundLinkIds: string[] = [];
   /** Dead links, code excerpts that no longer match their source files, and markup errors. */
   readonly problems = new Set<string>();
-  /**
-   * Whether the page has a listing for the code pane beside the text: an excerpt of a source file,
-   * a story, or an exercise that asks the reader to break the code and run a story.
-   */
+  /** Whether the page quotes or breaks source code, and so starts with the code pane open. */
   hasCode = false;
 
   constructor(files: ProjectFiles, path: string) {
@@ -64,6 +72,23 @@ export class PageContext {
   sourceUrlOf(path: string, line?: string): string {
     this.sources.add(path);
     return `${this.#siteUrlOf(SOURCE_PAGE)}#${path}${line === undefined ? '' : `:${line}`}`;
+  }
+
+  /** Returns a link that opens the playground at a fragment, with a way back to that link. */
+  linkToPlayground(fragment: string): { readonly id: string; readonly href: string } {
+    const name = `to${fragment.replaceAll(/\W+/g, '-')}`;
+    const id = this.#playgroundLinkIds.includes(name)
+      ? `${name}-${this.#playgroundLinkIds.length}`
+      : name;
+    this.#playgroundLinkIds.push(id);
+    return {
+      id,
+      href: this.playgroundUrlOf(`${RETURN_PARAMETER}=${sitePathOf(this.path)}%23${id}`, fragment),
+    };
+  }
+
+  playgroundUrlOf(query: string, fragment: string): string {
+    return `${this.#siteUrlOf(PLAYGROUND_PAGE)}?${query}${fragment}`;
   }
 
   imageUrlOf(path: string): string {

@@ -9,8 +9,9 @@
  * setter in `recorder.ts`, which records the return. No line moves, so the source map's line
  * numbers stay valid.
  */
-import { type BuildFailure, build, type Message } from 'esbuild';
-import type { WorkerBundle } from './job.ts';
+import { basename, join } from 'node:path';
+import { type BuildFailure, build, type Message, type Plugin } from 'esbuild';
+import type { EditedFile, WorkerBundle } from './job.ts';
 import { fileOfEachLine, withoutStrings } from './outline.ts';
 import { isProtocolFile, ROLES_FILE, RUNNER_DIRECTORY } from './source-files.ts';
 
@@ -25,15 +26,28 @@ const UP_TO_RETURN = /^\s*(?:.*(?:\)|else) )?return(?=[ ;])/;
  */
 export async function buildScripts(
   root: string,
+  edited: EditedFile | null,
 ): Promise<{ readonly supervisor: string; readonly bundle: WorkerBundle }> {
   const [supervisor, worker] = await Promise.all([
-    compile(root, 'supervisor.ts'),
-    compile(root, 'worker.ts'),
+    compile(root, 'supervisor.ts', []),
+    compile(root, 'worker.ts', edited === null ? [] : [substitute(root, edited)]),
   ]);
   return { supervisor: supervisor.code, bundle: { ...worker, code: instrument(worker.code) } };
 }
 
-async function compile(root: string, entryPoint: string): Promise<WorkerBundle> {
+function substitute(root: string, { path, text }: EditedFile): Plugin {
+  // The filter spares the other files the slow call into this process.
+  const filter = new RegExp(`${basename(path)}$`);
+  return {
+    name: 'edited file',
+    setup: ({ onLoad }) =>
+      onLoad({ filter }, (file) => {
+        return file.path === join(root, path) ? { contents: text, loader: 'ts' } : null;
+      }),
+  };
+}
+
+async function compile(root: string, entryPoint: string, plugins: Plugin[]): Promise<WorkerBundle> {
   try {
     const { outputFiles } = await build({
       absWorkingDir: root,
@@ -51,6 +65,7 @@ async function compile(root: string, entryPoint: string): Promise<WorkerBundle> 
       sourcemap: 'external',
       sourcesContent: false,
       logLevel: 'silent',
+      plugins,
     });
     const textOf = (suffix: string) =>
       outputFiles.find(({ path }) => path.endsWith(suffix))?.text ?? '';

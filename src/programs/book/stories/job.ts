@@ -10,6 +10,12 @@ export interface StoryFile {
   readonly text: string;
 }
 
+/** The text of a source file, to use in place of the file on disk. */
+export interface EditedFile {
+  readonly path: string;
+  readonly text: string;
+}
+
 /** The script of the worker thread, which contains the simulator and the protocol. */
 export interface WorkerBundle {
   readonly code: string;

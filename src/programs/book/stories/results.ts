@@ -2,6 +2,7 @@
  * The results of running stories (scripted simulations) for the documentation site. They are plain
  * data, and can be sent as JSON.
  */
+import type { Scene, SceneMessage } from '../../../learn/playground/scene.ts';
 
 /** A line of source code. */
 export interface CodeLocation {
@@ -13,6 +14,21 @@ export interface CodeLocation {
   readonly name: string;
 }
 
+/** A scene in a form that JSON can hold. */
+export interface RecordedScene extends Omit<Scene, 'owners'> {
+  readonly owners: readonly (readonly [value: string, uid: string])[];
+}
+
+/** What the stage shows at a line of output. */
+export interface Picture {
+  /** The index in `StoryRun.scenes`. */
+  readonly sceneIndex: number;
+  /** The server that printed the line, or null for a note of the story. */
+  readonly uid: string | null;
+  /** The message that the line is about, or null. */
+  readonly message: SceneMessage | null;
+}
+
 /** A line of a story. */
 export interface StoryLine {
   readonly text: string;
@@ -20,6 +36,7 @@ export interface StoryLine {
   readonly kind: 'comment' | 'command' | 'separator' | 'output';
   /** The source line that caused this output, then its callers. Empty if that line is unknown. */
   readonly frames: CodeLocation[];
+  readonly picture?: Picture | undefined;
 }
 
 /** One story, with the output that the current source code produces for it. */
@@ -27,6 +44,9 @@ export interface StoryRun {
   readonly path: string;
   /** If a command fails, the lines end with that command. */
   readonly lines: StoryLine[];
+  readonly scenes: readonly RecordedScene[];
+  /** What went wrong, and the index of the line that shows it. Null if that is not known. */
+  readonly consequence: { readonly sentence: string; readonly lineIndex: number } | null;
   /**
    * The failure message that `npm run story` would print, or null if the story passed. It reports a
    * violated invariant, a failed command, or output that differs from the output recorded in the

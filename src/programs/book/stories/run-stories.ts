@@ -14,7 +14,7 @@ import { readFile, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describeError } from '../../../shell/runtime/failure.ts';
 import { buildScripts } from './bundle.ts';
-import type { StoryFile, StoryJob } from './job.ts';
+import type { EditedFile, StoryFile, StoryJob } from './job.ts';
 import type { StoryResults } from './results.ts';
 
 export type { CodeLocation, StoryLine, StoryResults, StoryRun } from './results.ts';
@@ -22,20 +22,25 @@ export type { CodeLocation, StoryLine, StoryResults, StoryRun } from './results.
 const PROJECT = join(import.meta.dirname, '..', '..', '..', '..');
 const MAX_COMMAND_MS = 3_000;
 
+export interface RunOptions {
+  /** The CPU time after which a command counts as an endless loop. */
+  readonly maxCommandMs?: number | undefined;
+  readonly edited?: EditedFile | null;
+}
+
 /**
  * Runs the stories at `paths`, which are relative to `root`, with the sources below `root`. Never
- * rejects: a missing file, a syntax error or an endless loop gives a user-facing `error`. A
- * command that takes `maxCommandMs` of CPU time counts as an endless loop.
+ * rejects: a missing file, a syntax error or an endless loop gives a user-facing `error`.
  */
 export async function runStories(
   paths: readonly string[],
   root: string = PROJECT,
-  maxCommandMs: number = MAX_COMMAND_MS,
+  { maxCommandMs = MAX_COMMAND_MS, edited = null }: RunOptions = {},
 ): Promise<StoryResults> {
   if (paths.length === 0) return { runs: [] };
   try {
     const stories = await Promise.all(paths.map((path) => readStory(path, root)));
-    const { supervisor, bundle } = await buildScripts(await realpath(root));
+    const { supervisor, bundle } = await buildScripts(await realpath(root), edited);
     return await runInChildProcess(supervisor, { stories, bundle, maxCommandMs });
   } catch (error) {
     return { error: error instanceof Error ? error.message : String(error) };

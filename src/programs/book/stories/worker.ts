@@ -7,6 +7,7 @@ import '../../../exports/hook-aliases.ts'; // keeps the method names of earlier 
 import { parentPort, workerData } from 'node:worker_threads';
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
 import { parseScript } from '../../../learn/playground/script.ts';
+import { type Consequence, findConsequence } from '../../../learn/simulation/story/consequence.ts';
 import {
   executeStory,
   type Line,
@@ -20,6 +21,7 @@ import { BundleOutline } from './outline.ts';
 import { OutputStacks } from './output-stacks.ts';
 import { startRecording } from './recorder.ts';
 import type { StoryLine, StoryRun } from './results.ts';
+import { recordScenes } from './scenes.ts';
 
 const { stories, bundle } = workerData as StoryJob;
 /** Maps positions in the bundle to source files and functions. */
@@ -48,18 +50,32 @@ function runStory({ path, text }: StoryFile): StoryRun {
     outputs.push(output);
     return output;
   };
-  const outcome = runAndCheck(story);
+  const { consequence, ...outcome } = runAndCheck(story);
   const outputStacks = new OutputStacks(events, causeFinder);
-  const toStoryLines = (line: Line): StoryLine[] => {
-    const callStack = outputStacks.stackOf(line);
-    return line.text.split('\n').map((text) => ({ text, kind: 'output', frames: callStack }));
-  };
-  const outputsWithStacks = outputs.map((output) => output.flatMap(toStoryLines));
-  return { path, lines: mergeOutputs(story, outputsWithStacks), ...outcome };
+  const outputsWithStacks = outputs.map((output) => {
+    return output.map((line) => ({ text: line.text, frames: outputStacks.stackOf(line) }));
+  });
+  const { scenes, pictures } = recordScenes(story, outputs.length);
+  const outputLines = outputsWithStacks.map((output, stepIndex) =>
+    output.flatMap(({ text, frames }, index) => {
+      const picture = pictures[stepIndex]?.[index];
+      return text.split('\n').map((text): StoryLine => ({ text, kind: 'output', frames, picture }));
+    }),
+  );
+  const lines = mergeOutputs(story, outputLines);
+  if (consequence === null) return { path, lines, scenes, consequence, ...outcome };
+  const { sentence, at } = consequence;
+  const line = outputLines[at.stepIndex]?.find(({ text }) => text === at.text);
+  const lineIndex = line === undefined ? -1 : lines.indexOf(line);
+  return { path, lines, scenes, consequence: { sentence, lineIndex }, ...outcome };
 }
 
-/** Runs a story as `npm run story` does. The `verdict` is its failure message, or null. */
-function runAndCheck(story: string): Pick<StoryRun, 'verdict' | 'matchesFile'> {
+interface Outcome extends Pick<StoryRun, 'verdict' | 'matchesFile'> {
+  readonly consequence: Consequence | null;
+}
+
+/** Runs a story as `npm run story` does. */
+function runAndCheck(story: string): Outcome {
   try {
     parseScript(story); // throws a clear error if the text is not a story
     const result = executeStory(story);
@@ -67,9 +83,11 @@ function runAndCheck(story: string): Pick<StoryRun, 'verdict' | 'matchesFile'> {
     return {
       verdict: lines.length === 0 ? null : lines.join('\n'),
       matchesFile: matchesRecordedOutput(result),
+      consequence: lines.length === 0 ? null : findConsequence(result.steps),
     };
   } catch (error) {
-    return { verdict: error instanceof Error ? error.message : String(error), matchesFile: false };
+    const verdict = error instanceof Error ? error.message : String(error);
+    return { verdict, matchesFile: false, consequence: null };
   }
 }
 

@@ -1,0 +1,65 @@
+/// <reference lib="dom" />
+/** The playground's stage, inside a page of the book. A shadow root keeps their styles apart. */
+import { MessageAnimator } from '../../../learn/playground/page/message-animator.ts';
+import { drawStage } from '../../../learn/playground/page/stage-view.ts';
+import type { Scene } from '../../../learn/playground/scene.ts';
+import { colourDeclarations, STAGE_STYLE } from '../../../learn/playground/stage-style.ts';
+import type { Picture, RecordedScene } from '../stories/results.ts';
+import { h } from './dom.ts';
+
+const STYLE = new CSSStyleSheet();
+STYLE.replaceSync(`
+* { box-sizing: border-box; }
+.picture { position: relative; height: 100%; overflow: hidden; background: var(--panel);
+  color: var(--ink); font-size: 0.8125rem; line-height: 1.4; }
+.current { outline: 2px solid var(--hue); }
+${STAGE_STYLE}`);
+
+const COLOURS = new CSSStyleSheet();
+COLOURS.replaceSync(`
+.stage { ${colourDeclarations('light')} }
+[data-theme=dark] .stage { ${colourDeclarations('dark')} }`);
+document.adoptedStyleSheets.push(COLOURS);
+
+export class Stage {
+  readonly element = h('div.stage', { role: 'group', 'aria-label': 'The servers at this line' });
+  readonly #picture = h('div.picture');
+  readonly #animator = new MessageAnimator(this.#picture);
+  #scene: Scene | null = null;
+  #currentUid = '';
+
+  constructor() {
+    const root = this.element.attachShadow({ mode: 'open' });
+    root.adoptedStyleSheets = [STYLE];
+    root.append(this.#picture);
+    new ResizeObserver(() => this.#draw()).observe(this.element);
+  }
+
+  /** Shows a scene, with the picture's message in full, and its server outlined. */
+  show(recorded: RecordedScene, { message, uid }: Picture): void {
+    const others = recorded.messages.filter(({ name }) => name !== message?.name);
+    this.#scene = {
+      ...recorded,
+      // Who is master matters more here than the master's round, which its card shows anyway.
+      servers: recorded.servers.map((server) => {
+        const isMaster = server.role === 'master' && server.condition === 'running';
+        return isMaster ? { ...server, headline: 'is master' } : server;
+      }),
+      owners: new Map(recorded.owners),
+      messages: message === null ? others : [...others, message],
+      next: message?.name ?? null,
+      enough: '', // the text may not have introduced quorums yet
+      alarm: null, // the lines below the stage report violations
+    };
+    this.#currentUid = uid ?? '';
+    this.#draw();
+    this.#animator.animateSend();
+  }
+
+  #draw(): void {
+    if (this.#scene === null || this.element.clientWidth === 0) return;
+    drawStage(this.#picture, this.#scene);
+    const card = this.#picture.querySelector(`[data-server="${CSS.escape(this.#currentUid)}"]`);
+    card?.classList.add('current');
+  }
+}
