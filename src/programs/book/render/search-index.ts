@@ -96,6 +96,7 @@ async function readText(block: AbstractBlock): Promise<string> {
   const title = textOf(block.title ?? '');
   // A collapsible block hides the answer to an exercise, which a search must not reveal.
   if (block.hasOption('collapsible')) return title;
+  if (block.hasRole('invent-it')) return ''; // its text is only for GitHub and paper
   if (block.context === 'table') {
     const cells = bodyRowsOf(block).flat();
     return [title, ...cells.map((cell) => textOf(cell.text ?? ''))].join(' ');
