@@ -1,7 +1,7 @@
 /**
  * Limits the connections of an HTTP server, so that clients cannot use up the file descriptors of
- * the process. Without a free descriptor the server could not open its journal (write-ahead log),
- * and would have to stop.
+ * the process. Without a free descriptor the server could not open its journal, and would have to
+ * stop.
  *
  * Node's own `maxConnections` closes an excess connection without an answer. This class sends 503.
  */

@@ -1,6 +1,6 @@
 /**
- * Detects dead (half-open) TCP connections of *watchers*, the clients with an open `/watch` stream.
- * A connection dies like this when, for example, a phone leaves its Wi-Fi.
+ * Detects dead (half-open) TCP connections of watchers. A connection dies like this when, for
+ * example, a phone leaves its Wi-Fi.
  *
  * The server only writes to a watcher, and writes to a dead connection appear to succeed. The
  * kernel retransmits them for up to half an hour before it reports an error. On Linux,

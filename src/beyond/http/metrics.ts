@@ -19,10 +19,7 @@ export function formatMetrics(
   requestsInFlight: number,
 ): string {
   const { instanceNumber, master, leaseLeftMs, uptimeMs, hasLeases } = status;
-  // The master's term is the period for which the same server has been master.
   const { reign, waiting, log } = status;
-  const termDurationMs = reign?.forMs ?? 0;
-  const termStartInstance = reign?.since ?? 0;
   const { usedBytes = 0, allowedBytes = 0 } = log ?? {};
   const isMaster = hasLeases && leaseLeftMs > 0 ? 1 : 0;
   const gauges: readonly (readonly [name: string, help: string, value: number])[] = [
@@ -42,12 +39,12 @@ export function formatMetrics(
     [
       'paxos_master_seconds',
       'Seconds for which this server has known the same master.',
-      termDurationMs / 1_000,
+      (reign?.forMs ?? 0) / 1_000,
     ],
     [
       'paxos_master_since_instance',
       'The instance in which the current master took over, or 0 if unknown.',
-      termStartInstance,
+      reign?.since ?? 0,
     ],
     ['paxos_waiting', 'Values and reads that wait for an instance.', waiting],
     ['paxos_store_used_bytes', 'Estimated memory of the keys and values.', usedBytes],
