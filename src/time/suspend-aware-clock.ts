@@ -4,10 +4,10 @@ import type { Clock } from '../environment.ts';
 const JITTER_MS = 2;
 
 /**
- * A suspend-aware clock: it keeps counting while the machine sleeps. It combines the monotonic
- * clock, which may stop during sleep, with the wall clock, which may be set forward or back.
- * Between two calls of `now`, the clock that advanced further counts. If the wall clock advanced
- * further, the difference is treated as sleep. If the wall clock was set back, that is ignored.
+ * A clock that keeps counting while the machine sleeps. It combines the monotonic clock, which may
+ * stop during sleep, with the wall clock, which may be set forward or back. Between two calls of
+ * `now`, the clock that advanced further counts. If the wall clock advanced further, the difference
+ * is treated as sleep. If the wall clock was set back, that is ignored.
  *
  * One error remains: if the wall clock is set back during the sleep itself, the sleep seems that
  * much shorter.

@@ -1,6 +1,4 @@
-/**
- * A timer queue: a binary min-heap of scheduled actions, ordered by time. It drives the simulator.
- */
+/** A binary min-heap of scheduled actions, ordered by time. It drives the simulator. */
 
 export interface TimerEntry {
   readonly atMs: number;
@@ -20,8 +18,8 @@ export class TimerQueue {
     return this.#heap[0]?.atMs ?? Number.POSITIVE_INFINITY;
   }
 
-  add(atMs: number, action: () => void): TimerEntry {
-    const entry: TimerEntry = { atMs, order: this.#nextOrder, act: action };
+  add(atMs: number, act: () => void): TimerEntry {
+    const entry: TimerEntry = { atMs, order: this.#nextOrder, act };
     this.#nextOrder += 1;
     this.#siftUp(this.#heap.length, entry);
     return entry;

@@ -5,7 +5,7 @@ export const TRACE_VERSION = 3;
 
 /**
  * Encodes an event as one line of JSON. Adds the format version to the events that can begin a
- * trace: `start` (the server has started) and `resume` (its trace continues in a new file).
+ * trace.
  */
 export function encodeTraceEvent(event: TraceEvent): string {
   const beginsRun = event.event === 'start' || event.event === 'resume';

@@ -12,9 +12,9 @@ export interface LineContent {
   readonly verb: string;
   readonly proposalId: ProposalId | null;
   readonly instanceNumber: number | null;
-  /** The text at the end of the line: a quoted value, with text `before` and `after` it. */
+  /** The explanation at the end of the line. */
   readonly words: LineText;
-  /** The tone, which sets the colour of the text: for example, red for a fault. */
+  /** The colour of `words`: for example, red for a fault. */
   readonly mood: LineTone;
   /** Whether the line is routine, and so is shown only with `--verbose`. */
   readonly isChatter: boolean;
@@ -42,29 +42,29 @@ export function lineContent(verb: string, fields: Partial<Omit<LineContent, 'ver
 export function instanceLineContent(
   verb: string,
   event: { readonly instanceNumber: number; readonly proposalId?: ProposalId },
-  text: LineText | string,
-  tone: LineTone = 'plain',
+  words: LineText | string,
+  mood: LineTone = 'plain',
 ): LineContent {
   const { instanceNumber, proposalId = null } = event;
-  return lineContent(verb, { instanceNumber, proposalId, words: toLineText(text), mood: tone });
+  return lineContent(verb, { instanceNumber, proposalId, words: toLineText(words), mood });
 }
 
 /** Builds the content of a line that belongs to no instance. */
 export function textLineContent(
   verb: string,
-  text: LineText | string,
-  tone: LineTone = 'plain',
+  words: LineText | string,
+  mood: LineTone = 'plain',
 ): LineContent {
-  return lineContent(verb, { words: toLineText(text), mood: tone });
+  return lineContent(verb, { words: toLineText(words), mood });
 }
 
-/** Returns a copy of a line with another text, and optionally another tone. */
+/** Returns a copy of a line with other words, and optionally another mood. */
 export function withText(
   content: LineContent,
-  text: LineText | string,
-  tone = content.mood,
+  words: LineText | string,
+  mood = content.mood,
 ): LineContent {
-  return { ...content, words: toLineText(text), mood: tone };
+  return { ...content, words: toLineText(words), mood };
 }
 
 /** Returns a copy of a line whose text begins with `prefix`. */
@@ -89,7 +89,7 @@ export function isVerboseOnlyLine(content: LineContent): boolean {
   return content.isChatter;
 }
 
-/** Builds the content of a line from an event's text, tone and verbosity. */
+/** Builds the content of a line from an event and the text that an extension has for it. */
 export function styledLineContent(
   verb: string,
   event: { readonly instanceNumber: number; readonly proposalId?: ProposalId },

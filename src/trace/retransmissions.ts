@@ -17,7 +17,7 @@ const ANSWERS: Readonly<Record<string, readonly string[]>> = {
   prepare: ['promise'],
   accept: ['accepted', 'accepted_id'],
   pre_accept: ['pre_accepted'],
-  rejoin_request: ['rejoin_answer'], // sent by a server that has lost its disk
+  rejoin_request: ['rejoin_answer'],
 };
 const RETRANSMITTED_TYPES = new Set(Object.entries(ANSWERS).flat(2));
 /** A turn that has only these events has changed nothing. */
@@ -25,15 +25,14 @@ const ROUTINE_EVENTS = new Set([
   'timer',
   'promise',
   'accept',
-  'refuse', // this server has sent a nack
-  'count', // a vote was counted, without completing a quorum
-  'heard', // a leaderless server has received an answer
+  'refuse',
+  'count',
+  'heard',
   'ignore',
-  'lost', // a datagram was lost
+  'lost',
 ]);
 /**
  * The messages and events of proposers that keep preempting each other while there is no quorum.
- * `refused` is the event of receiving a nack.
  */
 const DUEL_STEPS = new Set(['prepare', 'promise', 'nack', 'refused', 'backoff', 'save']);
 /** A message is shown when it is new, and at its first retransmission. */
@@ -153,17 +152,17 @@ export class RetransmissionFilter {
   #reportQuorum(event: TraceEvent): void {
     if (provesQuorum(event))
       this.#showQuorumLine(event, 'back: enough servers answer again', 'quorum');
-    // `advance` means that the server has moved to a later instance, so the pending request is
-    // obsolete. The next request will show whether there is a quorum.
+    // After an advance, the pending request is obsolete. The next request will show whether there
+    // is a quorum.
     if (!provesQuorum(event) && event.event !== 'advance') return;
     this.#missing = null;
     this.#hasReportedNoQuorum = false;
   }
 
-  /** Prints `text` after the label `quorum`, so that it reads "quorum none" or "quorum back". */
-  #showQuorumLine(event: TraceEvent, text: string, tone: LineTone): void {
+  /** Prints `text` after the verb `quorum`, so that it reads "quorum none" or "quorum back". */
+  #showQuorumLine(event: TraceEvent, text: string, mood: LineTone): void {
     this.#showHeldEvents();
-    this.#lines.showLine(event, textLineContent('quorum', text, tone));
+    this.#lines.showLine(event, textLineContent('quorum', text, mood));
   }
 }
 
@@ -177,9 +176,9 @@ function keyOf(sender: Uid | null, type: string, message: Message): string {
 }
 
 function provesQuorum(event: TraceEvent): boolean {
-  // `lead` starts phase 2. If a master has skipped phase 1, the count is 0 and proves no quorum.
+  // If a master has skipped phase 1, the count is 0 and proves no quorum.
   if (event.event === 'lead') return event.count > 0;
-  // A server that rejoins after losing its disk reports `waiting` once a quorum has answered it.
+  // A rejoining server reports `waiting` once a quorum has answered it.
   if (event.event === 'rejoin') return event.what === 'waiting';
   return event.event === 'chosen';
 }

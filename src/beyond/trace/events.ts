@@ -17,13 +17,11 @@ import { ANY_UID, type Fields, isRecord, isUid, validateFields } from '../../wir
 import * as leaderless from '../leaderless/events.ts';
 import * as store from '../store/events.ts';
 
-/** Builds the event that records a durable save of a server's state. */
 export { savedEvent } from '../../wire/digest.ts';
 export type {
   DiskLoss,
   EnvironmentEvent,
   EventOf,
-  /** The fields that every event has: when and where it happened. */
   Stamp,
   TraceEvent,
 } from '../../wire/events.ts';
@@ -46,8 +44,6 @@ const EVENT_SCHEMAS: { readonly [Name in TraceEvent['event']]: Fields } = {
  */
 export function validateTraceEvent(line: unknown): string | null {
   if (!isRecord(line)) return `expected a JSON object, got ${excerpt(line)}`;
-  // Every event has a time, a server, and a `turn`. A turn is the handling of one datagram or
-  // timer, and each server numbers its turns.
   const { at, server, turn, event, ...fields } = line;
   if (!isMs(at)) return describeInvalidField('at', 'a time in milliseconds', at);
   if (!isUid(server, ANY_UID)) return describeInvalidField('server', 'a server name', server);
@@ -67,7 +63,6 @@ function describeInvalidField(name: string, expected: string, value: unknown): s
 /** Checks the constraints between fields that are each valid alone. */
 function checkFieldRelations(fields: Record<string, unknown>, event: string): string | null {
   const { link, chain, acceptedId, acceptedValue } = fields;
-  // A server advances either by one log entry (`link`), or by copying a peer's state (`chain`).
   if (event === 'advance' && (link === null) === (chain === null)) {
     return 'exactly one of the fields "link" and "chain" must be null';
   }

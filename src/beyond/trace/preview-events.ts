@@ -12,12 +12,12 @@ import { chainOf, digestOf } from '../store/links.ts';
 /** One line of a trace file, parsed as JSON but not validated. */
 type Line = Readonly<Record<string, unknown>>;
 
-/** A placeholder for the digest (hash of the replicated state), which sync requests lacked. */
+/** A placeholder for the digest, which sync requests lacked. */
 const NO_DIGEST = '00000000';
 
 /**
  * Returns whether this line is a start event of the preview. Such an event lists the server's
- * mixins (`layers`), but not the servers of the cluster (`uids`).
+ * `layers`, but not the servers of the cluster (`uids`).
  */
 export function isPreviewStartEvent(line: Line): boolean {
   return line['event'] === 'start' && 'layers' in line && !('uids' in line);
@@ -37,24 +37,22 @@ export function upgradePreviewEvent(line: Line, uids: readonly Uid[]): Line {
     const digest = digestOf(fullState);
     return { ...fields, event, instanceNumber, votesFrom, digest, ...acceptor };
   }
-  // `advance` records that the server has moved on to a later instance.
   if (event === 'advance' && isRecord(chain)) {
     const chainFields = { instanceNumber: line['instanceNumber'], ...chain };
     if (validateFields(chainFields, CHAIN_SCHEMA, ANY_UID) !== null) return line;
     const digest = digestOf(chainOf(chainFields as unknown as ServerState));
-    // In the current format, `advance` includes the state of the chain (the replicated log) only if
-    // the server has caught up from a peer. Such an event has a null `link` (chosen log entry).
+    // In the current format, `advance` includes `chain` only if the server has caught up from a
+    // peer. Such an event has a null `link`.
     return { ...fields, event, chain: line['link'] === null ? chain : null, digest };
   }
-  // `lost` is what a power cut destroyed on disk. The preview did not record that.
+  // The preview did not record what a power cut destroyed.
   if (event === 'crash') return { lost: null, ...line };
   return isRecord(message) ? { ...line, message: upgradeMessage(message) } : line;
 }
 
 function parseState(state: unknown, uids: readonly Uid[]): ServerState | null {
   if (!isRecord(state)) return null;
-  // `votesFrom` is the first instance in which a server may vote. It is always 1 here, because in
-  // the preview a server that lost its disk could not rejoin.
+  // `votesFrom` is always 1, because in the preview a server that lost its disk could not rejoin.
   const fullState = { members: uids, votesFrom: 1, ...state };
   return validateStateFields(fullState, ANY_UID) === null
     ? (fullState as unknown as ServerState)
