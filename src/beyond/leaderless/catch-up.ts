@@ -1,5 +1,5 @@
 /**
- * `Laggards`: a mixin layer with which a lagging EPaxos server catches up by snapshot transfer.
+ * `Laggards`: a lagging EPaxos server catches up by snapshot transfer.
  *
  * A server that was away for a long time first asks for the instances that it lacks, by sending
  * `prepare` for them. A peer that has compacted them answers with the first chunk of its snapshot,
@@ -7,11 +7,7 @@
  * transfer, and the transfer would never finish. So peers postpone compaction while a lagging
  * server fetches a snapshot, or the instances that follow it.
  *
- * Every snapshot is taken at a *barrier*, a command that is ordered against all others (see
- * `compaction.ts`), and is identified by that barrier's instance number.
- *
- * Instances are assigned to the servers in rotation. Each server is the *owner* of its instances,
- * and proposes its own commands in them.
+ * A snapshot is identified by the instance number of its barrier.
  *
  * This layer traces the messages that it handles with `traceIgnored`, even if it acts on them. The
  * text is printed in the terminal: "I" is this server, and "it" is the sender.
@@ -37,8 +33,8 @@ const MAX_RETRIES = 10;
 /** After this time without a request, a server stops postponing compaction for a peer. */
 const WAIT_FOR_LAGGING_PEER_MS = 5_000;
 /**
- * How long a server may lag behind a peer's snapshot. After this time it starts *recovery* (phase 1
- * of Paxos) in the instances that it lacks, without waiting for their timeouts.
+ * How long a server may lag behind a peer's snapshot. After this time it starts recovery in the
+ * instances that it lacks, without waiting for their timeouts.
  */
 const MAX_LAG_MS = 1_000;
 /** Maximum number of instances, oldest first, that such an early recovery covers. */
@@ -81,10 +77,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
       super.stop();
     }
 
-    /**
-     * Called when the server saves: returns the state to write to disk. If a snapshot is being
-     * downloaded, the field `next` holds the part to save.
-     */
+    /** If a snapshot is being downloaded, saves its first part as `next`. */
     protected override get kept(): SavedInstances {
       const { prefixToSave } = this.#download;
       return prefixToSave === null ? super.kept : { ...super.kept, next: prefixToSave };
@@ -229,10 +222,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
       }
     }
 
-    /**
-     * Called when a strongly connected component of the dependency graph has been executed. Cancels
-     * a download that has become obsolete.
-     */
+    /** Cancels a download that has become obsolete. */
     protected override onComponentExecuted(): void {
       const { incoming } = this.#download;
       const isObsolete = incoming !== null && this.executedInstances.has(incoming.instanceNumber);
@@ -248,7 +238,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
       this.abandonOwnSnapshot();
       this.environment.trace({
         event: 'snapshot',
-        what: 'reading', // the download has started
+        what: 'reading',
         instanceNumber,
         from,
         digest: null,
@@ -295,7 +285,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
         from,
         digest,
       });
-      this.resumeExecution(); // executes the committed commands that follow the snapshot
+      this.resumeExecution();
       this.save();
     }
   };

@@ -4,7 +4,7 @@ import { isCount, isLargePositiveInteger, isLink, isRequestId } from '../../wire
 import { type EventsOf, isText } from '../../wire/replica-events.ts';
 import { isListOf, isUid, orNull, type Shape } from '../../wire/shapes.ts';
 import type { Command, EpaxosLink } from './links.ts';
-import './messages.ts'; // registers the validators of EPaxos's log entries
+import './messages.ts'; // registers the validators of EPaxos's links
 
 /** The name that each event has in trace files. The names are fixed by the trace format. */
 export const EPAXOS_EVENT = {
@@ -15,18 +15,17 @@ export const EPAXOS_EVENT = {
 } as const;
 
 const instanceFields = { instanceNumber: isLargePositiveInteger };
-// `isLink` accepts a log entry of any kind. The casts narrow only the static type.
-/** Validates the value of an instance: a command with its dependencies. */
+// `isLink` accepts a link of any kind. The casts narrow only the static type.
 const isEpaxosLinkField = isLink as Shape<never> as Shape<EpaxosLink>;
 const isCommandField = isLink as Shape<never> as Shape<Command>;
 
 export const LEADERLESS_EVENT_SCHEMAS = {
-  /** The server has answered a pre-accept, the first message about a proposed command. */
+  /** The server has answered a pre-accept. */
   [EPAXOS_EVENT.preAcceptAnswered]: {
     ...instanceFields,
     from: isUid,
     value: isEpaxosLinkField,
-    /** The dependencies that the server reported: the instances that precede the command. */
+    /** The dependencies that the server reported. */
     after: isListOf(isLargePositiveInteger),
   },
   /** This server's pre-accept has received `count` answers. `servers` is the cluster size. */
@@ -36,19 +35,12 @@ export const LEADERLESS_EVENT_SCHEMAS = {
   /** The server has executed a command, or a batch of commands. */
   [EPAXOS_EVENT.executed]: {
     ...instanceFields,
-    /**
-     * The command's logical timestamp, on which all servers agree. It becomes the version of the
-     * keys that the command writes.
-     */
+    /** The command's version, which the keys that it writes get. */
     version: isCount,
     value: isCommandField,
     /** The request id of each command that took effect, or null if no client waits for it. */
     requests: isListOf(orNull(isRequestId)),
-    /**
-     * The results of those commands. For a barrier, the result is the hash of the state. A barrier
-     * is an internal command that changes nothing. All servers execute the same commands before it,
-     * so a server can take a snapshot there, or answer a query of all keys.
-     */
+    /** The results of those commands. For a barrier, the result is the digest of the state. */
     answers: isListOf<string>(isText),
   },
 };

@@ -28,7 +28,7 @@ import { type Command, isBarrier } from './links.ts';
 
 export { isBarrier };
 
-/** Creates a barrier. It is encoded like a read in the Multi-Paxos log, which changes nothing. */
+/** Creates a barrier. */
 export function createBarrier(id: LinkId): Command {
   return { read: null, id };
 }
@@ -41,8 +41,6 @@ export function firstConflictKeyOf(text: string): string {
 /** Returns the conflict keys of a command or a batch of commands. Do not pass a barrier. */
 export function conflictKeysOf(command: Command): ReadonlySet<string> {
   const keys = new Set<string>();
-  // `unbatchLink` splits a batch into *links* (log entries). A link holds the text of a store
-  // command in `update`, and its client's request id in `request`.
   for (const link of unbatchLink(command)) {
     if (!('update' in link)) continue;
     for (const key of commandConflictKeys(link.update)) keys.add(key);
@@ -55,10 +53,7 @@ export function conflictKeysOf(command: Command): ReadonlySet<string> {
 interface LastExecuted {
   /** The instance number. */
   readonly number: number;
-  /**
-   * Its *version*, a logical timestamp that is equal on all servers: one more than the highest
-   * earlier version of its conflict keys. A barrier raises all keys to the highest version so far.
-   */
+  /** Its version: see `recordExecution`. */
   readonly version: number;
 }
 
@@ -118,9 +113,10 @@ export class ConflictIndex {
   }
 
   /**
-   * Records that a command is executed. Returns its *version*, which is the same at every server
-   * and higher than those of all earlier commands that interfere with it. Instance numbers cannot
-   * serve as versions, because a later command may have a lower one.
+   * Records that a command is executed. Returns its *version*, a logical timestamp that is the same
+   * at every server: one more than the highest earlier version of its conflict keys. A barrier
+   * raises all keys to the highest version so far. Instance numbers cannot serve as versions,
+   * because a later command may have a lower one.
    */
   recordExecution(instanceNumber: number, command: Command): number {
     if (isBarrier(command)) {

@@ -1,20 +1,12 @@
 /**
  * `Leaderless`: the safety core of a variant of EPaxos (Egalitarian Paxos), in which many instances
- * are undecided at a time. `instance.ts` describes the protocol. Each instance has an *owner* (the
- * paper's command leader). Its value, an `EpaxosLink`, is a command together with its dependencies:
- * the instances that it comes `after`. A value that is chosen is also called committed. A *barrier*
- * is a command that changes nothing, but is ordered against all others, so that all servers have
- * the same state when they execute it.
- *
- * Servers own instances in rotation: of three servers, the first owns 1, 4, 7 and so on. Two
- * commands *interfere* if they share a *conflict key*, such as a key or a lock of the key-value
- * store.
+ * are undecided at a time. `instance.ts` describes the protocol.
  *
  * Through `Instances`, this class extends the Multi-Paxos core `ReplicatedValue`, but does not use
  * that core's log. The core handles one undecided instance at a time, and this class handles many.
- * In each instance it answers messages, counts votes and saves its state before it sends. Mixins
- * (*layers*) add the rest: `Recovery`, for example, adds timeouts and retries. A committed command
- * is executed as soon as all its direct and indirect dependencies are committed.
+ * In each instance it answers messages, counts votes and saves its state before it sends. Layers
+ * add the rest: `Recovery`, for example, adds timeouts and retries. A committed command is executed
+ * as soon as all its direct and indirect dependencies are committed.
  *
  * Four rules are added to those of `replicated-value.ts`:
  *
@@ -100,11 +92,6 @@ export class Leaderless extends Instances {
       // The snapshot covers this instance, so this server need not learn its chosen value.
       if (chosen === null) this.discardInstance(number);
     }
-    this.#resumeWaitingWork();
-  }
-
-  /** Lets the layers propose the commands and answer the reads that were waiting. */
-  #resumeWaitingWork(): void {
     this.pursue();
   }
 
@@ -210,7 +197,6 @@ export class Leaderless extends Instances {
     const count = promisesFrom.length;
     const tally = { instanceNumber, proposalId, count, servers: this.uids.length };
     if (!isQuorum) return this.environment.trace({ event: 'count', of: 'promise', ...tally });
-    // `lead` traces that phase 1 is won, and `bound` is the value that the proposer must adopt.
     this.environment.trace({ event: 'lead', ...tally, bound: highestAcceptedValue });
     // The proposer is bound to an accepted value, if there is one. If there is none, it proposes
     // the owner's command if the fast path may have committed that command. Otherwise it proposes a
@@ -261,7 +247,7 @@ export class Leaderless extends Instances {
     this.#commit(proposalValue as EpaxosLink, { event: 'chosen', ...tally, value: proposalValue });
   }
 
-  // Methods that the mixin layers call or override.
+  // Methods that layers call or override.
 
   /**
    * Proposes a command in this server's next instance. Returns the instance number, or null if the
@@ -273,7 +259,7 @@ export class Leaderless extends Instances {
     if (dependencies.length > MAX_INITIAL_DEPENDENCIES) return null;
     const link = createEpaxosLink(command, dependencies);
     this.getOrCreateInstance(instanceNumber).startPreAccept();
-    this.ask({ type: 'pre_accept', instanceNumber, link }); // sends it to all servers
+    this.ask({ type: 'pre_accept', instanceNumber, link });
     return instanceNumber;
   }
 
@@ -293,10 +279,7 @@ export class Leaderless extends Instances {
     if (instance.chosen === null) this.ask({ ...instance.prepare(), instanceNumber });
   }
 
-  /**
-   * Called when a request must go to all servers. Rule 1: this server answers the request itself,
-   * and saves, before it sends.
-   */
+  /** Rule 1: this server answers its own pre-accept, and saves, before it sends. */
   protected override ask(request: PrepareOrAccept | PreAccept): void {
     if (request.type !== 'pre_accept') return super.ask(request);
     this.receive(this.uid, request);
@@ -341,9 +324,8 @@ export class Leaderless extends Instances {
   protected onInstanceCommitted(_instanceNumber: number, _link: EpaxosLink): void {}
 
   /**
-   * Executes a command. Called in execution order, once all its dependencies are committed.
-   * `_version` is a number assigned to the command. It is the same at every server, and higher than
-   * the version of every earlier interfering command that is not a barrier.
+   * Executes a command. Called in execution order, once all its dependencies are committed. For
+   * `_version`, see `ConflictIndex.recordExecution`.
    */
   protected executeCommitted(_instanceNumber: number, _command: Command, _version: number): void {}
 
@@ -432,7 +414,7 @@ export class Leaderless extends Instances {
       this.onComponentExecuted();
     }
     this.#isExecuting = false;
-    this.#resumeWaitingWork();
+    this.pursue(); // lets the layers propose the commands and answer the reads that were waiting
   }
 
   /**
@@ -467,7 +449,6 @@ export class Leaderless extends Instances {
     );
   }
 
-  /** Starts tracking an instance that was created or restored from disk. */
   protected override onInstanceAdded(number: number, { state }: LeaderlessInstance): void {
     if (this.executedInstances.has(number)) return;
     this.#unexecuted.add(number);

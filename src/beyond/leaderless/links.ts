@@ -1,15 +1,9 @@
-/**
- * The value of an EPaxos instance: a command and its dependencies. It is registered as a kind of
- * `Link`, the type of all values that Paxos chooses in this project.
- */
+/** The value of an EPaxos instance, as a kind of `Link`: a command and its dependencies. */
 
 import { type ClientLink, LINK_KINDS, type Link, type LinkId, unbatchLink } from '../../chain.ts';
 import type { BatchLink } from '../store/links.ts';
 
-/**
- * A client's command, a batch of commands, or a *barrier*: a command that changes nothing but
- * conflicts with all others (see `interference.ts`).
- */
+/** A client's command, a batch of commands, or a barrier (see `interference.ts`). */
 export type Command = ClientLink | BatchLink;
 
 /** A command and its dependencies. The field names are part of the wire and disk formats. */
@@ -27,16 +21,14 @@ declare module '../../chain.ts' {
   }
 }
 
-// Each kind of link is registered under the name of the field that identifies it.
 LINK_KINDS.placed = {
-  // EPaxos servers keep no log (chain), so applying the link leaves the chain unchanged.
+  // EPaxos servers keep no log, so applying the link leaves the chain unchanged.
   apply: (chain) => chain,
-  // Returns the individual client commands in the link.
   carried: ({ placed }) => (placed === null ? [] : unbatchLink(placed)),
 };
 
-export function createEpaxosLink(command: Command, dependencies: readonly number[]): EpaxosLink {
-  return { placed: command, after: dependencies, id: command.id };
+export function createEpaxosLink(command: Command, after: readonly number[]): EpaxosLink {
+  return { placed: command, after, id: command.id };
 }
 
 export function createNoOp(id: LinkId): EpaxosLink {

@@ -2,14 +2,14 @@
  * `ExecutionOrder`: the execution algorithm of EPaxos. It orders commands by their dependency
  * graph.
  *
- * Each command is committed in a numbered *instance*, and is identified here by that number. Each
- * committed command lists its dependencies, and all servers see the same lists. A command
- * waits until its dependencies are committed, and their dependencies, and so on.
+ * A command is identified here by its instance number. Each committed command lists its
+ * dependencies, and all servers see the same lists. A command waits until its dependencies are
+ * committed, and their dependencies, and so on.
  *
  * Commands that were proposed concurrently may depend on each other in a cycle. They then belong to
  * one *strongly connected component* of the graph. Any order within a component would do, but all
- * servers must use the same one, so they sort by instance number. The exception is a *barrier*, a
- * command that depends on all earlier commands: it comes last in its component.
+ * servers must use the same one, so they sort by instance number. The exception is a barrier, which
+ * comes last in its component.
  *
  * Components are found by Tarjan's algorithm (1972): search depth-first along the dependencies, and
  * number the instances as they are visited. Visited instances wait on a stack. If an instance has
@@ -27,9 +27,8 @@ export type SerializedExecutedSet = readonly [
 ];
 
 /**
- * A set of executed instances. With n servers, each server owns every n-th instance: with three,
- * the first server owns 1, 4, 7 and so on. For each owner, the set stores the end of the prefix
- * that is executed without a gap. Executed instances beyond that prefix are stored one by one.
+ * A set of executed instances. For each owner, the set stores the end of the prefix that is
+ * executed without a gap. Executed instances beyond that prefix are stored one by one.
  */
 export class ExecutedSet {
   /** For each owner, the number up to which all its instances are executed. */
@@ -91,21 +90,17 @@ export class ExecutedSet {
   }
 }
 
-/** A committed instance in the graph. Programs written for version 1.2 use these field names. */
+/** A committed instance in the graph. Callers of `add` build these, so the names are fixed. */
 interface GraphNode {
-  /** The dependencies: the instances that the command comes after. */
   readonly after: readonly number[];
   /** Whether the command is a barrier. */
   readonly isMoment: boolean;
 }
 
 /** Creates the node of a committed command, to pass to `ExecutionOrder.add`. */
-export function graphNode(dependencies: readonly number[], isBarrier: boolean): GraphNode {
-  return { after: dependencies, isMoment: isBarrier };
+export function graphNode(after: readonly number[], isBarrier: boolean): GraphNode {
+  return { after, isMoment: isBarrier };
 }
-
-const dependenciesOf = (node: GraphNode | undefined) => node?.after ?? [];
-const isBarrierNode = (node: GraphNode | undefined) => node?.isMoment === true;
 
 /** The state of the depth-first search at one instance. */
 interface Frame {
@@ -153,7 +148,7 @@ export class ExecutionOrder {
     const path: Frame[] = [];
     const stack: number[] = [];
     const visit = (number: number) => {
-      const remainingDependencies = dependenciesOf(this.#pending.get(number))[Symbol.iterator]();
+      const remainingDependencies = (this.#pending.get(number)?.after ?? [])[Symbol.iterator]();
       const visitIndex = visited.size;
       const frame = { number, visitIndex, lowlink: visitIndex, remainingDependencies };
       visited.set(number, frame);
@@ -180,7 +175,7 @@ export class ExecutionOrder {
       if (parent !== undefined) parent.lowlink = Math.min(parent.lowlink, current.lowlink);
       if (current.lowlink < current.visitIndex) continue;
       const component = stack.splice(stack.indexOf(current.number));
-      const barrierRank = (number: number) => Number(isBarrierNode(this.#pending.get(number)));
+      const barrierRank = (number: number) => Number(this.#pending.get(number)?.isMoment === true);
       components.push(component.sort((a, b) => barrierRank(a) - barrierRank(b) || a - b));
       for (const number of component) collected.add(number);
       for (const number of component) this.#pending.delete(number);

@@ -1,7 +1,6 @@
 /**
- * `RecoveryWindow`: congestion control for EPaxos recovery. A *recovery* is a round of Paxos that
- * finishes the instance of a server that seems to have failed. This class limits how many instances
- * a server recovers at a time, and how soon it retries.
+ * `RecoveryWindow`: congestion control for EPaxos recovery. This class limits how many instances a
+ * server recovers at a time, and how soon it retries.
  *
  * A recovery costs every server two disk writes. When disks are slow, a slow peer looks like a
  * failed one. If every timeout started more recoveries, these would delay the answers still more,
@@ -21,8 +20,8 @@ const MAX_WINDOW = 1_000;
 const MAX_BACKOFF_FACTOR = 8;
 
 /**
- * The recoveries of one server. This class only counts them. The mixin `Recovery` runs them, and
- * sets the timers.
+ * The recoveries of one server. This class only counts them. `Recovery` runs them, and sets the
+ * timers.
  */
 export class RecoveryWindow {
   #windowSize = MIN_WINDOW;

@@ -1,7 +1,6 @@
 /**
- * `Recovery`: a mixin layer with the timeouts, retransmissions and recovery of EPaxos. It makes
- * every instance commit, even if messages are lost or the instance's owner (the server that
- * proposed in it) crashes.
+ * `Recovery`: the timeouts, retransmissions and recovery of EPaxos. It makes every instance commit,
+ * even if messages are lost or the instance's owner crashes.
  *
  * The owner retransmits until enough servers have answered. Another server that knows of the
  * instance but hears nothing more about it starts recovery after a timeout. So a command that
@@ -9,10 +8,9 @@
  * off for a random time. `recovery-window.ts` limits the number of concurrent recoveries, so that
  * they cannot overload a cluster.
  *
- * An owner first sends *pre-accept*. If a fast quorum agrees with the command's dependencies, the
- * command is committed at once (the fast path). If that takes too long, the owner runs Paxos's
- * accept phase instead (the slow path). This *fast-path timeout* is a multiple of the measured
- * round-trip time, so it is short on a local network and longer between continents.
+ * An owner waits for a fast quorum only until the *fast-path timeout*, and then takes the slow
+ * path. The timeout is a multiple of the measured round-trip time, so it is short on a local
+ * network and longer between continents.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
@@ -52,7 +50,6 @@ interface Timeout {
 export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
   return class Recovery extends Base {
     readonly #timeouts = new Map<number, Timeout>();
-    /** Limits how many recoveries run at once, and tracks the backoff of each instance. */
     readonly #recoveryWindow = new RecoveryWindow();
     /** The prepare messages that `#recoverAll` is collecting; null at any other time. */
     #batchedPrepares: Prepare[] | null = null;
@@ -78,10 +75,7 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
       super.receive(from, message);
     }
 
-    /**
-     * Called when a pre-accept, prepare or accept must go to all servers. Sets its retransmission
-     * timeout, and sends it.
-     */
+    /** Sets the request's retransmission timeout, and sends it. */
     protected override ask(request: PrepareOrAccept | PreAccept): void {
       if (request.type === 'prepare' && this.#batchedPrepares !== null) {
         this.#batchedPrepares.push(request);
@@ -110,20 +104,17 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
       super.recover(instanceNumber);
     }
 
-    /** Backs off after a nack has ended this server's round. */
     protected override onInstancePreempted(instanceNumber: number): void {
       super.onInstancePreempted(instanceNumber);
       this.#recoveryWindow.onPreempted(instanceNumber);
       this.#setRecoveryTimeout(instanceNumber);
     }
 
-    /** Cancels the timeouts of an instance that has been committed. */
     protected override onInstanceCommitted(instanceNumber: number, link: EpaxosLink): void {
       super.onInstanceCommitted(instanceNumber, link);
       this.#stopTracking(instanceNumber);
     }
 
-    /** Cancels the timeouts of an instance that a snapshot has replaced. */
     protected override discardInstance(instanceNumber: number): void {
       super.discardInstance(instanceNumber);
       this.#stopTracking(instanceNumber);
@@ -188,7 +179,7 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
     #checkTimeouts(now: number): void {
       if (now - this.#lastHeartbeatAtMs >= HEARTBEAT_INTERVAL_MS) {
         this.#lastHeartbeatAtMs = now;
-        this.onHeartbeatTimer(); // announces the latest instances that this server knows of
+        this.onHeartbeatTimer();
       }
       const stalled: number[] = [];
       for (const number of this.uncommittedInstances.slice(0, MAX_INSTANCES_PER_CHECK)) {
@@ -218,7 +209,7 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
         this.markInstanceChanged(prepare.instanceNumber);
       }
       if (prepares.length > 0) this.save();
-      for (const prepare of prepares) this.ask(prepare); // sends it to all servers
+      for (const prepare of prepares) this.ask(prepare);
     }
 
     #retransmit(number: number, request: PrepareOrAccept | PreAccept): void {

@@ -1,8 +1,6 @@
 /**
- * `Status`: a mixin layer that adapts the replies and status reports for clients to EPaxos, which
- * has no single log. It refuses requests that need a leader or a log, and reports versions instead
- * of log positions. A command's *version* is a number that all servers agree on, and that grows
- * with each change of a key.
+ * `Status`: adapts the replies and status reports for clients to EPaxos, which has no single log.
+ * It refuses requests that need a leader or a log, and reports versions instead of log positions.
  */
 
 import type { RequestId, UpdateLink } from '../../chain.ts';
@@ -74,8 +72,7 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
      * contain this version instead.
      */
     get reached(): number {
-      // A barrier is a command that conflicts with all others, so every new command is ordered
-      // after the last executed barrier.
+      // Every new command is ordered after the last executed barrier.
       return this.conflictIndex.lastBarrier.version + 1;
     }
 
@@ -89,19 +86,18 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
 
     /**
      * Sends a reply, after replacing the log position in its field `instanceNumber`. The reply to a
-     * ping, a read or a query gets the version that this server has reached. A status report gets
-     * the highest number of any EPaxos instance that this server knows of.
+     * `reach`, a read or a query gets the version that this server has reached. A status report
+     * gets the highest number of any EPaxos instance that this server knows of.
      */
     protected override reply(client: ClientAddress, message: Reply): void {
       switch (message.type) {
-        case 'reached': // the reply to a ping
-        case 'value': // the reply to a read
-        case 'found': // the reply to a query
+        case 'reached':
+        case 'value':
+        case 'found':
           return super.reply(client, { ...message, instanceNumber: this.reached });
         case 'status_report':
           return super.reply(client, {
             ...message,
-            // `highestInstances` has one entry for each server that owns instances.
             instanceNumber: Math.max(1, ...this.highestInstances),
           });
         default:
@@ -113,9 +109,9 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
     protected override onCommandApplied(changes: readonly Change[], link: UpdateLink): void {
       super.onCommandApplied(changes, link);
       if (!('request' in link)) return;
-      const createdKey = changes.some((change) => change.isNew === true);
-      const commandHash = mixText(FNV_OFFSET, link.update);
-      this.#effects.set(link.request as RequestId, { command: commandHash, isNew: createdKey });
+      const isNew = changes.some((change) => change.isNew === true);
+      const command = mixText(FNV_OFFSET, link.update);
+      this.#effects.set(link.request as RequestId, { command, isNew });
       const [oldest] = this.#effects.keys();
       if (this.#effects.size > MAX_CLIENT_TABLE_SIZE && oldest) this.#effects.delete(oldest);
     }

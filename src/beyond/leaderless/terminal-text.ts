@@ -1,10 +1,8 @@
 /**
  * The lines that an EPaxos server prints about its messages and trace events. Servers speak in the
- * first person and in everyday words, and the comments give the technical term.
+ * first person and in everyday words.
  *
- * A `LineText` is printed as its text `before`, then its formatted `value`, then its text `after`.
- * Messages, events and links have an unrelated field named `after`, which lists the instances that
- * a command depends on.
+ * The `after` of a `LineText` is unrelated to the `after` that lists dependencies.
  */
 import type { Link } from '../../chain.ts';
 import type { Message } from '../../messages.ts';
@@ -12,37 +10,32 @@ import { type LineText, TEXT_PROVIDERS } from '../../wire/text-providers.ts';
 import { EPAXOS_EVENT, LEADERLESS_EVENT_SCHEMAS, type LeaderlessEvent } from './events.ts';
 import { type EpaxosLink, isBarrier, isEpaxosLink } from './links.ts';
 
-/** The text that is printed for a *barrier*, a command that is ordered against all others. */
 const BARRIER_TEXT = 'a moment';
 /** The printed result of a duplicate request, which is not executed again. */
 const DUPLICATE_TEXT = 'as before';
 const NO_OP_TEXT = 'nothing';
 
-/** The display names of messages, where they differ from the message type. */
+/** The verbs of messages, where they differ from the message type. */
 export const LEADERLESS_MESSAGE_NAMES: Partial<Record<Message['type'], string>> = {
   pre_accept: 'pre-accept',
-  pre_accepted: 'after', // this answer lists the instances that a command comes after
+  pre_accepted: 'after',
   writers_request: 'writers?',
 };
 
 /** Returns the text for an EPaxos message, or null for any other message. */
 export function describeLeaderlessMessage(message: Message): LineText | null {
   switch (message.type) {
-    case 'pre_accept': // asks for further dependencies of a command
+    case 'pre_accept':
       return { before: 'do you know of more before this: ', value: message.link };
     case 'pre_accepted':
       return { before: formatDependencies(message.after) };
     case 'commit':
       return { value: message.link, after: ' is chosen' };
-    case 'writers_request': {
-      // Before a read, a server asks its peers for the instances that write what it is about to
-      // read: a key of the store, or one of the store's locks.
-      const { place } = message;
-      return { before: `which instances change ${place}?` };
-    }
-    case 'writers': // the answer to that question
+    case 'writers_request':
+      return { before: `which instances change ${message.place}?` };
+    case 'writers':
       return { before: formatDependencies(message.after, 'these do: ', 'none') };
-    case 'progress': // a heartbeat
+    case 'progress':
       return { before: 'have I missed anything?' };
     default:
       return null;
@@ -94,24 +87,18 @@ function formatDependencies(
   return `${prefix}${dependencies.map((number) => `#${number}`).join(' ') || emptyText}`;
 }
 
-// Registers these texts with the terminal output.
 TEXT_PROVIDERS.push({
-  // The display names of the message types.
   verbs: LEADERLESS_MESSAGE_NAMES,
-  // Periodic messages, which are hidden without `--verbose`.
   polls: ['progress'],
-  // The events that share a line with the received message that caused them.
   consequences: {
     pre_accept: [EPAXOS_EVENT.preAcceptAnswered],
     pre_accepted: [EPAXOS_EVENT.preAcceptCounted, 'lead', 'chosen'],
     commit: [EPAXOS_EVENT.commitReceived],
   },
-  // The text for a restart. `layers` are the names of the mixins that the server is composed of.
   ofStart: (layers) =>
     layers.includes('Leaderless')
       ? { before: 'from disk: I know what I have promised and done' }
       : null,
-  // The texts for a sent message, for a trace event, and for a link (the value of an instance).
   whenSent: describeLeaderlessMessage,
   ofEvent: (event) => (isLeaderlessEvent(event) ? { words: describeLeaderlessEvent(event) } : null),
   ofLink: (link, format) => (isEpaxosLink(link) ? formatEpaxosLink(link, format) : null),

@@ -1,6 +1,6 @@
 /**
- * `Thrifty`: a mixin layer with the thrifty optimization of EPaxos. An instance's owner (the server
- * that proposes in it) sends to only as many servers as it needs.
+ * `Thrifty`: the thrifty optimization of EPaxos. An instance's owner sends to only as many servers
+ * as it needs.
  *
  * A pre-accept message goes to the nearest servers that form a fast quorum with the owner. An
  * accept message goes to the nearest servers that form an ordinary quorum with the owner. The
@@ -108,13 +108,11 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
         super.updateRoundTripTime(from, instanceNumber);
     }
 
-    /** Discards the request of an instance that has been committed. */
     protected override onInstanceCommitted(instanceNumber: number, link: EpaxosLink): void {
       super.onInstanceCommitted(instanceNumber, link);
       this.#sentRequests.delete(instanceNumber);
     }
 
-    /** Discards the request of an instance that a snapshot has replaced. */
     protected override discardInstance(instanceNumber: number): void {
       super.discardInstance(instanceNumber);
       this.#sentRequests.delete(instanceNumber);
@@ -122,10 +120,7 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
   };
 }
 
-/**
- * Returns how many servers besides the owner this message must reach. `servers` is the size of the
- * cluster, and `fastQuorumSlack` returns how many servers a fast quorum may leave out.
- */
+/** Returns how many servers besides the owner this message must reach. */
 function countPeersNeeded({ type }: PeerMessage, servers: number): number {
   const fastQuorumSize = servers - fastQuorumSlack(servers);
   if (type === 'pre_accept') return fastQuorumSize - 1;
