@@ -1,7 +1,6 @@
 /**
  * Compares strategies for retrying and for catching up, in the simulator: how long a scenario takes
- * with each, and how many messages it needs. A strategy is a mixin of the server's replica class.
- * A `World` is one simulated cluster, with its clock and its network.
+ * with each, and how many messages it needs.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Resolution } from '../../contracts.ts';
@@ -24,7 +23,7 @@ const TIME_LIMIT_MS = 600_000;
 /** A situation to measure, in a cluster of three idle servers. */
 export interface Scenario {
   readonly name: string;
-  /** Whether the cluster elects a master, which holds a lease. */
+  /** Whether the cluster elects a master. */
   readonly hasLeases?: boolean;
   /** Creates the situation. The measurement begins when this returns. */
   setUp(world: World): void;
@@ -74,8 +73,7 @@ export const SCENARIOS: readonly Scenario[] = [
   {
     name: 'catch up after a restart',
     setUp(world) {
-      const isPowerCut = false;
-      world.machine('C').crash('now', isPowerCut);
+      world.machine('C').crash('now', /* isPowerCut */ false);
       chooseValue(world);
       world.machine('C').start();
     },
@@ -103,7 +101,7 @@ export const SCENARIOS: readonly Scenario[] = [
 /**
  * Returns the mean duration and the mean number of messages over the seeds 1 to `runs`.
  * `ReplicaWithStrategies` is `ReplicatedValue` with the strategies to measure. One of them must
- * implement `Resolution`, which decides when a proposer starts and retries its rounds.
+ * implement `Resolution`.
  */
 export function meanCost(
   scenario: Scenario,
@@ -132,7 +130,6 @@ function measureCost(
     trace(event) {
       if (event.event === 'send') sends.push({ atMs: world.nowMs, datagrams: event.to.length });
     },
-    // Called when the simulation violates an invariant.
     wrong(invariant, why) {
       throw new Error(`invariant ${invariant} does not hold: ${why}`);
     },

@@ -1,15 +1,15 @@
 /**
- * `Gossip`: a catch-up strategy in which servers send their chain (the state of the replicated log)
- * without being asked. It replaces the default strategy, the mixin `CatchUp`.
+ * `Gossip`: a catch-up strategy in which servers send their chain without being asked. It replaces
+ * the default strategy, `CatchUp`.
  *
  * Twice a second, every server sends its chain to one random peer. A peer that is behind adopts
  * that chain, and a peer that is ahead replies with its own. This is push-pull gossip, also called
  * anti-entropy.
  *
  * A server catches up without ever noticing that it is behind. The price is traffic that never
- * stops, and a delay: a server that has missed a log entry cannot vote until gossip reaches it.
- * Unlike `CatchUp`, this mixin does not compare digests (hashes of the chain), so it does not
- * detect that two servers' states have diverged.
+ * stops, and a delay: a server that has missed a link cannot vote until gossip reaches it. Unlike
+ * `CatchUp`, this layer does not compare digests, so it does not detect that two servers' states
+ * have diverged.
  */
 import { chainOf } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
@@ -29,7 +29,7 @@ const SAME_INSTANCE = 'we are in the same instance';
 
 /**
  * Sends the chain to random peers, and adopts the chain of a peer that is ahead. Can be applied
- * directly to `ReplicatedValue`: it needs no other mixin.
+ * directly to `ReplicatedValue`: it needs no other layer.
  */
 export function Gossip<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class Gossip extends Base {
@@ -65,7 +65,6 @@ export function Gossip<TBase extends Constructor<ReplicatedValue>>(Base: TBase) 
     }
 
     /**
-     * Called when the server may have new work, such as after it has moved to another instance.
      * Answers the buffered request once the server has reached its instance, because a quorum may
      * need our vote.
      */
@@ -75,7 +74,6 @@ export function Gossip<TBase extends Constructor<ReplicatedValue>>(Base: TBase) 
       if (buffered?.request.instanceNumber !== this.instanceNumber) return;
       this.#buffered = null;
       const { from, request } = buffered;
-      // The trace event `recall` records that a buffered request is handled now.
       this.environment.trace({ event: 'recall', from, question: request });
       this.receive(from, request);
     }
@@ -99,12 +97,10 @@ export function Gossip<TBase extends Constructor<ReplicatedValue>>(Base: TBase) 
     }
 
     #receiveChain(from: Uid, message: CatchUpMessage): void {
-      // Ignore a message whose instance number no server can have reached yet.
       if (this.isImplausible(message)) return;
       const { instanceNumber } = message;
       if (instanceNumber === this.instanceNumber) return this.ignore(SAME_INSTANCE);
       if (instanceNumber < this.instanceNumber) return this.#sendChain(from);
-      // Adopt the peer's chain, and continue in the peer's instance.
       this.jump(instanceNumber, chainOf(message));
     }
 

@@ -1,8 +1,8 @@
 /**
  * The replica classes of `server.ts`, for each combination of two strategies: how a server catches
- * up, and how competing proposers retry (`Resolution`). Each strategy is a mixin. By default, a
- * server polls its peers (`CatchUp`) and retries with backoff (`BackoffResolution`). `Gossip`
- * replaces `CatchUp`, and `TakingTurns` replaces `BackoffResolution`.
+ * up, and how competing proposers retry (`Resolution`). By default, a server polls its peers
+ * (`CatchUp`) and retries with backoff (`BackoffResolution`). `Gossip` replaces `CatchUp`, and
+ * `TakingTurns` replaces `BackoffResolution`.
  */
 import { ClientAnswers } from '../../client/answers.ts';
 import { LeaderTracking } from '../../client/tracking.ts';
@@ -28,7 +28,7 @@ export const STRATEGIES: Readonly<Record<string, Constructor<Resolution>>> = {
   both: TakingTurns(Gossip(ReplicatedValue)),
 };
 
-/** Adds the remaining mixin layers of `server.ts`, with or without master leases. */
+/** Adds the remaining layers of `server.ts`, with or without master leases. */
 export function addRemainingLayers(
   ReplicaWithStrategies: Constructor<Resolution>,
   hasLeases: boolean,

@@ -14,9 +14,6 @@
  *
  * Safety does not depend on the clocks. If they disagree, slots overlap, and some rounds are
  * refused, as they would be without slots.
- *
- * The *open instance* is the first undecided Paxos instance. A *link* is the log entry that an
- * instance chooses.
  */
 import type { Link } from '../../chain.ts';
 import { RESERVED_NUMBER, type Uid } from '../../composable-paxos.ts';
@@ -32,8 +29,7 @@ const RETRANSMIT_INTERVAL_MS = 1_000;
 const SILENCE_MS = 3_000;
 
 /**
- * Implements `Resolution`, the policy for when to start and retry rounds, by starting them only in
- * this server's slot. Depends on no other mixin.
+ * Implements `Resolution` by starting rounds only in this server's slot. Depends on no other layer.
  */
 export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class TakingTurns extends (Base as TBase & Constructor<AbstractResolution>) {
@@ -71,7 +67,7 @@ export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TB
       super.stop();
     }
 
-    /** Called when there may be a link to propose. If there is one, schedules a round for it. */
+    /** If there is a link to propose, schedules a round for it. */
     protected override pursue(): void {
       super.pursue();
       if (!this.isBusy && !this.isCatchingUp && this.nextLink() !== null) {
@@ -79,34 +75,29 @@ export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TB
       }
     }
 
-    /** Called when a round is to start now. Sends its prepare. */
     protected override drive(): void {
       super.drive();
       this.prepare();
     }
 
-    /** Called when a prepare or accept is broadcast. Resends it until a quorum has answered. */
+    /** Resends the request until a quorum has answered. */
     protected override ask(request: PrepareOrAccept): void {
       this.#retransmitLater(request);
       super.ask(request);
     }
 
-    /**
-     * Called when a message from `from` has changed the state of the acceptor or the learner. If
-     * `from` is a peer, an idle server prepares to take over after `SILENCE_MS` of silence.
-     */
+    /** If `from` is a peer, an idle server prepares to take over after `SILENCE_MS` of silence. */
     protected override heard(from: Uid): void {
       super.heard(from);
       if (from !== this.uid && !this.isBusy && this.mayBeUnfinished) this.#takeOverAfterSilence();
     }
 
-    /** Called when our round is refused. Waits one slot, so that the rival proposer can finish. */
+    /** Waits one slot, so that the rival proposer can finish. */
     protected override preempted(from: Uid): void {
       super.preempted(from);
       this.#setWorkTimer(this.#slotMs, () => this.#startRoundInOwnSlot());
     }
 
-    /** Called when a round of ours has a quorum of promises, but no value to propose. */
     protected override rested(): void {
       super.rested();
       this.#cancelTimers();
@@ -115,7 +106,6 @@ export function TakingTurns<TBase extends Constructor<ReplicatedValue>>(Base: TB
       if (this.#hasAccepted) this.#takeOverAfterSilence();
     }
 
-    /** Called when the server has moved on to a later instance. */
     protected override advanced(link: Link | null): void {
       this.#cancelTimers();
       this.#foundNothing = false;
