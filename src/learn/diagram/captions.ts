@@ -1,8 +1,7 @@
 /**
- * Writes the captions of a space-time diagram: the short phrases beside each turn.
+ * Writes the captions of a space-time diagram: the short phrases beside each row.
  *
- * A *turn* is all that one datagram or timer caused at one server. It is one row of the diagram. In
- * a caption, `#3` is an instance and `2.A` is a proposal id.
+ * In a caption, `#3` is an instance and `2.A` is a proposal id.
  */
 
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
@@ -33,9 +32,7 @@ export type CaptionEmphasis =
 /** One caption: a short text with an optional icon. */
 export interface Caption {
   readonly icon: Icon | null;
-  /** The text: a quoted `value`, with plain text `before` and `after` it. */
   readonly words: LineText;
-  /** The emphasis. */
   readonly mood: CaptionEmphasis;
 }
 
@@ -57,7 +54,6 @@ export class CaptionWriter {
    */
   captionsFor(turn: Turn, isMaster: boolean | null = null): readonly Caption[] {
     if (turn.events.length === 0) {
-      // A killed server cannot trace its own death. This empty turn was inferred from its restart.
       return [alarm('KILLED (inferred from its restart)')];
     }
     const captions: Caption[] = [];
@@ -76,7 +72,7 @@ export class CaptionWriter {
         return this.#captionChosen(event);
       case 'promise':
         return captionPromise(event, turn);
-      case 'refuse': // the server sends a nack
+      case 'refuse':
         return captionRefuse(event);
       case 'accept':
         return captionAccept(event);
@@ -118,9 +114,9 @@ function flagStaleMaster(caption: Caption, event: TraceEvent, isMaster: boolean 
 }
 
 /** Returns a function that creates captions with this emphasis. */
-function captionFactory(emphasis: CaptionEmphasis) {
-  return (text: LineText | string, icon: Icon | null = null): Caption => {
-    return { icon, words: typeof text === 'string' ? { before: text } : text, mood: emphasis };
+function captionFactory(mood: CaptionEmphasis) {
+  return (words: LineText | string, icon: Icon | null = null): Caption => {
+    return { icon, words: typeof words === 'string' ? { before: words } : words, mood };
   };
 }
 const plain = captionFactory('plain');
@@ -191,7 +187,7 @@ function captionUpdate(event: EventOf<'update'>, turn: readonly TraceEvent[]): C
   switch (what) {
     // A queued value gets a caption only if it must wait, instead of starting a round at once.
     case 'queued': {
-      const startsRound = turn.some(({ event: name }) => name === 'promise' || name === 'lead');
+      const startsRound = turn.some((other) => other.event === 'promise' || other.event === 'lead');
       if (startsRound) return null;
       const queuePosition = waiting > 1 ? `, position ${waiting} in the queue` : '';
       return muted({ before: 'keeps ', value, after: ` waiting${queuePosition}` });
@@ -211,7 +207,7 @@ function captionUpdate(event: EventOf<'update'>, turn: readonly TraceEvent[]): C
 function captionForward(event: EventOf<'forward'>): Caption | null {
   const { what, value, to, server, why } = event;
   switch (what) {
-    case 'held': // the value must wait for a master, or for earlier values
+    case 'held':
       return muted({ before: 'holds ', value, after: `: ${why}` });
     case 'sent':
       return to === server ? null : muted({ before: 'forwards ', value, after: ` to ${to}` });
@@ -224,15 +220,12 @@ function captionForward(event: EventOf<'forward'>): Caption | null {
 
 function captionOther(event: TraceEvent, turn: readonly TraceEvent[]): Caption | null {
   switch (event.event) {
-    // The server has won or skipped phase 1.
     case 'lead':
       return captionLead(event);
-    // The server has won phase 1, but has no value to propose.
     case 'rest':
       return muted(`nothing to propose in #${event.instanceNumber}`);
     case 'advance':
       return captionAdvance(event);
-    // The server has received a nack, which ends its round.
     case 'refused':
       return event.from === event.server ? null : plain(describeStepDown(turn));
     case 'backoff':
@@ -254,17 +247,14 @@ function captionOther(event: TraceEvent, turn: readonly TraceEvent[]): Caption |
       return captionSnapshot(event);
     case 'crash':
       return alarm(`CRASH${describeCrashPoint(event)}: ${describeCrashLoss(event)}`);
-    // The server stops itself, because it cannot continue safely.
     case 'fail':
       return alarm(`FAILS: ${event.why}`);
     case 'stop':
       return plain('shuts down cleanly');
     case 'reply':
       return captionReply(event, turn);
-    // Two servers are at the same instance with different states.
     case 'differs':
       return alarm(`state differs from ${event.from}'s: one is wrong`);
-    // The network address of a peer was resolved or has changed.
     case 'address':
       return plain(event.why);
     case 'reject':
@@ -280,11 +270,11 @@ function captionReply({ message }: EventOf<'reply'>, turn: readonly TraceEvent[]
       return muted(`answers: chosen in #${message.instanceNumber}`);
     case 'value':
       return captionReadResult(message.value, 'no value yet', message.isCurrent);
-    case 'answered': // the result of a key-value store's command
+    case 'answered':
       return muted({ before: 'answers ', value: message.answer });
-    case 'found': // the result of a key-value store's query
+    case 'found':
       return captionReadResult(message.found, 'not found', message.isCurrent);
-    case 'reached': // the reply to a client that asks for the position of the log (the chain)
+    case 'reached':
       return muted(`answers: the chain is at #${message.instanceNumber}`);
     case 'refused':
       if (turn.some(({ event }) => event === 'update')) return null; // the update has a caption
@@ -321,7 +311,7 @@ function captionLead(event: EventOf<'lead'>): Caption | null {
   return strong(`${count} of ${servers}: LEADS ${formatId(proposalId)}${adoption}`);
 }
 
-/** Captions a catch-up. An advance by one log entry is covered by the `chosen` caption. */
+/** Captions a catch-up. An advance by one link is covered by the `chosen` caption. */
 function captionAdvance({ instanceNumber, chain }: EventOf<'advance'>): Caption | null {
   if (chain === null) return null;
   const before = `jumps to #${instanceNumber}`;
@@ -346,16 +336,15 @@ function captionLease(event: EventOf<'lease'>): Caption | null {
   const { server, what, holder, lastsMs } = event;
   const isHolder = holder === server;
   switch (what) {
-    case 'wanted': // the server requests the lease
+    case 'wanted':
       if (isHolder) return plain('asks for its lease again');
       if (holder === null) return plain('no master: asks for the lease');
-      // Another server held the lease, and this server now asks to become master.
       return plain(`lease of ${holder} over: asks for it`);
     case 'handing back':
       return plain('hands its lease back');
-    case 'ours': // the server has acquired the lease
+    case 'ours':
       return strong(`MASTER for ${(lastsMs / 1_000).toFixed(1)} s`);
-    case 'unknown': // the server does not know when the lease began
+    case 'unknown':
       return muted(isHolder ? 'its lease may be over' : `${holder} may be master: waits`);
     case 'over':
       if (isHolder) return strong('lease over: NO LONGER MASTER');
@@ -412,7 +401,7 @@ function describeCrashLoss({ lost }: EventOf<'crash'>): string {
   }
 }
 
-/** Names the point at which a simulation injected the crash. `now` means no particular point. */
+/** Names the point at which a simulation injected the crash. */
 function describeCrashPoint({ where }: EventOf<'crash'>): string {
   return where === 'now' ? '' : ` at ${where}`;
 }

@@ -1,9 +1,10 @@
 /**
- * Builds the model of a space-time diagram from trace events: rows from top to bottom, one lane per
- * server, and arrows between the lanes. Layout and drawing happen elsewhere.
+ * Builds the model of a space-time diagram from trace events: *rows* from top to bottom, one
+ * vertical *lane* per server, and an *arrow* between two lanes for each message. Layout and drawing
+ * happen elsewhere.
  *
- * A row is one *turn* of one server: all that one datagram or timer caused there. Turns with
- * nothing to show get no row, and neither do catch-up polls that get no answer.
+ * A row is one turn of one server. Turns with nothing to show get no row, and neither do catch-up
+ * polls that get no answer.
  *
  * A killed process cannot trace its own crash. If a server restarts and its trace does not show how
  * the previous process ended, the kill is inferred, and appears as an extra turn without events.
@@ -97,14 +98,12 @@ export interface Arrow {
   readonly fromRow: number;
   /** The row in which the arrow ends. The arrow of a lost message ends just below this row. */
   readonly toRow: number;
-  /** What became of the message. */
   readonly end: ArrowOutcome;
 }
 
 /** A range of rows in which a server keeps one role. `toRow` is exclusive. */
 export interface RoleSpan {
   readonly uid: Uid;
-  /** The server's role in these rows. */
   readonly condition: ServerRole;
   /** The server whose colour the span is drawn in: the master for a follower, otherwise `uid`. */
   readonly owner: Uid;
@@ -116,7 +115,6 @@ export interface RoleSpan {
 export interface ServerViewAt {
   readonly row: number;
   readonly uid: Uid;
-  /** The displayed state. */
   readonly standing: ServerView;
 }
 
@@ -168,18 +166,12 @@ export function buildDiagram(events: readonly TraceEvent[], options: DiagramOpti
   const uids = options.uids ?? listServersInEvents(events);
   const violations = options.violations ?? findFirstViolations(events, uids, traced);
   const turns = groupIntoTurns(events);
-  const earlierRun = options.past ?? { ...NO_EARLIER_RUN, startMs: turns.turns[0]?.at ?? 0 };
-  const masterBeliefs = options.beliefs ?? new Map<TraceEvent, boolean>();
-  const builder = new RowBuilder(turns, violations, earlierRun, masterBeliefs);
+  const past = options.past ?? { ...NO_EARLIER_RUN, startMs: turns.turns[0]?.at ?? 0 };
+  const beliefs = options.beliefs ?? new Map<TraceEvent, boolean>();
+  const builder = new RowBuilder(turns, violations, past, beliefs);
   const { rows, rowOf, arrows, clocksDifferMs } = builder;
   const endRow = rows.length + 1;
-  const { roleSpans, views } = buildTimelines(
-    turns.turns,
-    rowOf,
-    endRow,
-    earlierRun,
-    masterBeliefs,
-  );
+  const { stretches, standings } = buildTimelines(turns.turns, rowOf, endRow, past, beliefs);
   return {
     uids,
     hued: options.hued ?? pickColouredServers(uids, arrows),
@@ -187,10 +179,10 @@ export function buildDiagram(events: readonly TraceEvent[], options: DiagramOpti
     hasClients: arrows.some(({ from, to }) => from === null || to === null),
     rows,
     arrows,
-    stretches: roleSpans,
-    standings: views,
+    stretches,
+    standings,
     violations: builder.violations,
-    startMs: earlierRun.startMs,
+    startMs: past.startMs,
     durationMs: (rows.at(-1)?.atMs ?? 0) - (rows[0]?.atMs ?? 0),
     endMs: rows.at(-1)?.atMs ?? 0,
     clocksDifferMs,
@@ -258,15 +250,13 @@ class RowBuilder {
   constructor(
     turns: Turns,
     violations: readonly Violation[],
-    earlierRun: EarlierRun,
-    masterBeliefs: MasterBeliefs,
+    past: EarlierRun,
+    beliefs: MasterBeliefs,
   ) {
-    const captionWriter = new CaptionWriter(earlierRun.standings.keys(), earlierRun.chosenUpTo);
+    const captionWriter = new CaptionWriter(past.standings.keys(), past.chosenUpTo);
     const candidates = new Map<Turn, Candidate>();
     for (const turn of turns.turns) {
-      const captions = [
-        ...captionWriter.captionsFor(turn, believesItIsMaster(turn, masterBeliefs)),
-      ];
+      const captions = [...captionWriter.captionsFor(turn, believesItIsMaster(turn, beliefs))];
       candidates.set(turn, { turn, captions, hasArrow: false, undeliveredKey: '' });
     }
     const last = turns.turns.at(-1);
@@ -289,7 +279,7 @@ class RowBuilder {
       }
     }
     const collapsed = findRepeatedTurns([...candidates.values()].filter(isRow));
-    this.rows = this.#buildRows([...candidates.values()], earlierRun.startMs, collapsed);
+    this.rows = this.#buildRows([...candidates.values()], past.startMs, collapsed);
     const shown = datagrams.filter(({ sent }) => sent === null || !collapsed.has(sent));
     const replies = turns.turns.flatMap((turn) => this.#buildReplyArrows(turn));
     this.arrows = [...shown.map((datagram) => this.#buildArrow(datagram)), ...replies];
@@ -364,9 +354,9 @@ class RowBuilder {
     const fromRow = sent === null ? toRow : this.rowOf(sent);
     const isSendUntraced = sent === null && from !== null;
     const arrival = datagram.end === 'arrived' && isLate(ended) ? 'late' : datagram.end;
-    const outcome = isSendUntraced ? 'cut' : arrival;
+    const end = isSendUntraced ? 'cut' : arrival;
     const owner = 'proposalId' in message ? message.proposalId.uid : null;
-    return { type: message.type, from, to, owner, fromRow, toRow, end: outcome };
+    return { type: message.type, from, to, owner, fromRow, toRow, end };
   }
 }
 
@@ -392,16 +382,14 @@ function findRepeatedTurns(rows: readonly Candidate[]): ReadonlySet<Turn> {
 }
 
 /** Returns whether the server considered itself master after this turn, or null if unknown. */
-function believesItIsMaster({ events }: Turn, masterBeliefs: MasterBeliefs): boolean | null {
+function believesItIsMaster({ events }: Turn, beliefs: MasterBeliefs): boolean | null {
   const last = events.at(-1);
-  return (last && masterBeliefs.get(last)) ?? null;
+  return (last && beliefs.get(last)) ?? null;
 }
 
 function violationCaption({ invariant }: Violation): Caption {
-  // A `LineText` has an optional value, with text `before` and `after` it.
-  const text = { before: `VIOLATES ${invariant}: ${invariantNameOf(invariant)}` };
-  // `words` is a caption's text, and `mood` its style.
-  return { icon: null, words: text, mood: 'alarm' };
+  const words = { before: `VIOLATES ${invariant}: ${invariantName(invariant)}` };
+  return { icon: null, words, mood: 'alarm' };
 }
 
 /** Returns the name of an invariant. Number 0 means that a server stopped with an error. */
@@ -424,8 +412,8 @@ function isLate({ events }: Turn): boolean {
   // server may not vote.
   if (reaction.event === 'ignore') return !isRefusal(reaction);
   if (reaction.event !== 'count') return false;
-  // A `count` event tallies votes. A promise is late if the quorum was complete already. A learner
-  // stops counting once a value is chosen, so an acceptance that leaves the count at 0 is late.
+  // A promise is late if the quorum was complete already. A learner stops counting once a value is
+  // chosen, so an acceptance that leaves the count at 0 is late.
   const { of, count, servers } = reaction;
   return of === 'promise' ? count >= quorumOf(servers) : count === 0;
 }
@@ -454,7 +442,7 @@ function describeClientRequest({ events }: Turn): LineText | null {
       return { before: '', value: message.query, after: '?' };
     case 'read':
       return { before: message.isLocal ? 'local read?' : 'read?' };
-    case 'reach': // the client asks which instance the log has reached
+    case 'reach':
       return { before: 'log position?' };
     default:
       return null;
@@ -466,39 +454,38 @@ function buildTimelines(
   turns: readonly Turn[],
   rowOf: (turn: Turn) => number,
   endRow: number,
-  earlierRun: EarlierRun,
-  masterBeliefs: MasterBeliefs,
-): { readonly roleSpans: readonly RoleSpan[]; readonly views: readonly ServerViewAt[] } {
-  const views: ServerViewAt[] = [];
+  past: EarlierRun,
+  beliefs: MasterBeliefs,
+): { readonly stretches: readonly RoleSpan[]; readonly standings: readonly ServerViewAt[] } {
+  const standings: ServerViewAt[] = [];
   const latest = new Map<Uid, ServerViewAt>();
-  for (const [uid, view] of earlierRun.standings) {
-    const entry = { row: 1, uid, standing: view };
+  for (const [uid, standing] of past.standings) {
+    const entry = { row: 1, uid, standing };
     latest.set(uid, entry);
-    views.push(entry);
+    standings.push(entry);
   }
   for (const turn of turns) {
     const { server, events } = turn;
     const before = latest.get(server)?.standing ?? NOT_STARTED_VIEW;
-    // A turn without events means that the server was killed.
     const viewFromTrace =
       events.length === 0 ? viewAfterCrash(before) : events.reduce(viewAfterEvent, before);
-    const view = viewWithMasterBelief(viewFromTrace, believesItIsMaster(turn, masterBeliefs));
-    if (view === before) continue;
-    const entry = { row: Math.min(rowOf(turn), endRow - 1), uid: server, standing: view };
+    const standing = viewWithMasterBelief(viewFromTrace, believesItIsMaster(turn, beliefs));
+    if (standing === before) continue;
+    const entry = { row: Math.min(rowOf(turn), endRow - 1), uid: server, standing };
     latest.set(server, entry);
-    views.push(entry);
+    standings.push(entry);
   }
-  return { roleSpans: buildRoleSpans(views, endRow), views };
+  return { stretches: buildRoleSpans(standings, endRow), standings };
 }
 
-function buildRoleSpans(views: readonly ServerViewAt[], endRow: number): RoleSpan[] {
-  const roleSpans: RoleSpan[] = [];
+function buildRoleSpans(standings: readonly ServerViewAt[], endRow: number): RoleSpan[] {
+  const stretches: RoleSpan[] = [];
   const open = new Map<Uid, Omit<RoleSpan, 'toRow'>>();
   const close = (uid: Uid, toRow: number) => {
     const roleSpan = open.get(uid);
-    if (roleSpan !== undefined && roleSpan.fromRow < toRow) roleSpans.push({ ...roleSpan, toRow });
+    if (roleSpan !== undefined && roleSpan.fromRow < toRow) stretches.push({ ...roleSpan, toRow });
   };
-  for (const { row, uid, standing } of views) {
+  for (const { row, uid, standing } of standings) {
     const { condition, holder } = standing;
     const owner = condition === 'follows' && holder !== null ? holder : uid;
     const before = open.get(uid);
@@ -507,5 +494,5 @@ function buildRoleSpans(views: readonly ServerViewAt[], endRow: number): RoleSpa
     open.set(uid, { uid, condition, owner, fromRow: row });
   }
   for (const uid of open.keys()) close(uid, endRow);
-  return roleSpans;
+  return stretches;
 }

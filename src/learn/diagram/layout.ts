@@ -1,7 +1,6 @@
 /**
- * Computes the pixel positions of everything in a space-time diagram. Each server has a vertical
- * lane, and rows run from top to bottom. A label stays within its lane and row, and a row is as
- * high as its label needs, so labels never overlap.
+ * Computes the pixel positions of everything in a space-time diagram. A label stays within its lane
+ * and row, and a row is as high as its label needs, so labels never overlap.
  *
  * With two or three servers, the first lane is *mirrored*: its labels are on the left, so the
  * second lane can be close to it. With more servers, all labels are on the right. The more lanes
@@ -33,7 +32,6 @@ export interface PlacedLine {
   readonly text: string;
   /** The full label if it had to be truncated, otherwise null. */
   readonly whole: string | null;
-  /** The emphasis, which selects the colour and the font weight. */
   readonly mood: CaptionEmphasis;
   readonly icon: Icon | null;
   /** `iconX` and `x` locate the icon and the text, each by its edge that faces the lane. */
@@ -43,7 +41,7 @@ export interface PlacedLine {
   readonly y: number;
 }
 
-/** A row and its position. A row shows what one server did at one time. */
+/** A row and its position. */
 export interface PlacedRow {
   readonly row: Row;
   readonly lane: Lane;
@@ -159,13 +157,13 @@ export function layOut(
   availablePx: number | null = null,
 ): Layout {
   const { uids, hasClients } = diagram;
-  const timeColumnRightPx = timeColumnRight(diagram);
-  const clientX = hasClients ? timeColumnRightPx + CLIENT_LINE_PX : null;
-  const lanes = placeLanes(uids, hasClients, timeColumnRightPx, availablePx ?? MAX_WIDTH_PX);
+  const timesTo = timeColumnRight(diagram);
+  const clientX = hasClients ? timesTo + CLIENT_LINE_PX : null;
+  const lanes = placeLanes(uids, hasClients, timesTo, availablePx ?? MAX_WIDTH_PX);
   // A client's request is labelled above its row, so the text can extend to the first lane.
-  const clientLabelRightPx = (lanes[0]?.x ?? timeColumnRightPx + CLIENT_AREA_PX) - LABEL_GAP_PX;
+  const clientWordsTo = (lanes[0]?.x ?? timesTo + CLIENT_AREA_PX) - LABEL_GAP_PX;
   const sizePx = uids.length > 5 ? 11 : 12;
-  const right = Math.max(...lanes.map((lane) => Math.max(lane.x, labelRightOf(lane))), 0);
+  const right = Math.max(...lanes.map((lane) => Math.max(lane.x, lane.wordsTo)), 0);
   const rows = placeRows(diagram, rowRange, lanes, sizePx);
   const last = rows.at(-1);
   const height = (last?.bottom ?? TOP_PX) + BOTTOM_PX;
@@ -182,8 +180,8 @@ export function layOut(
     width: Math.max(right + MARGIN_PX, availablePx ?? MIN_WIDTH_PX),
     lanes,
     clientX,
-    clientWordsTo: clientLabelRightPx,
-    timesTo: timeColumnRightPx,
+    clientWordsTo,
+    timesTo,
     sizePx,
     rows,
     arrows,
@@ -230,12 +228,12 @@ export function formatRunTime({ endMs }: Pick<Diagram, 'endMs'>, ms: number): st
 function placeLanes(
   uids: readonly Uid[],
   hasClients: boolean,
-  timeColumnRightPx: number,
+  timesTo: number,
   availablePx: number,
 ): Lane[] {
   const fullLabelPx = LABEL_WIDTHS_PX[uids.length] ?? LABEL_WIDTHS_PX.at(-1) ?? 0;
   const gaps = {
-    left: timeColumnRightPx + (hasClients ? CLIENT_AREA_PX : 0),
+    left: timesTo + (hasClients ? CLIENT_AREA_PX : 0),
     mirroredLaneGapPx: MIRRORED_LANE_GAP_PX,
     gutterPx: GUTTER_PX,
     labelPx: fullLabelPx,
@@ -245,7 +243,7 @@ function placeLanes(
 
   const { clientsPx, mirroredLaneGapPx, gutterPx, minLabelPx } = NARROW_SPACING;
   const narrow = {
-    left: timeColumnRightPx + (hasClients ? clientsPx : 0),
+    left: timesTo + (hasClients ? clientsPx : 0),
     mirroredLaneGapPx,
     gutterPx,
     labelPx: 0,
@@ -260,12 +258,7 @@ function placeLanes(
 
 /** Returns the width of a picture with these lanes, including the right margin. */
 function totalWidthOf(lanes: readonly Lane[]): number {
-  const lastLane = lanes.at(-1);
-  return (lastLane === undefined ? 0 : labelRightOf(lastLane)) + MARGIN_PX;
-}
-
-function labelRightOf({ wordsTo }: Lane): number {
-  return wordsTo;
+  return (lanes.at(-1)?.wordsTo ?? 0) + MARGIN_PX;
 }
 
 interface Gaps {
@@ -286,28 +279,14 @@ function placeLanesWithGaps(
   let x = left + (isMirrored ? MARGIN_PX + labelPx + LABEL_GAP_PX : gutterPx);
   for (const [index, uid] of uids.entries()) {
     if (isMirrored && index === 0) {
-      const labelRightPx = x - LABEL_GAP_PX;
-      lanes.push({
-        uid,
-        index,
-        x,
-        side: 'left',
-        wordsFrom: labelRightPx - labelPx,
-        wordsTo: labelRightPx,
-      });
+      const wordsTo = x - LABEL_GAP_PX;
+      lanes.push({ uid, index, x, side: 'left', wordsFrom: wordsTo - labelPx, wordsTo });
       x += mirroredLaneGapPx;
       continue;
     }
-    const labelLeftPx = x + LABEL_GAP_PX;
-    lanes.push({
-      uid,
-      index,
-      x,
-      side: 'right',
-      wordsFrom: labelLeftPx,
-      wordsTo: labelLeftPx + labelPx,
-    });
-    x = labelLeftPx + labelPx + gutterPx;
+    const wordsFrom = x + LABEL_GAP_PX;
+    lanes.push({ uid, index, x, side: 'right', wordsFrom, wordsTo: wordsFrom + labelPx });
+    x = wordsFrom + labelPx + gutterPx;
   }
   return lanes;
 }
@@ -388,8 +367,8 @@ export function textStyleOf({ mood }: PlacedLine, sizePx: number): TextStyle {
   return { sizePx, isBold: isBold(mood) };
 }
 
-export function isBold(emphasis: CaptionEmphasis): boolean {
-  return emphasis === 'strong' || emphasis === 'alarm';
+export function isBold(mood: CaptionEmphasis): boolean {
+  return mood === 'strong' || mood === 'alarm';
 }
 
 const INSTANCE_ICON_STYLE: TextStyle = { sizePx: 10, isBold: true };
@@ -435,7 +414,6 @@ function placeArrow(
   const from = lanes.find(({ uid }) => uid === arrow.from);
   const start = rows.get(arrow.fromRow);
   const end = rows.get(arrow.toRow);
-  // A sender or receiver of null is a client.
   if (arrow.to === null) {
     if (from === undefined || start === undefined) return [];
     const y = start.bottom - 1;
@@ -456,7 +434,6 @@ function placeArrow(
   const direction = Math.sign(to.x - from.x);
   const x1 = from.x + direction * (TIP_PX - 1);
   const startY = start === undefined ? 0 : arrowStartY(start, direction);
-  // The outcome `cut` means that the send is missing from the traces.
   const isSendTraced = arrow.end !== 'cut';
   // If the arrival is unknown or below the drawn range, draw only a stub at the sender.
   if (arrow.end === 'unknown' || (isSendTraced && arrow.toRow > rowRange.to)) {

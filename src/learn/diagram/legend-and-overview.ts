@@ -1,9 +1,5 @@
 /**
  * Draws the top of a diagram: the legend, and an overview of the run on a linear time axis.
- *
- * Each server has a *lane* (its time line). A *stripe* on the lane shows the server's role. An
- * arrow has the colour (*hue*) of the server that made the proposal. Below the overview, time runs
- * downwards in numbered *rows*, each of which belongs to one server.
  */
 
 import type { Uid } from '../../composable-paxos.ts';
@@ -63,7 +59,7 @@ export function drawLegend(layout: Layout, palette: Palette): SvgPart {
 function legendItems(layout: Layout, palette: Palette): LegendItem[] {
   const { arrows } = layout;
   const types = new Set(arrows.map(({ arrow }) => arrow.type));
-  const outcomes = new Set(arrows.map(({ arrow: { end } }) => end));
+  const outcomes = new Set(arrows.map(({ arrow }) => arrow.end));
   const items: LegendItem[] = [];
   const line = (type: Arrow['type'], caption: string) =>
     items.push({
@@ -126,10 +122,7 @@ function sampleLine(
   return line + drawArrowhead(head, ends, hue, palette);
 }
 
-/**
- * Each role that has a stripe, and its caption. The role `follows` means that another server holds
- * the lease.
- */
+/** Each role that has a stripe, and its caption. */
 const ROLE_CAPTIONS = [
   ['master', 'master'],
   ['candidate', 'candidate'],
@@ -140,10 +133,10 @@ const ROLE_CAPTIONS = [
 function stripeItems({ diagram }: Layout, palette: Palette): LegendItem[] {
   const usedRoles = new Set(diagram.stretches.map(({ condition }) => condition));
   const [uid = ''] = diagram.hued;
-  return ROLE_CAPTIONS.flatMap(([role, caption]) => {
-    if (!usedRoles.has(role)) return [];
-    // A made-up span, only to look up the fill. Its `condition` is the role.
-    const sample: RoleSpan = { uid, owner: uid, condition: role, fromRow: 0, toRow: 1 };
+  return ROLE_CAPTIONS.flatMap(([condition, caption]) => {
+    if (!usedRoles.has(condition)) return [];
+    // A made-up span, only to look up the fill.
+    const sample: RoleSpan = { uid, owner: uid, condition, fromRow: 0, toRow: 1 };
     const fill = stripeFill(sample, diagram, palette);
     const draw = (x: number, y: number) =>
       `<rect x="${px(x)}" y="${px(y - 5)}" width="24" height="10" fill="${fill}"/>`;
@@ -154,7 +147,7 @@ function stripeItems({ diagram }: Layout, palette: Palette): LegendItem[] {
 function iconItems({ rows, diagram }: Layout, palette: Palette): LegendItem[] {
   const icons = rows.flatMap(({ lines }) => lines.flatMap(({ icon }) => icon ?? []));
   const items: LegendItem[] = [];
-  // Only the icon of an acceptance is an object. It is drawn as a square with the instance number.
+  // Only the icon of an acceptance is an object.
   const square = icons.find((icon) => typeof icon === 'object');
   if (square !== undefined) {
     const draw = (x: number, y: number) => drawIcon(square, x + 8, y, diagram, palette);
@@ -237,7 +230,6 @@ function drawServerTimeline(
   const bars = stretches.filter((span) => span.uid === uid).map(bar);
   const stars = rows
     .filter((row) => row.uid === uid)
-    // A star marks the row in which a chosen value is first learned.
     .filter(({ phrases }) => phrases.some(({ icon }) => icon === 'star'))
     .map(({ atMs }) => drawIcon('star', timeToX(atMs), y, diagram, palette));
   return [...bars, ...stars].join('');

@@ -2,9 +2,8 @@
 /// <reference lib="dom.iterable" />
 /**
  * The extra browser script of a live diagram: a space-time diagram that grows while the cluster
- * runs. Each server has a *lane* (column), and a row shows what one datagram or timer caused at one
- * server. The script applies each new version of the page, which arrives as a server-sent event,
- * and scrolls to the newest row unless the user has scrolled up.
+ * runs. The script applies each new version of the page, which arrives as a server-sent event, and
+ * scrolls to the newest row unless the user has scrolled up.
  *
  * A browser opens at most six connections to one web server across all tabs, and each live page
  * keeps one open. So once a second tab has been opened, a hidden tab disconnects, and reconnects
@@ -92,7 +91,6 @@ class LivePage {
     const y = laneHeaders.getBoundingClientRect().bottom - top;
     const row = data.rows[this.#page.rowAt(Math.max(0, y))];
     // Count from the start of the run, because an update may drop old rows from the page.
-    // `rowsBefore` is the number of dropped rows.
     return row === undefined ? null : { number: row.number + rowsBefore, y: top + row.top };
   }
 

@@ -1,10 +1,9 @@
 /// <reference lib="dom" />
 /// <reference lib="dom.iterable" />
 /**
- * The browser script of a page with a space-time diagram of a run. Time runs downwards in numbered
- * rows, and each row belongs to one server. The mouse or the keys j and k move a cursor, and a
- * panel shows every server's state at that row, in one box (*card*) per server. All data is
- * inserted as text, never as markup.
+ * The browser script of a page with a space-time diagram of a run. The mouse or the keys j and k
+ * move a cursor, and a panel shows every server's state at that row, in one box (*card*) per
+ * server. All data is inserted as text, never as markup.
  *
  * The class is embedded in the page as source text, by `toString`. So it may refer only to itself
  * and to browser globals.
@@ -44,7 +43,7 @@ export interface RowData {
 export interface ServerStateData {
   readonly row: number;
   readonly server: string;
-  /** The number of the server's first undecided instance. */
+  /** The number of the server's open instance. */
   readonly number: number;
   /** When the server's lease expires, in milliseconds; null if it holds none. */
   readonly leaseUntil: number | null;
@@ -67,7 +66,7 @@ export interface ViolationData {
 export class DiagramPage {
   data = this.#readData();
   readonly picture = this.byId('rows');
-  /** The server names above the picture. Each server has a vertical *lane* below its name. */
+  /** The server names above the picture. */
   readonly laneHeaders = this.byId('lane-headers');
   /** The index of the row under the cursor, or -1. */
   selectedIndex = -1;
@@ -79,8 +78,8 @@ export class DiagramPage {
   /** Whether the cursor is pinned to its row, and so does not follow the mouse. */
   #isPinned = false;
   /**
-   * False for a *live* page, which follows a running cluster. There, selecting a row does not pin
-   * the cursor. Only a live page has the element `newest`, a hyperlink to the newest row.
+   * False for a live page, where selecting a row does not pin the cursor. Only a live page has the
+   * element `newest`, a hyperlink to the newest row.
    */
   readonly #isStatic = document.getElementById('newest') === null;
   #mouseY: number | null = null;
@@ -160,8 +159,7 @@ export class DiagramPage {
   }
 
   moveCursorAndScrollTo(index: number): void {
-    const shouldScroll = true;
-    this.moveCursorTo(index, shouldScroll);
+    this.moveCursorTo(index, /* shouldScroll */ true);
   }
 
   moveCursorTo(index: number, shouldScroll = false): void {
@@ -199,9 +197,8 @@ export class DiagramPage {
     const times = row.clock === '' ? row.time : `${row.time} \u00b7 ${row.clock} UTC`;
     const position = `row ${row.number + this.rowsBefore} \u00b7 ${times} \u00b7 ${row.server}`;
     this.byId('current-row').textContent = position + caption;
-    const { standings } = this.data;
     const latest = new Map<string, ServerStateData>();
-    for (const state of standings) {
+    for (const state of this.data.standings) {
       if (state.row > row.number) break;
       latest.set(state.server, state);
     }
@@ -246,9 +243,8 @@ export class DiagramPage {
 
   /** Returns the indexes of the rows in which an instance is first reached by any server. */
   #newInstances(): readonly number[] {
-    const { standings } = this.data;
     let highest = 1;
-    return standings.flatMap(({ row, number }) => {
+    return this.data.standings.flatMap(({ row, number }) => {
       if (number <= highest) return [];
       highest = number;
       return [this.indexOf(row)];

@@ -1,8 +1,7 @@
 /**
  * The style sheet of the HTML page that shows a space-time diagram. It defines no colours itself.
  *
- * The selectors match the markup of `page.ts`. The colour variables come from `palette.ts`: `--ink`
- * for text, `--quiet` for secondary text, `--guide` for borders and `--trouble` for errors.
+ * The selectors match the markup of `page.ts`. The colour variables come from `palette.ts`.
  */
 import { FONT_FAMILY } from './text.ts';
 

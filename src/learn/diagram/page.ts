@@ -3,14 +3,14 @@
  * state at the row under the cursor. The page follows the browser's light or dark colour scheme. It
  * makes no network requests, except that a live page subscribes to updates from its server.
  *
- * The picture has one vertical *lane* per server, and one row for each step that a server takes. A
- * *live* page follows a running cluster, and shows only its latest rows.
+ * A *live* page follows a running cluster, and shows only its latest rows.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/event-text.ts';
+import { invariantName } from '../checker/invariants/all.ts';
 import type { Violation } from '../checker/invariants/checker.ts';
 import { formatViolationHeadline, formatViolationLocation } from '../checker/violation.ts';
-import { buildDiagram, type Diagram, invariantNameOf, type Row } from './diagram.ts';
+import { buildDiagram, type Diagram, type Row } from './diagram.ts';
 import { ARROW_KINDS } from './filter.ts';
 import {
   formatRunTime,
@@ -73,10 +73,7 @@ const STATIC_POLICY =
 /** The policy of a live page, which may also connect to its own server. */
 export const LIVE_POLICY = `${STATIC_POLICY}; connect-src 'self'`;
 
-/**
- * An empty run, shown until the first event arrives. The field `earlier` is for invariant
- * violations in older rows that are no longer shown.
- */
+/** An empty run, shown until the first event arrives. */
 export const NO_RUN: LatestPart = { diagram: buildDiagram([]), rowsBefore: 0, earlier: [] };
 
 /**
@@ -255,7 +252,6 @@ const FIELDS = ['instance', 'round', 'promised', 'accepted', 'value', 'queue', '
 export function renderServerCard(uid: Uid, index: number): string {
   const colours = `background: var(--hue${index}); color: var(--onHue${index})`;
   const rows = FIELDS.map((field) => `<dt>${field}</dt><dd data-field="${field}"></dd>`);
-  // The field `belief` holds the role that the server believes it has.
   return (
     `<section class="server" data-server="${escapeXml(uid)}"><h2>` +
     `<span class="tag" style="${colours}">${escapeXml(uid.slice(0, 2))}</span>` +
@@ -263,14 +259,10 @@ export function renderServerCard(uid: Uid, index: number): string {
   );
 }
 
-/**
- * Returns the data for the page's script, which displays all of it as plain text. The caller adds
- * `before`, the number of rows that precede the page's first row.
- */
+/** Returns the data for the page's script, which displays all of it as plain text. */
 export function buildPageData({ diagram, rows }: Layout): Omit<PageData, 'before'> {
   const lastRow = rows.at(-1)?.row.number ?? 0;
   const { uids, standings } = diagram;
-  // Each state change holds a server's state (`standing`) from the given row on.
   const initialStates = uids.map((uid) => ({ row: 0, uid, standing: NOT_STARTED_VIEW }));
   return {
     rows: rows.map((placed) => buildRowData(placed, diagram)),
@@ -279,8 +271,8 @@ export function buildPageData({ diagram, rows }: Layout): Omit<PageData, 'before
       .map(({ row, uid, standing }) => ({ row, server: uid, ...formatCardFields(standing) })),
     violations: diagram.violations.map(({ row, violation }) => {
       const { invariant, sentence, why } = violation;
-      const description = `${invariant}. ${invariantNameOf(invariant)}: ${sentence}. Here ${why}.`;
-      return { row, words: description };
+      const words = `${invariant}. ${invariantName(invariant)}: ${sentence}. Here ${why}.`;
+      return { row, words };
     }),
   };
 }
@@ -292,13 +284,12 @@ function buildRowData({ row, top, bottom, time }: PlacedRow, diagram: Diagram) {
     number,
     server: uid,
     time: formatWithUnit(diagram, atMs),
-    short: time, // the time as the left column shows it
+    short: time,
     at: timestampMs,
     clock: formatTimeOfDay(timestampMs),
     top,
     bottom,
     words: describeRow(row),
-    // A star marks the caption of a newly chosen value.
     marks: phrases.flatMap(({ icon }) => (icon === 'star' ? ['chosen'] : [])),
   };
 }

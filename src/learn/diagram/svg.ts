@@ -2,13 +2,8 @@
  * Renders a laid-out diagram as SVG: lanes and stripes first, then arrows, then text. Text has an
  * opaque background, so that arrows pass behind it.
  *
- * A *lane* is the vertical time line of one server. A *row* shows all that one datagram or timer
- * caused at one server. A *stripe* on the lane shows the server's role during a span of rows. The
- * *hue* of an arrow or icon is the colour of the server that made the proposal.
- *
- * The palette's fixed colours are `ink` (text), `quiet` (grey), `guide` (grid) and `trouble` (red).
- * `down` and `paleDown` are the greys of a server that is down. `pale` gives a light shade of a
- * hue, and `onHue` a text colour that is readable on it.
+ * A *stripe* on a lane shows the server's role during a span of rows. The *hue* of an arrow or icon
+ * is the colour of the server that made the proposal.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { LineText } from '../../trace/event-text.ts';
@@ -57,8 +52,7 @@ const TOOLTIP_VALUE_COLUMNS = 1_000;
 
 /** Draws text centred vertically on `y`. Text of unknown width is scaled to the estimated width. */
 export function drawText(text: string, x: number, y: number, options: TextOptions): string {
-  const { sizePx, fill, isBold = false, anchor = 'start', title = null } = options;
-  const { more = '' } = options;
+  const { sizePx, fill, isBold = false, anchor = 'start', title = null, more = '' } = options;
   const weight = isBold ? ' font-weight="bold"' : '';
   const anchored = anchor === 'start' ? '' : ` text-anchor="${anchor}"`;
   const width = measureText(text, { sizePx, isBold });
@@ -125,7 +119,7 @@ export function drawLaneHeaders(
   if (clientX !== null) parts.push(drawText('client', clientX - 14, 20, mutedText));
   for (const { uid, x } of lanes) {
     const index = hueIndexOf(uid, diagram);
-    const isTraced = diagram.traced.includes(uid); // whether this server's trace is available
+    const isTraced = diagram.traced.includes(uid);
     const fill = isTraced ? palette.hue(index) : palette.paleDown;
     const position = `x="${px(x - 14)}" y="8" width="28" height="24" rx="5"`;
     parts.push(`<rect ${position} fill="${fill}"/>`);
@@ -175,7 +169,7 @@ function drawViolationTint({ rows, diagram, width }: Layout, palette: Palette): 
   });
 }
 
-/** The width of the stripe for each role. An `absent` server has not started yet. */
+/** The width of the stripe for each role. */
 const STRIPE_PX = { master: 11, candidate: 11, follows: 7, down: 13, idle: 0, absent: 0 } as const;
 
 function drawLanes(layout: Layout, palette: Palette): string[] {
@@ -263,12 +257,10 @@ const LATE_OPACITY = 0.28;
 const INCOMPLETE_OPACITY = 0.55;
 
 function drawArrow(placed: PlacedArrow, { diagram }: Layout, palette: Palette): string {
-  // An arrow is truncated to a stub if its other end is unknown or outside the picture.
   const { arrow, x1, y1, x2, y2, bends, isStub } = placed;
   const { type, owner, end, fromRow, toRow } = arrow;
   const style = lineStyleOf(type);
   const hue = hueOf(owner, diagram, palette);
-  // A message is `late` if it arrived too late to have any effect.
   let opacity = 1;
   if (end === 'late') opacity = LATE_OPACITY;
   else if (end === 'lost' || isStub) opacity = INCOMPLETE_OPACITY;
@@ -375,17 +367,17 @@ function drawRow(
 
 function drawClientRequest(
   placed: PlacedRow,
-  requestLabel: LineText,
+  asked: LineText,
   layout: Layout,
   palette: Palette,
 ): string {
   const x = layout.clientX ?? 0;
   const y = placed.y - 12;
   const availablePx = layout.clientWordsTo - x - 8;
-  const text = fitLine(requestLabel, availablePx, { sizePx: 11, isBold: true });
+  const text = fitLine(asked, availablePx, { sizePx: 11, isBold: true });
   const dot = `<circle cx="${px(x)}" cy="${px(y)}" r="3.5" fill="${palette.quiet}"/>`;
   const attributes = `${textHalo(palette)} data-lane="client"`;
-  const fullText = formatLabel(requestLabel, TOOLTIP_VALUE_COLUMNS);
+  const fullText = formatLabel(asked, TOOLTIP_VALUE_COLUMNS);
   const title = text === fullText ? null : fullText;
   const options = { sizePx: 11, fill: palette.ink, isBold: true, more: attributes, title };
   return dot + drawText(text, x + 8, y - 6, options);
@@ -471,10 +463,7 @@ const STAR_PATH =
   'M0 -7L1.7 -2.3L6.7 -2.2L2.7 0.9L4.1 5.7L0 2.9L-4.1 5.7L-2.7 0.9L-6.7 -2.2L-1.7 -2.3Z';
 const TICK_PATH = 'M-4.5 0.5L-1.5 4L4.5 -4.5';
 
-/**
- * Draws an icon centred on a point. A star marks the first server to learn a chosen value, a tick
- * the others, and a box with the instance number marks an acceptance.
- */
+/** Draws an icon centred on a point. */
 export function drawIcon(
   icon: Icon,
   x: number,

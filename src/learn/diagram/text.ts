@@ -2,8 +2,7 @@
  * Measures, wraps and escapes text without a browser. The widths are those of DejaVu Sans and
  * Verdana, the widest of the common fonts, so text that fits here also fits in other fonts.
  *
- * A *label* (`LineText`) is the text on an arrow or an event of a diagram. It has three optional
- * parts: the plain text `before`, a `value` that is shown in quotes, and the plain text `after`.
+ * A *label* is the `LineText` of an arrow or an event.
  */
 
 import { formatValue, type LineText } from '../../trace/event-text.ts';

@@ -1,14 +1,13 @@
 /**
- * Groups trace events into *turns* (all that one datagram or timer caused at one server), and
- * matches each received datagram with the event that sent it. Diagrams are built from the result. A
- * turn's position is its place in the order of events.
+ * Groups trace events into turns, and matches each received datagram with the event that sent it.
+ * Diagrams are built from the result. A turn's position is its place in the order of events.
  */
 
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
 
-/** All events that one datagram, timer or external call caused at one server. */
+/** All events of one turn at one server. */
 export interface Turn {
   /**
    * The sort key. An integer, except for an *inferred kill*: a turn that is inserted between two
@@ -111,9 +110,9 @@ class TurnGrouper {
     const turns = [...this.#turns, ...kills].sort((a, b) => a.position - b.position);
     for (const { event, to, turn, isSettled } of this.#sent) {
       if (isSettled) continue;
-      const outcome = this.#isDown(to, turn) ? 'lost' : 'unknown';
+      const end = this.#isDown(to, turn) ? 'lost' : 'unknown';
       const { server, message } = event;
-      this.#datagrams.push({ message, from: server, to, sent: turn, ended: turn, end: outcome });
+      this.#datagrams.push({ message, from: server, to, sent: turn, ended: turn, end });
     }
     return {
       turns,
