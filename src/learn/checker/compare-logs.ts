@@ -1,8 +1,6 @@
 /**
  * Checks that all servers have the same log and the same state. It compares what their traces
- * report: the links that the servers decided, and the digests (hashes) of their state.
- *
- * A *link* is one entry of the log (the chain). Each is chosen in one numbered *instance* of Paxos.
+ * report: the links that the servers decided, and the digests of their state.
  */
 
 import type { ReplicaEvent, TraceEvent } from '../../beyond/trace/events.ts';
@@ -29,17 +27,14 @@ export class TracedLog {
 
   /** Records the links and digests of an event. Pass the events in order. */
   observe(event: ReplicaEvent | TraceEvent): void {
-    // `apply`: the state machine has executed a command of this instance.
     if (event.event === 'apply') return this.#recordDigest(event.instanceNumber + 1, event.digest);
     if (event.event === 'snapshot') {
       const { instanceNumber, digest } = event;
       // A snapshot that is still being downloaded says nothing about this server's state.
-      const isDownloading = event.what === 'reading';
-      if (isDownloading) return;
+      if (event.what === 'reading') return;
       this.end = Math.max(this.end, instanceNumber);
       if (digest !== null) this.#recordDigest(instanceNumber, digest);
     }
-    // `advance`: the server has moved on to this instance, so `link` belongs to the previous one.
     if (event.event !== 'advance') return;
     this.end = Math.max(this.end, event.instanceNumber);
     if (event.link !== null) this.#recordLink(event.instanceNumber - 1, event.link);
@@ -106,9 +101,7 @@ export function compareLogs(logs: readonly TracedLog[]): Comparison {
     const sentence = `${names} have the same log and the same state: they are at instance ${end}`;
     return { isSame: true, isLevel: true, sentence: `${sentence}, digest ${digest ?? 'unknown'}` };
   }
-  const behind = lagging
-    .map(({ name, end: position }) => `${name} is at instance ${position}`)
-    .join(', ');
+  const behind = lagging.map((log) => `${log.name} is at instance ${log.end}`).join(', ');
   const sentence = `${names} have no conflicting links, but ${behind}, not yet at ${end}`;
   return { isSame: true, isLevel: false, sentence };
 }

@@ -40,8 +40,8 @@ export type RecordOutcome = (endMs: number, result: Outcome) => Operation | Stor
 /** Collects the operations of clients as they are called and completed. */
 export class HistoryRecorder implements History {
   readonly #isStore: boolean;
-  readonly #registerOperations: Operation[] = [];
-  readonly #storeOperations: StoreOperation[] = [];
+  readonly #operations: Operation[] = [];
+  readonly #ofStore: StoreOperation[] = [];
   /** The requests in flight. */
   readonly #pending = new Set<PendingRequest>();
 
@@ -53,14 +53,12 @@ export class HistoryRecorder implements History {
   get operations(): readonly Operation[] {
     return this.#isStore
       ? []
-      : [...this.#registerOperations, ...this.#pendingOperations(toRegisterOperation)];
+      : [...this.#operations, ...this.#pendingOperations(toRegisterOperation)];
   }
 
   /** The store operations. Those still in flight are included with an unknown outcome. */
   get ofStore(): readonly StoreOperation[] {
-    return this.#isStore
-      ? [...this.#storeOperations, ...this.#pendingOperations(toStoreOperation)]
-      : [];
+    return this.#isStore ? [...this.#ofStore, ...this.#pendingOperations(toStoreOperation)] : [];
   }
 
   /**
@@ -83,8 +81,8 @@ export class HistoryRecorder implements History {
     return (endMs, result) => {
       if (!this.#pending.delete(request)) return null;
       return this.#isStore
-        ? appendIfPresent(this.#storeOperations, toStoreOperation(request, endMs, result))
-        : appendIfPresent(this.#registerOperations, toRegisterOperation(request, endMs, result));
+        ? appendIfPresent(this.#ofStore, toStoreOperation(request, endMs, result))
+        : appendIfPresent(this.#operations, toRegisterOperation(request, endMs, result));
     };
   }
 
@@ -98,7 +96,7 @@ export class HistoryRecorder implements History {
   }
 }
 
-/** The outcome of an unanswered request. `lastWord` is the last error text, here empty. */
+/** The outcome of an unanswered request. */
 const UNKNOWN_OUTCOME = { outcome: 'unknown', lastWord: '' } as const;
 
 function appendIfPresent<T>(operations: T[], operation: T | null): T | null {
@@ -113,10 +111,9 @@ function toRegisterOperation(
   result: Outcome,
 ): Operation | null {
   const { client, message, callMs } = request;
-  const isWrite = message.type === 'request'; // the message type of a client's write
+  const isWrite = message.type === 'request';
   if (!isWrite && (message.type !== 'read' || message.isLocal)) return null;
   const writtenValue = isWrite ? message.value : null;
-  // `call` and `return` are the times at which the operation began and ended.
   const common = { client, op: isWrite ? 'write' : 'read', call: callMs } as const;
   if (result.outcome !== 'answered') {
     return { ...common, value: writtenValue, return: null, outcome: 'unknown' };
@@ -127,9 +124,8 @@ function toRegisterOperation(
 }
 
 /**
- * Converts a request to a store operation. A store holds keys and named locks, and a *line* is the
- * text of one command or query. Returns null for a local read, and for any request that the models
- * of a key and of a lock do not cover, such as a transaction or the query `entry`.
+ * Converts a request to a store operation. Returns null for a local read, and for any request that
+ * the models of a key and of a lock do not cover, such as a transaction or the query `entry`.
  */
 function toStoreOperation(
   request: PendingRequest,

@@ -5,7 +5,7 @@
  * Servers, not clients, propose the expiry of a lock, so servers appear in the history too: each
  * proposed expiry is an operation with an unknown outcome. In a valid history, only such an expiry
  * or an `unlock` releases a lock, and fencing tokens never decrease. A lock's fencing token is the
- * number of the Paxos instance in which the lock was granted.
+ * number of the instance in which the lock was granted.
  */
 
 import { parseLockHolder, parseLockToken } from '../../beyond/store/locks.ts';
@@ -18,7 +18,7 @@ export interface LockOperation extends TimedOperation {
   readonly line: string;
   /** The server's answer; null if the client got none. */
   readonly answer: string | null;
-  /** The Paxos instance (log position) in which it took effect, if the reply named one. */
+  /** The instance in which it took effect, if the reply named one. */
   readonly instanceNumber?: number;
   /** `find` is the query `lock NAME`. `fenced` is a `set` with an `if-token` condition. */
   readonly verb: 'lock' | 'renew' | 'unlock' | 'expire' | 'find' | 'fenced';
@@ -64,26 +64,24 @@ export function parseLockLine(line: string) {
 export const LOCK_MODEL: Model<LockOperation> = {
   initial: JSON.stringify(FREE),
 
-  // The transition function. A state is a `LockState` as JSON; undefined rejects the operation.
+  // A state is a `LockState` as JSON.
   after(stateJson, operation) {
     const state = JSON.parse(stateJson ?? '') as LockState;
     const nextState =
-      operation.outcome === 'ok' // the client got an answer
+      operation.outcome === 'ok'
         ? applyAnswered(state, operation)
         : applyUnanswered(state, operation);
     return nextState === null ? undefined : JSON.stringify(nextState);
   },
 
-  // Whether the operation may have changed the state.
   mayChange({ verb, answer, outcome }) {
     if (verb === 'find' || verb === 'fenced') return false;
     return outcome !== 'ok' || answer === 'ok' || parseLockToken(answer ?? '') !== null;
   },
 
-  // No lock operation is a blind write: every result depends on the previous state.
+  // No lock operation is an overwrite: every result depends on the previous state.
   overwrites: () => false,
 
-  // Describes an operation for a report.
   nameOf({ line, answer, outcome }) {
     const isAnswered = outcome === 'ok';
     return isAnswered ? `the answer ${JSON.stringify(answer)} to ${JSON.stringify(line)}` : line;

@@ -68,14 +68,14 @@ export interface Operation extends TimedOperation {
 }
 
 /** Validates a parsed operation. Returns the problem, or null. */
-export function validateRegisterOperation(value: unknown): string | null {
-  if (!isRecord(value)) return 'it is not an object';
-  const { client, op, value: text } = value;
+export function validateRegisterOperation(operation: unknown): string | null {
+  if (!isRecord(operation)) return 'it is not an object';
+  const { client, op, value } = operation;
   if (typeof client !== 'string') return '"client" must be a string';
   if (op !== 'write' && op !== 'read') return '"op" must be "write" or "read"';
-  if (typeof text !== 'string' && (text !== null || op === 'write'))
+  if (typeof value !== 'string' && (value !== null || op === 'write'))
     return '"value" must be a string';
-  return validateOperationTimes(value);
+  return validateOperationTimes(operation);
 }
 
 /** The maximum number of configurations that are tracked at once. */
@@ -412,8 +412,8 @@ class Sweep {
 }
 
 /** Returns the latest time at which the operation can be linearized. */
-function deadlineMs({ return: end }: Operation): number {
-  return end ?? Number.POSITIVE_INFINITY;
+function deadlineMs(operation: Operation): number {
+  return operation.return ?? Number.POSITIVE_INFINITY;
 }
 
 function byReturn(a: Operation, b: Operation): number {

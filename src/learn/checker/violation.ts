@@ -1,8 +1,4 @@
-/**
- * Formats a violation of an invariant: its number, name and statement, and where it happened.
- *
- * An *invariant* is a numbered rule that must hold in every run: see `invariants/all.ts`.
- */
+/** Formats a violation of an invariant: its number, name and sentence, and where it happened. */
 
 import { formatId } from '../../trace/event-text.ts';
 import { instanceOf } from '../../trace/fold.ts';
@@ -10,7 +6,7 @@ import { formatTime } from '../../trace/line.ts';
 import { INVARIANTS } from './invariants/all.ts';
 import type { Violation } from './invariants/checker.ts';
 
-/** Formats the number, name and statement of a violated invariant. */
+/** Formats the number, name and sentence of a violated invariant. */
 export function formatViolationHeadline(invariant: number): string {
   const { name, sentence } = INVARIANTS[invariant - 1] ?? FAIL_STOP;
   const subject = invariant > 0 ? `invariant ${invariant}` : 'a basic assumption';

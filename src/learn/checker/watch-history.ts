@@ -2,9 +2,6 @@
  * Checks a watcher's notifications against the log. The watcher must receive every change after its
  * starting point exactly once and in order, even if it switches servers.
  *
- * A *watcher* is a client that subscribes to the changes of all keys with some prefix. A *link* is
- * the log entry that one Paxos instance chose.
- *
  * The expected changes come from replaying all links on one state machine, skipping duplicate
  * requests. None of the servers' watch code is used.
  */
@@ -57,7 +54,6 @@ export function replayChanges(links: ReadonlyMap<number, Link>): LoggedChange[] 
         `cannot replay the log: no trace shows what instance ${instanceNumber} chose`,
       );
     const changes: Change[] = [];
-    // A link may be a batch of several client commands.
     for (const command of unbatchLink(link).filter(isUpdate)) {
       const request = 'request' in command ? command.request : null;
       // Skip a request that has already been applied.
@@ -146,8 +142,7 @@ function checkEntry(
     return `received ${formatChange(change)} before the earlier change ${skipped}`;
   }
   const { upTo } = entry;
-  const isProgressNotification = entry.note === 'all told';
-  if (isProgressNotification) {
+  if (entry.note === 'all told') {
     const isMissing = next !== undefined && next.instanceNumber <= upTo;
     return isMissing
       ? `never received ${formatChange(next)}, although the server reported that it had sent ` +

@@ -1,8 +1,4 @@
-/**
- * Invariant 1: at most one value is chosen in each instance.
- *
- * A value is a *link*, an entry of the replicated log.
- */
+/** Invariant 1: at most one value is chosen in each instance. */
 import type { Link } from '../../../chain.ts';
 import type { ProposalId } from '../../../composable-paxos.ts';
 import { findProposalById } from './instances.ts';
@@ -16,8 +12,6 @@ export const AGREEMENT: Invariant = {
   sentence:
     'for an instance at most one value is ever chosen (a quorum accepted the same proposal id)',
   paper: '"Paxos Made Simple", §2.1: only a single value is chosen',
-  // Creates one check per kind of event. A check returns a description of the violation, or null.
-  // `run` holds the facts that the checker has derived from the traces so far.
   watch(run) {
     /** Checks that a quorum has not accepted `link` under `id` after another link was chosen. */
     const check = (instanceNumber: number, id: ProposalId | null, link: Link | null) => {

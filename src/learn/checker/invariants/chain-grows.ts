@@ -1,9 +1,5 @@
 /**
  * Invariant 7: a server's instance number never decreases, and only a catch-up may skip instances.
- *
- * *Catch-up* means that a server that is behind copies the state of another one, from a `catchup`
- * message or from the chunks of a snapshot. Otherwise it advances by one *link*, an entry of the
- * chain (the replicated log), at a time.
  */
 
 import type { Invariant } from './invariant.ts';
@@ -13,13 +9,10 @@ import { perServer } from './observed-run.ts';
 export const CHAIN_ONLY_GROWS: Invariant = {
   number: INVARIANT.chainOnlyGrows,
   name: 'The chain only grows',
-  // The statement of the invariant, and its source in the literature.
   sentence:
     "a server's instance number never goes back, neither on its disk nor while it runs; " +
     'no link is skipped except by catch-up',
   paper: '"Paxos Made Simple", §3: the commands are executed in the order of their instances',
-  // Creates one check per kind of event. A check returns a description of the violation, or null.
-  // `run` holds the facts that the checker has derived from the traces so far.
   watch(run) {
     /** The instance of the latest catch-up that the server received. */
     const lastCatchUpOf = perServer(run, () => ({ instanceNumber: 0 }));
@@ -39,7 +32,6 @@ export const CHAIN_ONLY_GROWS: Invariant = {
         }
         return null;
       },
-      // The server has moved to another instance: by applying `link`, or by catch-up if it is null.
       advance: ({ instanceNumber, link }, server) => {
         const { previousInstanceNumber } = server;
         const step = `from instance ${previousInstanceNumber} to ${instanceNumber}`;

@@ -31,7 +31,7 @@ export interface Violation {
 
 /**
  * An event may violate several invariants. Then the cause is reported, not its effects: for
- * example, a log that skips an entry also has a wrong state. Invariants that are not listed here
+ * example, a chain that skips a link also has a wrong state. Invariants that are not listed here
  * come last.
  */
 const CAUSES_FIRST: readonly number[] = [
@@ -50,8 +50,8 @@ const CAUSES_FIRST: readonly number[] = [
 interface Check {
   readonly invariant: Invariant;
   /**
-   * Describes the violation, or returns null. `subject` is an event or a chosen log entry. Its type
-   * is `never` so that checks for different kinds of event fit into one map.
+   * Describes the violation, or returns null. `subject` is an event or a chosen link. Its type is
+   * `never` so that checks for different kinds of event fit into one map.
    */
   readonly check: (subject: never, server: Server) => string | null;
 }
@@ -68,7 +68,7 @@ export class Invariants {
   #leaderless: LeaderlessInvariants | null = null;
   /**
    * The checks for each kind of event, causes first. Two keys are not events: the `choose` checks
-   * run when a log entry is chosen, and the `end` checks at the end of the run.
+   * run when a link is chosen, and the `end` checks at the end of the run.
    */
   readonly #checks: ReadonlyMap<string, readonly Check[]>;
 
@@ -92,7 +92,6 @@ export class Invariants {
     this.#run = new ObservedRun(uids, traced, resumed, clocks);
     const checks = new Map<string, Check[]>();
     for (const invariant of INVARIANTS.toSorted((a, b) => priorityOf(a) - priorityOf(b))) {
-      // `watch` creates the invariant's checks, keyed by the name of the event that triggers each.
       for (const [name, check] of Object.entries(invariant.watch(this.#run))) {
         checks.set(name, [...(checks.get(name) ?? []), { invariant, check }]);
       }
@@ -108,7 +107,6 @@ export class Invariants {
   /** Reads the next event. Returns the violation, or null. */
   observe(event: TraceEvent): Violation | null {
     const isStart = event.event === 'start' || event.event === 'resume';
-    // `layers` names the server's mixins. The mixin `Leaderless` implements EPaxos.
     if (isStart && event.layers.includes('Leaderless')) {
       const { areAllServersTraced, hasTraceGap } = this.#run;
       this.#leaderless ??= new LeaderlessInvariants(
@@ -121,7 +119,7 @@ export class Invariants {
     // Record the event first: the checks see the state after it.
     const server = this.#run.record(event);
     let failure = this.#runChecks(event.event, event, server);
-    // If the event completed a quorum, check each link (log entry) that is now chosen.
+    // If the event completed a quorum, check each link that is now chosen.
     for (const chosenLink of this.#run.newlyChosen) {
       const linkFailure = this.#runChecks('choose', chosenLink, server);
       if (

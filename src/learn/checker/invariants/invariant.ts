@@ -9,10 +9,7 @@ import type { ChosenLink, ObservedRun, Server } from './observed-run.ts';
 export type InvariantChecks = {
   readonly [Name in TraceEvent['event']]?: (event: EventOf<Name>, server: Server) => string | null;
 } & {
-  /**
-   * Runs when a quorum has accepted a link (a log entry). The checker infers this: it is not a
-   * trace event.
-   */
+  /** Runs when a quorum has accepted a link. The checker infers this: it is not a trace event. */
   readonly choose?: (chosenLink: ChosenLink) => string | null;
   /** Runs at the end of the run, long after the last fault, with the servers that are running. */
   readonly end?: (running: readonly Server[]) => string | null;

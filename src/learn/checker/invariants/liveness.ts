@@ -11,21 +11,17 @@ import { INVARIANT } from './numbers.ts';
 
 export const LIVENESS: Invariant = {
   number: INVARIANT.liveness,
-  // Reports show the invariant's `name`, its statement (`sentence`) and its source (`paper`).
   name: 'Healing',
   sentence:
     'once faults stop and a quorum is up, all running servers agree ' +
     'and stop sending messages in bounded time',
   paper: '"Paxos Made Simple", §2.4: progress',
-  // Creates one check per kind of event. A check returns a description of the violation, or null.
-  // `run` holds the facts that the checker has derived from the traces so far.
   watch(run) {
     const newMembers = new NewMembersChecker(run);
     return {
       start: (event, server) => newMembers.onStart(event, server),
       receive: (event, server) => newMembers.onReceive(event, server),
       send: (event, server) => newMembers.checkSend(event, server),
-      // At the end of the run, compare the running servers. A digest is a hash of a server's log.
       end: ([first, ...others]) => {
         for (const other of others) {
           if (first === undefined) return null;

@@ -1,8 +1,7 @@
 /**
  * Checks membership changes: compares the replies to clients with the changes that took effect.
  *
- * A change is a *link*, an entry of the replicated log (the chain). A membership is identified by
- * the Paxos instance that chose it, and the initial membership by 0.
+ * A membership is identified by the instance that chose it, and the initial membership by 0.
  */
 
 import { isMembersLink, type MembersLink } from '../../../beyond/store/members-link.ts';

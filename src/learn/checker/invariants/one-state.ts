@@ -1,9 +1,4 @@
-/**
- * Invariant 11: servers at the same instance have the same state.
- *
- * The *chain* is the replicated log, a *link* is one of its entries, and a *digest* is a hash of
- * the state that the chain produces.
- */
+/** Invariant 11: servers at the same instance have the same state. */
 import { digestOf } from '../../../beyond/store/links.ts';
 import type { Invariant } from './invariant.ts';
 import { INVARIANT } from './numbers.ts';
@@ -16,8 +11,6 @@ export const SAME_STATE: Invariant = {
     'two servers at the same instance have the same chain digest and, ' +
     'if they are key-value stores, the same state',
   paper: '"Paxos Made Simple", §3: the same commands in the same order make the same state',
-  // Creates one check per kind of event. A check returns a description of the violation, or null.
-  // `instances` holds what the checker has derived from the traces about each instance.
   watch({ instances }) {
     const storeChecker = new StoreStateChecker();
     /** Checks that a server's digest at an instance is the result of all links chosen before it. */
@@ -29,11 +22,8 @@ export const SAME_STATE: Invariant = {
     };
     return {
       start: ({ state }) => checkDigest(state.instanceNumber, digestOf(state)),
-      // A new trace file begins while the server is running.
       resume: ({ state }) => checkDigest(state.instanceNumber, digestOf(state)),
       save: ({ instanceNumber, digest }) => checkDigest(instanceNumber, digest),
-      // The server moves to a later instance. After a catch-up, `chain` is the state that the
-      // server received. Otherwise it is null.
       advance: ({ instanceNumber, chain, digest }) => {
         const computed = chain === null ? digest : digestOf(chain);
         if (computed !== digest)

@@ -1,8 +1,6 @@
 /**
  * Counts how often each value was requested at a server, chosen, and reported as chosen. The
  * invariant checker compares these counts.
- *
- * A *link* is an entry of the replicated log: a client's value, a lease, or a membership change.
  */
 
 import { isMembersLink } from '../../../beyond/store/members-link.ts';

@@ -1,8 +1,4 @@
-/**
- * Invariant 2: a server reports a value as chosen only if it is the chosen one.
- *
- * A value is a *link*, an entry of the replicated log.
- */
+/** Invariant 2: a server reports a value as chosen only if it is the chosen one. */
 import type { Link } from '../../../chain.ts';
 import type { Invariant } from './invariant.ts';
 import { describeLink, isSameLink } from './links.ts';
@@ -14,8 +10,6 @@ export const STABILITY: Invariant = {
   sentence:
     'what a replica announced as chosen for an instance is what was chosen, and never changes',
   paper: '"Paxos Made Simple", §2.1: nobody learns that a value is chosen unless it is',
-  // Creates one check per kind of event. A check returns a description of the violation, or null.
-  // `run` holds the facts that the checker has derived from the traces so far.
   watch(run) {
     const { instances, areAllServersTraced } = run;
 
@@ -32,7 +26,7 @@ export const STABILITY: Invariant = {
 
     /** Checks that a server enters an instance only after the previous one is decided. */
     const checkEnteredInstance = (instanceNumber: number) => {
-      // The log before this instance is null until the previous link is chosen.
+      // The chain before this instance is null until the previous link is chosen.
       const { before, isForgotten } = instances.at(instanceNumber);
       if (before !== null || !areAllServersTraced || isForgotten) return null;
       const action = `the server has moved on to instance ${instanceNumber}`;
@@ -41,8 +35,7 @@ export const STABILITY: Invariant = {
 
     return {
       chosen: ({ instanceNumber, value }) => checkReportedAsChosen(instanceNumber, value),
-      // The server has entered `instanceNumber` by applying `link`, the value of the previous
-      // instance. `link` is null if the server caught up by copying a peer's state.
+      // `link` is the value of the previous instance.
       advance: ({ instanceNumber, link }) =>
         (link === null ? null : checkReportedAsChosen(instanceNumber - 1, link)) ??
         checkEnteredInstance(instanceNumber),

@@ -1,6 +1,6 @@
 /**
- * Checks that key-value servers at the same Paxos instance have the same state and give the same
- * answers. States are compared by their *digests* (hashes).
+ * Checks that key-value servers at the same instance have the same state and give the same answers.
+ * States are compared by their digests.
  */
 import type { EventOf } from '../../../beyond/trace/events.ts';
 import { RecentMap } from '../../../trace/recent.ts';
@@ -32,8 +32,7 @@ export class StoreStateChecker {
    */
   checkSnapshot(event: EventOf<'snapshot'>): string | null {
     const { instanceNumber, digest } = event;
-    const isDownloading = event.what === 'reading';
-    if (digest === null || isDownloading) return null;
+    if (digest === null || event.what === 'reading') return null;
     // An instance without commands does not change the state, so search back for the last digest.
     for (let candidate = instanceNumber; candidate > 1; candidate -= 1) {
       if (this.#digests.has(candidate)) return this.#checkDigest(candidate, digest);
