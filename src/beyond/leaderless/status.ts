@@ -51,7 +51,7 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
     /** The first instance whose changes a client can watch. */
     readonly watchableFrom = 1;
 
-    /** Returns null, because there are no log entries to list. */
+    /** Returns null, because there are no links to list. */
     override linksFrom(): null {
       return null;
     }

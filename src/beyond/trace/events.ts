@@ -14,8 +14,8 @@ import { isCount } from '../../wire/fields.ts';
 import { excerpt } from '../../wire/mismatch.ts';
 import { isMs, REPLICA_EVENTS } from '../../wire/replica-events.ts';
 import { ANY_UID, type Fields, isRecord, isUid, validateFields } from '../../wire/shapes.ts';
-import * as leaderless from '../leaderless/events.ts';
-import * as store from '../store/events.ts';
+import { LEADERLESS_EVENT_SCHEMAS } from '../leaderless/events.ts';
+import { STORE_EVENT_SCHEMAS } from '../store/events.ts';
 
 export { savedEvent } from '../../wire/digest.ts';
 export type {
@@ -32,8 +32,8 @@ export type { MembersEvent, StoreEvent } from '../store/events.ts';
 const EVENT_SCHEMAS: { readonly [Name in TraceEvent['event']]: Fields } = {
   ...REPLICA_EVENTS,
   ...REJOIN_EVENTS,
-  ...store.STORE_EVENT_SCHEMAS,
-  ...leaderless.LEADERLESS_EVENT_SCHEMAS,
+  ...STORE_EVENT_SCHEMAS,
+  ...LEADERLESS_EVENT_SCHEMAS,
   ...ENVIRONMENT_EVENTS,
 };
 
