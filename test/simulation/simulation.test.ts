@@ -14,6 +14,7 @@ import { run, type Variant } from '../../src/learn/simulation/run.ts';
 import { type Action, FAULTS, generateSchedule } from '../../src/learn/simulation/schedule.ts';
 import { GRAMMAR } from '../../src/learn/simulation/story/grammar.ts';
 import { chainAfter } from '../../src/trace/fold.ts';
+import type { QueuedLink } from '../../src/update-queue.ts';
 import { assertMessagesRoundTrip, runSeeds } from '../support/run-seeds.ts';
 
 const SECONDS = 60;
@@ -84,8 +85,9 @@ for (const [variant, sizes, seeds, seconds, types] of RUNS) {
 test('proposing a request that is already in the chain violates no invariant', () => {
   const neverDropsRequests = (Base: ReplicaClass): ReplicaClass =>
     class Careless extends (Base as typeof PlainReplica) {
-      protected override reasonToDrop(): string | null {
-        return null;
+      protected override reasonToDrop(link: QueuedLink): string | null {
+        const isSettled = 'request' in link && this.requestStatus(link.request) !== 'new';
+        return isSettled ? null : super.reasonToDrop(link);
       }
     };
   let linksWithoutEffect = 0;
