@@ -3,7 +3,6 @@
  * source lines that caused it. This is the entry point of the instrumented bundle that `bundle.ts`
  * builds for the documentation site.
  */
-import '../../../exports/hook-aliases.ts'; // keeps the method names of earlier releases working
 import { parentPort, workerData } from 'node:worker_threads';
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
 import { parseScript } from '../../../learn/playground/script.ts';
