@@ -1,8 +1,6 @@
 /**
  * Stores what the checker knows about each Paxos instance: the accepted and chosen links, and the
  * state of the chain before the instance.
- *
- * A *link* is an entry of the chain (the replicated log). Each instance of Paxos chooses one.
  */
 import { type ChainState, EMPTY_CHAIN, type Link } from '../../../chain.ts';
 import type { ProposalId } from '../../../composable-paxos.ts';
@@ -33,7 +31,7 @@ export interface Instance {
    * The state of the chain before this instance, computed from the chosen links; null if unknown.
    */
   before: ChainState | null;
-  /** The hash of the chain before this instance; null until a server has reached this instance. */
+  /** The digest of the chain before this instance; null until a server has reached it. */
   digest: string | null;
 }
 

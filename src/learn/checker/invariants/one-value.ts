@@ -1,8 +1,8 @@
 /**
  * Invariant 4: within an instance, a proposal id is used for only one value.
  *
- * A value is a *link*, an entry of the replicated log. A server begins a round by sending a promise
- * to itself, so that promise tells the checker the round's proposal id.
+ * A server begins a round by sending a promise to itself, so that promise tells the checker the
+ * round's proposal id.
  */
 import type { Link } from '../../../chain.ts';
 import type { ProposalId } from '../../../composable-paxos.ts';
@@ -18,8 +18,6 @@ export const ONE_VALUE_PER_ID: Invariant = {
   name: 'One id, one value',
   sentence: 'no proposal id carries two values in an instance',
   paper: '"Paxos Made Simple", §2.2: different proposals have different numbers',
-  // Creates one check per kind of event. A check returns a description of the violation, or null.
-  // `run` holds the facts that the checker has derived from the traces so far.
   watch(run) {
     /** The latest round that each server has begun, across restarts. */
     const latestRoundOf = perServer(run, () => ({

@@ -2,8 +2,6 @@
  * Invariant 5: an acceptor's promised and accepted ids never decrease within an instance.
  *
  * The invariant also checks that a server votes (promises or accepts) only where it is allowed to.
- * A server that has lost its disk must *rejoin*: it learns from the others the first instance in
- * which it may vote again. The field `votesFrom` holds that instance, and is null until then.
  */
 import { isMembersLink } from '../../../beyond/store/members-link.ts';
 import { compareIds } from '../specification.ts';
@@ -19,8 +17,6 @@ export const PROMISES_ONLY_GROW: Invariant = {
     "an acceptor's promised and accepted ids never decrease within an instance, " +
     'even across crashes, and accepted ≤ promised on disk',
   paper: '"Paxos Made Simple", §2.2: P1a',
-  // Creates one check per kind of event. A check returns a description of the violation, or null.
-  // `run` holds the facts that the checker has derived from the traces so far.
   watch(run) {
     /** The last instance in which each server promised or accepted, across restarts. */
     const lastVoteOf = perServer(run, () => ({ instanceNumber: 0 }));
@@ -53,7 +49,6 @@ export const PROMISES_ONLY_GROW: Invariant = {
           : null;
         return checkMayVote(run, server, instanceNumber) ?? problem;
       },
-      // Called when a quorum has accepted a link (log entry).
       choose: (chosenLink) => checkNameReuse(run, chosenLink),
     };
   },
@@ -82,7 +77,6 @@ function checkDisk({ uid, previousDisk, disk }: Server): string | null {
 
 /** Checks that a server promises or accepts only in instances in which it has a vote. */
 function checkMayVote(run: ObservedRun, { uid, serverBit, disk }: Server, instanceNumber: number) {
-  // The mask has one bit for each server that may vote.
   const { bits } = run.votersIn(instanceNumber);
   if ((bits & serverBit) === 0) {
     return `server ${uid} votes in instance ${instanceNumber}, where it is not a voting member`;
@@ -94,15 +88,14 @@ function checkMayVote(run: ObservedRun, { uid, serverBit, disk }: Server, instan
   );
 }
 
-/** Checks that no server name (uid) is reused: the new server would lack the old one's promises. */
+/** Checks that no server name is reused: the new server would lack the old one's promises. */
 function checkNameReuse(
   { initialMembers }: ObservedRun,
   { link, before, isAgain }: ChosenLink,
 ): string | null {
   // Only a link that changes the membership can introduce a name.
   if (isAgain || !isMembersLink(link) || before === null) return null;
-  // `usedNames` are all names that were ever members. Before the first change, they are the initial
-  // members.
+  // Before the first change, the used names are those of the initial members.
   const { since = 0, used = initialMembers, members } = before.membership ?? {};
   // A change that is based on an outdated membership has no effect.
   if (link.of !== since) return null;

@@ -12,7 +12,6 @@ export const SAVE_BEFORE_SEND: Invariant = {
   name: 'Save it, then say it',
   sentence: 'no promise or accepted message is sent before the state that it reports is durable',
   paper: '"Paxos Made Simple", §2.5: an acceptor writes down its answer before it sends it',
-  // Creates one check per kind of event. A check returns a description of the violation, or null.
   watch: () => ({
     send: ({ message }, { disk }) =>
       reportsSavedState(message) ? checkAgainstDisk(message, disk) : null,
