@@ -44,13 +44,14 @@ export const EXPECTED_DECISIONS: Readonly<Record<string, RegExp>> = {
 
   // Catch-up.
   'CatchUp.#receiveCatchUp: if (instanceNumber <= this.instanceNumber)':
-    /^← catch-up (?:I jump|late: we have got there)/,
+    /^← catch-up (?:I jump|late: I have reached)/,
   'CatchUp.#receiveSyncRequest: if (instanceNumber < this.instanceNumber)': /^→ catch-up/,
   'CatchUp.#receiveSyncRequest: if (digest === this.digest)': /^← differs/,
   'CatchUp.receiveFromOtherInstance: if (isPrepareOrAccept(message))': /^→ catch-up/,
 
   // The queue.
-  'UpdateQueue.submit: this.enqueue(': /^←cl propose ".*"(?: waits, number \d+ in line)?$/,
+  'UpdateQueue.submit: this.enqueue(':
+    /^←(?:cl propose| forward) ".*"(?: waits, number \d+ in line)?$/,
   'UpdateQueue.reasonToRefuse: if (this.#isStopping)': /this server is stopping|^←cl read$/,
   'UpdateQueue.advanced: for (const head of': /^· update done/,
   'UpdateQueue.stop: this.dropQueuedLinks(': /^· update .* is lost: the server stops/,
@@ -77,25 +78,26 @@ export const EXPECTED_DECISIONS: Readonly<Record<string, RegExp>> = {
     /^· lease (?:nobody is master|the lease of . is over|put my lease)/,
 
   // Clients.
-  'ClientAnswers.#receiveRequest: if (isSettled &&': /^←cl request "|your value was chosen/,
-  'ClientAnswers.#receiveRequest: if (isDuplicate) return': /^←cl request ".*"$/,
-  'ClientAnswers.#receiveRequest: this.enqueue(': /^←(?:cl request| forward) "/,
-  'ClientAnswers.#receiveRead: if (isLocal)': /^←cl read$|the value may still be/,
-  'ClientAnswers.#receiveRead: if (existingLinkId !== null) return': /^←cl read$/,
-  'ClientAnswers.#receiveRead: this.enqueue(': /^←cl read$/,
-  'ClientAnswers.#answerIfSettled: if (this.mayAnswer)': /your value was chosen|no: the master is/,
-  'ClientAnswers.onQueuedLinkChosen: this.#replyValue(': /^→cl answer the value is/,
-  'ClientAnswers.dropped: this.refuseClient(': /^→cl answer no: (?:the server stops|. is master)/,
-  "ClientAnswers.reasonToDrop: if (typeof status === 'number')": /it was chosen in instance/,
-  'ClientAnswers.reasonToDrop: return this.#isWanted(link) ?': /nobody has asked for it/,
-  'ClientAnswers.receiveForward: if (isDuplicate)': /this request waits already/,
-  'ClientAnswers.#transfer: if (this.isMaster && to === this.uid)': /^←cl transfer|I am the master/,
-  'ClientAnswers.#transfer: return this.resign(': /^←cl transfer/,
-  'ClientAnswers.#transfer: if (to === this.uid && this.isAllowedToVote)': /^←cl transfer/,
-  "ClientAnswers.#transfer: redirect('the lease is handed back'": /no: the lease is handed back/,
-  'ClientAnswers.#transfer: redirect(master === to ?': /no: it stands for master/,
+  'Requests.#receiveRequest: if (isSettled &&': /^←cl request "|your value was chosen/,
+  'Requests.#receiveRequest: if (isDuplicate) return': /^←cl request ".*"$/,
+  'Requests.#receiveRequest: this.enqueueRequest(': /^←(?:cl request| forward) "/,
+  'Requests.#receiveRead: if (isLocal)': /^←cl read$|the value may still be/,
+  'Requests.#receiveRead: if (existingLinkId !== null) return': /^←cl read$/,
+  'Requests.#receiveRead: this.enqueue(': /^←cl read$/,
+  'Requests.#answerIfSettled: if (this.mayAnswer)': /your value was chosen|no: the master is/,
+  'Requests.onQueuedLinkChosen: this.#replyValue(': /^→cl answer the value is/,
+  'Requests.dropped: this.refuseClient(': /^→cl answer no: (?:the server stops|. is master)/,
+  "Requests.reasonToDrop: if (typeof status === 'number')": /it was chosen in instance/,
+  'Requests.reasonToDrop: if (!this.#isWanted(link))': /nobody has asked for it/,
+  'ForwardedValues.receiveForward: if (isDuplicate)': /this request waits already/,
+  'MasterTransfer.#transfer: if (this.isMaster && to === this.uid)':
+    /^←cl transfer|I am the master/,
+  'MasterTransfer.#transfer: return this.resign(': /^←cl transfer/,
+  'MasterTransfer.#transfer: if (to === this.uid && this.isAllowedToVote)': /^←cl transfer/,
+  "MasterTransfer.#transfer: redirect('the lease is handed back'": /no: the lease is handed back/,
+  'MasterTransfer.#transfer: redirect(master === to ?': /no: it stands for master/,
   'Forwarder.add: if (this.waitingCount === 1 && ': /^←cl propose .* waits: no master yet/,
-  'Forwarder.#send: if (!isMaster ||': /^→ forward|": the master is/,
+  'Forwarder.#send: if (this.#server.isMaster() &&': /^→ forward|": the master is/,
 
   // Lost disks, damaged states and foreign messages.
   'Rejoin.start: if (this.votesFrom !== null)': /^[·→] rejoin I (?:have lost|shall vote)/,
@@ -107,8 +109,8 @@ export const EXPECTED_DECISIONS: Readonly<Record<string, RegExp>> = {
   'Rejoin.receiveRejoinAnswer: if (votesFrom === null)': /others that I need/,
   'Rejoin.receiveRejoinAnswer: const votesFrom =': /^← open I shall vote/,
   'Rejoin.#finishIfVoting: if (!this.#isRejoining || !this.isAllowedToVote)': /I have a VOTE again/,
-  'PlausibilityCheck.whyImplausible: if (message.instanceNumber >': /too far an instance/,
-  'PlausibilityCheck.whyImplausible: if (highestNumberIn(message) <= limit)': /too high a number/,
+  'PlausibilityCheck.whyImplausible: if (message.instanceNumber >': /instance too far/,
+  'PlausibilityCheck.whyImplausible: if (highestNumberIn(message) <= limit)': /number too high/,
   'DivergenceCheck.throwIfOutvoted: if (agreeing.length < quorum)': /FAIL its state differs/,
   'checkCluster: if (saved !== configured)': /FAIL its state belongs to cluster/,
   'validateClusterName: if (peerCluster === ownCluster)': /reject its cluster is/,

@@ -81,7 +81,7 @@ suite('runStories on all stories', () => {
       const matching = lines.filter(({ text }) => pattern.test(kindOfOutput(text) ?? ''));
       return [...new Set(matching.map(({ frames }) => frames[0]?.name ?? 'no frames'))];
     };
-    assert.deepEqual(decisionsOf(/^← links late: we have/), ['LogReceiver.#receiveLinks']);
+    assert.deepEqual(decisionsOf(/^← links late: I have/), ['LogReceiver.#receiveLinks']);
     assert.deepEqual(decisionsOf(/^→ accept please accept members/), ['Proposer.accept']);
     // Helpers of the basic server print these lines, but store layers cause them.
     assert.deepEqual(decisionsOf(/^← links links? \d/), ['no frames']);
@@ -94,7 +94,7 @@ suite('runStories on an edited copy of the sources', () => {
   const editedFiles = new Set<string>();
   before(() => {
     root = mkdtempSync(join(tmpdir(), 'paxos book (edited) '));
-    for (const path of ['src', DUEL]) {
+    for (const path of ['src', 'server.ts', DUEL]) {
       cpSync(join(PROJECT, path), join(root, path), { recursive: true });
     }
   });

@@ -41,7 +41,8 @@ suite('runStories', () => {
         'ReplicatedValue.receive',
         'CatchUp.receive',
         'Rejoin.receive',
-        'ClientAnswers.receive',
+        'ForwardedValues.receive',
+        'StatusReports.receive',
       ],
     );
     assert.match(describeFrame(frames.at(-1)), /super\.receive\(from, message\)/);

@@ -21,13 +21,20 @@ const REPORTING_HELPERS: ReadonlySet<string> = new Set(
     // `turnAway` traces that a client's value is refused.
     tracing: ['ignore', '#trace', '#traceTimer', 'turnAway'],
     toPeers: ['sendToPeers', '#reply', '#sendNack', '#sendTo', 'sendCatchUp', 'requestFrom'],
-    toClients: ['reply', 'refuseClient', '#replyValue', '#answerRequest'],
+    toClients: [
+      'reply',
+      'refuseClient',
+      'refuseRequest',
+      '#sendRefusal',
+      '#replyValue',
+      '#answerRequest',
+    ],
     // `prepare` starts phase 1, and `lead` starts phase 2.
     rounds: ['prepare', 'lead', 'assumeLeadership'],
     // The chain is the replicated log. `enter` and `jump` move the server to a later instance.
     chain: ['enter', '#apply', 'applyChosenLinks', 'jump'],
-    queue: ['enqueue', 'dropQueuedLinks', 'dropAll'],
-    forwarding: ['#forwarder', '#sendRequest', '#removeHead'],
+    queue: ['enqueue', 'enqueueRequest', 'dropQueuedLinks', 'dropAll'],
+    forwarding: ['#forwarder', '#sendRequest', '#removeHead', '#dropHead'],
     leases: ['#requestLease', '#becomeMaster'],
   }).flat(),
 );

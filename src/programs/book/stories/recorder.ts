@@ -134,6 +134,14 @@ export function startRecording(outline: BundleOutline): void {
   };
 }
 
+/** Runs `action` without capturing call stacks, which takes most of the time of a simulation. */
+export function withoutStacks<Result>(action: () => Result): Result {
+  Error.stackTraceLimit = 0;
+  const result = action();
+  Error.stackTraceLimit = MAX_STACK_DEPTH;
+  return result;
+}
+
 /** An error that only captures a stack, and is never thrown or printed. */
 class StackMarker extends Error {}
 

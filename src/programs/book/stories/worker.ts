@@ -18,7 +18,7 @@ import { CauseFinder } from './cause-finder.ts';
 import type { StoryFile, StoryJob, WorkerMessage } from './job.ts';
 import { BundleOutline } from './outline.ts';
 import { OutputStacks } from './output-stacks.ts';
-import { startRecording } from './recorder.ts';
+import { startRecording, withoutStacks } from './recorder.ts';
 import type { StoryLine, StoryRun } from './results.ts';
 import { recordScenes } from './scenes.ts';
 
@@ -54,7 +54,7 @@ function runStory({ path, text }: StoryFile): StoryRun {
   const outputsWithStacks = outputs.map((output) => {
     return output.map((line) => ({ text: line.text, frames: outputStacks.stackOf(line) }));
   });
-  const { scenes, pictures } = recordScenes(story, outputs.length);
+  const { scenes, pictures } = withoutStacks(() => recordScenes(story, outputs.length));
   const outputLines = outputsWithStacks.map((output, stepIndex) =>
     output.flatMap(({ text, frames }, index) => {
       const picture = pictures[stepIndex]?.[index];
