@@ -55,7 +55,10 @@ test('the lease figure shows the durations that the code uses', () => {
 function plainLayers(): { readonly name: string; readonly prototype: object }[] {
   const layers = [];
   let layer = Object.getPrototypeOf(PlainReplica);
-  for (; layer !== Hooks; layer = Object.getPrototypeOf(layer)) layers.push(layer);
+  while (layer !== Hooks) {
+    layers.push(layer);
+    layer = layer.baseOfParts ?? Object.getPrototypeOf(layer); // a layer's parts count as one
+  }
   return layers;
 }
 
