@@ -1,7 +1,6 @@
 /**
  * `npm run compare-strategies`: measures in the simulator how much time and how many messages each
- * strategy needs. A strategy is a policy of the servers, such as how to back off after competing
- * proposals.
+ * strategy needs.
  */
 import { Command } from 'commander';
 import { type Cost, meanCost, SCENARIOS } from '../learn/strategies/comparison.ts';

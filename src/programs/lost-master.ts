@@ -1,4 +1,4 @@
-/** `npm run lost-master`: measures in the simulator how long a master (leader) failover takes. */
+/** `npm run lost-master`: measures in the simulator how long a master failover takes. */
 import { Command } from 'commander';
 import {
   MASTER_LOSSES,

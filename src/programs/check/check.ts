@@ -76,15 +76,13 @@ await runProgram(async (args) => {
  */
 function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
   const traces = new TraceStream(paths);
-  const { uids, tracedUids, resumedStates } = traces;
+  const { uids, tracedUids } = traces;
   const run = {
     uids,
     traced: tracedUids,
-    resumed: resumedStates, // the initial states of traces that begin in the middle of a run
+    resumed: traces.resumedStates,
     events: traces.events(),
-    // The event at which checking stops: the first *orphan*. An orphan is a `receive` event whose
-    // matching `send` is missing because the sender's trace was truncated. This is a getter,
-    // because the orphan is found only while the events are read.
+    // A getter, because the orphan is found only while the events are read.
     get cutAt() {
       return traces.firstOrphanEvent;
     },

@@ -1,9 +1,4 @@
-/**
- * Checks that a client history of a register or a key-value store is linearizable, and formats the
- * result.
- *
- * A *history* lists the operations of clients, each with its result and its start and end time.
- */
+/** Checks that a client history is linearizable, and formats the result. */
 
 import { findHistoryContradiction, type History } from '../../learn/checker/history.ts';
 import { INVARIANT } from '../../learn/checker/invariants/numbers.ts';
@@ -11,10 +6,7 @@ import type { Operation } from '../../learn/checker/register-history.ts';
 import { formatViolationHeadline } from '../../learn/checker/violation.ts';
 import { readHistory } from '../common/read-history.ts';
 
-/**
- * A history and its verdict. `History` has the operations on a register in `operations`, and those
- * on a key-value store in `ofStore`.
- */
+/** A history and its verdict. */
 export interface CheckedHistory extends History {
   /** Whether the history is linearizable. */
   readonly isRight: boolean;
@@ -29,16 +21,15 @@ export interface CheckedHistory extends History {
 export function checkHistory(paths: readonly string[]): CheckedHistory {
   const { operations, ofStore, remarks } = readHistory(paths);
   const contradiction = findHistoryContradiction({ operations, ofStore });
-  const isLinearizable = contradiction === null;
+  const isRight = contradiction === null;
   const dataType = ofStore.length > 0 ? 'store' : 'register';
-  const verdict = `the ${dataType}'s history is ${isLinearizable ? '' : 'not '}linearizable`;
+  const verdict = `the ${dataType}'s history is ${isRight ? '' : 'not '}linearizable`;
   const lines = [
-    ...remarks.map((note) => `note: ${note}`),
+    ...remarks.map((remark) => `note: ${remark}`),
     `${summarizeHistory([...operations, ...ofStore])}: ${verdict}`,
   ];
-  if (!isLinearizable)
-    lines.push(formatViolationHeadline(INVARIANT.correctReplies), `  ${contradiction}`);
-  return { operations, ofStore, isRight: isLinearizable, lines };
+  if (!isRight) lines.push(formatViolationHeadline(INVARIANT.correctReplies), `  ${contradiction}`);
+  return { operations, ofStore, isRight, lines };
 }
 
 /** Summarizes a history: "12 operations of 3 clients (10 answered, 2 unknown)". */

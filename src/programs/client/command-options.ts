@@ -59,13 +59,13 @@ export function splitAtChildCommand(
  * one, and `hasOtherAction` tells whether it has a flag such as `--read`.
  */
 export function parseChildCommandTask(
-  { hold, for: durationText, onChange, wait }: ChildCommandFlags,
+  flags: ChildCommandFlags,
   command: readonly string[] | null,
   value: string | undefined,
   hasOtherAction: boolean,
 ): ChildCommandTask | null {
-  if (hold === undefined && durationText !== undefined)
-    throw new UsageError('--for requires --hold');
+  const { hold, onChange, wait } = flags;
+  if (hold === undefined && flags.for !== undefined) throw new UsageError('--for requires --hold');
   if (hold === undefined && onChange === undefined) return null;
   if (hold !== undefined && onChange !== undefined) {
     throw new UsageError('--hold cannot be combined with --on-change');
@@ -84,7 +84,7 @@ export function parseChildCommandTask(
     );
   }
   if (command === null || command.length === 0) throw new UsageError(HOLD_NEEDS_COMMAND);
-  return parseHoldTask(hold ?? '', durationText, command);
+  return parseHoldTask(hold ?? '', flags.for, command);
 }
 
 function parseHoldTask(
@@ -96,9 +96,9 @@ function parseHoldTask(
     const why = 'a lock name must be 1 to 64 printable ASCII characters, without spaces or quotes';
     throw new UsageError(`${why}, not ${JSON.stringify(name)}`);
   }
-  const durationMs =
+  const forMs =
     durationText === undefined
       ? DEFAULT_LOCK_MS
       : parseWholeNumber('--for', durationText, MIN_LOCK_MS, MAX_LOCK_MS);
-  return { kind: 'hold', name, forMs: durationMs, command };
+  return { kind: 'hold', name, forMs, command };
 }

@@ -1,10 +1,4 @@
-/**
- * Formats the servers' replies for the client's output, as text or as JSON.
- *
- * The server's log consists of entries called *links*, each chosen in one numbered *instance* of
- * Paxos. A server replicates either a single value or a key-value store. A *read* asks for the
- * single value, and a *query* is a read-only command to the store.
- */
+/** Formats the servers' replies for the client's output, as text or as JSON. */
 
 import { formatUsage } from '../../beyond/store/memory.ts';
 import type {
@@ -64,8 +58,8 @@ function formatChosen(server: Uid, { instanceNumber }: ChosenReply): string {
 }
 
 /**
- * Formats the result of a command to the key-value store. Leaderless (EPaxos) servers report,
- * instead of an instance, the version that the command gave to the keys that it wrote.
+ * Formats the result of a command to the key-value store. Leaderless servers report, instead of an
+ * instance, the version that the command gave to the keys that it wrote.
  */
 function formatCommandResult(server: Uid, reply: AnsweredReply): string {
   const { answer, instanceNumber, isVersion = false } = reply;
@@ -129,14 +123,12 @@ export function formatMembersJson(server: Uid, report: MembersReply): string {
   return toAsciiJson({ server, instanceNumber, members });
 }
 
-/** Whether the report comes from a leaderless (EPaxos) server, whose log has no total order. */
+/** Whether the report comes from a leaderless server, whose log has no total order. */
 function isLeaderless(log: LogReport | null): boolean {
   return log?.hasOneOrder === false;
 }
 
-/**
- * Formats a server's status on several lines. An instance is *open* until a value is chosen in it.
- */
+/** Formats a server's status on several lines. */
 export function formatStatusReport(server: Uid, report: StatusReply): string {
   const { instanceNumber, value, waiting, uptimeMs } = report;
   const valueText = value === null ? 'none yet' : quote(value);
@@ -246,7 +238,7 @@ function formatIdOr(id: StatusReply['promisedId'], otherwise: string): string {
   return id === null ? otherwise : formatId(id);
 }
 
-/** Describes the master, and its *term*: the time for which it has been master. */
+/** Describes the master, and for how long it has been master. */
 function formatMaster(server: Uid, { hasLeases, master, leaseLeftMs, reign }: StatusReply): string {
   if (!hasLeases) return 'none: any server proposes';
   if (master === null) return 'none that it knows of';

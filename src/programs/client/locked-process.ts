@@ -83,16 +83,15 @@ export class LockedProcess {
   constructor({ name, forMs, command }: LockedCommand, token: number) {
     const env = { ...process.env, LOCK_NAME: name, LOCK_TOKEN: `${token}` };
     this.graceMs = Math.min(MAX_GRACE_MS, forMs / LIFETIME_TO_GRACE_RATIO);
-    const detached = true;
     this.#watchdog = spawn('sh', ['-c', WATCHDOG_SCRIPT], {
       stdio: ['pipe', 'ignore', 'ignore'],
-      detached,
+      detached: true,
     });
     const scriptName = 'hold'; // becomes `$0`, which the shell prints in its error messages
     this.#child = spawn('sh', ['-c', START_SCRIPT, scriptName, ...command], {
       stdio: ['inherit', 'inherit', 'inherit', 'pipe'],
       env,
-      detached,
+      detached: true,
     });
     const startPipe = this.#child.stdio[3] as Writable;
     // Ignore write errors: they mean that the process that reads the pipe has exited.

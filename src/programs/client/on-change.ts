@@ -36,7 +36,6 @@ export async function watchKey(
   // `entry KEY` asks the store for the key's version and value.
   const query = `entry ${quoteWord(key)}`;
   const quorumRead: SessionRequest = { type: 'quorum_query', query };
-  // `isLocal` would allow a stale answer.
   const masterRead: SessionRequest = { type: 'query', query, isLocal: false };
   let request: SessionRequest = quorumRead;
   let lastEntry: string | null | undefined;
@@ -46,7 +45,6 @@ export async function watchKey(
     const result = await Promise.race([sendRequest(request, REQUEST_TIMEOUT_MS), aborted]);
     if (result === null) return;
     if (result.outcome === 'refused') {
-      // the server's reason for the refusal
       if (request === masterRead) throw new Failure(`refused permanently: ${result.lastWord}`);
       // A cluster with a master refuses quorum reads, so read from the master instead.
       request = masterRead;
@@ -57,7 +55,6 @@ export async function watchKey(
     if (reply === null && !isUnreachable)
       console.error(`cannot read the current value of ${printable(key)}: no server answers`);
     isUnreachable = reply === null;
-    // `found` is the result of the query, or null if the key does not exist.
     if (reply !== null && reply.found !== lastEntry) {
       lastEntry = reply.found;
       const keyState = parseEntry(key, lastEntry);

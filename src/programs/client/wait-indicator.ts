@@ -32,11 +32,8 @@ export class WaitIndicator {
     if (this.#output.isTTY !== true) return this.#noteLongWait(to);
     this.clear();
     this.#isShown = true;
-    // Before a write, the client sends a `reach` request, which asks for the number of the latest
-    // Paxos instance.
-    const isInstanceQuery = type === 'reach';
     this.#output.write(
-      isInstanceQuery ? 'asking for the latest instance …' : `waiting for ${to} …`,
+      type === 'reach' ? 'asking for the latest instance …' : `waiting for ${to} …`,
     );
   }
 

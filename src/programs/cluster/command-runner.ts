@@ -1,7 +1,4 @@
-/**
- * Executes the commands typed at the prompt of `npm run cluster`, and prints their results. That
- * program runs several servers on this machine.
- */
+/** Executes the commands typed at the prompt of `npm run cluster`, and prints their results. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { AsyncClient } from '../../beyond/shell/client/async-client.ts';
 import { ClientNetwork } from '../../beyond/shell/client/client-network.ts';
@@ -31,11 +28,6 @@ const TIMEOUT_MS = 20_000;
 /** Short, because a running server answers a status request immediately. */
 const STATUS_TIMEOUT_MS = 1_000;
 const STATUS_LINE_COLUMNS = 79;
-/** The request options that allow or forbid trying another server if the first does not answer. */
-const WITH_FAILOVER = { mayMove: true } as const;
-const NO_FAILOVER = { mayMove: false } as const;
-/** The outcome of a request that was never sent, because no server could be reached. */
-const NOT_SENT = 'not asked';
 
 export class ClusterCommandRunner {
   readonly #cluster: LocalCluster;
@@ -86,7 +78,6 @@ export class ClusterCommandRunner {
 
   async #execute(command: ClusterCommand): Promise<void> {
     switch (command.kind) {
-      // Fire and forget: submit a value, and expect no reply.
       case 'fire':
         return this.#sendWithoutWaiting(command.server, command.value);
       case 'set':
@@ -95,11 +86,9 @@ export class ClusterCommandRunner {
         return this.#read(command.server, command.isLocal);
       case 'status':
         return this.#status(command.server === null ? this.#cluster.uids : [command.server]);
-      // A connection between two servers has two directions, which can be cut separately.
       case 'cut':
         this.#cluster.cut(command.directions);
         return this.#print('the connection is cut; "heal" restores it');
-      // The user typed `heal`, or its alias `mend`. Without `directions`, it restores everything.
       case 'mend':
         this.#cluster.heal(command.directions);
         if (command.directions !== undefined) return this.#print('these connections are restored');
@@ -147,14 +136,13 @@ export class ClusterCommandRunner {
     await this.#cluster.start(uid);
   }
 
-  /** Sends a value without waiting for a reply. */
   async #sendWithoutWaiting(server: Uid, value: string): Promise<void> {
     await fireAndForget(addressOf(this.#cluster.addresses, server), { type: 'propose', value });
   }
 
   async #set(server: Uid, value: string): Promise<void> {
     const request = { type: 'request', value } as const;
-    const options = { server, timeoutMs: TIMEOUT_MS, ...WITH_FAILOVER };
+    const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true };
     this.#print(
       `${value}: ${await this.#requestAndFormat(request, options, formatUnknownOutcome(value))}`,
     );
@@ -163,13 +151,13 @@ export class ClusterCommandRunner {
   /** Reads the value. A local read asks only `server`, whose answer may be stale. */
   async #read(server: Uid, isLocal: boolean): Promise<void> {
     const request = { type: 'read', isLocal } as const;
-    const options = { server, timeoutMs: TIMEOUT_MS, ...(isLocal ? NO_FAILOVER : WITH_FAILOVER) };
+    const options = { server, timeoutMs: TIMEOUT_MS, mayMove: !isLocal };
     this.#print(await this.#requestAndFormat(request, options, 'the value is unknown'));
   }
 
   async #status(uids: readonly Uid[]): Promise<void> {
     const requests = uids.map(async (server) => {
-      const options = { server, timeoutMs: STATUS_TIMEOUT_MS, ...NO_FAILOVER };
+      const options = { server, timeoutMs: STATUS_TIMEOUT_MS, mayMove: false };
       const result = await this.#sendRequest({ type: 'status' }, options);
       const reply = result.outcome === 'answered' ? result.reply : null;
       return reply?.type === 'status_report' ? reply : null;
@@ -189,7 +177,7 @@ export class ClusterCommandRunner {
   ): Promise<string> {
     const result = await this.#sendRequest(request, options);
     if (result.outcome === 'answered') return formatClientReply(result.server, result.reply);
-    if (result.outcome === NOT_SENT) return 'no server has answered: the request was not sent';
+    if (result.outcome === 'not asked') return 'no server has answered: the request was not sent';
     if (result.outcome === 'refused') return `refused: ${result.lastWord}`;
     return `after ${options.timeoutMs} ms ${timeoutText} (${result.lastWord})`;
   }

@@ -1,7 +1,7 @@
 /**
  * Parsing and Tab completion for the interactive prompt of `npm run cluster`. A table with one row
  * per command drives both. Commands for server and network faults accept the same syntax as in
- * stories (the simulator's scripts).
+ * stories.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { normalizeUid } from '../../shell/config/cluster.ts';

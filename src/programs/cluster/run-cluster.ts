@@ -58,27 +58,27 @@ export async function runClusterProgram(
     .option('-v, --verbose', 'make the servers print all events')
     .addHelpText('after', HELP + startExamples);
   // Suggests `--servers 5` if the user typed only `5`.
-  const suggestCorrection = (argsWithTyposFixed: readonly string[]) => {
-    const { operands, options, unknown } = classifyArguments(command, argsWithTyposFixed);
+  const correct = (respelledArgs: readonly string[]) => {
+    const { operands, options, unknown } = classifyArguments(command, respelledArgs);
     const isOneDigit = /^[1-9]$/.test(operands.join(' '));
     if (!isOneDigit || unknown.length > 0) return null;
     const why = 'too many arguments: to set the number of servers, use --servers';
     return { why, args: [...options, '--servers', ...operands] };
   };
-  parseArguments(command, args, { correct: suggestCorrection });
+  parseArguments(command, args, { correct });
   const options = command.opts();
   const servers = parseWholeNumber('--servers', options['servers'] ?? '3', 1, MAX_SERVERS);
   const listenOptions = parseListenOptions(command);
-  const preferredAddresses = options['servers'] === undefined ? configuredCluster : null;
+  const wanted = options['servers'] === undefined ? configuredCluster : null;
   const letters = Array.from({ length: servers }, (_, index) => {
     return String.fromCharCode(CHAR_CODE_OF_A + index);
   });
-  const uids = preferredAddresses === null ? letters : [...preferredAddresses.keys()];
+  const uids = wanted === null ? letters : [...wanted.keys()];
   const flags = [options['master'] && '--master', options['verbose'] && '--verbose'];
   const isColoured = wantsColour({ isColoured: options['color'] });
   const directory: string | null = options['directory'] ?? null;
   await runCluster(
-    { uids, wanted: preferredAddresses, flags: flags.filter(Boolean), directory, isColoured },
+    { uids, wanted, flags: flags.filter(Boolean), directory, isColoured },
     listenOptions,
   );
 }
@@ -123,27 +123,22 @@ async function runCluster(
 /** Returns a hint on how to reach this cluster with a client in another terminal. */
 function formatConnectHint(
   { addresses, clusterFile, uids }: LocalCluster,
-  preferredAddresses: Cluster | null,
+  wanted: Cluster | null,
 ): string {
   const formatAddresses = (cluster: Cluster) => [...cluster.values()].map(formatAddress).join();
-  if (
-    preferredAddresses !== null &&
-    formatAddresses(preferredAddresses) === formatAddresses(addresses)
-  ) {
+  if (wanted !== null && formatAddresses(wanted) === formatAddresses(addresses)) {
     // In an installed package, the suggested command starts with `npx` instead of `npm run`.
     return rewriteCommandsForNpx(`in another terminal, try: npm run client ${uids[0]} hello`);
   }
-  const why =
-    preferredAddresses === null ? '' : 'the servers are not at the addresses of config.ts, so ';
+  const why = wanted === null ? '' : 'the servers are not at the addresses of config.ts, so ';
   return `${why}clients in other terminals need --cluster ${shellQuote(clusterFile)}`;
 }
 
 function createPrompt(uids: readonly Uid[]): ClusterPrompt {
   const isTerminal = process.stdin.isTTY === true && process.stdout.isTTY === true;
-  const { stdin, stdout } = process;
   return new ClusterPrompt({
-    input: stdin,
-    output: stdout,
+    input: process.stdin,
+    output: process.stdout,
     isTerminal,
     complete: (line) => completeClusterCommand(line, uids),
   });

@@ -41,8 +41,8 @@ export function simulateOutages(options: OutageOptions): boolean {
       console.log(`to repeat this run: ${command}`);
       return false;
     }
-    // Both times count from the end of the outage. `firstWriteMs` ends with the first confirmation
-    // of a write that was submitted after the outage began.
+    // Both times count from the end of the outage. `resumedMs` ends with the first confirmation of
+    // a write that was submitted after the outage began.
     const { capacity, resumedMs, drainedMs } = recovery;
     console.log(
       `  capacity ${Math.round(capacity)}/s; first write after ${formatSeconds(resumedMs)}, ` +
@@ -60,8 +60,7 @@ function describeOutage({ saveMs, workload, cause, lastsMs }: Outage): string {
   const { keys, isMixed } = workload;
   const operations = isMixed ? 'mixed operations' : 'writes';
   const keyCount = keys === 1 ? '1 key' : `${keys} keys`;
-  const isSingleValue = keys === null;
-  const onKeys = isSingleValue ? '' : ` on ${keyCount}`;
+  const onKeys = keys === null ? '' : ` on ${keyCount}`;
   return `${saveMs} ms per save, ${operations}${onKeys}, ${cause} for ${lastsMs / 1_000} s`;
 }
 

@@ -66,9 +66,9 @@ export async function startHttpServer(
     const where = host === LOOPBACK ? `port ${port}` : `port ${port} of ${host}`;
     throw new Failure(`${pageName} cannot be served at ${where}: ${describeError(error)}`);
   }
-  const { port: boundPort } = http.address() as AddressInfo;
+  const address = http.address() as AddressInfo;
   const urlHost = isWildcardAddress({ host, port }) ? LOOPBACK : host;
-  return `http://${formatAddress({ host: urlHost, port: boundPort })}/`;
+  return `http://${formatAddress({ host: urlHost, port: address.port })}/`;
 }
 
 async function listen(http: Server, port: number, host: string): Promise<void> {

@@ -19,8 +19,7 @@ export interface ServerProcessListener {
 export class ServerProcess {
   readonly #args: readonly string[];
   readonly #env: NodeJS.ProcessEnv;
-  readonly #onLine: ServerProcessListener['said'];
-  readonly #onUnexpectedExit: ServerProcessListener['ended'];
+  readonly #listener: ServerProcessListener;
   #child: ChildProcess | null = null;
   /** Whether the exit was requested, and so is not reported to the listener. */
   #isExitRequested = false;
@@ -35,8 +34,7 @@ export class ServerProcess {
     const { PAXOS_KEY: _sharedKey, ...inheritedEnv } = process.env;
     this.#args = args;
     this.#env = { ...inheritedEnv, ...env };
-    this.#onLine = (line, isStderr) => listener.said(line, isStderr);
-    this.#onUnexpectedExit = (exitStatus) => listener.ended(exitStatus);
+    this.#listener = listener;
   }
 
   get isRunning(): boolean {
@@ -56,11 +54,11 @@ export class ServerProcess {
     const firstOutput = once(child.stdout, 'data');
     for (const streamName of ['stdout', 'stderr'] as const) {
       const lines = createLineReader({ input: child[streamName] }, MAX_OUTPUT_BYTES);
-      lines.on('line', (line) => this.#onLine(line, streamName === 'stderr'));
+      lines.on('line', (line) => this.#listener.said(line, streamName === 'stderr'));
     }
     const closed = once(child, 'close').then(() => {
       if (child === this.#child && !this.#isExitRequested) {
-        this.#onUnexpectedExit(child.exitCode ?? child.signalCode);
+        this.#listener.ended(child.exitCode ?? child.signalCode);
       }
     });
     await Promise.race([firstOutput, closed]);

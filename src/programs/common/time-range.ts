@@ -7,21 +7,15 @@ const MARGIN_MS = 2_000;
 
 /**
  * Returns the events between two times, in milliseconds since the start of the run. Earlier events
- * update the servers' states and are checked against the invariants, but are not kept. The
- * resulting `RunWindow` holds the events in the range and its margins, and the servers' states
- * before the first of those events.
+ * update the servers' states and are checked against the invariants, but are not kept.
  */
 export function extractTimeRange(stream: TraceStream, fromMs: number, toMs: number): RunWindow {
-  // `tracedUids` are the servers that have a trace file. A trace that starts in the middle of the
-  // run supplies its server's initial state.
   const { uids, tracedUids, resumedStates } = stream;
   const range = new RunWindow(uids, tracedUids, resumedStates);
   let startMs: number | null = null;
   for (const event of stream.events()) {
     startMs ??= event.at;
     if (event.at > startMs + toMs + MARGIN_MS) break;
-    // An *orphan event* is the receipt of a message that no trace shows being sent, because the
-    // sender's trace is truncated. Invariant checks after such an event would be unreliable.
     if (event === stream.firstOrphanEvent) range.checksInvariants = false;
     range.observe(event);
     // Before the range: drop the buffered events, and keep only the state that they led to.

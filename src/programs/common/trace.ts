@@ -1,6 +1,6 @@
 /**
- * Reads one file written by `--trace FILE`: one event per line, possibly with torn (partly written)
- * lines. At its size limit a trace is *rotated*: `FILE` becomes `FILE.1`, and a new `FILE` begins.
+ * Reads one file written by `--trace FILE`: one event per line, possibly with torn lines. At its
+ * size limit a trace is *rotated*: `FILE` becomes `FILE.1`, and a new `FILE` begins.
  */
 import { existsSync, type Stats, statSync } from 'node:fs';
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -15,10 +15,8 @@ import { type JsonLine, type JsonLinesFormat, JsonLinesReader } from './json-lin
 export const EVENTS_BEFORE_START = ['start', 'resume', 'fail', 'lost', 'reject', 'address'];
 
 const TRACE_FORMAT: JsonLinesFormat = {
-  // How messages refer to the file, and to the program that writes it.
   name: 'the trace',
   writer: 'server',
-  // Recognises the first line after a start or restart, or the `crash` event of a killed server.
   begins: mayFollowTornLine,
 };
 

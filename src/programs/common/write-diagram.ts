@@ -34,7 +34,6 @@ export function writeDiagram(
   const text = isPage
     ? renderDiagramPage(diagram, theme, rowRange)
     : renderSvg(diagram, THEMES[theme ?? 'light'], rowRange);
-  // The note tells the user if an earlier file was overwritten.
   const replacedNote = writeOutput(DIAGRAM, path, text);
   const extent = describeRowRange(diagram, rowRange) ?? `all ${diagram.rows.length} rows`;
   return `the diagram is in ${path}: ${extent}${replacedNote}`;

@@ -154,7 +154,6 @@ export class DemoCluster {
     this.#processes.set(child, once(child, 'close'));
     child.once('close', () => {
       this.#processes.delete(child);
-      // Wake `waitFor`, so that it notices the exit.
       this.#waiter.notifyAll();
     });
     return child;

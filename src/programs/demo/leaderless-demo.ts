@@ -1,7 +1,7 @@
 /**
- * `npm run demo -- --leaderless`: runs three leaderless (EPaxos) servers as local processes, and
- * then three with a master for comparison. For each write, the demo counts the round trips between
- * the client's request and its answer.
+ * `npm run demo -- --leaderless`: runs three leaderless servers as local processes, and then three
+ * with a master for comparison. For each write, the demo counts the round trips between the
+ * client's request and its answer.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -64,7 +64,6 @@ export class LeaderlessDemo {
 
 /** Whether a server's trace shows that it executed a command whose result was `answer`. */
 function hasExecuted(events: readonly TraceEvent[], answer: string): boolean {
-  // A server traces a `done` event when it has executed a command.
   return events.some((event) => event.event === 'done' && event.answers.includes(answer));
 }
 
@@ -72,7 +71,6 @@ function hasExecuted(events: readonly TraceEvent[], answer: string): boolean {
 type RoundTrips = ReadonlyMap<Uid, number>;
 
 async function measureWithMaster(uids: readonly Uid[]): Promise<RoundTrips> {
-  // Set up a second cluster, with its own ports and directory.
   const cluster = await DemoCluster.create(uids);
   try {
     await Promise.all(uids.map((uid) => cluster.start(uid, ...MASTER_FLAGS)));
@@ -93,7 +91,6 @@ async function writeThroughEach(
 ): Promise<RoundTrips> {
   // Only the events that are traced from now on belong to these writes.
   const eventCounts = new Map(cluster.uids.map((uid) => [uid, cluster.eventsOf(uid).length]));
-  // With `--wait`, a client waits for the result of its command.
   await Promise.all(uids.map((uid) => cluster.runClient(uid, commandFor(uid), '--wait')));
   const events = cluster.uids.map((uid) => cluster.eventsOf(uid).slice(eventCounts.get(uid)));
   return new Map(uids.map((uid) => [uid, countRoundTrips(uid, cluster.uids, events)]));

@@ -17,8 +17,8 @@ import type { DemoCluster } from './demo-cluster.ts';
 import { bold, demoOutput, narrate, printHeading } from './narration.ts';
 
 /**
- * The servers' flags. Writes are batched into links (log entries). The log is kept so short that
- * catching up on thousands of writes needs a snapshot.
+ * The servers' flags. The log is kept so short that catching up on thousands of writes needs a
+ * snapshot.
  */
 const FLAGS = ['--store', '--quiet', '--keep-links', '20'] as const;
 const FEW_WRITES = 100;
@@ -27,8 +27,6 @@ const CONCURRENT_CLIENTS = 32;
 const KEY_COUNT = 1_000;
 const TIMEOUT_MS = 60_000;
 const POLL_INTERVAL_MS = 50;
-/** The request option that lets a client try another server if the first does not answer. */
-const WITH_FAILOVER = { mayMove: true } as const;
 
 export class StoreDemo {
   readonly #cluster: DemoCluster;
@@ -105,9 +103,8 @@ export class StoreDemo {
     const caughtUp = await this.#cluster.waitFor(`${uid} to catch up`, () => {
       return newEvents().find((event, index, events) => {
         if (event.event !== 'advance' || event.instanceNumber < targetInstance) return false;
-        // An `advance` event moves the server to a later instance. If it has no `link` (log entry),
-        // the server skips instances because it is installing a snapshot. Wait for the event that
-        // reports the installation.
+        // If an `advance` event has no `link`, the server skips instances because it is installing
+        // a snapshot. Wait for the event that reports the installation.
         return event.link !== null || events.slice(index).some(isSnapshotInstalled);
       });
     });
@@ -127,7 +124,7 @@ export class StoreDemo {
       while (this.#writeCount < finalWriteCount) {
         this.#writeCount += 1;
         const command = `set key-${this.#writeCount % KEY_COUNT} ${this.#writeCount}`;
-        const options = { server, timeoutMs: TIMEOUT_MS, ...WITH_FAILOVER };
+        const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true };
         const result = await client.sendRequest({ type: 'request', value: command }, options);
         if (result.outcome !== 'answered') {
           throw new Failure(`the write "${command}" was not confirmed: ${result.lastWord}`);
@@ -154,23 +151,18 @@ export class StoreDemo {
   /** The last step: checks that the servers' state files agree. */
   async #compareStateFiles(): Promise<void> {
     await printHeading('The state files of the three servers are compared');
-    let comparison = compareStoredLogs(this.#cluster.stateDirectory);
+    const compare = () => compareLogFiles([this.#cluster.stateDirectory]);
+    let comparison = compare();
     const deadlineMs = performance.now() + TIMEOUT_MS;
-    while (!comparison.haveConverged && performance.now() < deadlineMs) {
+    while (!comparison.isLevel && performance.now() < deadlineMs) {
       await pause(POLL_INTERVAL_MS);
-      comparison = compareStoredLogs(this.#cluster.stateDirectory);
+      comparison = compare();
     }
-    const { haveConverged, summary } = comparison;
+    const { isLevel, sentence } = comparison;
     await this.#cluster.destroy();
-    if (!haveConverged) throw new Failure(`the servers have not converged: ${summary}`);
-    demoOutput.print(bold(`${summary}.`));
+    if (!isLevel) throw new Failure(`the servers have not converged: ${sentence}`);
+    demoOutput.print(bold(`${sentence}.`));
   }
-}
-
-/** Compares the logs in a directory. They have converged if they agree and are equally long. */
-function compareStoredLogs(directory: string): { haveConverged: boolean; summary: string } {
-  const { isLevel, sentence } = compareLogFiles([directory]);
-  return { haveConverged: isLevel, summary: sentence };
 }
 
 function isSnapshotInstalled(event: TraceEvent): boolean {

@@ -41,9 +41,12 @@ export function parseLeaderlessOptions(command: Command): LeaderlessOptions {
         'so it takes only --crashes and --break',
     );
   }
-  const { crashes, break: name } = command.opts();
-  const bug = name === undefined ? null : findByName('--break', name, EXPLORABLE_LEADERLESS_BUGS);
-  return { crashes: parseWholeNumber('--crashes', crashes, 0, 1), rule: bug };
+  const options = command.opts();
+  const rule =
+    options['break'] === undefined
+      ? null
+      : findByName('--break', options['break'], EXPLORABLE_LEADERLESS_BUGS);
+  return { crashes: parseWholeNumber('--crashes', options['crashes'], 0, 1), rule };
 }
 
 /**
@@ -53,39 +56,29 @@ export function parseLeaderlessOptions(command: Command): LeaderlessOptions {
 export function* leaderlessScenarios(
   crashes: number,
 ): Generator<readonly [string, LeaderlessScenario]> {
-  // The key that each of A, B and C writes; null means that the server has no command.
   const keys = ['a', 'a', null];
   const instanceOfA = 1; // the servers own instances in rotation, starting with A
-  // Allows the server `uid` to run the recovery protocol for A's instance.
   const recoveryBy = (uid: Uid) => ({ by: [uid], instances: [instanceOfA] });
   yield ['no crash, no recovery', { keys }];
   yield ['C recovers the command of A', { keys, recovered: recoveryBy('C') }];
   // C proposes only after it has executed the other two commands, so it must receive their commits.
-  const lastProposer = 'C';
-  const threeCommands = {
-    keys: ['a', 'a', 'a'],
-    late: lastProposer, // the server that delays its proposal
-    told: [lastProposer], // the servers that receive every message; the others get only some
-  };
+  const threeCommands = { keys: ['a', 'a', 'a'], late: 'C', told: ['C'] };
   yield ['C also writes the key, after executing the commands of A and B', threeCommands];
   if (crashes === 0) return;
   for (const crashed of 'ABC') {
     for (const uid of 'ABC') {
       const name = `${crashed} crashes and restarts, ${uid} recovers the command of A`;
-      const serversThatMayCrash = [crashed];
-      yield [name, { keys, mortal: serversThatMayCrash, recovered: recoveryBy(uid) }];
+      yield [name, { keys, mortal: [crashed], recovered: recoveryBy(uid) }];
     }
   }
 }
 
 /** Explores each scenario and prints the result. Returns true if there is no violation. */
 export function exploreScenarios({ crashes, rule }: LeaderlessOptions): boolean {
-  // `breaking` is the mixin that injects the bug into the server class.
-  const bugMixin = rule?.breaking;
   for (const [name, scenario] of leaderlessScenarios(crashes)) {
     const startedMs = performance.now();
     const { states, violation } = exploreLeaderless(
-      bugMixin === undefined ? scenario : { ...scenario, breaking: bugMixin },
+      rule === null ? scenario : { ...scenario, breaking: rule.breaking },
     );
     const seconds = ((performance.now() - startedMs) / 1_000).toFixed(1);
     console.log(`${name}: ${states.toLocaleString('en')} states in ${seconds} s`);

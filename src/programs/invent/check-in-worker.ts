@@ -14,7 +14,6 @@ import {
   LOADING,
   type ProtocolCheckResult,
   SLOT_COUNT,
-  violationOf,
 } from './results.ts';
 
 const POLL_INTERVAL_MS = 100;
@@ -47,9 +46,6 @@ export async function checkProtocolInWorker(
   signal: AbortSignal,
   maxCallMs = MAX_CALL_MS,
 ): Promise<void> {
-  // The worker reports its progress in this array of integers. `ACTIVITY_SLOT` holds the index of
-  // the user's function that is running, or `IDLE` or `LOADING`. `CALL_COUNT_SLOT` counts the
-  // calls.
   const memory = new SharedArrayBuffer(SLOT_COUNT * Int32Array.BYTES_PER_ELEMENT);
   const worker = new Worker(BOOTSTRAP_SCRIPT, {
     eval: true,
@@ -72,9 +68,7 @@ export async function checkProtocolInWorker(
     terminate();
   });
   worker.on('message', (result: ProtocolCheckResult) => {
-    // The worker runs a series of checks. The result of each but the last has the kind `tried`.
-    const areMoreChecksPlanned = result.kind === 'tried';
-    isFinished = !areMoreChecksPlanned || violationOf(result) !== null;
+    isFinished = result.kind !== 'tried' || result.wrong !== null;
     onResult(result);
     if (isFinished) terminate(); // a timer in the user's file would keep the thread alive
   });

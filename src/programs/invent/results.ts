@@ -42,10 +42,7 @@ interface ErrorResult {
   readonly why: string;
 }
 
-/**
- * A message from the worker. Its `kind` is `tried` for an intermediate result, `explored` for the
- * final result, or `error`.
- */
+/** A message from the worker. */
 export type ProtocolCheckResult = (IntermediateResult | FinalResult | ErrorResult) & {
   /** The user's console output that belongs to this result, if there is any. */
   readonly output?: readonly string[];

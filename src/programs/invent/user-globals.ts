@@ -1,6 +1,6 @@
 /**
  * Replaces the globals through which the user's code prints, reads the clock or generates random
- * numbers. That code is a consensus protocol that the user has written for the model checker.
+ * numbers.
  */
 import { Console } from 'node:console';
 import { Writable } from 'node:stream';

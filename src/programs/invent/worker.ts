@@ -1,9 +1,8 @@
 /**
  * The worker thread that model-checks a consensus protocol written by the user.
  * `check-in-worker.ts` starts it. It is a separate thread because the user's code may never return.
- * It posts its results as messages, and records its *activity* in shared memory, so that the main
- * thread can report which function hangs. The activity is `LOADING`, `IDLE`, or the running
- * function's index in `PROTOCOL_FUNCTIONS`.
+ * It posts its results as messages, and records its activity in shared memory, so that the main
+ * thread can report which function hangs.
  */
 import { basename } from 'node:path';
 import { parentPort, workerData } from 'node:worker_threads';

@@ -1,9 +1,6 @@
 /**
  * Runs a lesson as a terminal quiz. The quiz stops at each question and reads the user's answer.
  * Then it continues the simulation, which shows the right answer.
- *
- * A *story* is a script of commands that drives a simulated cluster, and a *lesson* is a story with
- * multiple-choice questions.
  */
 import type { Answer, Paragraph } from '../../learn/playground/questions.ts';
 import { formatStoryComment, parseScript, type ScriptItem } from '../../learn/playground/script.ts';
@@ -38,10 +35,9 @@ export async function runQuiz(
   // The feedback on an answer is held back until the commands that show the outcome have run.
   let pendingFeedback: string | null = null;
   for (const item of script) {
-    // Advance the simulation by this paragraph or command, and collect what the servers print.
-    const { lines: printed } = session.next();
+    const step = session.next();
     if (item.kind === 'command') {
-      print(item.text, '----', ...printed.map(({ text }) => text));
+      print(item.text, '----', ...step.lines.map(({ text }) => text));
       continue;
     }
     if (pendingFeedback !== null) print(pendingFeedback);

@@ -1,6 +1,6 @@
 /**
- * Follows the growing traces (event logs) of a running cluster, like `tail -f`. There is one file
- * per server, or one for all of them.
+ * Follows the growing traces of a running cluster, like `tail -f`. There is one file per server, or
+ * one for all of them.
  *
  * The servers are not known in advance. So whenever a new server appears, or a file is replaced,
  * all files are read again from the start.
