@@ -48,7 +48,7 @@ const SLICES = 10;
 const WARM_UP_FACTOR = 10;
 
 interface Settings {
-  /** If set, only the duration of turns (event handlers) is measured. */
+  /** If set, only the duration of turns is measured. */
   readonly turns: TurnsSettings | null;
   readonly catchUp: TurnsSettings | null;
   readonly rounds: number;

@@ -78,14 +78,14 @@ export class BenchClients {
     count: number,
     buildRequest: RequestBuilder,
   ): Promise<Measurement> {
-    const latenciesMs: number[] = [];
+    const eachMs: number[] = [];
     const startMs = performance.now();
     const requestCount = Math.ceil(count / clients);
     const runs = Array.from({ length: clients }, (_, n) =>
-      this.#runClient(n, requestCount, buildRequest, latenciesMs),
+      this.#runClient(n, requestCount, buildRequest, eachMs),
     );
     await this.#withSilenceTimeout(Promise.all(runs));
-    return { eachMs: latenciesMs, allMs: performance.now() - startMs };
+    return { eachMs, allMs: performance.now() - startMs };
   }
 
   /** Stops all retransmissions and closes the socket. */
@@ -99,7 +99,7 @@ export class BenchClients {
     client: number,
     requestCount: number,
     buildRequest: RequestBuilder,
-    latenciesMs: number[],
+    eachMs: number[],
   ): Promise<void> {
     return new Promise((resolve, reject) => {
       const sendRequest = (index: number) => {
@@ -108,7 +108,7 @@ export class BenchClients {
         const bytes = encodeDatagram(0, buildRequest(requestId));
         const startMs = performance.now();
         this.#replyHandlers.set(requestId, (reply) => {
-          latenciesMs.push(performance.now() - startMs);
+          eachMs.push(performance.now() - startMs);
           this.#stopRetransmitting(timer);
           this.#replyHandlers.delete(requestId);
           if (reply.type === 'refused') return reject(new Failure(`refused: ${reply.why}`));
@@ -158,6 +158,6 @@ function nextRequestId(client: number): RequestId {
   const name = `${RUN_PREFIX}${client.toString(16).padStart(4, '0')}`;
   const number = (lastRequestNumbers.get(name) ?? 0) + 1;
   lastRequestNumbers.set(name, number);
-  // ids are reused, because servers remember only a limited number of clients
+  // Client names are reused, because servers remember only a limited number of clients.
   return `${name}-1-${number}`;
 }

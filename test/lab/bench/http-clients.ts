@@ -59,18 +59,18 @@ export class HttpClients {
     count: number,
     buildRequest: (n: number) => HttpRequest,
   ): Promise<Measurement> {
-    const latenciesMs: number[] = [];
+    const eachMs: number[] = [];
     const startMs = performance.now();
     const requestsPerClient = Math.ceil(count / clients);
     const runClient = async (client: number) => {
       for (let index = 0; index < requestsPerClient; index += 1) {
         const sentAtMs = performance.now();
         await this.ask(buildRequest(client * requestsPerClient + index));
-        latenciesMs.push(performance.now() - sentAtMs);
+        eachMs.push(performance.now() - sentAtMs);
       }
     };
     await Promise.all(Array.from({ length: clients }, (_, client) => runClient(client)));
-    return { eachMs: latenciesMs, allMs: performance.now() - startMs };
+    return { eachMs, allMs: performance.now() - startMs };
   }
 
   close(): void {

@@ -1,6 +1,6 @@
 /**
- * Runs several stores in one process. They encode and validate their datagrams, and
- * use real timers. Their work takes real time; the network delay is configurable.
+ * Runs several stores in one process. They encode and validate their datagrams, and use real
+ * timers. Their work takes real time; the network delay is configurable.
  */
 
 import { performance } from 'node:perf_hooks';
@@ -54,7 +54,7 @@ export class Stopwatch {
 /** A store whose turns are timed. */
 export class TimedStore {
   readonly replica: StoreReplica;
-  /** Times this store's turns (event handlers). */
+  /** Times this store's turns. */
   readonly watch = new Stopwatch();
   readonly #turns: Turns;
   #onDecision: (decision: ReplicaEvent) => void = () => {};

@@ -5,7 +5,7 @@ import type { Measurement } from './client.ts';
 export const SUBJECTS = ['floor', 'master', 'plain', 'echo', 'read'] as const;
 export type Subject = (typeof SUBJECTS)[number];
 
-/** The concurrency levels: the numbers of clients that send requests at the same time. */
+/** The numbers of clients that send requests at the same time. */
 export const CONCURRENCY_LEVELS: readonly number[] = [1, 16, 64];
 
 /** The results of one subject in one round. `perSecond` is keyed by the number of clients. */

@@ -101,7 +101,7 @@ async function fillStore(
 
 async function startSubjects(
   processes: BenchProcesses,
-  { etcd: program }: StoreSettings,
+  settings: StoreSettings,
 ): Promise<Subjects> {
   const floor = await processes.startCluster('append');
   const store = await processes.startCluster('store');
@@ -137,8 +137,8 @@ async function startSubjects(
   subjects.set('read http', (concurrency, count) =>
     http.measure(concurrency, count, () => ({ method: 'GET', path: `/kv/${nextKey()}` })),
   );
-  if (program === null) return subjects;
-  const etcd = await processes.startEtcd(program);
+  if (settings.etcd === null) return subjects;
+  const etcd = await processes.startEtcd(settings.etcd);
   subjects.set('etcd', (concurrency, count) =>
     etcd.measure(concurrency, count, () => etcdPut(nextKey(), VALUE)),
   );

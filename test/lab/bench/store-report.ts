@@ -13,7 +13,7 @@ export const STORE_SUBJECTS = [
 ] as const;
 export type StoreSubject = (typeof STORE_SUBJECTS)[number];
 
-/** The concurrency levels: the numbers of clients that send requests at the same time. */
+/** The numbers of clients that send requests at the same time. */
 export const STORE_CONCURRENCY_LEVELS: readonly number[] = [1, 16, 64, 256];
 
 /** The measurements at one concurrency level. */

@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- --turns`: measures how long the turns (event handlers) of a large store take.
+ * `npm run bench -- --turns`: measures how long the turns of a large store take.
  *
  * During a long turn all clients wait, and a lease may expire. So a large store must work
  * incrementally when it takes, sends or loads a snapshot, or catches up. Here three stores do all
