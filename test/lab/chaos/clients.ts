@@ -95,21 +95,20 @@ export class UdpChaosClient {
   readonly #client: AsyncClient;
   readonly #history: HistoryFile;
   readonly #random: Random;
-  /** The generator of store commands; null if the servers are not stores. */
-  readonly #workload: StoreWorkload | null;
-  readonly #mayUseQuorumReads: boolean;
+  readonly #questions: StoreWorkload | null;
+  readonly #mayAskQuorum: boolean;
   #writeCount = 0;
   #requestCount = 0;
 
   private constructor(network: ClientNetwork, settings: ClientSettings) {
     const { name, history, random, questions, mayAskQuorum } = settings;
     this.name = name;
-    this.#mayUseQuorumReads = mayAskQuorum;
+    this.#mayAskQuorum = mayAskQuorum;
     this.#network = network;
     this.#client = new AsyncClient(network);
     this.#history = history;
     this.#random = random;
-    this.#workload = questions;
+    this.#questions = questions;
   }
 
   /** Opens a socket, and creates a client of the cluster. */
@@ -155,12 +154,12 @@ export class UdpChaosClient {
     this.#requestCount += 1;
     const seed = `${this.name} ${this.#requestCount}`;
     const request =
-      this.#workload?.toStoreRequest(baseRequest, seed, this.#mayUseQuorumReads) ?? baseRequest;
+      this.#questions?.toStoreRequest(baseRequest, seed, this.#mayAskQuorum) ?? baseRequest;
     const recordEnd = this.#history.ask(this.name, request);
     const result = await this.#client.sendRequest(request, { server, timeoutMs, mayMove: true });
     const entry = recordEnd(result);
     if (entry !== null && 'line' in entry && entry.outcome === 'ok')
-      this.#workload?.recordAnswer(entry);
+      this.#questions?.recordAnswer(entry);
     if (result.outcome === 'answered') this.answered += 1;
     else this.lastWord = result.lastWord;
     return result.outcome === 'answered';
