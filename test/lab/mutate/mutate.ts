@@ -101,11 +101,11 @@ function readMutantList(path: string, advice: string): readonly Survivor[] {
 /** Draws a seeded sample. A mutant's rank depends only on its own lines, not on other edits. */
 function drawSample(mutants: readonly Mutant[], { sample, seed }: Settings): readonly Mutant[] {
   if (sample === null) return mutants;
-  const rankedMutants = mutants.map((mutant) => {
-    return { mutant, lot: new Random(seed, 'mutants', formatMutant(mutant)).below(2 ** 32) };
+  const ranked = mutants.map((mutant) => {
+    return { mutant, rank: new Random(seed, 'mutants', formatMutant(mutant)).below(2 ** 32) };
   });
-  const sampledMutants = rankedMutants.toSorted((a, b) => a.lot - b.lot).slice(0, sample);
-  return sampledMutants.map(({ mutant }) => mutant);
+  const sampled = ranked.toSorted((a, b) => a.rank - b.rank).slice(0, sample);
+  return sampled.map(({ mutant }) => mutant);
 }
 
 /** Tries all mutants, several at once. Returns the survivors, in their original order. */

@@ -108,11 +108,11 @@ function blankCommentsAndStrings(text: string): string {
 
 function substituteTokens(code: string): readonly Edit[] {
   return SUBSTITUTIONS.flatMap(([pattern, replacement]) => {
-    return [...code.matchAll(pattern)].map(({ 0: match, index }) => {
+    return [...code.matchAll(pattern)].map((match) => {
       return {
-        start: index,
-        end: index + match.length,
-        replacement: replacement.replace('$&', match),
+        start: match.index,
+        end: match.index + match[0].length,
+        replacement: replacement.replace('$&', match[0]),
       };
     });
   });
@@ -126,11 +126,13 @@ function deleteStatements(code: string): readonly Edit[] {
   const starts = code.matchAll(
     /(?<=[;{})]\s*\n\s*)(?:return|throw|if|await|this|super|[#\w.]+)\b/g,
   );
-  return [...starts].flatMap(({ 0: word, index }) => {
-    if (/^(?:const|let|export|import|type|override|protected|readonly|else)$/.test(word)) return [];
-    if (FIELD_DECLARATION.test(code.slice(index))) return [];
-    const end = endOfStatement(code, index);
-    return end === null ? [] : [{ start: index, end, replacement: '' }];
+  return [...starts].flatMap((match) => {
+    const start = match.index;
+    if (/^(?:const|let|export|import|type|override|protected|readonly|else)$/.test(match[0]))
+      return [];
+    if (FIELD_DECLARATION.test(code.slice(start))) return [];
+    const end = endOfStatement(code, start);
+    return end === null ? [] : [{ start, end, replacement: '' }];
   });
 }
 
@@ -185,24 +187,22 @@ function endOfStatement(code: string, start: number): number | null {
 
 /** Makes `if` conditions constant, and drops single operands from `&&` and `||` expressions. */
 function mutateConditions(code: string, text: string): readonly Edit[] {
-  const ifEdits = [...code.matchAll(/\bif \(/g)].flatMap(({ 0: match, index }) => {
-    const start = index + match.length;
+  const ifEdits = [...code.matchAll(/\bif \(/g)].flatMap((match) => {
+    const start = match.index + match[0].length;
     const end = endOfExpression(code, start);
     return ['true', 'false', ...dropEachOperand(code, text, start, end)].map((replacement) => {
       return { start, end, replacement };
     });
   });
-  const expressionEdits = [...code.matchAll(/\breturn |(?<==>) |(?<= =)\s/g)].flatMap(
-    ({ 0: match, index }) => {
-      const start = index + match.length;
-      const end = endOfExpression(code, start);
-      return dropEachOperand(code, text, start, end).map((replacement) => ({
-        start,
-        end,
-        replacement,
-      }));
-    },
-  );
+  const expressionEdits = [...code.matchAll(/\breturn |(?<==>) |(?<= =)\s/g)].flatMap((match) => {
+    const start = match.index + match[0].length;
+    const end = endOfExpression(code, start);
+    return dropEachOperand(code, text, start, end).map((replacement) => ({
+      start,
+      end,
+      replacement,
+    }));
+  });
   return [...ifEdits, ...expressionEdits];
 }
 
@@ -265,15 +265,13 @@ function mutateTernaries(code: string): readonly Edit[] {
 
 /** Makes each void function return at once, and each boolean function return a constant. */
 function insertEarlyReturns(code: string): readonly Edit[] {
-  return [...code.matchAll(/\): (void|boolean) \{(?=\n)/g)].flatMap(
-    ({ 0: match, 1: type, index }) => {
-      const start = index + match.length;
-      const returnValues = type === 'void' ? [''] : [' true', ' false'];
-      return returnValues.map((returnValue) => ({
-        start,
-        end: start,
-        replacement: ` return${returnValue};`,
-      }));
-    },
-  );
+  return [...code.matchAll(/\): (void|boolean) \{(?=\n)/g)].flatMap((match) => {
+    const start = match.index + match[0].length;
+    const returnValues = match[1] === 'void' ? [''] : [' true', ' false'];
+    return returnValues.map((returnValue) => ({
+      start,
+      end: start,
+      replacement: ` return${returnValue};`,
+    }));
+  });
 }
