@@ -1,4 +1,4 @@
-/** A helper that runs the explorer (the exhaustive model checker) to completion. */
+/** Runs the explorer to completion. */
 import {
   type Exploration,
   Explorer,

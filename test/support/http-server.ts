@@ -120,17 +120,16 @@ export class HttpFixture {
     const response = await this.open(method, path, headers, body);
     let text = '';
     for await (const chunk of response.setEncoding('utf8')) text += chunk;
-    const { statusCode = 0, headers: responseHeaders } = response;
-    const isJson = /json$/.test(responseHeaders['content-type'] ?? '') && text !== '';
+    const isJson = /json$/.test(response.headers['content-type'] ?? '') && text !== '';
     const json = isJson ? JSON.parse(text) : null;
     const missing = findOpenApiMismatches(method, routeTemplate(path), response, json);
     if (missing.length > 0) throw new Error(`${method} ${path}: openapi.json lacks ${missing}`);
     assert.equal(
-      responseHeaders['request-id'],
+      response.headers['request-id'],
       json?.requestId ?? undefined,
       'the Request-Id header must match the body',
     );
-    return { status: statusCode, headers: responseHeaders, text, json };
+    return { status: response.statusCode ?? 0, headers: response.headers, text, json };
   }
 
   /** Sends these requests in order, and asserts that each gets the expected response. */

@@ -317,7 +317,7 @@ export class Cluster {
   readonly stateDirectory: string;
   readonly clusterFile: string;
   readonly servers: readonly Server[];
-  readonly #notifier = new ConditionWaiter();
+  readonly #waiter = new ConditionWaiter();
 
   constructor(directory: string, ports: ReadonlyMap<Uid, number>, flags: readonly string[]) {
     this.directory = directory;
@@ -326,9 +326,9 @@ export class Cluster {
     const addresses = [...ports].map(([uid, port]) => [uid, `${LOOPBACK}:${port}`]);
     writeFileSync(this.clusterFile, JSON.stringify(Object.fromEntries(addresses)));
     mkdirSync(join(directory, 'traces'));
-    this.#notifier.watch(join(directory, 'traces'));
+    this.#waiter.watch(join(directory, 'traces'));
     this.servers = [...ports].map(([uid, port]) => {
-      return new Server(this, uid, port, flags, this.#notifier);
+      return new Server(this, uid, port, flags, this.#waiter);
     });
   }
 
@@ -380,7 +380,7 @@ export class Cluster {
     timeoutMs = TEST_TIMEOUT_MS,
   ): Promise<T> {
     const hint = () => this.servers.map(recentOutput).join('');
-    return this.#notifier.waitFor(description, condition, hint, timeoutMs);
+    return this.#waiter.waitFor(description, condition, hint, timeoutMs);
   }
 
   /** Kills all servers, and removes all that they have written. */
@@ -393,7 +393,7 @@ export class Cluster {
     const closed = others.map((child) => once(child, 'close'));
     others.forEach(killGroup);
     await Promise.all(closed);
-    this.#notifier.close();
+    this.#waiter.close();
     removeDirectory(this.directory);
   }
 }
@@ -407,7 +407,7 @@ export class Server {
   file = 'server.ts';
   readonly #cluster: Cluster;
   readonly #flags: readonly string[];
-  readonly #notifier: ConditionWaiter;
+  readonly #waiter: ConditionWaiter;
   readonly #trace: TraceReader;
   #program: Program | null = null;
 
@@ -416,7 +416,7 @@ export class Server {
     uid: Uid,
     port: number,
     flags: readonly string[],
-    notifier: ConditionWaiter,
+    waiter: ConditionWaiter,
   ) {
     this.uid = uid;
     this.port = port;
@@ -424,7 +424,7 @@ export class Server {
     this.traceFile = join(cluster.directory, 'traces', `${uid}.ndjson`);
     this.#cluster = cluster;
     this.#flags = flags;
-    this.#notifier = notifier;
+    this.#waiter = waiter;
     this.#trace = new TraceReader(this.traceFile);
   }
 
@@ -462,8 +462,8 @@ export class Server {
     const before = this.#countStarts();
     const program = new Program(this.file, this.commandLine(...flags));
     this.#program = program;
-    program.onText(() => this.#notifier.notifyAll());
-    program.exited.then(() => this.#notifier.notifyAll());
+    program.onText(() => this.#waiter.notifyAll());
+    program.exited.then(() => this.#waiter.notifyAll());
     await this.waitFor('start', () => program.hasEnded || this.#countStarts() > before);
     if (!program.hasEnded) return;
     const { code, stderr } = await program.end();
@@ -489,7 +489,7 @@ export class Server {
     timeoutMs = TEST_TIMEOUT_MS,
   ): Promise<T> {
     const hint = () => recentOutput(this);
-    return this.#notifier.waitFor(`${this.uid}: ${description}`, condition, hint, timeoutMs);
+    return this.#waiter.waitFor(`${this.uid}: ${description}`, condition, hint, timeoutMs);
   }
 
   /** Waits for the first event that `matches`, and ignores the first `from` events. */

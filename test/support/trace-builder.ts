@@ -172,8 +172,9 @@ export class TraceBuilder {
 
   /** Delivers the message that was sent last to this server. */
   deliverLast(server: Uid): this {
-    const { server: from, seq, message } = this.last as EventOf<'send'>;
-    return this.record(server, { event: 'receive', from, seq, message });
+    const sent = this.last as EventOf<'send'>;
+    const { seq, message } = sent;
+    return this.record(server, { event: 'receive', from: sent.server, seq, message });
   }
 
   lead(server: Uid, proposalId: ProposalId, bound: Link | null = null): this {
