@@ -144,7 +144,7 @@ suite('npm run check -- --store', () => {
   test('reports a saved state that differs from the result of applying the links', (t) => {
     const directory = writeStateFiles(t, [links(5), links(3)]);
     const { saved } = storeAfter('B', [link(1, 'add n 2'), ...links(3).slice(1)]);
-    const { saved: correct } = storeAfter('B', links(3));
+    const correct = storeAfter('B', links(3)).saved;
     assert.ok(saved !== null && correct !== null);
     const kept = { first: 4, blocks: [], links: [], snapshot: snapshotAfter(saved) };
     new JsonStateFile(directory, 'B').save({ ...correct, kept });

@@ -368,9 +368,9 @@ function generateCorrect(
 function findImpossibleReads(history: readonly Operation[]) {
   const writes = history.filter(({ op }) => op === 'write');
   return history.flatMap((read) => {
-    const { op, outcome, call, return: end } = read;
-    if (op !== 'read' || outcome !== 'ok' || end === null) return [];
-    const future = writes.filter((operation) => operation.call > end);
+    const { op, outcome, call } = read;
+    if (op !== 'read' || outcome !== 'ok' || read.return === null) return [];
+    const future = writes.filter((write) => write.call > (read.return ?? Infinity));
     const before = writes.filter(
       (operation) => operation.return !== null && operation.return < call,
     );

@@ -53,7 +53,7 @@ interface Step {
   readonly description: string;
   readonly to: State;
   /** The index of the server that regains its vote in this step; null if there is none. */
-  readonly returns: number | null;
+  readonly returningIndex: number | null;
 }
 
 export interface RejoinExploration {
@@ -75,10 +75,10 @@ export function exploreRejoin(world: RejoinModelOptions): RejoinExploration {
   const nextSteps = (state: State) => possibleSteps(state, world);
   let returns = 0;
   for (const state of reached) {
-    for (const { description, to, returns: index } of nextSteps(state)) {
-      if (!reached.add(to) || index === null) continue;
+    for (const { description, to, returningIndex } of nextSteps(state)) {
+      if (!reached.add(to) || returningIndex === null) continue;
       returns += 1;
-      if (!mayVoteTwice(to, index)) continue;
+      if (!mayVoteTwice(to, returningIndex)) continue;
       const path = reached.pathToCurrent(nextSteps).map((step) => step.description);
       return { states: reached.progress.states, returns, violation: [...path, description] };
     }
@@ -119,11 +119,11 @@ function possibleSteps(state: State, world: RejoinModelOptions): Step[] {
       stateChanges: Partial<State> = {},
     ) => {
       const servers = state.servers.with(index, { ...server, ...serverChanges });
-      const returns = typeof serverChanges.votesFrom === 'number' ? index : null;
+      const returningIndex = typeof serverChanges.votesFrom === 'number' ? index : null;
       steps.push({
         description: `${name} ${description}`,
         to: { ...state, servers, ...stateChanges },
-        returns,
+        returningIndex,
       });
     };
     const { openInstance, votesFrom } = server;
@@ -152,10 +152,11 @@ function addAnswerSteps(
   { safe = safeInstance, asksItself = false, allAnswer = false }: RejoinModelOptions,
   addStep: (description: string, serverChanges: Partial<Server>) => void,
 ): void {
-  const { answers: previousAnswers, staleAnswers } = servers[index] as Server;
+  const server = servers[index] as Server;
+  const { staleAnswers } = server;
   const receiveAnswer = (from: number, openInstance: number) => {
-    if (openInstance === 0 || previousAnswers[from] === openInstance) return;
-    const answers = previousAnswers.with(from, openInstance);
+    if (openInstance === 0 || server.answers[from] === openInstance) return;
+    const answers = server.answers.with(from, openInstance);
     const receivedAnswers = answers.filter((answer) => answer > 0);
     const votesFrom = safe(receivedAnswers, quorumOf(servers.length));
     const description = `hears ${String.fromCharCode(65 + from)}: ${openInstance}`;

@@ -190,7 +190,7 @@ suite('Followed trace files', () => {
     }
   });
 
-  const { events: allStarts } = new TraceBuilder().startAll();
+  const allStarts = new TraceBuilder().startAll().events;
   for (const [title, traceOfA, traceOfB, reason] of [
     [
       'is not a trace',
@@ -470,14 +470,14 @@ suite('A live diagram', { concurrency: true }, () => {
   const silenceNote =
     'no events from B, C for 25 s: ' +
     'such a server was killed or paused, or no longer writes its trace.';
-  for (const [title, { events: tracedEvents }, agoMs, statusLine] of [
+  for (const [title, run, agoMs, statusLine] of [
     ['warns about servers that have long been silent', threeServers, 60_000, silenceNote],
     ['does not warn about servers after a short silence', threeServers, 10_000, ''],
     ['does not warn about silence in a one-server cluster', oneServer, 60_000, ''],
   ] as const) {
     test(title, async (t) => {
       const startMs = Date.now() - agoMs;
-      const trace = toNdjson(tracedEvents.map((event) => ({ ...event, at: startMs + event.at })));
+      const trace = toNdjson(run.events.map((event) => ({ ...event, at: startMs + event.at })));
       const { events } = await follow(t, trace);
       const { data } = await nextEvent(events, (event) => event.data.includes('data-uid="A"'));
       assert.equal(extractStatusLine(data), statusLine);

@@ -94,8 +94,9 @@ test('nine servers with slow disks choose each request only once', () => {
   };
   const oneClient = simulateLoad({ ...load, clients: 1 });
   assert.deepEqual([oneClient.instances, oneClient.history.length], [3, 3]);
-  for (const { call, return: end } of oneClient.history) {
-    assert.ok(end !== null && end - call < 4_000, `answered after ${(end ?? 0) - call} ms`);
+  for (const operation of oneClient.history) {
+    const tookMs = (operation.return ?? Infinity) - operation.call;
+    assert.ok(tookMs < 4_000, `answered after ${tookMs} ms`);
   }
   const threeClients = simulateLoad({ ...load, clients: 3 });
   assert.deepEqual([threeClients.instances, threeClients.history.length], [9, 9]);
