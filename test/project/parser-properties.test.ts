@@ -216,7 +216,7 @@ suite('Store commands', () => {
     forAll(200, fc.tuple(commands, storeCommand), ([before, line]) => {
       const store = storeAfter(before);
       const { digest } = store;
-      const validationError = store.whyNoCommand(line);
+      const validationError = store.validateCommand(line);
       assert.ok(store.apply(line, before.length + 1).length <= MAX_ANSWER_LENGTH);
       if (validationError !== null) assert.equal(store.digest, digest);
     }));
@@ -225,7 +225,7 @@ suite('Store commands', () => {
     forAll(100, fc.tuple(commands, storeQuery), ([before, line]) => {
       const store = storeAfter(before);
       const { digest } = store;
-      store.whyNoQuery(line);
+      store.validateQuery(line);
       store.query(line);
       assert.equal(store.digest, digest);
     }));

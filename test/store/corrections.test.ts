@@ -7,7 +7,7 @@ import { MAX_ANSWER_LENGTH } from '../../src/beyond/store/state-machine.ts';
 const machine = new KeyValue();
 
 function suggestionFor(kind: 'command' | 'query', line: string): string | undefined {
-  const why = kind === 'command' ? machine.whyNoCommand(line) : machine.whyNoQuery(line);
+  const why = kind === 'command' ? machine.validateCommand(line) : machine.validateQuery(line);
   assert.ok(why !== null, `${line} is valid`);
   return machine.explain(kind, line, why).split('; try: ')[1];
 }
@@ -34,7 +34,7 @@ test('the error for a command with a common mistake suggests a valid command', (
   ] as const;
   for (const [line, corrected] of mistakes) {
     assert.equal(suggestionFor('command', line), corrected, line);
-    assert.equal(machine.whyNoCommand(corrected), null, corrected);
+    assert.equal(machine.validateCommand(corrected), null, corrected);
   }
 });
 

@@ -57,7 +57,7 @@ suite('Locks in KeyValue', () => {
       [9, 'expire job 4', 'renewed or taken meanwhile'],
     ]);
     assert.equal(machine.query('lock job')?.startsWith('held by bob, token 8'), true);
-    assert.match(`${machine.whyNoCommand('expire job 8')}`, /^it is none of these/);
+    assert.match(`${machine.validateCommand('expire job 8')}`, /^it is none of these/);
   });
 
   test('fence writes: if-token succeeds only with the current token', () => {
@@ -138,7 +138,7 @@ suite('Locks in KeyValue', () => {
       ['delete page if-token "a b" 1', /1 to 64/],
     ];
     for (const [line, why] of invalid) {
-      assert.match(`${machine.whyNoCommand(line)}`, why, line);
+      assert.match(`${machine.validateCommand(line)}`, why, line);
       assert.match(machine.apply(line, 1), why);
     }
     assert.equal(machine.digest, digest);

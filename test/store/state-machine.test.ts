@@ -44,14 +44,14 @@ test('a word that was quoted for a command is parsed back unchanged', () => {
 /** Applies each command in its own instance, and checks the answer. */
 function assertAnswers(machine: StateMachine, steps: readonly (readonly [string, string])[]) {
   for (const [index, [command, answer]] of steps.entries()) {
-    assert.equal(machine.whyNoCommand(command), null, command);
+    assert.equal(machine.validateCommand(command), null, command);
     assert.equal(machine.apply(command, index + 1), answer, command);
   }
 }
 
 function assertQueryResults(machine: StateMachine, found: Readonly<Record<string, string | null>>) {
   for (const [query, answer] of Object.entries(found)) {
-    assert.equal(machine.whyNoQuery(query), null, query);
+    assert.equal(machine.validateQuery(query), null, query);
     assert.equal(machine.query(query), answer, query);
   }
 }
@@ -69,7 +69,7 @@ const INVALID_ENTRY_QUERIES = [
 function assertRejected(machine: StateMachine, lines: readonly string[]) {
   const { digest } = machine;
   for (const line of lines) {
-    const why = machine.whyNoCommand(line);
+    const why = machine.validateCommand(line);
     assert.ok(why !== null && why.length <= MAX_ANSWER_LENGTH && !why.includes('\n'), line);
     assert.equal(machine.apply(line, 1_000), why);
     assert.equal(machine.digest, digest, line);
@@ -91,7 +91,7 @@ function recordingAccess<T extends object>(kind: string, object: T, touched: Set
 }
 
 test('the conflict keys of a command cover every key and lock that it touches', () => {
-  for (const { form, whyNot, carryOut } of Object.values(COMMANDS)) {
+  for (const { form, checkPrecondition, execute } of Object.values(COMMANDS)) {
     if (form.startsWith('all ')) continue; // it consists of such commands
     const words = form.split(' ').map((word, index) => (index === 0 ? word : `${index}`));
     const digest = new IncrementalDigest();
@@ -100,8 +100,8 @@ test('the conflict keys of a command cover every key and lock that it touches', 
       keys: recordingAccess('key', new Keys(digest), touched),
       locks: recordingAccess('lock', new Locks(digest), touched),
     };
-    whyNot?.(words, state, 1);
-    carryOut(words, state, 1);
+    checkPrecondition?.(words, state, 1);
+    execute(words, state, 1);
     const declared = commandConflictKeys(words.join(' '));
     assert.deepEqual(
       [...touched].filter((conflictKey) => !declared.includes(conflictKey)),
@@ -233,7 +233,7 @@ suite('KeyValue', () => {
       ['all "held job x"', /^part 1: a token is the number/],
       ['all "set a 1', /^its quotes are not/],
     ] as const) {
-      assert.match(`${machine.whyNoCommand(line)}`, why);
+      assert.match(`${machine.validateCommand(line)}`, why);
       assert.match(machine.apply(line, 9), why);
     }
   });
@@ -300,8 +300,8 @@ suite('KeyValue', () => {
       'get "a',
       ...INVALID_ENTRY_QUERIES,
     ]) {
-      assert.notEqual(machine.whyNoQuery(query), null, query);
-      assert.equal(machine.query(query), machine.whyNoQuery(query));
+      assert.notEqual(machine.validateQuery(query), null, query);
+      assert.equal(machine.query(query), machine.validateQuery(query));
     }
   });
 

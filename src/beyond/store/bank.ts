@@ -35,7 +35,7 @@ export class Bank implements StateMachine {
   #total = 0;
 
   /** Validates a command. Returns an error message, or null if the command is valid. */
-  whyNoCommand(line: string): string | null {
+  validateCommand(line: string): string | null {
     // A match has the line's `words`, or in `why` the reason why the line fits no syntax.
     const match = matchSyntax(line, COMMANDS);
     if ('why' in match) return match.why;
@@ -49,14 +49,14 @@ export class Bank implements StateMachine {
   }
 
   /** Validates a query. Returns an error message, or null if the query is valid. */
-  whyNoQuery(line: string): string | null {
+  validateQuery(line: string): string | null {
     const match = matchSyntax(line, QUERIES);
     return 'why' in match ? match.why : null;
   }
 
   /** Executes a command. Returns the answer for the client, which may be an error message. */
   apply(line: string): string {
-    const error = this.whyNoCommand(line);
+    const error = this.validateCommand(line);
     const match = matchSyntax(line, COMMANDS);
     if (error !== null || 'why' in match) return error ?? '';
     const [verb, ...args] = match.words;
