@@ -1,2 +1,2 @@
-/** Re-exports a moved file, for code that was written against an earlier release. */
+/** A second import path for `client/answers.ts`. */
 export * from './client/answers.ts';

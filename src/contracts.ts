@@ -1,7 +1,6 @@
 /**
- * The contracts between *layers*, the mixins that make up a replica (the protocol code of one
- * server). A layer names the contract that its base class must implement, not a class, so any
- * strategy that implements the contract can take the place of the default one.
+ * The contracts between layers. A layer names the contract that its base class must implement, not
+ * a class, so any strategy that implements the contract can take the place of the default one.
  *
  *   - `Resolution`  starts Paxos rounds until a value is chosen; by default `BackoffResolution`
  *   - `Queue`       keeps clients' values until they are chosen; by default `UpdateQueue`
@@ -21,8 +20,8 @@ import type { Reply } from './messages.ts';
 import type { ReplicatedValue } from './replicated-value.ts';
 
 /**
- * A replica that gets a value chosen in the *open instance*, the first one that is undecided. It
- * retries after a lost message or a refusal, and finishes a round whose proposer has died.
+ * A replica that gets a value chosen in the open instance. It retries after a lost message or a
+ * refusal, and finishes a round whose proposer has died.
  *
  * An implementation overrides nine methods of `ReplicatedValue`, and calls `super` in each:
  *
@@ -69,16 +68,15 @@ export interface Refusal {
 }
 
 /**
- * A replica that queues clients' *links* (entries for the chain, the replicated log), and offers
- * them in order through `nextLink`. Each link leaves the queue once, with a call to either
- * `onQueuedLinkChosen` or `dropped`.
+ * A replica that queues clients' links, and offers them in order through `nextLink`. Each link
+ * leaves the queue once, with a call to either `onQueuedLinkChosen` or `dropped`.
  */
 export declare class Queue extends ReplicatedValue {
   /** Returns why the queue refuses new links at the moment, or null if it accepts them. */
   protected reasonToRefuse(): Refusal | null;
   /** Traces that a client's value was refused. Does not reply to the client. */
   protected turnAway(value: string, why: string): void;
-  /** Adds a link. Call `reasonToRefuse` first. */
+  /** Adds a link. Every value passes here, however it arrived. Call `reasonToRefuse` first. */
   protected enqueue(link: ClientLink): void;
   /** Returns why a link should be dropped instead of proposed, or null. */
   protected reasonToDrop(link: ClientLink): string | null;

@@ -37,7 +37,7 @@ export type ClientAddress = string;
 export interface Messenger {
   /** Sends one datagram to each of `to`. Each may be lost, delayed, repeated or reordered. */
   send(to: readonly Uid[], message: PeerMessage): void;
-  /** Whether an accept message with this log entry is short enough to send. Default: true. */
+  /** Whether an accept message with this link is short enough to send. Default: true. */
   canCarry?(link: Link): boolean;
   /** Sends one datagram to a client, which may have left by now. */
   reply(to: ClientAddress, message: Reply): void;

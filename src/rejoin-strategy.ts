@@ -1,2 +1,2 @@
-/** Re-exports a moved file, for code that was written against an earlier release. */
+/** A second import path for `trouble/rejoin-strategy.ts`. */
 export * from './trouble/rejoin-strategy.ts';

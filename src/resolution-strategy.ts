@@ -1,7 +1,6 @@
 /**
- * `BackoffResolution`: a mixin that makes sure that a value is eventually chosen in the *open
- * instance*, the first one that is undecided. A refused proposer waits a random time. (An
- * alternative is to rotate the proposer.)
+ * `BackoffResolution`: the layer that makes sure that a value is eventually chosen in the open
+ * instance. A refused proposer waits a random time. (An alternative is to rotate the proposer.)
  *
  * Paxos is always safe, but a round ends only if a proposer keeps asking. Three things go wrong:
  *
@@ -40,7 +39,7 @@ const MAX_ROUND_TRIP_MS = 5_000;
 
 /**
  * Retransmits, backs off when refused, and takes over when other servers fall silent. Depends on no
- * other mixin.
+ * other layer.
  *
  * At any time a server is awaiting a quorum (`#retransmitTimer` is set), waiting after a refusal
  * (`#backoffTimer`), listening to others (`#silenceTimer`), or idle. `isBusy` means one of the
@@ -84,22 +83,19 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       super.stop();
     }
 
-    /**
-     * Called when there may be something to propose. Starts a round (`drive`) if the server has a
-     * log entry to propose (`nextLink`), and is neither busy nor catching up.
-     */
+    /** Starts a round if there is a link to propose, unless the server is busy or catching up. */
     protected override pursue(): void {
       super.pursue();
       if (!this.isBusy && !this.isCatchingUp && this.nextLink() !== null) this.drive();
     }
 
-    /** Called when a round is to start. Begins phase 1. */
+    /** Begins phase 1. */
     protected override drive(): void {
       super.drive();
       this.prepare();
     }
 
-    /** Called when a prepare or an accept is to be sent. Repeats it until a quorum answers. */
+    /** Sends a prepare or an accept, and repeats it until a quorum answers. */
     protected override ask(request: PrepareOrAccept): void {
       this.#cancelAll();
       this.#askedAtMs = this.environment.clock.now();
@@ -107,19 +103,18 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       super.ask(request);
     }
 
-    /** Called when a quorum has promised. Begins phase 2. */
     protected override lead(): void {
       this.#measureRoundTrip();
       super.lead();
     }
 
-    /** Called when a message shows progress in the open instance. Postpones our takeover. */
+    /** Postpones our takeover, because another server is making progress. */
     protected override heard(from: Uid): void {
       super.heard(from);
       if (from !== this.uid && !this.isBusy && this.mayBeUnfinished) this.#restartSilenceTimer();
     }
 
-    /** Called when our round is refused. Retries after a wait that may double each time. */
+    /** Retries a refused round after a wait that may double each time. */
     protected override preempted(from: Uid): void {
       super.preempted(from);
       if (from !== this.uid) this.#measureRoundTrip();
@@ -137,7 +132,7 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       });
     }
 
-    /** Called when our round has found nothing to propose. Stops retransmitting. */
+    /** Stops retransmitting, because the round has nothing to propose. */
     protected override rested(): void {
       super.rested();
       this.#cancelAll();
@@ -146,10 +141,7 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       if (this.#hasAccepted) this.#restartSilenceTimer();
     }
 
-    /**
-     * Called when the next instance opens. The same proposers may duel again there, so the backoff
-     * shrinks only by half.
-     */
+    /** The same proposers may duel in the next instance, so the backoff shrinks only by half. */
     protected override advanced(link: Link | null): void {
       this.#measureRoundTrip();
       this.#cancelAll();

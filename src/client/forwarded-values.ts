@@ -37,7 +37,7 @@ export function ForwardedValues<TBase extends Constructor<Requests>>(Base: TBase
       },
       this.arrivalOrder,
     );
-    /** The forwarded request that is passing through `submit`. It is refused unless it is queued. */
+    /** The forwarded request that is passing through `submit`: refused unless it is queued. */
     #submitting: RefusedForward | null = null;
     /** The latest request of each server that this server has refused for good. */
     readonly #latestRefusals = new Map<Uid, RefusedForward>();
@@ -52,8 +52,8 @@ export function ForwardedValues<TBase extends Constructor<Requests>>(Base: TBase
     }
 
     /**
-     * Called when a graceful shutdown begins. Forwards all waiting values before the base class
-     * gives up the lease, because this server may still win the lease while it forwards.
+     * Forwards all waiting values before the base class gives up the lease, because this server may
+     * still win the lease while it forwards.
      */
     override retire(done: () => void): void {
       this.#forwarder.shutDownGracefully(() => super.retire(done));
@@ -114,7 +114,7 @@ export function ForwardedValues<TBase extends Constructor<Requests>>(Base: TBase
       return this.#forwarder.hasValueBefore(this.arrivalOrder.recordRequest(requestId));
     }
 
-    /** Passes a forwarded value through `submit` of the inner layers, which have not seen it yet. */
+    /** Passes a forwarded value through `submit` of the inner layers, which have not seen it. */
     protected override enqueueRequest(client: ClientAddress, message: RequestMessage): void {
       if (!client.startsWith(SERVER_PREFIX)) return super.enqueueRequest(client, message);
       const { requestId, value } = message;

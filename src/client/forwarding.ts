@@ -1,5 +1,5 @@
 /**
- * `Forwarder`: forwards fire-and-forget values from a non-master server to the master.
+ * `Forwarder`: forwards fire-and-forget values from a follower to the master.
  *
  * A client that waits for an answer is redirected to the master. A fire-and-forget client does not
  * wait for a reply, so the server sends the value to the master on the client's behalf. The server
@@ -44,9 +44,7 @@ export interface ForwardingServer {
   /** The current master, which may be this server; null if it knows of none. */
   master(): Uid | null;
   isMaster(): boolean;
-  /** Returns a new unique id of the form `UID-PROCESS-COUNTER`. */
   newLinkId(): LinkId;
-  /** Returns the instance in which the request was chosen, or else a status such as `new`. */
   requestStatus(request: RequestId): RequestStatus;
   /** Passes a request to the master. */
   send(master: Uid, request: RequestId, value: string): void;

@@ -10,8 +10,7 @@
  *
  * Since a client asks several servers, the same request may wait in several queues. A server that
  * finds the request in the chain answers it, and does not propose it again. A server drops a
- * request if its client has not retried for a while. A refusal is *final* if a retry is pointless,
- * whether later or at another server.
+ * request if its client has not retried for a while.
  *
  * A read must reflect every result that any client has already received. While a master's lease
  * lasts, no other server confirms a write or answers such a read. So the master knows all those
@@ -82,14 +81,14 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
           return this.#receiveRequest(client, message);
         case 'read':
           return this.#receiveRead(client, message);
-        case 'reach': // asks which instance this server has reached
+        case 'reach':
           return this.#replyWithInstanceNumber(client, message.requestId);
         default:
           return this.#refuseOrDelegate(client, message);
       }
     }
 
-    /** Refuses a request that needs a mixin which this server lacks. Passes other messages down. */
+    /** Refuses a request that needs a layer which this server lacks. Passes other messages down. */
     #refuseOrDelegate(client: ClientAddress, message: ClientMessage): void {
       const why =
         message.type === 'propose' ? undefined : UNSUPPORTED_REQUEST_MESSAGES[message.type];
@@ -125,10 +124,7 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
       this.#sharedRead = null;
     }
 
-    /**
-     * Called when a prepare or an accept is sent to all acceptors. Stops sharing a read link once
-     * it is proposed, because the link may then be chosen at any time.
-     */
+    /** Stops sharing a read link once it is proposed, because it may then be chosen at any time. */
     protected override ask(request: PrepareOrAccept): void {
       if (request.type === 'accept') {
         for (const innerLink of unbatchLink(request.proposalValue)) this.#stopSharing(innerLink);
@@ -136,10 +132,7 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
       super.ask(request);
     }
 
-    /**
-     * Called when the chain has advanced: by `link`, or by a catch-up if `link` is null. Answers
-     * the requests that are now settled.
-     */
+    /** Answers the requests that are now settled. */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       if (link === null) {
@@ -170,7 +163,7 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
       return super.reasonToDrop(link);
     }
 
-    /** Called when a queued link is in the chain. Answers the reads that waited for it. */
+    /** Answers the reads that waited for this link. */
     protected override onQueuedLinkChosen(link: QueuedLink): void {
       super.onQueuedLinkChosen(link);
       if (!('read' in link)) return;
@@ -179,7 +172,7 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
       }
     }
 
-    /** Called when a link leaves the queue without being chosen. Refuses the clients that wait. */
+    /** Refuses the clients that waited for this link. */
     protected override dropped(link: QueuedLink, why: string, isFinal = false): void {
       super.dropped(link, why, isFinal);
       for (const [requestId, { client }] of this.#takeWaiters(link)) {
@@ -271,8 +264,7 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
       this.#readers.set(requestId, { client, arrival: this.arrivalOrder.next(), linkId });
       if (existingLinkId !== null) return;
       this.#sharedRead = linkId;
-      const readLink = { read: null, id: linkId };
-      this.enqueue(readLink);
+      this.enqueue({ read: null, id: linkId });
     }
 
     /** Limits the number of readers. The queue's own limit counts a shared link only once. */

@@ -1,6 +1,6 @@
 /**
- * `LeaderTracking`: a mixin that records which server is master (the leader) and since when, for
- * status reports.
+ * `LeaderTracking`: the layer that records which server is master and since when, for status
+ * reports.
  *
  * A failed master is replaced within seconds, so a later status report would not show the failover.
  * Every server therefore records when the current master's *term* began: the Paxos instance, which
@@ -24,17 +24,14 @@ interface Term {
   /** When this server learned of the term, which may have begun long before. */
   readonly learnedAtMs: number;
   /** The Paxos instance that began the term; null if this server did not see it begin. */
-  readonly startInstance: number | null;
+  readonly since: number | null;
 }
 
-/**
- * Adds the master's term to `status` replies. `Base` must include the mixins `MasterLeases` and
- * `ClientAnswers`, whose interfaces are `Leases` and `Answers`.
- */
+/** Adds the master's term to status reports. Needs `MasterLeases` and `ClientAnswers` below it. */
 export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base: TBase) {
   return class LeaderTracking extends Base {
     #term: Term | null = null;
-    /** The id of the latest lease in the chain (the replicated log). */
+    /** The id of the latest lease in the chain. */
     #leaseId: LinkId | undefined;
 
     override start(): void {
@@ -43,10 +40,7 @@ export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base
       this.#term = this.#newTerm(null);
     }
 
-    /**
-     * Called when the chain has advanced: by the entry `link`, or by a catch-up if `link` is null.
-     * Starts a new term unless the previous one continues.
-     */
+    /** Starts a new term unless the previous one continues. */
     protected override advanced(link: Link | null): void {
       const { lease } = this.chain;
       const isSameHolder = lease?.holder === this.#term?.holder;
@@ -64,26 +58,22 @@ export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base
       this.#term = this.#newTerm(isStartKnown ? this.instanceNumber - 1 : null);
     }
 
-    #newTerm(startInstance: number | null): Term | null {
+    #newTerm(since: number | null): Term | null {
       const holder = this.chain.lease?.holder ?? null;
       if (holder === null) return null;
-      return { holder, startInstance, learnedAtMs: this.environment.clock.now() };
+      return { holder, since, learnedAtMs: this.environment.clock.now() };
     }
 
-    /** Sends a reply to a client. Adds the master's term to a status report, as `reign`. */
     protected override reply(client: ClientAddress, message: Reply): void {
       const isStatus = message.type === 'status_report';
       super.reply(client, isStatus ? { ...message, reign: this.masterTerm } : message);
     }
 
-    /**
-     * The term of the current master: its first instance (`since`), and for how long this server
-     * has known of it (`forMs`). Null if this server knows no master.
-     */
+    /** The term of the current master; null if this server knows no master. */
     get masterTerm(): MasterTermReport | null {
       if (this.#term === null || this.master !== this.#term.holder) return null;
-      const { startInstance, learnedAtMs } = this.#term;
-      return { since: startInstance, forMs: this.environment.clock.now() - learnedAtMs };
+      const { since, learnedAtMs } = this.#term;
+      return { since, forMs: this.environment.clock.now() - learnedAtMs };
     }
   };
 }

@@ -5,8 +5,8 @@
  * the other did. Without a leader, only commands that share a conflict key have an order.
  *
  * A server cannot recall a value that it has passed on: to the master, or without a leader to its
- * peers. Such a value may be late if the server has given it up, or if the client of the later value
- * went to another server without being sent there.
+ * peers. Such a value may be late if the server has given it up, or if the client of the later
+ * value went to another server without being sent there.
  */
 import { commandConflictKeys } from '../../beyond/store/commands.ts';
 import { unbatchLink } from '../../beyond/store/links.ts';
