@@ -135,7 +135,7 @@ export const RENAMED_REPLICA_MEMBERS: Record<string, Record<string, string>> = {
   'beyond/store/watch.ts': {
     keepChanges: 'maxBufferedChanges',
   },
-  'client/answers.ts': {
+  'client/requests.ts': {
     standingOf: 'requestStatus',
   },
   'client/tracking.ts': {

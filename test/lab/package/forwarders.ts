@@ -12,6 +12,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix, sep } from 'node:path';
 import { PROJECT } from '../../support/project.ts';
+import { START_OF_PROGRAM } from './library-sources.ts';
 import {
   aliasCalls,
   classNameOf,
@@ -127,11 +128,13 @@ export function writePathTypes(): void {
     const names = readdirSync(join(PROJECT, folder), { recursive: true, encoding: 'utf8' });
     return names.map((name) => `${folder}/${name.replaceAll(sep, '/')}`);
   });
-  for (const path of [...sources, 'config.ts', 'server.ts']) {
+  for (const path of [...sources, 'config.ts']) {
     if (!path.endsWith('.ts')) continue;
     const source = readFileSync(join(PROJECT, path), 'utf8').replace(/^#!.*\n/, '');
     write(path, [withOldMemberTypes(posix.relative('src', path), source)]);
   }
+  // The code that starts a server would make the simulator's types depend on those of Node.
+  write('server.ts', readFileSync(join(PROJECT, 'server.ts'), 'utf8').split(START_OF_PROGRAM, 1));
   const aliases = readAliases();
   for (const [oldPath, target] of readTargets()) {
     if (!target.endsWith('.ts')) continue;

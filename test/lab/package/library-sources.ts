@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 /** The first line of the part of `server.ts` that starts a real server. */
-const START_OF_PROGRAM = '// Only a real server loads the shell';
+export const START_OF_PROGRAM = '// Only a real server loads the shell';
 
 /**
  * Copies the sources to a directory that is removed at exit, and returns it. In the copy, the
