@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { RENAMED_REPLICA_MEMBERS } from '../../../src/exports/legacy/old-replica-members.ts';
+import { RENAMED_MACHINE_METHODS } from '../../../src/exports/legacy/store/state-machine.ts';
 import { PROJECT } from '../../support/project.ts';
 
 /** Current member names by their old names. */
@@ -48,7 +49,8 @@ export function compiledAliases(file: string): string {
  */
 export function withOldMemberTypes(file: string, source: string): string {
   const classes = readRenamedMembers().get(file);
-  return source.replace(CLASS, (classText: string, indent: string, className: string) => {
+  const text = file === 'beyond/store/state-machine.ts' ? withBothMachineNames(source) : source;
+  return text.replace(CLASS, (classText: string, indent: string, className: string) => {
     const renames = {
       ...(classes?.[className] ?? RENAMED_REPLICA_MEMBERS[file]),
       ...classes?.[`typeof ${className}`],
@@ -60,6 +62,17 @@ export function withOldMemberTypes(file: string, source: string): string {
     });
     return `${classText.slice(0, -1)}${copies.join('')}}`;
   });
+}
+
+/**
+ * Lets a `StateMachine` implement each renamed method under either name, and be called under
+ * either. Only an optional member of type `any` allows both.
+ */
+function withBothMachineNames(source: string): string {
+  return Object.entries(RENAMED_MACHINE_METHODS).reduce((text, [oldName, name]) => {
+    const members = `  ${name}?: any;\n  /** @deprecated Use \`${name}\`. */\n  ${oldName}?: any;`;
+    return text.replace(new RegExp(`^  ${name}\\(.*;$`, 'm'), members);
+  }, source);
 }
 
 /** Returns the text before and after `name` in each declaration of that member. */
