@@ -1,6 +1,6 @@
 /**
  * Tests layers that a reader has added to `server.ts`. These tests run in a separate process,
- * because importing the package turns every method with an old hook name into a hook.
+ * because importing the package lets more methods with an old name count as hooks.
  */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';

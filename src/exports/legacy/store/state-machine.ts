@@ -22,8 +22,19 @@ function withCurrentNames(machine: object): object {
   for (const [oldName, name] of Object.entries(RENAMED_MACHINE_METHODS)) {
     if (!prefersOldName(machine, oldName, name)) continue;
     defineField(machine, name, Reflect.get(machine, oldName));
+    addOldName(Object.getPrototypeOf(machine), oldName, name);
   }
   return machine;
+}
+
+/** Lets a subclass of one of our machines call `super` under the old name. */
+function addOldName(prototype: object | null, oldName: string, name: string): void {
+  if (prototype === null) return;
+  const method = Object.getOwnPropertyDescriptor(prototype, name);
+  if (method !== undefined && !Object.hasOwn(prototype, oldName)) {
+    Object.defineProperty(prototype, oldName, method);
+  }
+  addOldName(Object.getPrototypeOf(prototype), oldName, name);
 }
 
 /** Checks whether `oldName` comes before `name` in the prototype chain. */
