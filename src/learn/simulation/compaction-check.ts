@@ -1,12 +1,11 @@
 /**
- * Checks compaction in a leaderless (EPaxos) cluster. A snapshot *replaces* the executed instances
- * that it covers: the server discards them. Traces do not show which instances those are, so this
- * class inspects the replicas.
+ * Checks compaction in a leaderless cluster. A snapshot *replaces* the executed instances that it
+ * covers: the server discards them. Traces do not show which instances those are, so this class
+ * inspects the replicas.
  *
- * Snapshots are taken at a *barrier*, a command that conflicts with all others. All snapshots taken
- * at one barrier must replace the same instances. And a server must never vote again in an instance
- * that its snapshot replaces. Such a vote is reported as a violation at once, although it would
- * lead to two chosen values only after further faults.
+ * All snapshots taken at one barrier must replace the same instances. And a server must never vote
+ * again in an instance that its snapshot replaces. Such a vote is reported as a violation at once,
+ * although it would lead to two chosen values only after further faults.
  */
 import { ExecutedSet } from '../../beyond/leaderless/order.ts';
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -14,9 +13,6 @@ import type { Uid } from '../../composable-paxos.ts';
 import { INVARIANT } from '../checker/invariants/numbers.ts';
 import type { Machine } from './machine.ts';
 import { SmallLeaderlessReplica } from './replicas.ts';
-
-/** The trace event with which a server records its reply to a pre-accept. */
-const PRE_ACCEPT_EVENT = 'seen';
 
 export class CompactionCheck {
   /**
@@ -31,29 +27,24 @@ export class CompactionCheck {
     event: TraceEvent,
     { replica, members }: Machine,
   ): readonly [invariant: number, why: string] | null {
-    // Check only the simulator's EPaxos replica. ("Small" refers to its size limits.)
     if (!(replica instanceof SmallLeaderlessReplica)) return null;
     switch (event.event) {
       case 'start':
         this.#replacedByServer.delete(event.server);
         return null;
       case 'snapshot': {
-        // What the replica's snapshot covers: its barrier's instance, and the replaced instances.
-        const { includes } = replica;
-        const { moment, replaced } = includes;
-        const isDownloadInProgress = event.what === 'reading';
+        const { moment, replaced } = replica.includes;
         // On a slow disk, the server may already have a later snapshot.
-        if (isDownloadInProgress || moment !== event.instanceNumber) return null;
+        if (event.what === 'reading' || moment !== event.instanceNumber) return null;
         const compacted = new ExecutedSet(members.length);
         compacted.merge(replaced);
         this.#replacedByServer.set(event.server, compacted);
-        const isOwnSnapshot = event.what === 'taken'; // as opposed to one from a peer
-        return isOwnSnapshot
+        return event.what === 'taken'
           ? this.#compareWithFirstSnapshot(event.server, moment, JSON.stringify(replaced))
           : null;
       }
       // The three kinds of vote: a pre-accept reply, a promise, and an acceptance.
-      case PRE_ACCEPT_EVENT:
+      case 'seen':
       case 'promise':
       case 'accept': {
         const isCompacted =

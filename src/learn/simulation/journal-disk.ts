@@ -1,5 +1,5 @@
 /**
- * A simulated disk with a journal (write-ahead log), modelled byte by byte, with fault injection.
+ * A simulated disk with a journal, modelled byte by byte, with fault injection.
  *
  * A save appends a line and fsyncs. A journal that has grown too long is *rewritten* to a new file,
  * which starts with a *checkpoint*: the whole state, in one or more lines.
@@ -46,7 +46,7 @@ const SECTOR_BYTES = 16;
 const SECTOR_LOSS_PROBABILITY = 0.3;
 
 /**
- * Coverage points for journals. Each must occur in some run, or that case is untested. In these
+ * The situations of journals. Each must occur in some run, or that case is untested. In these
  * labels, "room" is preallocated space.
  */
 export const JOURNAL_SITUATIONS = [
@@ -89,7 +89,7 @@ export class JournalDisk implements VirtualDisk {
   #durableFile: JournalBytes | null = null;
   /** The files renamed since the last fsync of the directory, latest last. */
   #pendingRenames: JournalBytes[] = [];
-  /** Whether the *marker* exists: a separate file which shows that this disk once held a state. */
+  /** Whether the marker file exists, which shows that this disk once held a state. */
   #hasMarker = false;
   /** The index of the corrupted bit, or null. */
   #flippedBit: number | null = null;
@@ -121,8 +121,7 @@ export class JournalDisk implements VirtualDisk {
   get words(): string {
     const description = this.#file === null ? 'no journal' : describeJournal(this.#file.bytes);
     if (this.#temporary === null) return description;
-    const rewriteInProgressText = 'beside it the beginning of a new one';
-    return `${description}; ${rewriteInProgressText}`;
+    return `${description}; beside it the beginning of a new one`;
   }
 
   /**
@@ -307,7 +306,6 @@ export class JournalDisk implements VirtualDisk {
       this.#count('half a line written');
     };
     return [
-      // `actHalf` runs instead of `act` if the step is interrupted.
       { step: 'write', name: 'write', act: write, actHalf: writePartially },
       { step: 'sync', name: JOURNAL_STEP.syncLine, act: () => this.#sync() },
     ];

@@ -1,7 +1,7 @@
 /**
- * Schedules (lists of timed operations and faults) for leaderless (EPaxos) clusters, without the
- * faults that need a master. Half of the schedules test compaction with *absences*: periods in
- * which one server is down or cut off while the others go on.
+ * Schedules for leaderless clusters, without the faults that need a master. Half of the schedules
+ * test compaction with *absences*: periods in which one server is down or cut off while the others
+ * go on.
  *
  * A leaderless server must remember its votes in many instances, until a snapshot replaces them.
  * Bugs in that code show only if a server was away for so long that the others have compacted the
@@ -60,7 +60,6 @@ export function generateLeaderlessSchedule(
   const sampledFaults = applicableFaults.filter(() => random.chance(OTHER_FAULT_PROBABILITY));
   const schedule = generateSchedule(seed, servers, seconds, sampledFaults);
   // Absences come with their own writes. Of the other actions, keep only the faults and the probes.
-  // A probe is a write at the end of the run that checks liveness. `do` is the kind of an action.
   const otherActions = schedule.actions.filter(
     (action) => !isClientOperation(action) && (action.do !== 'submit' || isProbeAction(action)),
   );
@@ -98,7 +97,7 @@ function generateAbsenceWithLateReplies(
 ): readonly Action[] {
   const absentUid = random.pick(uids);
   const others = uids.filter((uid) => uid !== absentUid);
-  const inboundConnections = others.map((uid) => [uid, absentUid] as const);
+  const links = others.map((uid) => [uid, absentUid] as const);
   const restartAtMs = fromMs + durationMs * random.between(0.1, 0.2);
   const cutAtMs = restartAtMs + random.powerOfTen(2, 3); // 100 ms to 1 s
   const reconnectAtMs = cutAtMs + durationMs * random.between(0.2, 0.4);
@@ -111,13 +110,13 @@ function generateAbsenceWithLateReplies(
     {
       atMs: restartAtMs,
       do: 'delay',
-      links: inboundConnections, // here `links` are network connections, as [from, to]
+      links,
       lateMs: maxDelayMs,
       forMs: cutAtMs - restartAtMs,
     },
     { atMs: restartAtMs, ...changeNetworkConditions({ duplicate: 0.5 }, cutAtMs - restartAtMs) },
     ...generateSubmits(random, 6, [absentUid], restartAtMs, cutAtMs),
-    { atMs: cutAtMs, do: 'cut', links: inboundConnections, forMs: reconnectAtMs - cutAtMs },
+    { atMs: cutAtMs, do: 'cut', links, forMs: reconnectAtMs - cutAtMs },
     ...generateSubmits(random, 16, others, cutAtMs, reconnectAtMs),
     ...generateSubmits(random, 2, uids, reconnectAtMs, endMs),
   ];
@@ -157,32 +156,25 @@ function generateAbsence(
   const reconnectAtMs = busyAtMs + durationMs * random.between(0.1, 0.3);
   const endMs = fromMs + durationMs;
   const lossyForMs = (endMs - reconnectAtMs) / 2;
-  const dropProbability = random.between(0, 0.6);
-  // `late` is the share of datagrams that are delayed, by up to `lateMs`.
-  const conditions = {
-    drop: dropProbability,
-    duplicate: 0.2,
-    late: 0.1,
-    lateMs: 2 * randomDelayMs(),
-  };
+  const drop = random.between(0, 0.6);
+  const conditions = { drop, duplicate: 0.2, late: 0.1, lateMs: 2 * randomDelayMs() };
   const submits = (minCount: number, to: readonly Uid[], sinceMs: number, untilMs: number) =>
     generateSubmits(random, minCount, to, sinceMs, untilMs);
   const crash = immediateCrash(absentUid);
-  const inboundConnections = others.map((uid) => [uid, absentUid] as const);
+  const links = others.map((uid) => [uid, absentUid] as const);
   return [
     ...submits(1, [absentUid], fromMs, idleAtMs),
     // These writes make the other servers compact the absent server's instances.
     ...submits(8, others, idleAtMs, crashAtMs),
     { ...crash, atMs: crashAtMs, downMs: restartAtMs - crashAtMs },
     ...submits(12, others, crashAtMs, restartAtMs),
-    { atMs: restartAtMs, do: 'cut', links: inboundConnections, forMs: reconnectAtMs - restartAtMs },
+    { atMs: restartAtMs, do: 'cut', links, forMs: reconnectAtMs - restartAtMs },
     ...submits(1, [absentUid], restartAtMs, busyAtMs),
     ...submits(5, others, restartAtMs, busyAtMs),
     ...submits(1, [absentUid], busyAtMs, reconnectAtMs),
     // This crash makes the absent server forget its commands.
     { ...crash, atMs: random.between(busyAtMs, reconnectAtMs), downMs: randomDelayMs() },
     { atMs: reconnectAtMs, ...changeNetworkConditions(conditions, lossyForMs) },
-    // `onceInstalled` defers this crash until the server has installed a snapshot.
     { ...crash, atMs: reconnectAtMs, downMs: randomDelayMs(), onceInstalled: true },
     ...submits(2, uids, reconnectAtMs + lossyForMs, endMs),
   ];

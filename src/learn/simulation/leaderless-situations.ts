@@ -1,8 +1,4 @@
-/**
- * Coverage points for leaderless (EPaxos) runs, in addition to those in `situations.ts`. A coverage
- * point, or *situation*, is a named case that the simulation should reach. Each is a predicate,
- * listed under the trace event that reveals it.
- */
+/** The situations of leaderless runs, in addition to those in `situations.ts`. */
 
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
@@ -17,14 +13,9 @@ function isAboutCompactedInstance({ why }: EventOf<'ignore'>): boolean {
 
 const COMPACTION_PREDICATES = {
   chosen: {
-    'a no-op chosen': ({ value }) => {
-      if (!isEpaxosLink(value)) return false;
-      // A chosen value holds a command (`placed`), which is null for a no-op.
-      return value.placed === null;
-    },
+    'a no-op chosen': ({ value }) => isEpaxosLink(value) && value.placed === null,
   },
   snapshot: {
-    // A server that was behind has replaced its state with a peer's snapshot.
     'a snapshot installed after an absence': ({ what }) => what === 'installed',
   },
   crash: {
@@ -40,11 +31,9 @@ const COMPACTION_PREDICATES = {
   },
 } satisfies PredicateTable;
 
-/** An instance's *owner* is the server that proposed its command. */
 const LATE_REPLY_TO_OWNER = 'a late reply to the owner of a compacted instance';
 /**
- * Snapshots are taken at a *barrier*, a command that conflicts with all others. In this situation,
- * the server that takes the snapshot knows of a chosen no-op that is not among the barrier's
+ * The server that takes the snapshot knows of a chosen no-op that is not among the barrier's
  * dependencies.
  */
 const NO_OP_NOT_IN_BARRIER_DEPENDENCIES =
@@ -63,10 +52,7 @@ export class LeaderlessSituations extends SituationCounter<LeaderlessSituation> 
   readonly #barrierDependencies = new Map<number, readonly number[]>();
   /** The instances in which each server knows that a no-op was chosen. */
   readonly #noOpInstances = new Map<Uid, Set<number>>();
-  /**
-   * The turn in which each server last got a pre-accept reply, which only an owner gets. A *turn*
-   * is one call of a server's event handler, so events with the same turn have the same cause.
-   */
+  /** The turn in which each server last got a pre-accept reply, which only an owner gets. */
   readonly #lastPreAcceptedTurn = new Map<Uid, number>();
 
   constructor(uids: readonly Uid[]) {
@@ -85,8 +71,7 @@ export class LeaderlessSituations extends SituationCounter<LeaderlessSituation> 
     if (isLate && this.#lastPreAcceptedTurn.get(event.server) === event.turn) {
       this.reached(LATE_REPLY_TO_OWNER);
     }
-    const isCommitReceived = event.event === 'told';
-    if (event.event === 'chosen' || isCommitReceived) {
+    if (event.event === 'chosen' || event.event === 'told') {
       const { instanceNumber, value } = event;
       if (!isEpaxosLink(value)) return;
       if (value.placed === null) noOps.add(instanceNumber);

@@ -58,22 +58,14 @@ export function measureFailoverMs(loss: MasterLoss, servers: number, seed: numbe
   let hasNewMaster = false;
   const trace = (event: TraceEvent) => {
     if (event.event === 'crash') lostAtMs = event.at;
-    const hasAcquiredLease = event.event === 'lease' && event.what === 'ours';
-    if (!hasAcquiredLease) return;
+    if (event.event !== 'lease' || event.what !== 'ours') return;
     hasNewMaster = event.at > lostAtMs && event.server !== master;
     if (lostAtMs === Number.POSITIVE_INFINITY) master = event.server;
   };
-  const throwViolation = (invariant: number, why: string) => {
+  const wrong = (invariant: number, why: string) => {
     throw new Error(`the failover run with seed ${seed} violates invariant ${invariant}: ${why}`);
   };
-  const world: World = new World({
-    uids,
-    replicaClass: MasterReplica,
-    seed,
-    trace,
-    // The callback for violations of an invariant.
-    wrong: throwViolation,
-  });
+  const world: World = new World({ uids, replicaClass: MasterReplica, seed, trace, wrong });
   for (const uid of uids) world.machine(uid).start();
   world.runUntil(FIRST_ELECTION_MS + random.between(0, LEASE_WINDOW_MS));
 

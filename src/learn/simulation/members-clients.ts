@@ -1,12 +1,7 @@
 /**
- * Simulated clients that request membership changes (reconfiguration). Each client requests one
- * change, based on the membership at the time of sending. The membership may be different by the
- * time the request arrives.
- *
- * A member is a *voter*, a *joining* server that is catching up, or a follower that never votes. A
- * change lists the servers to `remove`, to promote to voters (`vote`), to add as joining servers
- * (`join`), and to add as followers (`follow`). A forced change (`isForced`) skips the catch-up
- * phase, so that a new server votes at once.
+ * Simulated clients that request membership changes. Each client requests one change, based on the
+ * membership at the time of sending. The membership may be different by the time the request
+ * arrives.
  */
 
 import { splitByVotingRight, type VotersAndNonVoters } from '../../beyond/store/members-link.ts';
@@ -23,8 +18,8 @@ const CHANGE_KINDS = ['add', 'add', 'promote', 'remove', 'replace one', 'replace
 const NO_CHANGE: MembersChange = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
 
 /**
- * Returns the current members, according to the running server that is furthest ahead. `others`
- * are the members without a vote, and `used` lists the names of all past and present members.
+ * Returns the current members, according to the running server that is furthest ahead. `used` lists
+ * the names of all past and present members.
  */
 export function currentMembers({
   machines,
@@ -55,7 +50,6 @@ export class MembersClients {
     if (change === null) return;
     const clientName = `a${this.#clientCount}`; // "a" for administrator
     const session = createClientSession(this.#world, clientName);
-    // `mayMove` lets the client fail over to other servers.
     const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true };
     // Send the request, and ignore its outcome.
     session.inquire({ type: 'change', ...change }, options, () => {});
@@ -74,10 +68,9 @@ function mayLoseDisk(world: World, uid: Uid): boolean {
   const { voters, membership } = currentMembers(world);
   const machines = [...world.machines.values()];
   if (!voters.includes(uid) || machines.some(({ disk }) => disk.isLost)) return false;
-  const instanceOfLastChange = membership?.since ?? 0;
   const upToDate = voters.filter((voter) => {
     const { synced } = world.machine(voter).disk;
-    return synced !== null && synced.instanceNumber > instanceOfLastChange;
+    return synced !== null && synced.instanceNumber > (membership?.since ?? 0);
   });
   const upToDateOthers = upToDate.filter((voter) => voter !== uid);
   return upToDate.includes(uid) && upToDateOthers.length >= quorumOf(voters.length);

@@ -1,10 +1,4 @@
-/**
- * Schedules that combine membership changes (reconfiguration) with the other faults.
- *
- * A *schedule* is the list of timed actions for one simulated run. Faults end at `healMs`. At
- * `probeMs`, *probes* are submitted: values that must be chosen, to show that the cluster has
- * recovered.
- */
+/** Schedules that combine membership changes with the other faults. */
 
 import { FAULT } from './fault-names.ts';
 import { Random } from './random.ts';
@@ -61,10 +55,9 @@ export function generateMembersSchedule(
     if (action.do === 'lose disk') return { ...action, point: 'now' as const, skip: 0 };
     return isProbeAction(action) ? { ...action, atMs: action.atMs + EXTRA_RECOVERY_MS } : action;
   });
-  const initialVoters = schedule.uids.slice(0, voterCount);
   return {
     ...schedule,
-    founders: initialVoters,
+    founders: schedule.uids.slice(0, voterCount),
     actions: [...adjustedActions, ...changes].sort((a, b) => a.atMs - b.atMs),
     // The time limit for an answer is lifted: a client may send its request to a removed server,
     // and must then search for the remaining ones.
@@ -78,9 +71,7 @@ export function generateMembersSchedule(
 function generateChanges(random: Random, { uids, healMs, actions }: Schedule): Action[] {
   const changeAt = (atMs: number): Action => {
     const uid = random.pick(uids);
-    // The request goes to server `uid`. The change itself is picked later, using this seed.
-    const seed = random.next();
-    return { atMs, do: 'change', uid, luck: seed };
+    return { atMs, do: 'change', uid, luck: random.next() };
   };
   let atMs = 0;
   const changes = Array.from({ length: MIN_CHANGES + random.below(MIN_CHANGES) }, () => {

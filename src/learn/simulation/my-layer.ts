@@ -1,10 +1,6 @@
 /**
- * A template for your own *layer*: a mixin that extends a replica class and overrides some of its
- * methods (*hooks*). This one overrides every hook and changes nothing, so remove what you do not
- * need. If you add your layer to `replicas.ts`, the simulator tests it under all faults.
- *
- * The *open instance* is the first Paxos instance whose value this server does not know yet. A
- * *link* is an entry of the replicated log.
+ * A template for your own layer. It overrides every hook and changes nothing, so remove what you do
+ * not need. If you add your layer to `replicas.ts`, the simulator tests it under all faults.
  */
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';

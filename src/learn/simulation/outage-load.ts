@@ -1,8 +1,4 @@
-/**
- * The load of an outage run: a pool of clients, and the operations that wait for an idle client.
- *
- * An *outage run* tests whether a cluster recovers while requests keep arriving: see `outage.ts`.
- */
+/** The load of an outage run: a pool of clients, and the operations that wait for an idle one. */
 
 import type { ClientSession, SessionRequest } from '../../client/session.ts';
 import { createClientSession } from './clients.ts';
@@ -56,7 +52,7 @@ export class Load {
   #offeredCount = 0;
   #startedCount = 0;
 
-  /** `world` is the simulated cluster. `onFailure` is called if an operation ends unanswered. */
+  /** `onFailure` is called if an operation ends unanswered. */
   constructor(world: World, workload: Workload, onFailure: (why: string) => void) {
     this.#world = world;
     this.#workload = workload;
@@ -103,13 +99,7 @@ export class Load {
     this.#inFlight.add(index);
     const request = this.#generateOperation(index);
     const server = this.#random.pick(this.#world.uids);
-    const options = {
-      server,
-      timeoutMs: TIMEOUT_MS,
-      mayMove: true, // the client may fail over to other servers
-      reached: KNOWN_INSTANCE, // an instance number that the log is known to have reached
-    };
-    // Sends the request, and retries it until it is answered or times out.
+    const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true, reached: KNOWN_INSTANCE };
     session.inquire(request, options, (outcome) => {
       if (outcome.outcome !== 'answered') {
         return this.#onFailure(outcome.lastWord);

@@ -51,7 +51,7 @@ export class Quiescence {
       case 'send':
         if (this.#isRoundMessageForWork(event)) this.#lastRoundEvents.set(event.server, event);
         break;
-      case 'advance': // the server has applied a chosen link (log entry)
+      case 'advance':
         if (event.link !== null && !isLease(event.link))
           this.#lastRoundEvents.set(event.server, event);
         break;
@@ -94,15 +94,15 @@ export class Quiescence {
     return message.type === 'pre_accept'; // the first message of an EPaxos round
   }
 
-  /** Tests whether the save records a vote for a lease, or a new log entry that may be a lease. */
+  /** Tests whether the save records a vote for a lease, or a new link that may be a lease. */
   #isSaveForLease(save: EventOf<'save'>): boolean {
     const last = this.#lastSaves.get(save.server);
     if (last === undefined) return false;
     const { instanceNumber, promisedId, acceptedId, acceptedValue } = save;
     const isSameInstance = instanceNumber === last.instanceNumber;
     if (acceptedValue !== null && !isLease(acceptedValue)) return false;
-    // Assume that a save in a new instance is for a lease. If the entry just chosen was not a
-    // lease, its `advance` event has already counted as work.
+    // Assume that a save in a new instance is for a lease. If the link just chosen was not a lease,
+    // its `advance` event has already counted as work.
     if (!isSameInstance || compareProposalIds(acceptedId, last.acceptedId) !== 0) return true;
     const isNewPromise = compareProposalIds(promisedId, last.promisedId) !== 0;
     return isNewPromise && promisedId !== null && this.#leaseProposers.has(promisedId.uid);

@@ -2,12 +2,11 @@
  * The workload of simulated clients of the key-value store, and the reference model that checks
  * their answers.
  *
- * A simulation's *schedule* lists the values that clients write, as if to a single register. Here
- * those values become store commands. A fire-and-forget value, which gets no answer, sets a key.
- * Clients that wait for the answer also add, delete, and compare-and-swap. They acquire, renew and
- * release locks, with the current fencing token or a stale one. The resulting history must be
- * linearizable. The answers must also match those of a separate state machine, which applies each
- * chosen command once.
+ * A schedule lists the values that clients write, as if to a single register. Here those values
+ * become store commands. A fire-and-forget value sets a key. Clients that wait for the answer also
+ * add, delete, and compare-and-swap. They acquire, renew and release locks, with the current
+ * fencing token or a stale one. The resulting history must be linearizable. The answers must also
+ * match those of a separate state machine, which applies each chosen command once.
  */
 
 import { ClientTable } from '../../beyond/store/client-table.ts';
@@ -87,10 +86,9 @@ export class StoreWorkload {
 
   /**
    * Translates a schedule's operation into a store command or query. `seed` determines the random
-   * choices, such as the key. If `hasQuorumReads` is true, some reads are quorum reads, which
-   * consult a quorum instead of adding a log entry. If `owner` names a lock owner, the result may
-   * be a lock operation. The caller's history must then also include the commands with which the
-   * servers expire locks.
+   * choices, such as the key. If `hasQuorumReads` is true, some reads are quorum reads. If `owner`
+   * names a lock owner, the result may be a lock operation. The caller's history must then also
+   * include the commands with which the servers expire locks.
    */
   toStoreRequest(
     operation: RegisterOperation,
@@ -110,7 +108,6 @@ export class StoreWorkload {
         : this.#keyCommand(value, hash);
       return { type: 'request', value: command };
     }
-    // A local read is answered from one server's memory, and may be stale.
     const { isLocal } = operation;
     const isLockOperation = owner !== null && hash % 5 === 0;
     const query = isLockOperation
@@ -193,7 +190,7 @@ function pick(keys: readonly string[], hash: number): string {
   return keys[Math.floor(hash / 16) % keys.length] ?? '';
 }
 
-/** The reference model of a store, computed from the chosen log entries (*links*). */
+/** The reference model of a store, computed from the chosen links. */
 export class StoreModel {
   readonly #machine = new KeyValue();
   readonly #clientTable = new ClientTable(SMALL_CLIENT_TABLE_SIZE);
@@ -203,8 +200,7 @@ export class StoreModel {
 
   /**
    * Applies a chosen link and returns the commands that took effect. Call it once for each link, in
-   * order. Like a real store, it deduplicates requests with a client table, which holds each
-   * client's latest request.
+   * order. Like a real store, it deduplicates requests with a client table.
    */
   apply(link: Link, instanceNumber: number): readonly (UpdateLink | UpdateWithRequestId)[] {
     if (!this.#states.has(1)) this.#states.set(1, [...this.#machine.snapshot()]);

@@ -1,4 +1,4 @@
-/** All deliberate bugs that a simulation or a story (a scripted run) can enable by name. */
+/** All deliberate bugs that a simulation or a story can enable by name. */
 import { describeKind, type Kind } from '../../../beyond/kinds.ts';
 import { COMPACTION_BUGS } from './compaction.ts';
 import { JOURNAL_BUGS } from './journals.ts';
@@ -33,7 +33,7 @@ export function findBug(name: string | undefined): Bug | null {
  */
 export function describeClusterKind(kind: Kind): string {
   const isKeyValueStore = kind.store === true || kind.leaderless === true;
-  // The bugs of key-value stores occur with or without a journal (write-ahead log), so the
-  // description does not mention one.
+  // The bugs of key-value stores occur with or without a journal, so the description does not
+  // mention one.
   return describeKind(isKeyValueStore ? { ...kind, journal: false } : kind);
 }

@@ -1,11 +1,4 @@
-/**
- * Broken on purpose: leaderless (EPaxos) servers with bugs in compaction, which replaces executed
- * instances by a snapshot. The *owner* of an instance is the server that proposed its command. Each
- * bug's key is its name on the command line, and its `description` says what it does.
- *
- * Each bug extends `SmallLeaderlessReplica`, the correct replica with small limits for simulation.
- * The `Thrifty` mixin (`--thrifty`) sends a message to only as many servers as a quorum needs.
- */
+/** Broken on purpose: leaderless servers with bugs in compaction. */
 
 import type { ExecutedSet } from '../../../beyond/leaderless/order.ts';
 import { Thrifty } from '../../../beyond/leaderless/thrifty.ts';
@@ -35,10 +28,6 @@ class RecreatesOnSlowPath extends SmallLeaderlessReplica {
   }
 }
 
-/**
- * The bugs, which need a cluster with the feature `leaderless`. In the simulator, each bug must
- * cause a violation of one of its `invariants`.
- */
 export const COMPACTION_BUGS = defineBugs(['leaderless'], {
   'forgets-what-others-lack': {
     description: 'a snapshot replaces instances that other servers may not know',
@@ -52,11 +41,7 @@ export const COMPACTION_BUGS = defineBugs(['leaderless'], {
       INVARIANT.sameExecutionOrder,
     ],
     replicaClass: class ForgetsWhatOthersLack extends SmallLeaderlessReplica {
-      /**
-       * The instances that a snapshot replaces. A correct server includes only the instances up to
-       * the latest *barrier*: a command before which all servers execute exactly the same commands.
-       * The broken server includes every instance that it has executed.
-       */
+      /** Snapshots every executed instance, not only those up to the latest barrier. */
       protected override get executedUpToBarrier(): ExecutedSet['serialized'] {
         return this.executedInstances.serialized;
       }

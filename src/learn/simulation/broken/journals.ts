@@ -1,12 +1,6 @@
 /**
- * Broken on purpose: servers that write or read their journal (write-ahead log) incorrectly. Each
- * bug makes the simulated disk skip one step of saving or loading. The keys of the table are the
- * names by which the simulator's flag `--break` selects a bug. `description` says what the bug
- * does.
- *
- * The journal has one line per save. A line is *torn* if a crash interrupted its write. The
- * file is preallocated with zeros, which later lines overwrite. A journal that has grown too long
- * is rewritten to a new file.
+ * Broken on purpose: servers that write or read their journal incorrectly. Each bug makes the
+ * simulated disk skip one step of saving or loading.
  */
 
 import { INVARIANT } from '../../checker/invariants/numbers.ts';
@@ -14,10 +8,6 @@ import { JOURNAL_STEP } from '../disk.ts';
 import { FAULT } from '../fault-names.ts';
 import { defineBugs } from './layers.ts';
 
-/**
- * The bugs for a cluster with the feature `journal`. Under the injected `faults` (by default, any),
- * each bug must cause a violation of one of its `invariants`.
- */
 export const JOURNAL_BUGS = defineBugs(['journal'], {
   'said-before-sync': {
     description: 'a server acts on a line of the journal before the line is fsynced',

@@ -1,7 +1,4 @@
-/**
- * Broken on purpose: leaderless (EPaxos) servers, each with a known implementation mistake. The
- * *owner* of an instance is the server that proposed its command.
- */
+/** Broken on purpose: leaderless servers, each with a known implementation mistake. */
 
 import type { InstanceState, LeaderlessInstance } from '../../../beyond/leaderless/instance.ts';
 import { ConflictIndex } from '../../../beyond/leaderless/interference.ts';
@@ -41,24 +38,16 @@ function withInstances(addBug: (Base: InstanceClass) => InstanceClass): BugMixin
  * may not have executed it yet.
  */
 class ForgetfulConflictIndex extends ConflictIndex {
-  /**
-   * Records that a command was executed, and then forgets all executed commands. Returns the
-   * command's version, a number that orders it after the earlier commands that it conflicts with.
-   */
   override recordExecution(...args: Parameters<ConflictIndex['recordExecution']>): number {
     const version = super.recordExecution(...args);
-    // A *barrier* is a command that conflicts with all others, so depending on it replaces
-    // depending on everything executed before it. Resetting to a barrier that does not exist leaves
-    // later commands with no dependency on any executed one.
+    // Depending on a barrier replaces depending on everything executed before it. Resetting to a
+    // barrier that does not exist leaves later commands with no dependency on any executed one.
     this.resetToBarrier({ number: NO_INSTANCE, version });
     return version;
   }
 }
 
-/**
- * A deliberate bug of leaderless servers, for both the simulator and the model checker. `breaks` is
- * its description. In the simulator, the bug must cause a violation of one of its `invariants`.
- */
+/** A deliberate bug of leaderless servers, for both the simulator and the model checker. */
 export interface LeaderlessBug extends Pick<Bug, 'name' | 'breaks' | 'invariants'> {
   /** Adds the bug to a replica class. */
   readonly breaking: BugMixin;
@@ -94,7 +83,7 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
     breaking: withInstances(
       (Base) =>
         class SmallFastQuorum extends Base {
-          /** How many servers may be missing from a fast quorum. Here any majority suffices. */
+          /** Lets any majority count as a fast quorum. */
           override get fastQuorumSlack(): number {
             return this.servers - this.proposer.quorum;
           }
@@ -133,7 +122,7 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
               ...answer,
               lastAcceptedId: null,
               lastAcceptedValue: null,
-              seen: this.preAcceptRecord, // this server's pre-accept reply
+              seen: this.preAcceptRecord,
             };
           }
         },
@@ -173,7 +162,6 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
     ],
     breaking: (Base) =>
       class UnsavedChoice extends Base {
-        /** Returns the part of an instance that is saved to disk. */
         protected override stateOf(instance: LeaderlessInstance): InstanceState {
           return { ...instance.state, chosen: null };
         }
@@ -192,7 +180,7 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
     breaking: (Base) =>
       class UnsavedAnswers extends Base {
         protected override stateOf(instance: LeaderlessInstance): InstanceState {
-          return { ...instance.state, seen: null }; // `seen` is the saved pre-accept reply
+          return { ...instance.state, seen: null };
         }
       },
   },

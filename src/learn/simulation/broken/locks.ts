@@ -4,9 +4,6 @@
  * Normally a lock expires only through an `expire` command in the replicated log. That command
  * names one grant or renewal of the lock. So a delayed command has no effect on a lock that has
  * since been renewed or granted again.
- *
- * Each broken store extends `SmallStoreReplica`, the correct replica with small limits for
- * simulation.
  */
 
 import { KeyValue } from '../../../beyond/store/key-value.ts';
@@ -28,7 +25,6 @@ import { withTransformedSnapshots } from './stores.ts';
 function expireCurrentLock(command: string, { locks }: KeyValue): string {
   const { name = '' } = parseExpireCommand(command) ?? {};
   const lock = getValue(locks, name);
-  // `since` identifies the lock's latest grant or renewal.
   return lock?.since === undefined ? command : formatExpireCommand({ name, since: lock.since });
 }
 
@@ -48,7 +44,6 @@ function withRewrittenCommands(rewrite: (command: string, machine: KeyValue) => 
       return super.apply(rewrite(command, this), instanceNumber);
     }
   }
-  // The correct replica, except that it uses the state machine above.
   return class OtherMachineReplica extends SmallStoreReplica {
     protected override createMachine(): StateMachine {
       return new RewritingMachine();
@@ -56,10 +51,6 @@ function withRewrittenCommands(rewrite: (command: string, machine: KeyValue) => 
   };
 }
 
-/**
- * The bugs, which all need a cluster with the `store` feature. In the simulator, each bug must
- * cause a violation of one of its `invariants`.
- */
 export const LOCK_BUGS = defineBugs(['store'], {
   'lock-ends-by-local-clock': {
     description: 'each server ends a lock when its own clock says so, without a log entry',

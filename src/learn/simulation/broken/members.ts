@@ -1,4 +1,4 @@
-/** Broken on purpose: servers that each have one bug in membership changes (reconfiguration). */
+/** Broken on purpose: servers that each have one bug in membership changes. */
 
 import { digestOf } from '../../../beyond/store/links.ts';
 import type { VotersAndNonVoters } from '../../../beyond/store/members-link.ts';
@@ -11,15 +11,7 @@ import { INVARIANT } from '../../checker/invariants/numbers.ts';
 import { SmallMembersStoreReplica } from '../replicas.ts';
 import { defineBugs } from './layers.ts';
 
-/** The cluster features that all these bugs need: changeable membership. */
-const REQUIRED_FEATURES = ['members'] as const;
-
-/**
- * The bugs, by the name that selects them on the command line. In the simulator, each bug must
- * cause a violation of one of its `invariants`. `store` and `leases` mark a bug that needs a
- * key-value store or master leases.
- */
-export const MEMBERSHIP_BUGS = defineBugs(REQUIRED_FEATURES, {
+export const MEMBERSHIP_BUGS = defineBugs(['members'], {
   'quorum-of-founders': {
     description: 'the quorum size is computed from the initial members, not the current ones',
     invariants: [INVARIANT.liveness, INVARIANT.adoptsAcceptedValue],
@@ -60,7 +52,6 @@ export const MEMBERSHIP_BUGS = defineBugs(REQUIRED_FEATURES, {
     invariants: [INVARIANT.sameState],
     replicaClass: class SnapshotWithoutMembers extends SmallMembersStoreReplica {
       protected override takeSnapshot(): SnapshotSource {
-        // A snapshot is a header with the log's state (`chain`), and the store's data in pieces.
         const { head } = super.takeSnapshot();
         const { membership: _, ...chain } = head.chain;
         const pieces = [...this.captureStatePieces()];

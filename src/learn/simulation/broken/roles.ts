@@ -18,20 +18,14 @@ import {
 import type { Environment } from '../../../environment.ts';
 import { INVARIANT } from '../../checker/invariants/numbers.ts';
 
-/**
- * Creates the roles of one server for a fresh or a restored instance of Paxos. The value to choose
- * is a `Link`, an entry of the replicated log.
- */
+/** Creates the roles of one server for a fresh or a restored instance of Paxos. */
 export type CreateInstance = (
   uid: Uid,
   quorum: number,
   restored: AcceptorState<Link>,
 ) => PaxosInstance<Link>;
 
-/**
- * The replaceable parts of a server: its roles, and a wrapper around its environment (its clock,
- * network and storage).
- */
+/** The replaceable parts of a server: its roles, and a wrapper around its environment. */
 export interface Rules {
   readonly createInstance: CreateInstance;
   readonly environment: (environment: Environment) => Environment;
@@ -132,7 +126,6 @@ function withRoles({
   return { ...CORRECT_RULES, createInstance };
 }
 
-/** The deliberate bugs, each with a description of the rule that it `breaks`. */
 export const BROKEN_RULES: readonly BrokenRules[] = [
   {
     ...withRoles({ acceptor: (restored) => new CarelessAcceptor(restored) }),

@@ -1,8 +1,7 @@
 /**
  * Formats the steps of an exploration, with proposal ids as in terminal output: `2.A`.
  *
- * An *exploration* is a run of the model checker in `explorer.ts`. Its values have names like `A1`:
- * the first value that server A proposes.
+ * Values have names like `A1`: the first value that server A proposes.
  */
 import type { Link } from '../../../chain.ts';
 import type { AcceptedMessage, AcceptorState, ProposalId } from '../../../composable-paxos.ts';
@@ -47,7 +46,7 @@ function acceptedText(id: ProposalId | null, value: Link | null): string {
   return value === null ? '' : `, accepted ${valueText(id, value)}`;
 }
 
-/** Formats the value of a link (a log entry), without quoting it. */
+/** Formats the value of a link, without quoting it. */
 function linkText(link: Link): string {
   return formatValue(link, (text) => text);
 }

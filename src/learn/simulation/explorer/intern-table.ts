@@ -1,6 +1,6 @@
 /**
- * An interning table. It gives each distinct item a number, in order of first appearance, so equal
- * items share a number.
+ * An interning table. It *interns* items: each distinct one gets a number, in order of first
+ * appearance, so equal items share a number.
  */
 export class InternTable<T> {
   readonly #items: T[] = [];

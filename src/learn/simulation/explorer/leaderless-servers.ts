@@ -1,11 +1,8 @@
 /**
- * The per-server transitions for the EPaxos (leaderless) model checker in `leaderless.ts`.
+ * The per-server transitions for the leaderless model checker in `leaderless.ts`.
  *
- * A *turn*, the handling of one input by one server, depends only on the server's state and that
- * input. So each turn is computed once and cached: a new replica replays the shortest known path to
- * that state, and then gets the input.
- *
- * States and messages are *interned*: each distinct one gets a number, which stands for it.
+ * A turn depends only on the server's state and its input. So each turn is computed once and
+ * cached: a new replica replays the shortest known path to that state, and then gets the input.
  */
 
 import { type InstancePages, LeaderlessInstance } from '../../../beyond/leaderless/instance.ts';
@@ -59,7 +56,6 @@ class ExploredInstance extends LeaderlessInstance {
   /** Only the state that affects future behaviour, so that equivalent states compare equal. */
   get canonicalState(): unknown {
     const { state, proposer, learner, reportedDependencies } = this;
-    // Each promise reports how its sender answered the pre-accept.
     if (state.chosen !== null) return state.chosen;
     const sortedEntries = (map: ReadonlyMap<string, unknown> | null) => map && [...map].sort();
     const accepted = learner.state.acceptances
@@ -85,7 +81,6 @@ export class ExploredReplica extends Leaderless {
     return `${this.uid}-00000000-1`;
   }
 
-  /** The data that the replica saves to disk: its instances, in groups called *pages*. */
   protected override get kept(): unknown {
     return { instances: this.instancePages };
   }
@@ -189,23 +184,20 @@ export class LeaderlessServers {
   readonly #effects = new Map<Input, Map<number, Effect>>();
   readonly #inputs = new KeyedInternTable<Input>();
   readonly #replicaClass: typeof ExploredReplica;
-  readonly #crashableUids: readonly Uid[];
-  readonly #unprunedUids: readonly Uid[];
+  readonly #mortal: readonly Uid[];
+  readonly #told: readonly Uid[];
 
-  /**
-   * `crashableUids` lists the servers that may crash. `unprunedUids` lists those that receive every
-   * message; the others receive only the messages that may cause a violation.
-   */
+  /** `mortal` and `told` are as in `LeaderlessScenario`. */
   constructor(
     uids: readonly Uid[],
     replicaClass: typeof ExploredReplica,
-    crashableUids: readonly Uid[],
-    unprunedUids: readonly Uid[],
+    mortal: readonly Uid[],
+    told: readonly Uid[],
   ) {
     this.uids = uids;
     this.#replicaClass = replicaClass;
-    this.#crashableUids = crashableUids;
-    this.#unprunedUids = unprunedUids;
+    this.#mortal = mortal;
+    this.#told = told;
   }
 
   /** Returns the canonical object for an input, so that it can serve as a map key. */
@@ -255,10 +247,11 @@ export class LeaderlessServers {
       saves += 1;
     };
     let replica = this.#startReplica(uid, storage, send, save);
-    for (const [index, { input, crashBeforeSave: crashPoint }] of [...turns, turn].entries()) {
+    for (const [index, replayed] of [...turns, turn].entries()) {
+      const { input } = replayed;
       isNewTurn = index === turns.length;
       saves = 0;
-      crashBeforeSave = crashPoint;
+      crashBeforeSave = replayed.crashBeforeSave;
       if (isNewTurn) replica.facts.length = 0;
       try {
         replica.handleInput(input);
@@ -280,7 +273,7 @@ export class LeaderlessServers {
     const input: Input = { do: 'receive', from, message };
     const key = JSON.stringify(input);
     return to
-      .filter((uid) => this.#unprunedUids.includes(uid) || mayCauseViolation(message, uid))
+      .filter((uid) => this.#told.includes(uid) || mayCauseViolation(message, uid))
       .map((uid) => {
         const number = this.messages.numberOf(`${uid} ${key}`, () => input);
         this.#receivers[number] = this.uids.indexOf(uid);
@@ -294,8 +287,7 @@ export class LeaderlessServers {
    */
   #internState(replica: ExploredReplica, disk: ServerState | null, turns: readonly Turn[]): number {
     const { uid, executedInstanceCount } = replica;
-    // `kept` is the part of the disk that holds the instances.
-    const stored = this.#crashableUids.includes(uid) ? JSON.stringify(disk?.kept) : '';
+    const stored = this.#mortal.includes(uid) ? JSON.stringify(disk?.kept) : '';
     const key = `${uid} ${replica.canonicalState} ${stored}`;
     return this.#states.numberOf(key, () => ({ uid, turns, executedCount: executedInstanceCount }));
   }

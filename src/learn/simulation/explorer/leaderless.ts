@@ -4,7 +4,7 @@
  *
  * A global state consists of each server's state and all messages ever sent. The search is breadth
  * first, so a counterexample has the fewest possible steps. To save memory, server states, messages
- * and sets of them are *interned*: each distinct one is stored once, and referred to by its number.
+ * and sets of them are interned.
  */
 import type { Uid } from '../../../composable-paxos.ts';
 import type { LeaderlessBug } from '../broken/leaderless.ts';
@@ -106,11 +106,8 @@ export function exploreLeaderless(scenario: LeaderlessScenario): LeaderlessExplo
 }
 
 class Exploration {
-  readonly #keys: LeaderlessScenario['keys'];
-  readonly #lateProposer: Uid | undefined;
-  readonly #crashableUids: readonly Uid[];
-  readonly #allowedRecovery: LeaderlessScenario['recovered'];
-  readonly #maxStates: number;
+  readonly #scenario: LeaderlessScenario;
+  readonly #mortal: readonly Uid[];
   readonly #servers: LeaderlessServers;
   readonly #inboxes = new KeyedInternTable<readonly number[]>();
   readonly #facts = new KeyedInternTable<Facts>();
@@ -120,16 +117,13 @@ class Exploration {
   readonly #receiveTurns = new PairCache<readonly Turn[]>();
 
   constructor(scenario: LeaderlessScenario) {
-    this.#keys = scenario.keys;
-    this.#lateProposer = scenario.late;
-    this.#crashableUids = scenario.mortal ?? [];
-    this.#allowedRecovery = scenario.recovered;
-    this.#maxStates = scenario.maxStates ?? MAX_STATES;
-    const { told = [] } = scenario;
+    const { mortal = [], told = [] } = scenario;
+    this.#scenario = scenario;
+    this.#mortal = mortal;
     const uids = 'ABCDE'.slice(0, scenario.keys.length).split('');
     const replicaClass = (scenario.breaking?.(ExploredReplica) ??
       ExploredReplica) as typeof ExploredReplica;
-    this.#servers = new LeaderlessServers(uids, replicaClass, this.#crashableUids, told);
+    this.#servers = new LeaderlessServers(uids, replicaClass, this.#mortal, told);
   }
 
   explore(): LeaderlessExploration {
@@ -139,11 +133,11 @@ class Exploration {
       inboxes: uids.map(() => this.#inboxes.numberOf('', () => [])),
       facts: this.#internFacts(new Map()),
       proposedMask: 0,
-      crashes: Math.min(1, this.#crashableUids.length),
-      recoveries: this.#allowedRecovery === undefined ? 0 : 1,
+      crashes: Math.min(1, this.#mortal.length),
+      recoveries: this.#scenario.recovered === undefined ? 0 : 1,
     };
-    const search = new BreadthFirstSearch(first, keyOf, this.#maxStates);
-    let fullyExecutedStates = 0;
+    const search = new BreadthFirstSearch(first, keyOf, this.#scenario.maxStates ?? MAX_STATES);
+    let carriedOut = 0;
     for (const node of search) {
       const { results, violation } = this.#facts.items[node.facts] as Facts;
       if (violation !== null) {
@@ -152,23 +146,23 @@ class Exploration {
         return {
           states,
           isComplete: false,
-          carriedOut: fullyExecutedStates,
+          carriedOut,
           violation: { why: violation, steps },
         };
       }
       // Each command yields two facts: it is chosen, and it is executed.
       const isAllExecuted = results.size > 0 && results.size === 2 * countBits(node.proposedMask);
-      if (isAllExecuted) fullyExecutedStates += 1;
+      if (isAllExecuted) carriedOut += 1;
       for (const { to } of this.#stepsFrom(node)) search.add(to);
     }
     const { states, frontier } = search.progress;
-    return { states, isComplete: frontier === 0, carriedOut: fullyExecutedStates, violation: null };
+    return { states, isComplete: frontier === 0, carriedOut, violation: null };
   }
 
   *#stepsFrom(node: Node): Generator<Step> {
     for (const index of node.servers.keys()) {
       const uid = this.#servers.uids[index] as Uid;
-      const mayCrash = node.crashes > 0 && this.#crashableUids.includes(uid);
+      const mayCrash = node.crashes > 0 && this.#mortal.includes(uid);
       const state = node.servers[index] ?? 0;
       const inbox = node.inboxes[index] ?? 0;
       const receiveTurns = this.#receiveTurns.getOrCreate(state, inbox, () => {
@@ -223,28 +217,24 @@ class Exploration {
    * Yields the inputs other than messages that are possible at a server, and the budget each uses.
    */
   *#localInputs(node: Node, index: number): Generator<readonly [Input, BudgetChange]> {
-    const keys = this.#keys;
-    const allowedRecovery = this.#allowedRecovery;
+    const { keys, late, recovered } = this.#scenario;
     const uid = this.#servers.uids[index] as Uid;
     const key = keys[index] ?? null;
     const bit = 1 << index;
     const hasProposed = (node.proposedMask & bit) !== 0;
     const otherCommandCount = keys.filter((candidate) => candidate !== null).length - 1;
     const mayPropose =
-      uid !== this.#lateProposer ||
-      this.#servers.executedCountIn(node.servers[index] ?? 0) === otherCommandCount;
+      uid !== late || this.#servers.executedCountIn(node.servers[index] ?? 0) === otherCommandCount;
     if (key !== null && !hasProposed && mayPropose) {
-      const propose: Input = { do: 'begin', key };
-      yield [propose, { proposedMask: node.proposedMask | bit }];
+      yield [{ do: 'begin', key }, { proposedMask: node.proposedMask | bit }];
     }
     // The first instance of the server at `index` has the number `index + 1`.
-    const fallBackToSlowPath: Input = { do: 'hurry', instanceNumber: index + 1 };
-    if (hasProposed) yield [fallBackToSlowPath, {}];
-    if (node.crashes > 0 && this.#crashableUids.includes(uid)) {
+    if (hasProposed) yield [{ do: 'hurry', instanceNumber: index + 1 }, {}];
+    if (node.crashes > 0 && this.#mortal.includes(uid)) {
       yield [{ do: 'crash' }, { crashes: 0 }];
     }
-    if (node.recoveries === 0 || !allowedRecovery?.by.includes(uid)) return;
-    for (const instanceNumber of allowedRecovery.instances) {
+    if (node.recoveries === 0 || !recovered?.by.includes(uid)) return;
+    for (const instanceNumber of recovered.instances) {
       if ((node.proposedMask & (1 << (instanceNumber - 1))) === 0) continue;
       yield [{ do: 'recover', instanceNumber }, { recoveries: 0 }];
     }
@@ -369,7 +359,6 @@ function describeStep({ uid, turn: { input, crashBeforeSave } }: Step): string {
 }
 
 function describeInput(input: Input): string {
-  // The tag `begin` stands for a new command, and `hurry` for the fast-path timeout.
   if (input.do === 'begin') return `proposes a write to ${input.key}`;
   if (input.do === 'hurry') return `falls back to the slow path in #${input.instanceNumber}`;
   if (input.do === 'receive') {

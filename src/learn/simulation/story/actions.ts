@@ -2,10 +2,8 @@
  * The implementation of story commands: a simulated world with manual message delivery, and a
  * method for each command. `grammar.ts` defines their syntax.
  *
- * A *story* is a text script that drives a simulated cluster step by step. A *turn* is the handling
- * of one datagram or timer by one server. A *selector* is a pattern for datagrams, such as
- * `A->B accept`. The *stash* holds datagrams that the story has taken or copied from the network,
- * to deliver them later.
+ * A *selector* is a pattern for datagrams, such as `A->B accept`. The *stash* holds datagrams that
+ * the story has taken or copied from the network, to deliver them later.
  */
 
 import type { Kind } from '../../../beyond/kinds.ts';
@@ -68,10 +66,9 @@ export class StoryActions {
   readonly isMasterAfterEvent = new Map<TraceEvent, boolean>();
   readonly #addBug: (correctClass: ReplicaClass) => ReplicaClass;
   #world: World | null = null;
-  /** The features that the servers run with, such as leases or a key-value store. */
-  #features: Kind = {};
+  #kind: Kind = {};
   /** The initial voters; null if the members are fixed. */
-  #initialVoters: readonly Uid[] | null = null;
+  #founders: readonly Uid[] | null = null;
   #preferredMaster: Uid | null = null;
   #isEdited = false;
   #stashed: Datagram[] = [];
@@ -106,7 +103,7 @@ export class StoryActions {
 
   /** Whether the servers run a key-value store. */
   get isStore(): boolean {
-    return this.#features.store === true;
+    return this.#kind.store === true;
   }
 
   /** How many lines the current command, or else the last one, has printed. */
@@ -116,7 +113,7 @@ export class StoryActions {
 
   /** Whether the members of the cluster can change. */
   get hasMembers(): boolean {
-    return this.#initialVoters !== null;
+    return this.#founders !== null;
   }
 
   /** The stashed datagrams, oldest first. `unstash` puts them back in flight. */
@@ -178,8 +175,7 @@ export class StoryActions {
       );
     }
     const clockRates = parseClockRates(options, cluster);
-    // The servers whose clocks are so slow that they may act as master after their lease has ended.
-    const mayOutlastLease = serversThatMayOutlastLease({
+    const overstayers = serversThatMayOutlastLease({
       uids: cluster,
       clockRates,
       actions: [],
@@ -187,9 +183,8 @@ export class StoryActions {
     });
     const leaderless = options.includes('without a leader');
     // Server names are a capital letter and optional digits, as in `with members A B2`.
-    this.#initialVoters =
-      / with members((?: [A-Z]\d*)+)/.exec(options)?.[1]?.trim().split(' ') ?? null;
-    this.#features = {
+    this.#founders = / with members((?: [A-Z]\d*)+)/.exec(options)?.[1]?.trim().split(' ') ?? null;
+    this.#kind = {
       leaderless,
       store: leaderless || options.includes('of stores'),
       leases: options.includes('with leases'),
@@ -201,24 +196,22 @@ export class StoryActions {
     const write = (text: string, stamp: Stamp) => this.#output.push({ text, stamp });
     const terminal = new ConsoleLines({ uids: cluster, verbose: false, paint: NO_COLOURS, write });
     this.#endTurn = () => terminal.endTurn();
-    const invariants = createInvariants(cluster, clockRates, mayOutlastLease);
+    const invariants = createInvariants(cluster, clockRates, overstayers);
     this.#world = new World({
       uids: cluster,
-      founders: this.#initialVoters ?? cluster,
+      founders: this.#founders ?? cluster,
       replicaClass: this.#replicaClass,
       seed: seed === '' ? 'story' : seed,
       clockRates,
-      overstayers: mayOutlastLease,
-      // Datagrams stay in flight until a command delivers or drops them.
+      overstayers,
       byHand: true,
-      hasJournals: this.#features.journal === true,
+      hasJournals: this.#kind.journal === true,
       trace: (event) => {
         this.events.push(event);
         terminal.show(event);
         const violation = invariants.observe(event);
         if (violation !== null) this.#recordViolation(violation);
       },
-      // The callback for violations that the trace does not show.
       wrong: (invariant, why) => this.#reportViolation(invariant, why),
       turnEnded: (uid) => {
         recordMasterStatus(this.isMasterAfterEvent, this.events, this.machine(uid));
@@ -245,9 +238,9 @@ export class StoryActions {
   }
 
   get #replicaClass(): ReplicaClass {
-    const { leaderless, leases } = this.#features;
+    const { leaderless, leases } = this.#kind;
     const correctClass = this.#addBug(
-      leaderless ? LeaderlessReplica : replicaClassForKind(this.#features),
+      leaderless ? LeaderlessReplica : replicaClassForKind(this.#kind),
     );
     if (!leases || this.#preferredMaster === null) return correctClass;
     return withPreferredMaster(correctClass as typeof MasterReplica, this.#preferredMaster);
@@ -255,7 +248,7 @@ export class StoryActions {
 
   /** Sets whether servers that start from now on use leases (mode `leases`) or not (`plain`). */
   switchMode(mode: string): void {
-    this.#features = { ...this.#features, leases: mode === 'leases' };
+    this.#kind = { ...this.#kind, leases: mode === 'leases' };
     this.#activeWorld.replicaClass = this.#replicaClass;
   }
 
@@ -266,7 +259,7 @@ export class StoryActions {
       throw new Error(
         `there is no bug named "${name}": \`npm run simulate -- --help\` lists the bugs`,
       );
-    if (describeClusterKind(bug) !== describeClusterKind(this.#features)) {
+    if (describeClusterKind(bug) !== describeClusterKind(this.#kind)) {
       const supported = `it can be injected in a cluster of ${describeClusterKind(bug)} only`;
       throw new Error(`the bug "${name}" does not apply to this cluster: ${supported}`);
     }
@@ -294,7 +287,6 @@ export class StoryActions {
     const suffix = cluster === '' ? '' : ` of the cluster ${cluster}`;
     for (const machine of machines) {
       this.expandedCommands.push(`start ${machine.uid}${suffix}`);
-      // The members in the server's configuration; by default, the initial voters.
       machine.members = cluster === '' ? this.#activeWorld.founders : cluster.split(' ');
       machine.start();
     }
@@ -491,8 +483,7 @@ export class StoryActions {
 
   /** Prints a description of a server's disk. */
   showDisk(uid: Uid): void {
-    const { words } = this.machine(uid).disk;
-    this.#note(`${uid} has ${words}`);
+    this.#note(`${uid} has ${this.machine(uid).disk.words}`);
   }
 
   listInFlight(): void {

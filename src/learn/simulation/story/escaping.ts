@@ -1,8 +1,8 @@
 /**
- * Escaping for stories (scripts of simulation runs), so that they can be printed, copied and parsed
- * again whatever their values contain. In a value, `\u202e` and `\x00` stand for the characters
- * with these codes, and `\\` stands for a backslash. Any other backslash is literal.
- * Terminal output uses the same notation for character codes: see `printable`.
+ * Escaping for stories, so that they can be printed, copied and parsed again whatever their values
+ * contain. In a value, `\u202e` and `\x00` stand for the characters with these codes, and `\\`
+ * stands for a backslash. Any other backslash is literal. Terminal output uses the same notation
+ * for character codes: see `printable`.
  */
 import { printable } from '../../../trace/printable.ts';
 

@@ -2,8 +2,7 @@
  * The grammar of stories: one row for each command, with its usage, help text, pattern, action and
  * completions.
  *
- * A *story* is a text script that drives a simulated cluster. In the patterns, `[A-Z]\d*` is a
- * server, such as `A` or `B2`, and `c[0-9]` is a client.
+ * In the patterns, `[A-Z]\d*` is a server, such as `A` or `B2`, and `c[0-9]` is a client.
  */
 import type { MembersChange } from '../../../beyond/store/messages.ts';
 import { type Machine, placeholderAddresses } from '../machine.ts';
@@ -12,7 +11,7 @@ import { unescapeStoryValue } from './escaping.ts';
 
 /**
  * A feature that a cluster must have for a command to be offered as a completion: key-value stores,
- * master leases, membership changes, or servers that save without a journal (write-ahead log).
+ * master leases, membership changes, or servers that save without a journal.
  */
 export type Trait = 'stores' | 'leases' | 'members' | 'no journals';
 
@@ -56,27 +55,17 @@ const CLUSTER_PATTERN_PARTS = [
 ];
 
 /** Defines a command on one server. `completion` is its template, such as `pause UP`. */
-function serverCommand(
-  completion: string,
-  description: string,
-  act: (server: Machine) => void,
-): Command {
+function serverCommand(completion: string, does: string, act: (server: Machine) => void): Command {
   const verb = completion.slice(0, completion.lastIndexOf(' '));
   const pattern = new RegExp(`^${verb} ([A-Z]\\d*)$`);
   const actOnServer: Command['act'] = (story, uid) => act(story.machine(uid));
-  return { usage: `${verb} A`, does: description, pattern, act: actOnServer, offers: [completion] };
+  return { usage: `${verb} A`, does, pattern, act: actOnServer, offers: [completion] };
 }
 
 /** Defines a command on datagrams in flight. */
-function datagramCommand(verb: string, description: string, act: Command['act']): Command {
+function datagramCommand(verb: string, does: string, act: Command['act']): Command {
   const offers = [`${verb} all`, `${verb} FLIGHT`];
-  return {
-    usage: `${verb} …`,
-    does: description,
-    pattern: new RegExp(`^${verb} (.+)$`),
-    act,
-    offers,
-  };
+  return { usage: `${verb} …`, does, pattern: new RegExp(`^${verb} (.+)$`), act, offers };
 }
 
 const SETUP_COMMANDS: readonly Command[] = [
@@ -394,7 +383,6 @@ export function parseMembersChange(text: string): MembersChange {
   const uidsOf = (verb: string) =>
     clauses.flatMap((clause) => (clause.startsWith(`${verb} `) ? clause.split(' ').slice(1) : []));
   const isForced = clauses.includes(FORCE_CLAUSE);
-  // `vote`, `join` and `follow` map each server to an address. Null keeps its known address.
   const vote = isForced
     ? placeholderAddresses(uidsOf('vote'))
     : Object.fromEntries(uidsOf('vote').map((uid) => [uid, null]));

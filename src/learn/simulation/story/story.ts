@@ -51,10 +51,7 @@ export interface StoryResult {
   readonly violations: readonly Violation[];
   /** The trace events of all servers. */
   readonly events: readonly TraceEvent[];
-  /**
-   * For each datagram or timer that a server handled: whether the server then considered itself
-   * master. The key is the last trace event that the handler emitted.
-   */
+  /** For the last event of each turn: whether the server then considered itself master. */
   readonly beliefs: ReadonlyMap<TraceEvent, boolean>;
 }
 
