@@ -107,7 +107,7 @@ const LINE_PATTERNS: Readonly<Record<string, RegExp>> = {
   start: /storage\.load\(/,
   backoff: /const delayMs =/,
   differs: /=== this\.digest\b/, // a peer's digest does not match ours
-  'update queued': /\.enqueue\(/,
+  'update queued': /\.enqueue(?:Request)?\(/,
   'update chosen': /\.countDone\(/, // counts the queued updates that are now chosen
   'lease ours': /this\.#ownLease = /, // this server has acquired the lease
   // After a disk loss, `safeInstance` computes the first instance in which the server may vote.
