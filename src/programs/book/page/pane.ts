@@ -186,24 +186,25 @@ export class Pane {
   async #show(target: HTMLElement): Promise<void> {
     this.#markActive(target);
     const figure = this.#figures.get(target);
-    if (figure !== undefined) {
-      await figure.update();
-      const fallback: CodeRequest = {
-        path: this.#code.path ?? DEFAULT_FILE,
-        focus: { kind: 'edits' },
-      };
-      if (target.matches('.active')) await this.#code.show(figure.code ?? fallback);
-      return;
-    }
-    // Each row ends with a newline, which is dropped.
-    const lines = selectAll('.line', target).map((row) => (row.textContent ?? '').slice(0, -1));
-    const focus: Focus = lines.length > 0 ? { kind: 'quotation', lines } : { kind: 'top' };
-    await this.#code.show({ path: target.dataset['file'] ?? null, focus });
+    await figure?.update();
+    // A story whose code is unknown leaves the pane at the quotation above it.
+    const quotation = this.#targets
+      .slice(0, this.#targets.indexOf(target) + 1)
+      .findLast((other) => !this.#figures.has(other));
+    if (target.matches('.active')) await this.#code.show(figure?.code ?? quotedCodeOf(quotation));
   }
 
   #markActive(active: HTMLElement | null): void {
     for (const target of this.#targets) target.classList.toggle('active', target === active);
   }
+}
+
+function quotedCodeOf(target: HTMLElement | undefined): CodeRequest {
+  const rows = target === undefined ? [] : selectAll('.line', target);
+  // Each row ends with a newline, which is dropped.
+  const lines = rows.map((row) => (row.textContent ?? '').slice(0, -1));
+  const focus: Focus = lines.length > 0 ? { kind: 'quotation', lines } : { kind: 'top' };
+  return { path: target?.dataset['file'] ?? DEFAULT_FILE, focus };
 }
 
 function nearestToReader(targets: readonly HTMLElement[]): HTMLElement | null {

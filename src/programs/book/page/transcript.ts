@@ -70,6 +70,7 @@ export class Transcript {
       other.classList.toggle('selected', other === quoted || other === row);
     }
     if (row !== undefined) centreRows(this.element, row);
+    if (quoted !== undefined && this.#excerpt !== null) centreRows(this.#excerpt, quoted);
   }
 
   get #quotedRows(): HTMLElement[] {

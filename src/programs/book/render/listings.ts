@@ -112,7 +112,8 @@ function describeStory(path: string, lines: readonly string[], context: PageCont
       const button = attributes({ type: 'button', class: 'line output', 'data-line': number });
       return `<button${button}>${renderOutputLine(line)}\n</button>`;
     }
-    const kind = line.startsWith('#') ? 'comment' : /^[a-z]/.test(line) ? 'command' : 'separator';
+    const kind = line.startsWith('#') ? 'comment' : /^[a-z]/.test(line) ? 'command' : 'elision';
+    if (OUTPUT_BOUNDARY.test(line)) return `<span class="line separator">${line}\n</span>`;
     return `<span class="line ${kind}">${escapeHtml(line)}\n</span>`;
   });
   const link = `<a href="${context.sourceUrlOf(path)}" data-show>${escapeHtml(path)}</a>`;

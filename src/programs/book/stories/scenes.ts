@@ -55,8 +55,9 @@ function messageOf(event: TraceEvent | undefined, cluster: ClusterSnapshot): Sce
     return toSceneMessage({ ...event, to: event.server, name: 'arriving' });
   }
   if (event?.event !== 'send') return null;
-  const sent = cluster.inFlight.findLast(({ from, message }) => {
-    return from === event.server && message.type === event.message.type;
+  const text = JSON.stringify(event.message);
+  const sent = cluster.inFlight.find(({ from, message }) => {
+    return from === event.server && JSON.stringify(message) === text;
   });
   return sent === undefined ? null : toSceneMessage(sent);
 }
