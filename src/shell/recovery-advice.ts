@@ -6,28 +6,30 @@
 import * as fs from 'node:fs';
 import { join, relative } from 'node:path';
 import { quorumOf, type Uid } from '../composable-paxos.ts';
-import { newNameFor } from '../trouble/new-name.ts';
 import type { IdRecord, StorageId } from '../trouble/storage-ids.ts';
-import { formatAddress, normalizeUid } from './config/cluster.ts';
 import type { PlainOptions } from './plain-options.ts';
 import { RECOVERY_GUIDE } from './runtime/failure.ts';
-import { commandLine, rewriteCommandsForNpx, shellQuote } from './runtime/invocation.ts';
+import { commandLine, shellQuote } from './runtime/invocation.ts';
+import {
+  type ExtensionFlags,
+  isReplaced,
+  isStub,
+  STATE_FILE_ENDINGS,
+} from './storage/extension-files.ts';
 import { readRegularFile } from './storage/state-directory.ts';
 
-/** A server's options, including those flags of optional features that affect the advice. */
-export interface AdviceOptions extends PlainOptions {
-  /** Whether `--members` was given, so that servers can be added and removed. */
-  readonly hasMembers?: boolean;
-  /** Whether `--leaderless` was given, which selects a variant of Paxos without a leader. */
-  readonly isLeaderless?: boolean;
-  /** The server named by `--join`. */
-  readonly join?: Uid | null;
-}
+export interface AdviceOptions extends PlainOptions, ExtensionFlags {}
+
+/**
+ * The remedies for a lost state that extensions offer in place of `--rejoin`. Each returns null if
+ * it does not apply. `peer` is a server that is known to be running.
+ */
+export const LOST_STATE_REMEDIES: ((options: AdviceOptions, peer?: Uid) => string[] | null)[] = [];
 
 /** Matches the files that a server keeps in its state directory, like `A.json` or `B2.ids.tmp`. */
-const SERVER_FILE = /^([A-Z][0-9]*)\.(?:json|journal|mark|ids)(?:\.tmp)?$/;
-/** The flags whose value can look like the name of a server. */
-const FLAGS_WITH_NAME_VALUE = ['--prefer', '--state-dir', '--cluster', '--trace', '--key-file'];
+const SERVER_FILE = new RegExp(
+  `^[A-Z][0-9]*\\.(${STATE_FILE_ENDINGS.join('|')}|mark|ids)(\\.tmp)?$`,
+);
 
 /** Explains how to discard all data. */
 export function adviceToStartOver({ stateDirectory }: AdviceOptions): string[] {
@@ -85,26 +87,11 @@ export function adviceToSetAside(path: string): string[] {
 
 /** Explains how to keep the cluster's data after this server has lost its state. */
 export function adviceToReplaceLostState(options: AdviceOptions, peer?: Uid): string[] {
-  const { uid, cluster, stateDirectory, hasMembers, isLeaderless } = options;
-  const survivors = [...cluster.keys()].filter(
-    (other) => other !== uid && !hasLostState(options, other),
-  );
-  // A server that was started with `--join` knows only the member named in that flag, so it cannot
-  // compute the quorum.
-  const hasJoined = (options.join ?? null) !== null;
-  if (!hasJoined && survivors.length < quorumOf(cluster.size)) {
-    return [
-      `If the state is lost, ${uid} cannot rejoin: too few other servers still have theirs.`,
-      ...adviceForLostQuorum(),
-    ];
-  }
-  if (isLeaderless) {
-    return [
-      `If the state is lost, the others can go on without ${uid}, but cannot replace it. To move`,
-      `the keys to a new cluster, see "Export and import keys" in ${RECOVERY_GUIDE}.`,
-    ];
-  }
-  if (hasMembers) return adviceToReplaceMember(options, peer ?? survivors[0] ?? uid);
+  const advice = LOST_STATE_REMEDIES.map((remedy) => remedy(options, peer)).find(Boolean);
+  return advice ?? adviceIfQuorumIsLost(options) ?? adviceToRejoin(options);
+}
+
+function adviceToRejoin({ uid, stateDirectory }: AdviceOptions): string[] {
   const ownFiles = listFiles(stateDirectory).filter((name) => isStateFileOf(uid, name));
   return [
     `If the state is lost, start the other servers, and let ${uid} rejoin them:`,
@@ -115,43 +102,25 @@ export function adviceToReplaceLostState(options: AdviceOptions, peer?: Uid): st
   ];
 }
 
+/** Returns the other servers, except those whose state is known to be lost. */
+export function survivorsOf(options: AdviceOptions): Uid[] {
+  const { uid, cluster } = options;
+  return [...cluster.keys()].filter((other) => other !== uid && !hasLostState(options, other));
+}
+
+/** Returns null if enough other servers may still have their state. */
+export function adviceIfQuorumIsLost(options: AdviceOptions): string[] | null {
+  const { uid, cluster } = options;
+  if (survivorsOf(options).length >= quorumOf(cluster.size)) return null;
+  return [
+    `If the state is lost, ${uid} cannot rejoin: too few other servers still have theirs.`,
+    ...adviceForLostQuorum(),
+  ];
+}
+
 /** Points to the last resort when a quorum has lost its state. */
 export function adviceForLostQuorum(): string[] {
   return [`To save the remaining data, see "Recover from a lost quorum" in ${RECOVERY_GUIDE}.`];
-}
-
-function adviceToReplaceMember({ uid, cluster }: AdviceOptions, peer: Uid): string[] {
-  const name = newNameFor(uid, cluster.keys());
-  const addressText = (server: Uid) => {
-    const address = cluster.get(server);
-    return address === undefined ? 'HOST:PORT' : formatAddress(address);
-  };
-  const sharedFlags = selectFlags(process.argv.slice(2), ['--cluster', '--key-file']).selected;
-  const clientCommand = (...args: string[]) =>
-    rewriteCommandsForNpx(
-      ['node --import tsx client.ts', ...[peer, ...args, ...sharedFlags].map(shellQuote)].join(' '),
-    );
-  // Remove the old server name from the arguments, unless it is the value of a flag.
-  const flags = argumentsWithout(['--join', '--listen']).filter(
-    (arg, index, args) =>
-      normalizeUid(arg) !== uid || FLAGS_WITH_NAME_VALUE.includes(args[index - 1] ?? ''),
-  );
-  const joinArguments = [
-    name,
-    ...flags,
-    '--join',
-    `${peer}=${addressText(peer)}`,
-    '--listen',
-    addressText(uid),
-  ];
-  return [
-    `If the state is lost, start the other servers, and replace ${uid} by a new member:`,
-    ...indent(
-      clientCommand('--remove', uid),
-      commandLine('server.ts', joinArguments),
-      clientCommand('--add', name),
-    ),
-  ];
 }
 
 /**
@@ -162,12 +131,13 @@ function restartCommand(added: readonly string[], replaced: readonly string[] = 
   return commandLine('server.ts', [...argumentsWithout(replaced), ...added]);
 }
 
-function argumentsWithout(flags: readonly string[]): string[] {
+/** Returns this server's arguments without `--rejoin`, and without these flags and their values. */
+export function argumentsWithout(flags: readonly string[]): string[] {
   return selectFlags(process.argv.slice(2), flags).others.filter((arg) => arg !== '--rejoin');
 }
 
 /** Separates the given flags, each with its value, from all other arguments. */
-function selectFlags(args: readonly string[], flags: readonly string[]) {
+export function selectFlags(args: readonly string[], flags: readonly string[]) {
   const isSelected = (arg: string, index: number) =>
     flags.includes(arg.split('=')[0] ?? '') || flags.includes(args[index - 1] ?? '');
   const others = args.filter((arg, index) => !isSelected(arg, index));
@@ -176,24 +146,19 @@ function selectFlags(args: readonly string[], flags: readonly string[]) {
 
 /** Tests whether the state directory shows that server `uid` had a state and has lost it. */
 function hasLostState({ stateDirectory }: AdviceOptions, uid: Uid): boolean {
-  // The `.mark` file is created with the first save, so it proves that there was a state.
   const path = join(stateDirectory, uid);
   return (
     fs.existsSync(`${path}.mark`) &&
-    !fs.existsSync(`${path}.journal`) &&
+    !isReplaced(stateDirectory, uid) &&
     !hasJsonState(`${path}.json`)
   );
 }
 
-/**
- * Tests whether a JSON state file exists and holds a state. After a server has migrated to a
- * journal (an append-only state file), its JSON file is only a pointer to that journal.
- */
+/** Tests whether a JSON state file exists and is not a stub. */
 export function hasJsonState(path: string): boolean {
   try {
     const bytes = readRegularFile(path, fs);
-    // A pointer looks like `{"uid": …, "see": "A.journal"}`.
-    return bytes !== null && !('see' in JSON.parse(String(bytes)));
+    return bytes !== null && !isStub(JSON.parse(String(bytes)));
   } catch {
     return true; // it exists, but is damaged
   }
@@ -216,7 +181,7 @@ function unusedPath(path: string): string {
 }
 
 function isStateFileOf(uid: Uid, name: string): boolean {
-  return name === `${uid}.json` || name === `${uid}.journal`;
+  return STATE_FILE_ENDINGS.some((ending) => name === `${uid}.${ending}`);
 }
 
 function listFiles(directory: string): string[] {
@@ -228,6 +193,6 @@ function removeCommands(directory: string, names: readonly string[]): string[] {
   return paths.length === 0 ? [] : [`rm ${paths.join(' ')}`];
 }
 
-function indent(...commands: readonly string[]): string[] {
+export function indent(...commands: readonly string[]): string[] {
   return commands.map((command) => `    ${command}`);
 }

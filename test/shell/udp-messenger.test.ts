@@ -6,6 +6,7 @@ import { suite, type TestContext, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { encodeDatagram } from '../../src/beyond/datagrams.ts';
+import { FullMessenger } from '../../src/beyond/shell/full-messenger.ts';
 import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import { LocalMessenger } from '../../src/exports/legacy/shell/messengers.ts';
 import type { PeerMessage, Reply } from '../../src/messages.ts';
@@ -219,7 +220,8 @@ suite('A UdpMessenger', () => {
   test('lists a peer in unheard() until the protocol version of that peer is known', async (t) => {
     const port = await freePort();
     const cluster = parseCluster({ A: `${HOST}:${await freePort()}`, B: `${HOST}:${port}` });
-    const { messenger } = await openCluster(t, cluster);
+    const opened = await openCluster(t, cluster, { Messenger: FullMessenger });
+    const messenger = opened.messenger as FullMessenger;
     assert.deepEqual(messenger.unheard(), ['B']);
     await openCluster(t, cluster, {}, 'B');
     while (messenger.unheard().length > 0) await pause(5);

@@ -1,7 +1,7 @@
 /**
  * Reads the state of a server without changing anything.
  *
- * A journal (write-ahead log) has a *gap* if one of its lines contains zero bytes and more data
+ * A journal has a *gap* if one of its lines contains zero bytes and more data
  * follows. A gap comes from copying the file while the server appends to it, or from disk damage.
  */
 import * as nodeFs from 'node:fs';

@@ -1,21 +1,15 @@
 /**
  * The messenger of a real server. It encodes, validates and traces messages, and passes the
- * datagrams to the transport (`udp-transport.ts`). The messenger also tracks the peers' protocol
- * versions, and updates their addresses when the membership changes.
+ * datagrams to the transport (`udp-transport.ts`).
  *
  * A peer is identified by the datagram's HMAC, or by its source address if the cluster has no key.
  * Any other sender is a client, and may only send client messages. A datagram between servers names
  * the sender's cluster, and is rejected if that cluster is a different one.
- *
- * `Turns` runs each of the server's event handlers as one *turn*, and traces its events. The
- * `PeerCheck` detects a peer that has lost its disk, by a *storage id* that is appended to each
- * message between servers. A *probe* is a datagram that asks a peer only for an acknowledgement. A
- * *release* is a version of this program, and is numbered separately from the protocol versions.
  */
 
 import type { KeyObject } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { isUpdate, type Link } from '../../chain.ts';
+import { isLease, type Link } from '../../chain.ts';
 import type {} from '../../client/messages.ts'; // declares the reply `refused`
 import type { Uid } from '../../composable-paxos.ts';
 import type { ClientAddress, Messenger } from '../../environment.ts';
@@ -26,7 +20,6 @@ import {
   isClientMessage,
   isPeerMessage,
   MAX_DATAGRAM_BYTES,
-  protocolVersionOf,
   UNKNOWN_TYPE,
   validateClusterName,
 } from '../../wire/datagrams.ts';
@@ -40,13 +33,11 @@ import {
   canonicalHost,
   formatAddress,
   isLoopback,
-  splitAddress,
 } from '../config/cluster.ts';
 import { EXTENSION_REQUEST_REFUSALS } from '../config/extensions.ts';
 import { describeError, Failure, UsageError } from '../runtime/failure.ts';
 import type { Turns } from '../runtime/turns.ts';
 import { type Lookup, type LookupReport, systemLookup } from './address-book.ts';
-import { SHORT_PROBE } from './fragmentation.ts';
 import { createEnvelope } from './hmac-envelope.ts';
 import { isStorageIdQuery, type PeerCheck } from './storage-id-exchange.ts';
 import { familyOf, type OnSendError } from './udp-socket.ts';
@@ -68,14 +59,9 @@ export interface Receiver {
   readonly cluster: string;
   /** The servers that a message may name. The default is those in the cluster file. */
   readonly knownServers?: KnownServers;
-  /** The membership in the chain (the replicated log), if the cluster supports reconfiguration. */
-  readonly members?: Members | null;
   receive(from: Uid, message: PeerMessage): void;
   receiveFromClient(client: ClientAddress, message: ClientMessage): void;
 }
-
-/** The members as recorded in the chain, in a cluster that supports reconfiguration. */
-type Members = Readonly<Record<Uid, { readonly address: string }>>;
 
 /** The settings that keep unauthorised senders out. */
 export interface Protection {
@@ -100,15 +86,9 @@ export interface MessengerOptions {
 const NOT_UNDERSTOOD = 'this server does not understand the request';
 /** Maximum number of datagrams that wait until the server has started. */
 const MAX_EARLY_ARRIVALS = 256;
-/** Release 1.2 sends this single byte to find out whether a port is open. It needs no answer. */
-const PORT_CHECK_BYTE = 6;
 /** An upper bound for the other fields of an accept message plus its envelope. */
 const ACCEPT_OVERHEAD_BYTES = 512;
 const STARTUP_LOOKUP_TIMEOUT_MS = 1_000;
-/** A server that has not answered probes for this long is assumed to be down. */
-const PROBE_TIMEOUT_MS = 3_000;
-/** The first protocol version that supports probes, and long messages split into fragments. */
-const FIRST_VERSION_WITH_FRAGMENTS = 2;
 
 /** Sends and receives the messages of one server over UDP. */
 export class UdpMessenger implements Messenger {
@@ -129,16 +109,6 @@ export class UdpMessenger implements Messenger {
   #clusterName: string | null = null;
   #seq = 0;
   #isClosed = false;
-  /** The membership whose addresses were last passed to the transport. */
-  #appliedMembers: Members | null = null;
-  /** Addresses in the chain that are known to be stale, and are ignored. */
-  #staleAddresses: ReadonlyMap<Uid, string> = new Map();
-  /** The listen addresses. Binding the first one must succeed. */
-  readonly #listenAddresses: readonly Address[];
-  /** The protocol version of each peer from which a datagram has arrived. */
-  readonly #peerVersions = new Map<Uid, number>();
-  /** When the peers of unknown version were first probed, or null if they never were. */
-  #firstProbeAtMs: number | null = null;
 
   protected constructor(
     uid: Uid,
@@ -149,26 +119,20 @@ export class UdpMessenger implements Messenger {
   ) {
     this.#uid = uid;
     this.#configuredAddresses = cluster;
-    this.#listenAddresses = listenAddresses;
     this.#turns = turns;
     this.#faults = options.faults;
     this.#isLoopbackOnly = options.isLoopbackOnly ?? false;
     // A server does not send to itself over the network.
     const peers = new Map([...cluster].filter(([peer]) => peer !== uid));
-    const onLookupResult = (report: LookupReport) => turns.run(() => this.#traceLookup(report));
-    // A peer that sends a fragment or a probe must run a version that supports them.
-    const onFragmentOrProbe = (peer: Uid) => {
-      if (!this.#peerVersions.has(peer)) this.#peerVersions.set(peer, FIRST_VERSION_WITH_FRAGMENTS);
-    };
     this.transport = new UdpTransport(peers, {
       ...this.listener,
-      own: listenAddresses, // this server's own addresses
+      own: listenAddresses,
       lookup: options.lookup ?? systemLookup,
       envelope: createEnvelope(options.protection?.key ?? null, uid),
       isLoopbackOnly: this.#isLoopbackOnly,
-      after: turns.after.bind(turns), // starts a timer
-      tell: onLookupResult, // called when a DNS lookup fails or finds a new address
-      heardParts: onFragmentOrProbe, // called when a peer sends a fragment or a probe
+      after: turns.after.bind(turns),
+      tell: (report) => turns.run(() => this.#traceLookup(report)),
+      heardParts: (peer) => this.recordFragmentOrProbe(peer),
     });
   }
 
@@ -192,9 +156,8 @@ export class UdpMessenger implements Messenger {
     );
     for (const address of listenAddresses) checkProtection(address, protection);
     const messenger = new this(uid, cluster, listenAddresses, turns, options);
-    const transport = messenger.transport;
+    const { transport } = messenger;
     await transport.openSockets();
-    // `whyUnreachable` returns an error if no socket is open for the address's IP family.
     const bindError =
       listenAddresses[0] === undefined
         ? `server ${uid} has no address to listen on: its host resolves to none; pass --listen`
@@ -240,7 +203,7 @@ export class UdpMessenger implements Messenger {
 
   send(to: readonly Uid[], message: PeerMessage): void {
     if (this.#isClosed) return;
-    this.applyMembership();
+    this.beforeDatagram();
     this.#seq += 1;
     const seq = this.#seq;
     const bytes = encodeDatagram(seq, message, this.#clusterName, this.#peerCheck?.messageSuffix());
@@ -255,10 +218,7 @@ export class UdpMessenger implements Messenger {
     }
   }
 
-  /**
-   * Sends a reply in the current format and, where one exists, also in the legacy format. A
-   * client ignores the one that it does not understand.
-   */
+  /** Sends a reply in each of its formats. A client ignores one that it does not understand. */
   reply(to: ClientAddress, message: Reply): void {
     if (this.#isClosed) return;
     this.#seq += 1;
@@ -277,40 +237,14 @@ export class UdpMessenger implements Messenger {
     this.#isClosed = true;
   }
 
-  /** Returns whether an accept message with this link (log entry) is short enough to send. */
+  /** Returns whether an accept message with this link is short enough to send. */
   canCarry(link: Link): boolean {
     if (this.#isLoopbackOnly) return true;
     const { maxDatagramBytes } = this.transport;
     return maxDatagramBytes >= MAX_DATAGRAM_BYTES || isShortEnough(link, maxDatagramBytes);
   }
 
-  /** Returns the members whose protocol version is known to be below `minVersion`. */
-  olderThan(minVersion: number): readonly Uid[] {
-    const members = this.#members;
-    const older = [...this.#peerVersions].filter(([, version]) => version < minVersion);
-    return older.map(([uid]) => uid).filter((uid) => members === null || uid in members);
-  }
-
-  /**
-   * Returns the peers whose protocol version is unknown because they have sent nothing yet, and
-   * sends each a probe. From `PROBE_TIMEOUT_MS` after the first probe, returns an empty list.
-   * Release 1.0 ignores probes, so the caller must also send a message that release 1.0 answers.
-   */
-  unheard(): readonly Uid[] {
-    const members = this.#members;
-    const serverUids =
-      members === null ? [...this.#configuredAddresses.keys()] : Object.keys(members);
-    const silentPeers = serverUids.filter(
-      (uid) => uid !== this.#uid && !this.#peerVersions.has(uid),
-    );
-    if (silentPeers.length === 0) return [];
-    this.#firstProbeAtMs ??= performance.now();
-    if (performance.now() > this.#firstProbeAtMs + PROBE_TIMEOUT_MS) return [];
-    for (const uid of silentPeers) this.transport.send(uid, SHORT_PROBE);
-    return silentPeers;
-  }
-
-  /** Adds or updates the addresses of these servers, as learned from a peer or from the chain. */
+  /** Adds or updates the addresses of these servers. */
   setAddresses(cluster: Cluster): void {
     for (const [uid, address] of cluster) {
       if (uid !== this.#uid) this.transport.addressBook.setAddress(uid, address);
@@ -318,43 +252,11 @@ export class UdpMessenger implements Messenger {
     void this.transport.openSockets();
   }
 
-  /** Applies the addresses in the chain. They override the cluster file, unless they are stale. */
-  protected applyMembership(): void {
-    const members = this.#members;
-    if (members === null || members === this.#appliedMembers) return;
-    if (this.#appliedMembers === null) this.#staleAddresses = this.#findStaleAddresses(members);
-    this.#appliedMembers = members;
-    const addresses = Object.entries(members).flatMap(([uid, { address }]) => {
-      if (this.#staleAddresses.get(uid) === address) return [];
-      const { host, port } = splitAddress(address);
-      return [[uid, { host: canonicalHost(host), port }] as const];
-    });
-    this.setAddresses(new Map(addresses));
-  }
+  /** Called before a datagram is sent or read. A subclass may update the addresses here. */
+  protected beforeDatagram(): void {}
 
-  /**
-   * Returns the addresses in the chain that should be ignored. If this server's own address differs
-   * from the chain's, the server was moved and its cluster file was updated. The file is then
-   * trusted for the other servers too, because the chain cannot be corrected until the servers can
-   * reach each other.
-   */
-  #findStaleAddresses(members: Members): ReadonlyMap<Uid, string> {
-    const ownUid = this.#uid;
-    const chainAddress = members[ownUid]?.address;
-    const fileAddress = this.#configuredAddresses.get(ownUid);
-    const isUnchanged = [fileAddress, ...this.#listenAddresses].some(
-      (candidate) => candidate && formatAddress(candidate) === chainAddress,
-    );
-    if (chainAddress === undefined || fileAddress === undefined || isUnchanged) return new Map();
-    const address = formatAddress(fileAddress);
-    const advice = `register with --add ${ownUid}=${address}`;
-    const why = `moved: ${advice} (the membership has ${chainAddress})`;
-    this.#turns.trace({ event: 'address', peer: ownUid, address, why });
-    const configuredMembers = Object.entries(members).filter(([uid]) =>
-      this.#configuredAddresses.has(uid),
-    );
-    return new Map(configuredMembers.map(([uid, member]) => [uid, member.address]));
-  }
+  /** Called when a peer has sent a fragment or a probe. */
+  protected recordFragmentOrProbe(_peer: Uid): void {}
 
   /** Traces the result of a DNS lookup. Does nothing until the server has started. */
   #traceLookup({ peer, address, why, againMs }: LookupReport): void {
@@ -363,16 +265,10 @@ export class UdpMessenger implements Messenger {
     this.#turns.trace({ event: 'address', peer, address, why: `${why}${retryNote}` });
   }
 
-  /** The membership in the chain, or null if the cluster has no reconfiguration. */
-  get #members(): Members | null {
-    return this.#receiver?.members ?? null;
-  }
-
   /** Records the sender of a server-to-server message. `peer` is null if it is unknown. */
-  protected recordSender(peer: Uid | null, body: Uint8Array): void {
+  protected recordSender(peer: Uid | null, _body: Uint8Array): void {
     if (peer === null) return this.transport.addressBook.refreshAll(); // a peer may have moved
     this.transport.addressBook.recordMessageFrom(peer);
-    this.#peerVersions.set(peer, protocolVersionOf(body));
   }
 
   #sendCopies(peer: Uid, bytes: Uint8Array, seq: number): void {
@@ -398,18 +294,16 @@ export class UdpMessenger implements Messenger {
 
   #receive(bytes: Uint8Array, source: Address): void {
     if (this.#receiver === null && this.#peerCheck === null) return;
-    if (bytes.length === 1 && bytes[0] === PORT_CHECK_BYTE) return;
-    this.applyMembership();
+    if (isLegacyPortCheck(bytes)) return;
+    this.beforeDatagram();
     // A forged datagram can have source port 0, to which the system refuses to send a reply.
     if (source.port === 0) {
       return this.#reject(formatAddress(source), 'cannot reply to source port 0');
     }
-    // Opening a datagram authenticates it, and reassembles fragments.
     const arrival = this.transport.open(bytes, source);
     if (arrival === null) return; // a handshake, or an incomplete message
     if ('rejected' in arrival) return this.#reject(arrival.source, arrival.rejected);
     const { peer, body } = arrival;
-    // `receiveControl` handles a query for storage ids or the reply to one, and then returns true.
     if (peer !== null && this.#peerCheck?.receiveControl(peer, body)) return;
     // Only a starting server asks for storage ids. If it were one of our peers, the line above
     // would have handled the query, so the sender belongs to another cluster.
@@ -489,9 +383,13 @@ export class UdpMessenger implements Messenger {
 
 /** Whether an authenticated accept message with this link fits into `maxBytes`. */
 export function isShortEnough(link: Link, maxBytes: number): boolean {
-  const maxValueBytes = maxBytes - ACCEPT_OVERHEAD_BYTES;
-  if ('batch' in link) return encodedBytes(link.batch) <= maxValueBytes;
-  return !isUpdate(link) || encodedBytes(link.update) <= maxValueBytes;
+  const fits = (field: unknown) => encodedBytes(field) <= maxBytes - ACCEPT_OVERHEAD_BYTES;
+  return isLease(link) || Object.values(link).every(fits);
+}
+
+/** Whether this is the byte with which release 1.2 tests for an open port. It needs no answer. */
+function isLegacyPortCheck(bytes: Uint8Array): boolean {
+  return bytes.length === 1 && bytes[0] === 6;
 }
 
 function checkProtection(address: Address, { key, trustsNetwork }: Protection): void {

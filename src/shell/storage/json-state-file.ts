@@ -6,15 +6,7 @@
  * continue from a promise or a value that it did not save. To edit the file on purpose, remove the
  * checksum.
  *
- * When a server has migrated to a *journal* (an append-only state file), the file becomes a stub
- * that points to the journal. Releases before version 1.0 do not know journals. If the file were
- * missing, they would start with no promises; the stub makes them refuse to start.
- *
- * A separate *marker file* records that a state has existed, so that a deleted state file is not
- * mistaken for a first start.
- *
  * In the error messages, "it" is the state file: callers prefix each message with the file's path.
- * I/O errors are thrown as a `Failure`: an error that the user sees without a stack trace.
  */
 
 import { createHash } from 'node:crypto';
@@ -22,9 +14,9 @@ import * as nodeFs from 'node:fs';
 import { join } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';
 import { type ServerState, STATE_IS_MISSING, stateAfterDiskLoss } from '../../state.ts';
-import { FatalStateError } from '../../trouble/cluster-check.ts';
 import { isRecord } from '../../wire/shapes.ts';
 import { checkVersion } from '../../wire/version.ts';
+import { checkNotReplaced, isStub, statePathsOf, stubOf } from './extension-files.ts';
 import {
   type FileSystem,
   readRegularFile,
@@ -37,15 +29,10 @@ const CHECKSUM_DIGITS = 16;
 
 export class JsonStateFile implements StateFile {
   readonly path: string;
-  /** The file from which the state is being migrated. Always null: nothing migrates to JSON. */
   readonly takesOver = null;
-  /** Whether the loaded state was verified by a checksum. */
   isIntact = false;
   readonly #uid: Uid;
   readonly #directory: StateDirectory;
-  /** Where the state is if the server has migrated to a journal. */
-  readonly #journalPath: string;
-  readonly #journalStub: Buffer;
 
   /** Opens the state directory for server `uid`. Throws a `Failure` if that fails. */
   constructor(
@@ -55,12 +42,7 @@ export class JsonStateFile implements StateFile {
     platform: NodeJS.Platform = process.platform,
   ) {
     this.path = join(directory, `${uid}.json`);
-    this.#journalPath = join(directory, `${uid}.journal`);
     this.#uid = uid;
-    // An old release rejects the stub because its `uid` is wrong, and prints that `uid`. So the
-    // value tells the user what has happened.
-    const stub = { uid: `${uid} of a newer version`, see: `${uid}.journal` };
-    this.#journalStub = Buffer.from(`${JSON.stringify(stub)}\n`);
     this.#directory = new StateDirectory(directory, uid, fs, platform);
   }
 
@@ -72,18 +54,12 @@ export class JsonStateFile implements StateFile {
   load(): unknown {
     const directory = this.#directory;
     const bytes = withFileErrors(this.path, 'read', () => directory.read(this.path));
-    const hasJournal = withFileErrors(this.path, 'read', () => directory.has(this.#journalPath));
-    if (hasJournal) {
-      const advice =
-        'start the server with --journal, or with --store or --leaderless if you used that before';
-      throw new FatalStateError(`${this.#journalPath} has replaced the state file: ${advice}`);
-    }
+    withFileErrors(this.path, 'read', () => checkNotReplaced(directory, this.#uid));
     if (bytes === null) {
-      // Throws if the marker file exists.
       withFileErrors(this.path, 'read', () => directory.checkNeverUsed());
       return null;
     }
-    if (this.#journalStub.equals(bytes)) throw new Error(STATE_IS_MISSING);
+    if (stubOf(this.#uid).equals(bytes)) throw new Error(STATE_IS_MISSING);
     if (bytes.length === 0) throw new Error('it is empty');
     // The previous process may have been killed after its rename, but before it fsynced the
     // directory or created the marker file.
@@ -106,32 +82,29 @@ export class JsonStateFile implements StateFile {
     });
   }
 
-  /** Finishes a migration from another file format. Does nothing: no format migrates to JSON. */
+  /** Does nothing: no other format migrates to this one. */
   settle(): void {}
 
-  /**
-   * Saves an initial state which records that the earlier state is lost. The flag `--rejoin` does
-   * this to restart a server that has lost its disk. Throws a `Failure` if a state still exists.
-   */
   saveAsLost(members: readonly Uid[]): void {
+    const paths = statePathsOf(this.#directory.path, this.#uid);
     if (this.exists) this.#directory.checkNoStateFile(this.path);
-    this.#directory.checkNoStateFile(this.#journalPath);
+    this.#directory.checkNoStateFile(...paths.filter((path) => path !== this.path));
     this.save(stateAfterDiskLoss(this.#uid, members));
   }
 
   /** Whether the file exists and is not a stub. */
   get exists(): boolean {
-    return this.#directory.has(this.path) && !this.#isJournalStub();
+    return this.#directory.has(this.path) && !this.#isStub();
   }
 
-  /** Durably replaces the file with a stub that points to the journal. */
-  replaceWithJournalStub(): void {
-    if (!this.#isJournalStub()) this.#directory.replace(this.path, this.#journalStub);
+  /** Durably replaces the file with a stub, once a file in another format has the state. */
+  replaceWithStub(): void {
+    if (!this.#isStub()) this.#directory.replace(this.path, stubOf(this.#uid));
   }
 
-  #isJournalStub(): boolean {
+  #isStub(): boolean {
     try {
-      return this.#directory.read(this.path)?.equals(this.#journalStub) ?? false;
+      return this.#directory.read(this.path)?.equals(stubOf(this.#uid)) ?? false;
     } catch {
       return false; // for example, it is not a regular file
     }
@@ -147,8 +120,7 @@ export function readJsonState(directory: string, uid: Uid): ServerState | null {
   const file = readRegularFile(join(directory, `${uid}.json`), nodeFs, followSymlinks);
   if (file === null) return null;
   const { state } = parseStateFile(file);
-  const isJournalStub = 'see' in state; // only a stub has this field, which names the journal
-  return isJournalStub ? null : (state as ServerState);
+  return isStub(state) ? null : (state as ServerState);
 }
 
 /**
@@ -162,7 +134,6 @@ export function parseStateFile(bytes: Uint8Array): { state: object; isIntact: bo
   const { checksum, version, ...state } = stored;
   checkVersion(version);
   const isIntact = checksum === checksumOf(state);
-  // Files from older versions have no checksum; the next save adds one.
   if (checksum === undefined || isIntact) return { state, isIntact };
   throw new Error('its checksum is wrong: the content changed after it was saved');
 }

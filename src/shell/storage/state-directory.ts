@@ -1,5 +1,5 @@
 /**
- * The directory that holds a server's state file or journal, and durable file operations in it.
+ * The directory that holds a server's files, and durable file operations in it.
  *
  * A file is replaced atomically: write a temporary file, fsync it, and rename it. The directory is
  * then fsynced too, because a power cut could otherwise undo the rename and bring back an old
@@ -54,16 +54,14 @@ export const MARKER_TEXT =
 const DIRECTORY_MODE = 0o700;
 const FILE_MODE = 0o600;
 
-/**
- * A server's state on disk, in one of two formats: a JSON file or an append-only journal.
- */
+/** A server's state on disk. */
 export interface StateFile extends Storage {
   readonly path: string;
-  /** During a migration from a JSON file to a journal, the path of the JSON file; else null. */
+  /** During a migration from another format, the path of the file in that format; else null. */
   readonly takesOver: string | null;
   /** Whether a checksum has verified the loaded state. False if the file has no checksum. */
   readonly isIntact: boolean;
-  /** Reads a journal's state without changing anything, for an error message. May throw. */
+  /** Reads the state without changing anything, for an error message. May throw. */
   peek?(): unknown;
   /**
    * Completes a migration, so that the file in the old format is never loaded again. Call it once

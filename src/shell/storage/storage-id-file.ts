@@ -17,6 +17,7 @@ import {
   isUid,
 } from '../../wire/shapes.ts';
 import { STORAGE_ID } from '../../wire/storage-id-claims.ts';
+import { statePathsOf } from './extension-files.ts';
 import { parseStateFile, withChecksum } from './json-state-file.ts';
 import { MARKER_TEXT, StateDirectory, withFileErrors } from './state-directory.ts';
 
@@ -47,7 +48,7 @@ export class StorageIdFile implements IdStorage {
     this.path = pathOf('ids');
     this.#directory = new StateDirectory(directory, uid, fs, process.platform);
     this.#markerPath = pathOf('mark');
-    this.#hasState = ['json', 'journal'].map(pathOf).some(fs.existsSync);
+    this.#hasState = statePathsOf(directory, uid).some(fs.existsSync);
   }
 
   /** Whether this server has ever saved a state here. Its first save creates the marker. */

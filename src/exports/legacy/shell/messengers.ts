@@ -6,21 +6,31 @@
  * 1.2 detected that a server had lost its state file: it records which peers have ever saved state.
  * `Turns` runs a server's event handlers one at a time.
  */
+import { FullMessenger } from '../../../beyond/shell/full-messenger.ts';
 import type { Uid } from '../../../composable-paxos.ts';
 import { addressOf, type Cluster } from '../../../shell/config/cluster.ts';
 import {
   type MessengerOptions,
   type NetworkFaults,
+  UdpMessenger as PlainMessenger,
   type Receiver,
-  UdpMessenger,
 } from '../../../shell/net/udp-messenger.ts';
 import { type TransportListener, UdpTransport } from '../../../shell/net/udp-transport.ts';
 import type { Turns } from '../../../shell/runtime/turns.ts';
 import { senderHasState } from '../../../wire/datagrams.ts';
+import { findMember } from '../alias-members.ts';
 import { LocalPost as LoopbackTransport, type Carrier as Transport } from './loopback-transport.ts';
 import type { Witness } from './witness.ts';
 
 export * from '../../../shell/net/udp-messenger.ts';
+
+// Until version 1.3, `UdpMessenger` did all that `FullMessenger` does, in a plain server too.
+export { FullMessenger as UdpMessenger };
+
+const { open } = PlainMessenger;
+PlainMessenger.open = function (...args) {
+  return open.apply(this === PlainMessenger ? (FullMessenger as never) : this, args);
+};
 
 declare module '../../../shell/net/udp-messenger.ts' {
   interface UdpMessenger {
@@ -39,7 +49,7 @@ declare module '../../../shell/net/udp-messenger.ts' {
 }
 
 /** @deprecated Use `UdpMessenger` with `isLoopbackOnly`. */
-export class LocalMessenger extends UdpMessenger {
+export class LocalMessenger extends FullMessenger {
   protected readonly uid: Uid;
   protected readonly servers: Cluster;
   protected readonly turns: Turns;
@@ -125,7 +135,7 @@ export class LocalMessenger extends UdpMessenger {
 // LocalMessenger` must still be true for every `UdpMessenger`.
 Object.defineProperty(LocalMessenger, Symbol.hasInstance, {
   value(this: { readonly prototype: object }, value: object): boolean {
-    const { prototype } = this === LocalMessenger ? UdpMessenger : this;
+    const { prototype } = this === LocalMessenger ? PlainMessenger : this;
     return Object.prototype.isPrototypeOf.call(prototype, value);
   },
 });
@@ -133,15 +143,15 @@ Object.defineProperty(LocalMessenger, Symbol.hasInstance, {
 /** The current name of each renamed protected member, by its old name. */
 const RENAMED_MEMBERS = { ears: 'listener', moves: 'applyMembership', heard: 'recordSender' };
 for (const [oldName, name] of Object.entries(RENAMED_MEMBERS)) {
-  const member = Object.getOwnPropertyDescriptor(UdpMessenger.prototype, name);
-  Object.defineProperty(UdpMessenger.prototype, oldName, member as PropertyDescriptor);
+  const member = findMember(FullMessenger.prototype, name);
+  Object.defineProperty(FullMessenger.prototype, oldName, member as PropertyDescriptor);
 }
 
-UdpMessenger.prototype.isSought = function (uid) {
+PlainMessenger.prototype.isSought = function (uid) {
   return this['transport'].addressBook.isResolving(uid);
 };
 
-UdpMessenger.prototype.callWitness = async function (witness, peers) {
+PlainMessenger.prototype.callWitness = async function (witness, peers) {
   this.checkPeersWith({
     // A trailing space in a datagram says that its sender has saved state.
     messageSuffix: () => (witness.hasState ? ' ' : ''),

@@ -4,6 +4,7 @@
  */
 import type { PlainOptions } from '../../../shell/plain-options.ts';
 import { PlainServer as CurrentPlainServer } from '../../../shell/plain-server.ts';
+import './messengers.ts';
 import { type OldServerHooks, withOldHooks } from './server-hooks.ts';
 
 export type {

@@ -16,12 +16,16 @@ export function whyItStops(error: unknown): string {
     : describeError(error);
 }
 export {
+  describeMissingState,
   /** @deprecated Use `describeMissingState`. */
   describeMissingState as noStateIn,
-  /** @deprecated Use `explainLostState`. */
-  explainLostState as whyNotNew,
+  explainMissingAddress,
   /** @deprecated Use `explainMissingAddress`. */
   explainMissingAddress as whyNowhere,
+} from '../../../beyond/shell/full-advice.ts';
+export {
+  /** @deprecated Use `explainLostState`. */
+  explainLostState as whyNotNew,
   /** @deprecated Use `explainUnusableState`. */
   explainUnusableState as whyNoStart,
 } from '../../../shell/startup-errors.ts';

@@ -1,0 +1,163 @@
+/**
+ * The messenger of a `FullServer`. It follows the addresses in the chain when the members change,
+ * and tracks the peers' protocol versions, so that a store can refuse a command that some peer
+ * cannot execute.
+ */
+import type { Uid } from '../../composable-paxos.ts';
+import {
+  type Address,
+  type Cluster,
+  canonicalHost,
+  formatAddress,
+  splitAddress,
+} from '../../shell/config/cluster.ts';
+import { SHORT_PROBE } from '../../shell/net/fragmentation.ts';
+import {
+  type MessengerOptions,
+  type Receiver,
+  UdpMessenger,
+} from '../../shell/net/udp-messenger.ts';
+import type { Turns } from '../../shell/runtime/turns.ts';
+import { protocolVersionOf } from '../../wire/datagrams.ts';
+
+type Members = Readonly<Record<Uid, { readonly address: string }>>;
+
+declare module '../../shell/net/udp-messenger.ts' {
+  interface Receiver {
+    /** The membership in the chain, if the cluster supports reconfiguration. */
+    readonly members?: Members | null;
+  }
+}
+
+/** A server that has not answered probes for this long is assumed to be down. */
+const PROBE_TIMEOUT_MS = 3_000;
+/** The first protocol version that supports probes, and long messages split into fragments. */
+const FIRST_VERSION_WITH_FRAGMENTS = 2;
+
+export class FullMessenger extends UdpMessenger {
+  readonly #uid: Uid;
+  /** The address of each server, as listed in the cluster file. */
+  readonly #configuredAddresses: Cluster;
+  readonly #listenAddresses: readonly Address[];
+  readonly #turns: Turns;
+  #receiver: Receiver | null = null;
+  /** The membership whose addresses were last passed to the transport. */
+  #appliedMembers: Members | null = null;
+  /** Addresses in the chain that are known to be stale, and are ignored. */
+  #staleAddresses: ReadonlyMap<Uid, string> = new Map();
+  /** The protocol version of each peer from which a datagram has arrived. */
+  readonly #peerVersions = new Map<Uid, number>();
+  /** When the peers of unknown version were first probed, or null if they never were. */
+  #firstProbeAtMs: number | null = null;
+
+  protected constructor(
+    uid: Uid,
+    cluster: Cluster,
+    listenAddresses: readonly Address[],
+    turns: Turns,
+    options: MessengerOptions,
+  ) {
+    super(uid, cluster, listenAddresses, turns, options);
+    this.#uid = uid;
+    this.#configuredAddresses = cluster;
+    this.#listenAddresses = listenAddresses;
+    this.#turns = turns;
+  }
+
+  static override async open(
+    uid: Uid,
+    cluster: Cluster,
+    turns: Turns,
+    options: MessengerOptions,
+  ): Promise<FullMessenger> {
+    // biome-ignore lint/complexity/noThisInStatic: the base method constructs the class that it is called on
+    return (await super.open(uid, cluster, turns, options)) as FullMessenger;
+  }
+
+  override deliverTo(receiver: Receiver): void {
+    this.#receiver = receiver;
+    super.deliverTo(receiver);
+  }
+
+  /** Returns the members whose protocol version is known to be below `minVersion`. */
+  olderThan(minVersion: number): readonly Uid[] {
+    const members = this.#members;
+    const older = [...this.#peerVersions].filter(([, version]) => version < minVersion);
+    return older.map(([uid]) => uid).filter((uid) => members === null || uid in members);
+  }
+
+  /**
+   * Returns the peers whose protocol version is unknown because they have sent nothing yet, and
+   * sends each a probe. From `PROBE_TIMEOUT_MS` after the first probe, returns an empty list.
+   * Release 1.0 ignores probes, so the caller must also send a message that release 1.0 answers.
+   */
+  unheard(): readonly Uid[] {
+    const members = this.#members;
+    const serverUids =
+      members === null ? [...this.#configuredAddresses.keys()] : Object.keys(members);
+    const silentPeers = serverUids.filter(
+      (uid) => uid !== this.#uid && !this.#peerVersions.has(uid),
+    );
+    if (silentPeers.length === 0) return [];
+    this.#firstProbeAtMs ??= performance.now();
+    if (performance.now() > this.#firstProbeAtMs + PROBE_TIMEOUT_MS) return [];
+    for (const uid of silentPeers) this.transport.send(uid, SHORT_PROBE);
+    return silentPeers;
+  }
+
+  protected override recordSender(peer: Uid | null, body: Uint8Array): void {
+    super.recordSender(peer, body);
+    if (peer !== null) this.#peerVersions.set(peer, protocolVersionOf(body));
+  }
+
+  protected override recordFragmentOrProbe(peer: Uid): void {
+    if (!this.#peerVersions.has(peer)) this.#peerVersions.set(peer, FIRST_VERSION_WITH_FRAGMENTS);
+  }
+
+  protected override beforeDatagram(): void {
+    this.applyMembership();
+  }
+
+  /** Applies the addresses in the chain. They override the cluster file, unless they are stale. */
+  protected applyMembership(): void {
+    const members = this.#members;
+    if (members === null || members === this.#appliedMembers) return;
+    if (this.#appliedMembers === null) this.#staleAddresses = this.#findStaleAddresses(members);
+    this.#appliedMembers = members;
+    const addresses = Object.entries(members).flatMap(([uid, { address }]) => {
+      if (this.#staleAddresses.get(uid) === address) return [];
+      const { host, port } = splitAddress(address);
+      return [[uid, { host: canonicalHost(host), port }] as const];
+    });
+    this.setAddresses(new Map(addresses));
+  }
+
+  /**
+   * Returns the addresses in the chain that should be ignored. If this server's own address differs
+   * from the chain's, the server was moved and its cluster file was updated. The file is then
+   * trusted for the other servers too, because the chain cannot be corrected until the servers can
+   * reach each other.
+   */
+  #findStaleAddresses(members: Members): ReadonlyMap<Uid, string> {
+    const uid = this.#uid;
+    const chainAddress = members[uid]?.address;
+    const fileAddress = this.#configuredAddresses.get(uid);
+    const isUnchanged = [fileAddress, ...this.#listenAddresses].some(
+      (candidate) => candidate && formatAddress(candidate) === chainAddress,
+    );
+    if (chainAddress === undefined || fileAddress === undefined || isUnchanged) return new Map();
+    const address = formatAddress(fileAddress);
+    const advice = `register with --add ${uid}=${address}`;
+    const why = `moved: ${advice} (the membership has ${chainAddress})`;
+    this.#turns.trace({ event: 'address', peer: uid, address, why });
+    const configuredMembers = Object.entries(members).filter(([name]) =>
+      this.#configuredAddresses.has(name),
+    );
+    return new Map(configuredMembers.map(([name, member]) => [name, member.address]));
+  }
+
+  /** The membership in the chain, or null if the cluster has no reconfiguration. */
+  get #members(): Members | null {
+    return this.#receiver?.members ?? null;
+  }
+}
