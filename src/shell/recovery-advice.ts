@@ -74,9 +74,9 @@ export function adviceToRestoreId(id: StorageId, { uid, stateDirectory }: Advice
 /** Explains how to keep the data of a new cluster after `peer` has returned from an earlier one. */
 export function adviceForOutdatedPeer(peer: Uid, { uid }: AdviceOptions): string[] {
   return [
-    `If you have reset the cluster, and ${peer} still has the state of the old one, keep the new data:`,
-    `stop ${peer}, and move only its files (${peer}.*) out of its state directory. Do the same with any`,
-    `other old server. Then start all servers again, ${uid} with the files that it has now.`,
+    `If you have reset the cluster, and ${peer} still has the state of the old one, you can keep`,
+    `the new data: stop ${peer}, and move only its files (${peer}.*) out of its state directory.`,
+    `Do the same with any other old server. Then start all servers, ${uid} with its present files.`,
   ];
 }
 

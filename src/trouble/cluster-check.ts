@@ -24,7 +24,6 @@ export class OtherClusterError extends FatalStateError {
  * different memberships need not intersect, so a value chosen by one could be missed by the other.
  */
 export function checkCluster(members: unknown, uids: readonly Uid[]): void {
-  // `ANY_UID` allows every well-formed server name, even one that is not configured.
   if (!isListOf(isUid)(members, ANY_UID))
     throw new Error('the field "members" of its state is invalid: expected a list of server names');
   const saved = [...members].sort().join(' ');

@@ -1,5 +1,5 @@
 /**
- * Divergence detection. Two servers at the same instance have applied the same log entries, so they
+ * Divergence detection. Two servers at the same instance have applied the same links, so they
  * must have the same state. If they do not, a disk or memory has failed or a file was edited, and
  * Paxos itself would never notice. So a server that polls its peers includes a digest of its state.
  * If two digests differ, both servers report it, since neither knows which is right. A server stops

@@ -1,18 +1,14 @@
 /**
- * Encodes a *claim* as white space at the end of a datagram. A claim lists the storage ids of the
- * sender and of its peers. A *storage id* is a random id of a server's saved state, by which peers
- * notice a lost disk (`trouble/storage-ids.ts`).
+ * Encodes a `Claim` as white space at the end of a datagram.
  *
- * A field in the JSON would be easier to read, but earlier releases reject messages with unknown
- * fields. Every JSON parser skips white space after the closing brace, so a server that knows
- * nothing of storage ids needs no code to ignore them.
+ * A field in the JSON would be easier to read, but servers reject messages with unknown fields.
+ * Every JSON parser skips white space after the closing brace, so a server that knows nothing of
+ * storage ids needs no code to ignore them.
  *
  * The claim is first written as text, such as `A,1a2b3c4d,pC,B=5e6f7a8b,C=r7`. Its fields are:
  *
  *   - the sender's name, and its storage id;
- *   - a field for upgrades, which may be empty. It starts with `p` (`predatesId`) if the sender
- *     voted before it had a storage id. It then names the `olderPeers`: the peers that have sent a
- *     message without a claim, because they ran an earlier release;
+ *   - `p` if `predatesId` is set, followed by the `olderPeers`; this field may be empty;
  *   - `NAME=ID` for each peer whose id the sender knows.
  *
  * So in the example, A has the id 1a2b3c4d and voted before it had one. C has sent A a message
@@ -29,13 +25,10 @@ const SPACE = 0x20;
 const TAB = 0x09;
 const NEWLINE = 0x0a;
 
-/**
- * The pattern of a storage id. An id normally has eight hex digits. If a server has lost its disk
- * and returned to the cluster, its id is `r` followed by an instance number, such as `r7`.
- */
+/** The pattern of a `StorageId`. */
 export const STORAGE_ID = '(?:[0-9a-f]{8}|r[1-9][0-9]{0,15})';
 const NAME = '[A-Z][0-9]{0,4}';
-/** One `NAME=ID` field. `UNKNOWN_ID` means that the peer has a state, but has never sent its id. */
+/** One `NAME=ID` field. */
 const PEER = `${NAME}=(?:${STORAGE_ID}|${UNKNOWN_ID})`;
 /** Captures the name, the id, the `p` flag, the older peers, and the list of `,NAME=ID` entries. */
 const CLAIM = new RegExp(`^(${NAME}),(${STORAGE_ID}?),(p?)((?:${NAME}){0,9})((?:,${PEER}){0,9})$`);

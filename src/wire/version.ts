@@ -1,9 +1,6 @@
 /**
- * Version checks for file formats that one release writes and another reads.
- *
- * Release 1.0 of the program wrote format version 1, which has no `version` field. A format
- * that older releases cannot read gets `"version": 2`, and so on. See
- * `src/docs/compatibility.adoc`.
+ * Version checks for file formats. Version 1 of a format has no `version` field. An incompatible
+ * change adds `"version": 2`, and so on: see `src/docs/compatibility.adoc`.
  */
 import { FatalStateError } from '../trouble/cluster-check.ts';
 

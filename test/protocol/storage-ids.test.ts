@@ -140,7 +140,7 @@ suite('StorageIdCheck', () => {
     }
   });
 
-  test('does not count an answer without a state together with a server that knew the state', () => {
+  test('does not count a peer without a state together with one that knew its state', () => {
     const [a, c, b] = [new Server('A'), new Server('C'), new Server('B')];
     a.receive(b);
     c.receive(new Server('B', { hasState: false }), 'sync_request');

@@ -70,7 +70,7 @@ export class FullMessenger extends UdpMessenger {
     turns: Turns,
     options: MessengerOptions,
   ): Promise<FullMessenger> {
-    // biome-ignore lint/complexity/noThisInStatic: the base method constructs the class that it is called on
+    // biome-ignore lint/complexity/noThisInStatic: the base method needs the subclass
     return (await super.open(uid, cluster, turns, options)) as FullMessenger;
   }
 
@@ -89,7 +89,7 @@ export class FullMessenger extends UdpMessenger {
   /**
    * Returns the peers whose protocol version is unknown because they have sent nothing yet, and
    * sends each a probe. From `PROBE_TIMEOUT_MS` after the first probe, returns an empty list.
-   * Release 1.0 ignores probes, so the caller must also send a message that release 1.0 answers.
+   * Protocol version 1 has no probes, so the caller must also send a message that it answers.
    */
   unheard(): readonly Uid[] {
     const members = this.#members;

@@ -55,7 +55,6 @@ export async function fireAndForget(
     if (errorCodeOf(error) !== 'ECONNREFUSED') {
       throw new Failure(`cannot send the message to ${target}: ${describeError(error)}`);
     }
-    // `origin` is the file or flag in which the user wrote the address.
     const source = address.origin === undefined ? '' : ` (the address is from ${address.origin})`;
     throw new Failure(
       `no server listens on ${target}: start that server, or ask another one${source}`,
@@ -79,7 +78,6 @@ async function sendAuthenticated(
   body: Uint8Array,
   { uid, key }: ServerCredentials,
 ): Promise<void> {
-  // The envelope adds an HMAC (`seal`) and verifies one (`open`).
   const envelope = createEnvelope(key);
   const handshake = waitForHandshake(socket, envelope, uid);
   socket.send(envelope.seal(uid, body));

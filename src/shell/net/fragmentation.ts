@@ -8,8 +8,8 @@
  * a datagram as long as the message. Once the peer acknowledges the probe, messages up to that
  * length are sent whole. Probes are repeated periodically.
  *
- * Release 1.0 supports neither fragments nor probes. A peer therefore gets whole messages unless it
- * has recently sent a fragment, a probe or an acknowledgement.
+ * Support for fragments and probes is optional. A peer therefore gets whole messages unless it has
+ * recently sent a fragment, a probe or an acknowledgement.
  *
  * Clients that wait for replies use the same protocol. A server sends fragments to a client only if
  * that client has sent it a fragment or a probe.
@@ -29,15 +29,15 @@ const INDEX_OFFSET = 5;
 const COUNT_OFFSET = 7;
 /**
  * How long a peer is assumed to support fragments after it last showed that it does. The time is
- * limited because an older release may replace the peer.
+ * limited because the peer may restart without that support.
  */
 const SUPPORT_TTL_MS = 30_000;
 const PROBE_INTERVAL_MS = 1_000;
 /** The probe interval for a peer that has not shown that it supports fragments. */
-const LEGACY_PROBE_INTERVAL_MS = 10_000;
+const SLOW_PROBE_INTERVAL_MS = 10_000;
 /** How long an acknowledged probe counts as proof that datagrams of its length arrive. */
 const PROBE_RESULT_TTL_MS = 60_000;
-/** After this much silence a peer may have restarted, possibly with another release. */
+/** After this much silence a peer may have restarted, with or without support for fragments. */
 const SILENCE_MS = 1_000;
 /** The maximum number of fragments per message. The longest valid message needs fewer. */
 const MAX_FRAGMENTS = 64;
@@ -141,7 +141,7 @@ export class Fragmenter {
     const fitsPath = length <= peer.maxAckedBytes && now < peer.maxAckedAtMs + PROBE_RESULT_TTL_MS;
     if (supportsFragments && fitsPath) return whole;
     const datagrams = supportsFragments ? this.splitIntoFragments(message) : whole.datagrams;
-    const probeIntervalMs = supportsFragments ? PROBE_INTERVAL_MS : LEGACY_PROBE_INTERVAL_MS;
+    const probeIntervalMs = supportsFragments ? PROBE_INTERVAL_MS : SLOW_PROBE_INTERVAL_MS;
     if (now < peer.probedAtMs + probeIntervalMs) return { datagrams, probe: null };
     peer.probedAtMs = now;
     // A short probe fits any network, so it tests only whether the peer still supports probes.
@@ -170,9 +170,8 @@ export class Fragmenter {
       return { whole: addFragment(peer, number, index, count, fragment), answer: null };
     }
     // This is an acknowledgement, whose number field holds the length of the probe.
-    const ackedBytes = number;
-    if (ackedBytes >= peer.maxAckedBytes || now >= peer.maxAckedAtMs + PROBE_RESULT_TTL_MS) {
-      peer.maxAckedBytes = ackedBytes;
+    if (number >= peer.maxAckedBytes || now >= peer.maxAckedAtMs + PROBE_RESULT_TTL_MS) {
+      peer.maxAckedBytes = number;
       peer.maxAckedAtMs = now;
     }
     return { whole: null, answer: null };
@@ -214,7 +213,7 @@ export function isFragmentationDatagram(datagram: Uint8Array): boolean {
   return kind >= FRAGMENT && kind <= PROBE_ACK && datagram.length >= HEADER_BYTES;
 }
 
-/** A probe that fits any network. Release 1.0 does not acknowledge it. */
+/** A probe that fits any network. */
 export const SHORT_PROBE = withHeader({ kind: PROBE });
 
 function withHeader(

@@ -39,8 +39,8 @@ export function loadSharedKey(file: string | undefined, env = process.env): KeyO
 
 /**
  * Describes any byte order mark or surrounding whitespace in a key, for a warning. Returns null if
- * there is none, or if the key is not text. These characters are not stripped: all releases of this
- * program treat them as part of the key, and other servers may use the same file.
+ * there is none, or if the key is not text. These characters are not stripped: they are part of the
+ * key, and other servers may use the same file.
  */
 export function describeInvisibleCharacters(key: Uint8Array): string | null {
   let text: string;

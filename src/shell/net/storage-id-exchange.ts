@@ -1,18 +1,14 @@
 /**
  * Connects the storage id check (`trouble/storage-ids.ts`) to real datagrams.
  *
- * A *storage id* is a random id of a server's saved state, by which peers notice a lost disk. A
- * *claim* lists the sender's id and those that it has recorded for its peers. A claim is appended
- * to every message, encoded as white space so that the JSON parsers of earlier releases ignore it.
- * There are also two short control datagrams, which are not JSON:
+ * A `Claim` is appended to every message. There are also two short control datagrams, which are not
+ * JSON:
  *
  *   - A *query* (the byte 4) asks "have you recorded a state for me?". A server without a state
  *     sends it when it starts. A server that has lost its disk therefore finds out at once, rather
  *     than at its first vote.
  *   - A *reply* (the byte 5, then 1 for yes or 0 for no, then the claim if yes) answers a query. It
  *     is also sent to a server whose message carries the wrong storage id.
- *
- * Releases 1.1 and 1.2 send and understand both datagrams, but without the claim.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { PeerMessage } from '../../messages.ts';
@@ -140,8 +136,8 @@ export class StorageIdExchange implements PeerCheck {
   #receiveReply(from: Uid, datagram: Uint8Array): void {
     const { check, storage } = this.#options;
     const claim = decodeClaim(claimBytesOf(datagram));
-    // A "yes" without a claim proves a loss only while this server has no state. Otherwise the
-    // "yes" may refer to the state that this server has saved since it sent the query.
+    // A legacy peer's "yes" has no claim, and proves a loss only while this server has no state.
+    // Otherwise it may refer to the state that this server has saved since it sent the query.
     const hasLostState = datagram[1] === YES && this.#unanswered.has(from) && !storage.hasState;
     this.#unanswered.delete(from);
     try {
@@ -155,17 +151,13 @@ export class StorageIdExchange implements PeerCheck {
   }
 
   #sendReply(to: Uid): void {
-    // Null if this server has recorded no storage id for that peer.
     const claim = this.#options.check.claimAbout(to);
     const head = Uint8Array.of(REPLY, claim === null ? NO : YES);
     const tail = Buffer.from(claim === null ? '' : encodeClaim(claim));
     this.#options.send(to, Buffer.concat([head, tail]));
   }
 
-  /**
-   * Handles a conflict about the id of server `uid`, which is the sender or a third server. `uid`
-   * is null if the message has the wrong sender.
-   */
+  /** Tells the sender if the conflict is about its own id, and otherwise the operator. */
   #report(from: Uid, { uid }: Conflict): void {
     if (uid === from) this.#sendReply(from);
     else if (uid !== null) this.#options.onDisagreement(from, uid);

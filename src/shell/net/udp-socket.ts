@@ -62,7 +62,7 @@ export function enlargeBuffers(socket: Socket): void {
 /** Explains why a server cannot bind `address`, and what to do about it. */
 export function describeBindError(error: unknown, address: Address): string {
   const addressText = formatAddress(address);
-  const { port, origin } = address; // `origin` is the file or flag that configured the address
+  const { port, origin } = address;
   const inOrigin = origin === undefined ? '' : ` in ${origin}`;
   switch (errorCodeOf(error)) {
     case 'EADDRINUSE': {

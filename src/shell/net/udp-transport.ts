@@ -53,10 +53,7 @@ export interface TransportOptions extends Omit<AddressBookOptions, 'now'>, Trans
    * then fragmented only if the operating system refuses to send it whole.
    */
   readonly isLoopbackOnly?: boolean;
-  /**
-   * Called when a peer sends a fragment, or a *probe* that tests whether long datagrams arrive.
-   * Either shows that the peer supports fragmentation, which release 1.0 did not.
-   */
+  /** Called when a peer sends a fragment or a probe, and so shows that it supports them. */
   readonly heardParts?: (peer: Uid) => void;
 }
 
@@ -67,9 +64,6 @@ export class UdpTransport {
   /** The servers' resolved addresses. */
   readonly addressBook: AddressBook;
   readonly #options: TransportOptions;
-  /** The addresses on which a server listens; undefined for a client. */
-  readonly #listenAddresses: readonly Address[] | undefined;
-  readonly #onFragmentOrProbe: ((peer: Uid) => void) | undefined;
   /** The socket for each family, or why there is none. */
   readonly #sockets = new Map<Family, Socket | string>();
   /** The smallest send buffer of the sockets. Some systems refuse to send a longer datagram. */
@@ -80,11 +74,9 @@ export class UdpTransport {
 
   constructor(servers: Cluster, options: TransportOptions) {
     this.#options = options;
-    this.#listenAddresses = options.own;
-    this.#onFragmentOrProbe = options.heardParts;
     const now = () => performance.now();
     const onLookupResult = (report: LookupReport) => {
-      options.tell(report); // reports a changed address or a failed DNS lookup to the user
+      options.tell(report);
       void this.openSockets(); // the new address may be of another IP family
     };
     this.addressBook = new AddressBook(servers, { ...options, now, tell: onLookupResult });
@@ -93,7 +85,7 @@ export class UdpTransport {
   /** Opens a socket for each IP family that a listen address or a known server uses. */
   async openSockets(): Promise<void> {
     const { failed } = this.#options;
-    const listenAddresses = this.#listenAddresses ?? [];
+    const listenAddresses = this.#options.own ?? [];
     const hosts = [...listenAddresses, ...this.addressBook.allAddresses].map(({ host }) => host);
     for (const family of new Set(hosts.map(familyOf))) {
       if (this.#sockets.has(family)) continue;
@@ -124,7 +116,7 @@ export class UdpTransport {
     const reachable = this.addressBook
       .addressesOf(uid)
       .filter((candidate) => this.whyUnreachable(candidate) === null);
-    const [ownAddress] = this.#listenAddresses ?? [];
+    const [ownAddress] = this.#options.own ?? [];
     const isOwnFamily = ({ host }: Address) =>
       familyOf(host) === familyOf(ownAddress?.host ?? host);
     return reachable.find(isOwnFamily) ?? reachable[0] ?? null;
@@ -200,7 +192,7 @@ export class UdpTransport {
   /** Reassembles fragments. Returns the complete message, or null if there is none yet. */
   #reassemble(arrival: Arrival): Arrival | null {
     const { body, peer, client } = arrival;
-    const isServer = this.#listenAddresses !== undefined;
+    const isServer = this.#options.own !== undefined;
     if (peer === null && !(isServer && isFragmentationDatagram(body))) return arrival;
     const { whole, answer } =
       peer === null
@@ -208,7 +200,7 @@ export class UdpTransport {
         : this.#peerFragmenter.receive(peer, body);
     if (answer !== null) this.answer(client, answer);
     if (whole !== null) return { ...arrival, body: whole };
-    if (peer !== null) this.#onFragmentOrProbe?.(peer);
+    if (peer !== null) this.#options.heardParts?.(peer);
     return null;
   }
 

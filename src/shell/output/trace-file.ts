@@ -1,7 +1,6 @@
 /**
  * `--trace FILE`: one line of JSON for each event, for the checker and for the diagram.
  *
- * A *turn* is one run of a server's event handler; each trace event carries the number of its turn.
  * When the trace continues in a new file, that file begins with a `resume` event, which contains
  * the server's state.
  */

@@ -37,7 +37,6 @@ export class AsyncClient {
 
   /** Sends a request, and retries until it is answered, is refused or times out. */
   sendRequest(request: SessionRequest, options: Options): Promise<Outcome> {
-    // `inquire` starts the request, and calls back with its outcome.
     return new Promise((resolve) => this.#session.inquire(request, options, resolve));
   }
 
