@@ -1,5 +1,5 @@
 /**
- * Generates the folders to which the two wildcards in the `exports` of `package.json` lead. They
+ * Generates the folders to which the wildcards in the `exports` of `package.json` lead. They
  * contain only paths that a release has published, so a new source file is private.
  *
  *   - `dist/paths/` serves `multi-paxos-example/src/…`. Each *forwarder* in it re-exports one
