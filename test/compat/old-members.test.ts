@@ -46,7 +46,12 @@ suite('aliasMembers', () => {
       return `child of ${super.describe(suffix)}`;
     }
   }
-  aliasMembers(Parent.prototype, { say: 'describe', many: 'size', tally: 'count' });
+  aliasMembers(Parent.prototype, {
+    say: 'describe',
+    tell: 'describe',
+    many: 'size',
+    tally: 'count',
+  });
   aliasMembers(Child.prototype, { say: 'describe' });
 
   test('makes a method, a getter and a field available under their old names', () => {
@@ -66,6 +71,18 @@ suite('aliasMembers', () => {
       }
     }
     assert.equal(new Old()['report'](), 'old child of parent! 11');
+  });
+
+  test('lets a subclass override a method under any of its several old names', () => {
+    class Old extends untyped(Parent) {
+      tell(suffix: string) {
+        return `old ${super.tell(suffix)}`;
+      }
+    }
+    assert.deepEqual(
+      [new Old()['report'](), new Old()['say']('?')],
+      ['old parent! 1', 'old parent?'],
+    );
   });
 
   test('lets a program replace a method on the prototype under its old name', () => {

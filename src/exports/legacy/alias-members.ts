@@ -10,13 +10,14 @@
  * A subclass may override a method or getter under either name. For static members, pass the class.
  */
 export function aliasMembers(prototype: object, renamed: Readonly<Record<string, string>>): void {
-  for (const [oldName, name] of Object.entries(renamed)) {
+  for (const name of new Set(Object.values(renamed))) {
+    const oldNames = Object.keys(renamed).filter((oldName) => renamed[oldName] === name);
     const member = Object.getOwnPropertyDescriptor(prototype, name);
     if (member === undefined) {
       // A field, which belongs to each instance and not to the prototype.
-      defineForwardingProperty(prototype, oldName, name);
+      for (const oldName of oldNames) defineForwardingProperty(prototype, oldName, name);
     } else {
-      defineUnderBothNames(prototype, member, name, oldName);
+      defineUnderAllNames(prototype, member, name, oldNames);
     }
   }
 }
@@ -42,7 +43,7 @@ export function defineField(object: object, name: string, value: unknown): void 
   Object.defineProperty(object, name, field);
 }
 
-/** The functions that `defineUnderBothNames` has installed, which are no reader's overrides. */
+/** The functions that `defineUnderAllNames` has installed, which are no reader's overrides. */
 const aliases = new WeakSet<object>();
 const reported = new Set<string>();
 
@@ -79,33 +80,34 @@ export function overridesByOldName(
   return isOverride;
 }
 
-/** Defines `member` under two names. If a subclass overrides one, both names use the override. */
-function defineUnderBothNames(
+/** Defines `member` under several names. If a subclass overrides one, all use the override. */
+function defineUnderAllNames(
   prototype: object,
   member: PropertyDescriptor,
   currentName: string,
-  oldName: string,
+  oldNames: readonly string[],
 ): void {
+  const names = [currentName, ...oldNames];
   const installed = new Map<string, unknown>();
   function isOverridden(object: object, name: string): boolean {
     const { get, value } = findMember(object, name) ?? {};
     if ((get ?? value) === installed.get(name)) return false;
-    return name === currentName || overridesByOldName(object, member, oldName, currentName);
+    return name === currentName || overridesByOldName(object, member, name, currentName);
   }
 
-  for (const [name, otherName] of [
-    [currentName, oldName],
-    [oldName, currentName],
-  ] as const) {
-    // If `name` itself is overridden, the call came through `super`. Forwarding it would loop.
-    const shouldForward = (object: object) =>
-      !isOverridden(object, name) && isOverridden(object, otherName);
-
+  for (const name of names) {
+    function findOverride(object: object): string | undefined {
+      // If `name` itself is overridden, the call came through `super`. Forwarding it would loop.
+      if (isOverridden(object, name)) return undefined;
+      return names.find((other) => isOverridden(object, other));
+    }
     function get(this: object): unknown {
-      return shouldForward(this) ? Reflect.get(this, otherName) : member.get?.call(this);
+      const override = findOverride(this);
+      return override === undefined ? member.get?.call(this) : Reflect.get(this, override);
     }
     function value(this: object, ...args: unknown[]): unknown {
-      const method = shouldForward(this) ? Reflect.get(this, otherName) : member.value;
+      const override = findOverride(this);
+      const method = override === undefined ? member.value : Reflect.get(this, override);
       return method.apply(this, args);
     }
     const isMethod = 'value' in member;
