@@ -44,14 +44,14 @@ const brokenRule = (transcript: readonly TranscriptEntry[], message: PeerMessage
   return checkSafety(transcript, message, 2)?.rule ?? null;
 };
 
-test('judge() allows a promise below an earlier one only if the prepares overlapped', () => {
+test('checkSafety allows a promise below an earlier one only if the prepares overlapped', () => {
   const [low, high] = [from('A', prepare('9.A')), from('B', prepare('10.B'))];
   const answer = to('B', promise('10.B'));
   assert.equal(brokenRule([low, high, answer], promise('9.A')), null);
   assert.equal(brokenRule([high, answer, low], promise('9.A')), 'promise');
 });
 
-test('judge() reports a promise that omits a value that the server accepted earlier', () => {
+test('checkSafety reports a promise that omits a value that the server accepted earlier', () => {
   const questions = [from('A', accept('9.A', PLUM)), from('B', prepare('10.B'))];
   const [vote, denial] = [accepted('9.A', PLUM), promise('10.B')];
   assert.equal(brokenRule([...questions, to('B', denial)], vote), 'promise');
@@ -59,7 +59,7 @@ test('judge() reports a promise that omits a value that the server accepted earl
   assert.equal(brokenRule([...questions, to('B', promise('10.B', '9.A', PLUM))], vote), null);
 });
 
-test('judge() lets a proposer derive its value from any quorum of received promises', () => {
+test('checkSafety lets a proposer derive its value from any quorum of received promises', () => {
   const bound = [PROPOSE_KIWI, from('A', promise('5.C', '2.A', PLUM))];
   const either = [...bound, from('B', promise('5.C'))];
   assert.equal(brokenRule(bound, accept('5.C', KIWI)), 'highest-id');
@@ -67,7 +67,7 @@ test('judge() lets a proposer derive its value from any quorum of received promi
   assert.equal(brokenRule(either, accept('5.C', PLUM)), null);
 });
 
-test('judge() does not assume that a preempted proposer accepted its own proposal', () => {
+test('checkSafety does not assume that a preempted proposer accepted its own proposal', () => {
   const overtaken = [
     PROPOSE_KIWI,
     from('A', prepare('20.A')),
@@ -86,13 +86,29 @@ test('judge() does not assume that a preempted proposer accepted its own proposa
   assert.equal(brokenRule(finished, catchUpAfter(KIWI)), 'chain');
 });
 
-test('judge() reports a peer’s proposal id, a huge id, or a value nobody requested', () => {
+test('checkSafety holds a proposer to its own promise if its accept needed that promise', () => {
+  const round = [to('A', accept('5.C', KIWI)), from('B', accept('4.B', PLUM))];
+  const [first, second] = [from('A', promise('5.C')), from('B', promise('5.C'))];
+  assert.equal(brokenRule([first, ...round], accepted('4.B', PLUM)), 'promise');
+  assert.equal(brokenRule([first, second, ...round], accepted('4.B', PLUM)), null);
+});
+
+test('checkSafety reports a new server that remembers a promise, a vote or an instance', () => {
+  const start = [from('A', prepare('10.A'))];
+  const nack = { type: 'nack', ...head('10.A'), promisedProposalId: parseId('20.B') } as const;
+  for (const reply of [nack, promise('10.A', '9.A', PLUM), catchUpAfter(PLUM)]) {
+    assert.equal(brokenRule(start, reply), 'program');
+  }
+  assert.equal(brokenRule([...start, from('B', prepare('20.B'))], nack), null);
+});
+
+test('checkSafety reports a peer’s proposal id, a huge id, or a value nobody requested', () => {
   assert.equal(brokenRule([], prepare('2.A')), 'unique-id');
   assert.equal(brokenRule([], prepare('1800000000000.C')), 'datagrams');
   assert.equal(brokenRule([from('A', promise('2.C'))], accept('2.C', KIWI)), 'queue');
 });
 
-test('judge() reports a sync request that carries the wrong chain digest', () => {
+test('checkSafety reports a sync request that carries the wrong chain digest', () => {
   const request = { type: 'sync_request', instanceNumber: 1 } as const;
   assert.equal(brokenRule([], { ...request, digest: '5645545f' }), null);
   assert.equal(brokenRule([], { ...request, digest: '00000000' }), 'digest');

@@ -2,6 +2,7 @@
  * Runs a variant of the one-file server inside the test's process, with a simulated socket, disk and
  * clock. A stage then takes milliseconds, and gives the same result every time.
  */
+import { type ParseArgsConfig, parseArgs } from 'node:util';
 import { transformSync } from 'esbuild';
 import type { Uid } from '../../src/composable-paxos.ts';
 import { Mistake } from '../../src/learn/conformance/mistake.ts';
@@ -175,11 +176,15 @@ class MemoryTestbed implements Testbed {
   }
 
   #modules(): Record<string, object> {
+    let onMessage = this.#onMessage;
     const socket = {
       on: (_event: string, listener: (datagram: Buffer, source: object) => void) => {
-        this.#onMessage = listener;
+        onMessage = listener;
       },
-      bind: (_port: number, _host: string, onListening: () => void) => onListening(),
+      bind: (_port: number, _host: string, onListening: () => void) => {
+        this.#onMessage = onMessage;
+        onListening();
+      },
       send: (data: string | Uint8Array, port: number) => {
         const to = PORTS[port];
         if (to === undefined || to === TESTED_UID || to === CLIENT) return;
@@ -188,12 +193,12 @@ class MemoryTestbed implements Testbed {
     };
     const randomBytes = (length: number) =>
       Buffer.from(Array.from({ length }, () => this.#random.below(256)));
-    const values = { cluster: CLUSTER_FILE, 'state-dir': STATE_DIRECTORY };
+    const args = [TESTED_UID, '--cluster', CLUSTER_FILE, '--state-dir', STATE_DIRECTORY];
     return {
       'node:crypto': { randomBytes },
       'node:dgram': { createSocket: () => socket },
       'node:fs': this.#fileSystem(),
-      'node:util': { parseArgs: () => ({ positionals: [TESTED_UID], values }) },
+      'node:util': { parseArgs: (config: ParseArgsConfig) => parseArgs({ ...config, args }) },
     };
   }
 

@@ -37,6 +37,12 @@ suite('When npm run conform tests a misbehaving program,', { concurrency: 3 }, (
     assert.ok(stdout.split('\n').length < 30, stdout);
   });
 
+  test('a failed build is reported with what it printed on stdout', async () => {
+    const build = "console.log('cannot find symbol'); process.exitCode = 1;";
+    const { stdout } = await run(CONFORM, ...PATIENT, '--', process.execPath, '-e', build, '--');
+    assert.match(stdout, /stdout:\n {4}\| cannot find symbol\n/);
+  });
+
   test('a program that never answers fails after the startup timeout', async (t) => {
     const { code, stdout } = await run(CONFORM, '--timeout', '1', ...starterThat(t, 'return;'));
     assert.equal(code, 1);
@@ -50,7 +56,7 @@ suite('When npm run conform tests a misbehaving program,', { concurrency: 3 }, (
     const { code, stdout } = await run(CONFORM, '--timeout', '1', ...starterThat(t, ''));
     assert.equal(code, 1);
     // On a slow machine, the timeout for the start may expire first.
-    assert.match(stdout, /within 1 s\. If it is meant .* raise --timeout\.|has sent nothing/);
+    assert.match(stdout, /within 1 s[\s\S]* raise --timeout\.|has sent nothing/);
   });
 
   test('a server that floods its peers fails the test stage', async (t) => {
@@ -148,6 +154,8 @@ suite('The command line of npm run conform', { concurrency: 3 }, () => {
     const file = join(cwd, 'my-paxos-server.ts');
     assert.equal((await new Program(CONFORM, ['--init'], { cwd }).end()).code, 0);
     assert.equal(readFileSync(file, 'utf8'), readBookFile(STARTER));
+    assert.equal((await new Program(CONFORM, ['--init', 'my.py'], { cwd }).end()).code, 0);
+    assert.match(readFileSync(join(cwd, 'my.py'), 'utf8'), /^def receive/m);
     writeFileSync(file, 'my work');
     const { code, stderr } = await new Program(CONFORM, ['--init'], { cwd }).end();
     assert.deepEqual([code, readFileSync(file, 'utf8')], [1, 'my work']);
@@ -163,7 +171,8 @@ suite('The command line of npm run conform', { concurrency: 3 }, () => {
     [[], /missing the command/],
     [['--stage', '99', 'x'], /--stage must be a number from 1 to \d+/],
     [['x', '--stage', '1'], /--stage comes after your command/],
-    [['--init', 'server.py'], /must end in \.ts/],
+    [['--init', 'server.go'], /must end in \.ts or \.py/],
+    [['no-such-python server.py'], /quotes .*: npm run conform no-such-python server\.py/],
   ];
   for (const [args, pattern] of USAGE_ERRORS) {
     test(`rejects the arguments "${args.join(' ')}" with a usage error`, async () => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { transformSync } from 'esbuild';
-import { STAGES } from '../../src/learn/conformance/stages.ts';
+import { STAGES, type Stage } from '../../src/learn/conformance/stages.ts';
 import { runStage, type StageResult } from '../../src/programs/conform/run-stage.ts';
 import { PROJECT } from '../support/project.ts';
 
@@ -14,16 +14,21 @@ const TIMEOUT_MS = 120_000;
 
 export type Edit = readonly [before: string | RegExp, after: string];
 
-/** Writes a source as JavaScript after these edits, and returns the command that runs it. */
-export function buildServer(directory: string, source: string, ...edits: Edit[]): string[] {
+/** Returns the text of a source file after these edits. */
+export function editSource(source: string, ...edits: readonly Edit[]): string {
   let text = readFileSync(join(PROJECT, source), 'utf8');
   for (const [before, after] of edits) {
     const edited = text.replace(before, () => after);
     assert.notEqual(edited, text, `${source} no longer contains ${before}`);
     text = edited;
   }
+  return text;
+}
+
+/** Writes a source as JavaScript after these edits, and returns the command that runs it. */
+export function buildServer(directory: string, source: string, ...edits: Edit[]): string[] {
   const file = join(directory, 'server.mjs');
-  writeFileSync(file, transformSync(text, { loader: 'ts' }).code);
+  writeFileSync(file, transformSync(editSource(source, ...edits), { loader: 'ts' }).code);
   return [process.execPath, file];
 }
 
@@ -35,6 +40,14 @@ export function runStageNumber(
 ): Promise<StageResult> {
   const stage = STAGES[number - 1];
   assert.ok(stage, `there is no stage ${number}`);
+  return runStageWith(stage, words, timeoutMs);
+}
+
+export function runStageWith(
+  stage: Stage,
+  words: readonly string[],
+  timeoutMs = TIMEOUT_MS,
+): Promise<StageResult> {
   const command = { argv: words, directory: PROJECT };
   return runStage(stage, { command, timeoutMs, onEntry: () => {}, onSlowWait: () => {} });
 }

@@ -16,6 +16,8 @@ import {
 const SMALL_BUFFER_BYTES = 1_024;
 /** The most messages from other instances that are shown with a miscounted quorum. */
 const MAX_LOOKALIKES = 2;
+/** They are at most this many instances away. */
+const MAX_LOOKALIKE_DISTANCE = 10;
 
 /** Adds to a mistake the message that breaks the rule, and the messages that may have led to it. */
 export function withCause(
@@ -25,12 +27,11 @@ export function withCause(
 ): Mistake {
   const entries = [...evidence, findTrigger(transcript, offence.message), offence];
   if (rule === 'quorum') entries.push(...findLookalikes(transcript, offence.message));
-  const [forgotten] = sentByServer(evidence, 'promise', 'accepted');
-  const stale = forgotten === undefined ? undefined : findStaleCatchUp(transcript, forgotten);
-  if (stale === undefined || rule === 'save') return new Mistake(rule, message, entries);
+  const stale = findStaleCatchUp(transcript, evidence, offence.message);
+  if (stale === undefined) return new Mistake(rule, message, entries);
   const hint =
-    `In between, ${TESTED_UID} got a catchup for #${stale.message.instanceNumber}, which was not ` +
-    'ahead of it. Such a catchup must change nothing.';
+    `The likely cause: ${TESTED_UID} got a catchup for #${stale.message.instanceNumber}, which was not ` +
+    'ahead of it.\nSuch a catchup must change nothing.';
   return new Mistake('catch-up', `${message}\n${hint}`, [...entries, stale]);
 }
 
@@ -43,28 +44,47 @@ function findTrigger(transcript: Transcript, offence: PeerMessage): MessageEntry
   });
 }
 
-/** Returns the first catchup since a reply of the server that is not ahead of that reply. */
+/** Returns a catchup that was not ahead of the server, if it seems to have erased the acceptor. */
 function findStaleCatchUp(
   transcript: Transcript,
-  reply: MessageEntry<PeerMessage>,
+  evidence: Transcript,
+  offence: PeerMessage,
 ): EntryOf<'catchup'> | undefined {
-  return receivedByServer(transcript.slice(transcript.indexOf(reply)), 'catchup').find(
-    ({ message }) => message.instanceNumber <= reply.message.instanceNumber,
-  );
+  const [forgotten] = sentByServer(evidence, 'promise', 'accepted');
+  if (forgotten === undefined) return undefined;
+  const { instanceNumber, type } = forgotten.message;
+  const since = transcript.slice(transcript.indexOf(forgotten));
+  const hasLostVote =
+    type === 'accepted' &&
+    offence.type === 'promise' &&
+    offence.lastAcceptedId === null &&
+    since.every(({ kind }) => kind !== 'kill');
+  return receivedByServer(since, 'catchup').find((catchUp) => {
+    const staleInstance = catchUp.message.instanceNumber;
+    if (hasLostVote) return staleInstance <= instanceNumber;
+    const [next] = sentByServer(since.slice(since.indexOf(catchUp)), 'catchup');
+    return staleInstance < instanceNumber && next?.message.instanceNumber === staleInstance;
+  });
 }
 
-/** Returns messages of other instances that have an id for which the server lacks a quorum. */
+/** Returns messages of nearby instances that have an id for which the server lacks a quorum. */
 function findLookalikes(transcript: Transcript, offence: PeerMessage): Transcript {
   const type = offence.type === 'accept' ? 'promise' : 'accepted';
   const instanceNumber = offence.instanceNumber - (type === 'promise' ? 0 : 1);
-  const counted = receivedByServer(inInstance(transcript, instanceNumber), type).at(-1);
+  const counted = receivedByServer(
+    inInstance(transcript, instanceNumber),
+    type,
+    'accept',
+    'promise',
+  ).at(-1);
   if (counted === undefined) return [];
-  const lookalikes = receivedByServer(transcript, type).filter(({ message }) => {
+  const sinceStart = transcript.slice(transcript.findLastIndex(({ kind }) => kind === 'kill') + 1);
+  const lookalikes = receivedByServer(sinceStart, type).filter(({ message }) => {
+    const distance = Math.abs(message.instanceNumber - instanceNumber);
     const hasSameId = compareProposalIds(message.proposalId, counted.message.proposalId) === 0;
-    return hasSameId && message.instanceNumber !== instanceNumber;
+    return hasSameId && distance > 0 && distance <= MAX_LOOKALIKE_DISTANCE;
   });
-  const fromOtherPeers = lookalikes.filter(({ peer }) => peer !== counted.peer);
-  return (fromOtherPeers.length > 0 ? fromOtherPeers : lookalikes).slice(-MAX_LOOKALIKES);
+  return lookalikes.slice(-MAX_LOOKALIKES);
 }
 
 /** Returns a hint if one of the messages that the server has not acted on was long. */

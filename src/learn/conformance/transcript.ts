@@ -64,27 +64,38 @@ function select<Type extends MessageType>(
 }
 
 /** The messages of each instance, among the first `length` entries of a transcript. */
-const INDEXES = new WeakMap<Transcript, { length: number; byInstance: TranscriptEntry[][] }>();
+const INDEXES = new WeakMap<
+  Transcript,
+  { length: number; byInstance: Map<number, TranscriptEntry[]> }
+>();
 
 /**
  * Returns the messages between servers that belong to one instance. A transcript only grows, so each
  * call indexes just the new entries.
  */
 export function inInstance(transcript: Transcript, instanceNumber: number): Transcript {
-  const index = INDEXES.get(transcript) ?? { length: 0, byInstance: [] };
+  const index = INDEXES.get(transcript) ?? {
+    length: 0,
+    byInstance: new Map<number, TranscriptEntry[]>(),
+  };
   INDEXES.set(transcript, index);
   for (const entry of transcript.slice(index.length)) {
-    if (!('message' in entry) || !isPeerMessage(entry.message)) continue;
-    index.byInstance[entry.message.instanceNumber] ??= [];
-    index.byInstance[entry.message.instanceNumber]?.push(entry);
+    const instance = instanceOf(entry);
+    if (instance === null) continue;
+    if (!index.byInstance.has(instance)) index.byInstance.set(instance, []);
+    index.byInstance.get(instance)?.push(entry);
   }
   index.length = transcript.length;
-  return index.byInstance[instanceNumber]?.slice() ?? [];
+  return index.byInstance.get(instanceNumber)?.slice() ?? [];
+}
+
+function instanceOf(entry: TranscriptEntry): number | null {
+  return 'message' in entry && isPeerMessage(entry.message) ? entry.message.instanceNumber : null;
 }
 
 /**
  * Returns `evidence` in the order of the transcript, with the likely causes from the same period:
- * the last crash, a broken disk, and the last `catchup` that the server has received.
+ * the last crash, a broken disk, and a `catchup` that leads from one of its instances to another.
  */
 export function excerptOf(transcript: Transcript, evidence: Transcript): Transcript {
   const first = transcript.findIndex((entry) => evidence.includes(entry));
@@ -98,7 +109,9 @@ export function excerptOf(transcript: Transcript, evidence: Transcript): Transcr
     faults.at(-1)?.kind === 'disk' ? faults.at(-1) : period.findLast(({ kind }) => kind === 'disk'),
     period.findLast(({ kind }) => kind === 'kill'),
     receivedByServer(period, 'catchup').findLast(({ message }) => {
-      return inInstance(evidence, message.instanceNumber).length > 0;
+      const isEarlier = (entry: TranscriptEntry) =>
+        (instanceOf(entry) ?? Infinity) < message.instanceNumber;
+      return evidence.some(isEarlier) && inInstance(evidence, message.instanceNumber).length > 0;
     }),
   ];
   return transcript.filter((entry) => evidence.includes(entry) || causes.includes(entry));

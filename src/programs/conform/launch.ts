@@ -20,8 +20,8 @@ export function launchOf(
 ): Launch {
   if (batchFile === null) return { program, args, windowsVerbatimArguments: false };
   const escapeSpecials = (text: string) => text.replaceAll(CMD_SPECIALS, '^$&');
-  const quote = (arg: string) =>
-    `"${arg.replaceAll(/(\\*)("|$)/g, (_, slashes, end) => `${slashes}${slashes}${end}${end}`)}"`;
+  // Backslashes are special only before a quote.
+  const quote = (arg: string) => `"${arg.replaceAll(/(\\*)"/g, '$1$1""').replace(/\\+$/, '$&$&')}"`;
   const line = [escapeSpecials(batchFile), ...args.map((arg) => escapeSpecials(quote(arg)))].join(
     ' ',
   );

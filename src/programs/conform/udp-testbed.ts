@@ -176,6 +176,7 @@ export class UdpTestbed implements Testbed {
     const pinger = new Pinger(() => this.#ping(wait), wait.isImmediate);
     const startMs = performance.now();
     let [resendAtMs, hasNotified] = [0, false];
+    let datagramCount = this.#datagramCount;
     let addressHint: string | undefined;
     while (!wait.isSatisfied() && !(isStarting && this.#datagramCount > 0)) {
       const exitDescription = this.#server?.exitDescription ?? null;
@@ -183,6 +184,8 @@ export class UdpTestbed implements Testbed {
         return { why: `${TESTED_UID} ${exitDescription}.`, isRunning: false };
       const waitedMs = performance.now() - startMs;
       if (isStarting && waitedMs >= ADDRESS_CHECK_MS) addressHint ??= this.#describeWrongAddress();
+      if (this.#datagramCount > datagramCount) pinger.noteDatagram(waitedMs);
+      datagramCount = this.#datagramCount;
       if (!wait.isOptional && !isStarting) pinger.update(waitedMs);
       const isIgnored = pinger.isServerIdle && wait.isImmediate;
       if (waitedMs >= limitMs || (isIgnored && failsFast)) {

@@ -69,12 +69,14 @@ export class Cluster {
     return this.#sendToServer(CLIENT, { type: 'propose', value });
   }
 
-  /** Makes the server report its vote, with a prepare whose round goes no further. */
-  auditVote(): Promise<void> {
+  /**
+   * Makes the server report its vote, with a prepare whose round goes no further. Its number is
+   * `step` above the highest so far. With a step of 0, the name decides whether it is high enough.
+   */
+  auditVote(step: number): Promise<void> {
     const { instanceNumber } = this.#prober;
     const { uid } = this.#random.pick(this.peers);
-    // With the highest number so far, the name decides whether the server must promise.
-    const number = this.highestNumberIn(instanceNumber) + (this.#random.chance(0.3) ? 0 : 1);
+    const number = this.highestNumberIn(instanceNumber) + step;
     const proposalId = { number: Math.max(number, RESERVED_NUMBER + 1), uid };
     return this.#sendToServer(uid, { type: 'prepare', instanceNumber, proposalId });
   }
@@ -88,12 +90,17 @@ export class Cluster {
       if (message.type !== 'accept' || message.instanceNumber !== instanceNumber) return false;
       return compareProposalIds(message.proposalId, promisedId) < 0;
     });
-    if (accept !== undefined) await this.#sendToServer(accept.from, accept.message);
+    if (accept !== undefined) await this.resend(accept);
     const proposalId = [promisedId.number - 1, promisedId.number]
       .flatMap((number) => this.peers.map(({ uid }) => ({ number, uid })))
       .findLast((id) => id.number > RESERVED_NUMBER && compareProposalIds(id, promisedId) < 0);
     if (proposalId === undefined) return;
     await this.#sendToServer(proposalId.uid, { type: 'prepare', instanceNumber, proposalId });
+  }
+
+  /** Delivers a packet that the server has missed, or has got before. */
+  resend({ from, message }: Packet): Promise<void> {
+    return this.#sendToServer(from, message);
   }
 
   /** Delivers the packets that are due within this many ticks; by default, until none is left. */
@@ -104,7 +111,7 @@ export class Cluster {
       if (network.weather === CALM) this.updatePeers();
       if (network.weather.isStalling && this.#helpsToDecide(packet)) continue;
       if (packet.to === TESTED_UID) await this.#deliverToServer(packet);
-      else this.#peer(packet.to)?.receive(packet.from, packet.message);
+      else this.peer(packet.to)?.receive(packet.from, packet.message);
       if (this.#session.mistake !== null) throw this.#session.mistake;
     }
     if (Number.isFinite(endTick)) network.tick = Math.max(network.tick, endTick);
@@ -115,7 +122,7 @@ export class Cluster {
     if (message.type === 'accepted') this.ledger.recordVote(from, message);
     if (message.type === 'catchup') this.ledger.recordOpened(message.instanceNumber);
     for (const to of recipients) if (to !== from) this.network.send({ from, to, message });
-    if (recipients.includes(from)) this.#peer(from)?.receive(from, message);
+    if (recipients.includes(from)) this.peer(from)?.receive(from, message);
   }
 
   #noteProposalNumber(message: Message): void {
@@ -128,14 +135,14 @@ export class Cluster {
   /** Whether a packet would complete a quorum of votes, or make a peer give up a rival link. */
   #helpsToDecide({ to, message }: Packet): boolean {
     if (message.type === 'accept') {
-      return this.ledger.lacksOneVote(message) || this.#peer(to)?.hasVoted === true;
+      return this.ledger.lacksOneVote(message) || this.peer(to)?.hasVoted === true;
     }
     return message.type === 'promise' && to !== TESTED_UID && message.lastAcceptedId !== null;
   }
 
   async #deliverToServer(packet: Packet): Promise<void> {
     if (this.#random.chance(this.network.weather.replay)) await this.#replayBefore(packet);
-    await this.#sendToServer(packet.from, packet.message);
+    await this.resend(packet);
   }
 
   /** Sends a copy of another packet that the server could confuse with this one. */
@@ -150,8 +157,7 @@ export class Cluster {
     });
     const candidates = sameId.length > 0 && this.#random.chance(0.5) ? sameId : sameType;
     if (candidates.length === 0) return;
-    const copy = this.#random.pick(candidates.slice(-REPLAY_CANDIDATES));
-    await this.#sendToServer(copy.from, copy.message);
+    await this.resend(this.#random.pick(candidates.slice(-REPLAY_CANDIDATES)));
   }
 
   /** Sends one message and waits for the reaction. Crashes the server in a new situation. */
@@ -163,7 +169,7 @@ export class Cluster {
       this.mayCrash && canChangeState(message, instanceNumber)
         ? situationOf(this.#openInstanceMessages(), message)
         : null;
-    if (situation !== null && this.#crashes.breaksDisk(situation, this.#random)) {
+    if (situation !== null && this.#crashes.breaksDisk(situation)) {
       this.#session.breakDisk();
       // The second copy meets whatever the failed save has left in the server's memory.
       await this.#sendAndWait(from, message);
@@ -182,7 +188,7 @@ export class Cluster {
     const effects = new Set<string>(replies.map((reply) => reply.message.type));
     if (this.#prober.instanceNumber > instanceNumber) effects.add('next instance');
     const reaction = [...effects].sort().join();
-    if (this.#crashes.killsAfter(situation, reaction, this.#random)) await this.#restart();
+    if (this.#crashes.killsAfter(situation, reaction)) await this.#restart();
   }
 
   async #sendAndWait(from: Uid, message: Message): Promise<void> {
@@ -205,9 +211,7 @@ export class Cluster {
     await this.auditPromise();
     // This round comes before the audit, whose higher id would hide the reuse of an old one.
     if (hasProposed) await this.sendValue(`lime ${this.#session.transcript.length}`);
-    if (hasProposed && this.#random.chance(0.5)) await this.deliver(2);
-    await this.auditVote();
-    await this.auditVote();
+    await this.auditVote(1);
     this.mayCrash = true;
   }
 
@@ -219,7 +223,7 @@ export class Cluster {
     return { type: 'catchup', instanceNumber: this.ledger.instanceNumber, ...this.ledger.chain };
   }
 
-  #peer(uid: Uid): Peer | undefined {
+  peer(uid: Uid): Peer | undefined {
     return this.peers.find((peer) => peer.uid === uid);
   }
 }

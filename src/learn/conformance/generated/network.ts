@@ -27,6 +27,8 @@ export interface Weather {
   readonly cutOff: Uid | null;
   /** Whether the network works against a decision, so that an instance collects rival links. */
   readonly isStalling: boolean;
+  /** Picks packets that are lost for certain. */
+  readonly loses?: (packet: Packet) => boolean;
 }
 
 export const CALM: Weather = {
@@ -80,6 +82,7 @@ export class Network {
   send(packet: Packet): void {
     const { from, to, message } = packet;
     if (to === TESTED_UID) this.sentToServer.push(packet);
+    if (this.weather.loses?.(packet)) return;
     // With a stream for each route, the order in which the tester reads its sockets has no effect.
     const route = `${from} ${to}`;
     const random = this.#randomByRoute.get(route) ?? new Random(this.#seed, route);

@@ -1,11 +1,11 @@
 /**
  * A generated schedule: correct peers run Paxos with the server under test, over a faulty network.
- * A schedule consists of *episodes*, each with its own weather and a few random events. It only
+ * A schedule consists of *episodes*, which are storms, absences and contests. A schedule only
  * sends messages; the safety checks and the ledger decide what is a mistake. A seed gives the same
  * schedule every time, except where the server's own timers interfere.
  */
 import type { Link } from '../../../chain.ts';
-import { RESERVED_NUMBER, type Uid } from '../../../composable-paxos.ts';
+import type { Uid } from '../../../composable-paxos.ts';
 import { isPrepareOrAccept } from '../../../messages.ts';
 import { Random } from '../../simulation/random.ts';
 import { Mistake } from '../mistake.ts';
@@ -13,27 +13,25 @@ import type { Session } from '../session.ts';
 import { linkId, requestId } from '../stages/links.ts';
 import { sentByServer, TESTED_UID, type Transcript } from '../transcript.ts';
 import { Cluster } from './cluster.ts';
+import { Contest, THRESHOLDS } from './contest.ts';
 import type { Crashes } from './crashes.ts';
 import type { ClientValue } from './ledger.ts';
 import { CALM, drawWeather } from './network.ts';
 import type { Peer } from './peer.ts';
 
-export const EPISODES_PER_SCHEDULE = 30;
-/** After this many episodes, the network heals and all owed values must be chosen. */
-const EPISODES_BETWEEN_CALMS = 6;
-/** A wait for the server's retry timer costs real time, so only every so many episodes has one. */
-const EPISODES_BETWEEN_RETRIES = 6;
-/** The values that the server may owe before an ordinary episode stops sending more. */
+/** A schedule consists of cycles, each with these episodes and then some contests. */
+const CYCLE_START = ['storm', 'storm', 'absence', 'storm', 'storm', 'absence'] as const;
+const CYCLES = 5;
+const RESENDS_AFTER_ABSENCE = 8;
+/** The values that the server may owe before a storm stops sending more. */
 const MAX_OWED_VALUES = 3;
 /** The number of values that a starved server gets, and of the instances that it loses. */
 const STARVATION_LENGTH = 20;
-/** A blackout ends after this many rounds of the server, or after this many brief waits. */
+/** A blackout ends after this many rounds of the server, or this many brief waits in vain. */
 const BLACKOUT_ROUNDS = 6;
-const BLACKOUT_WAITS = 12;
+const BLACKOUT_WAITS = 10;
 /** In calm weather, the server gets this many rounds to get one more value chosen. */
 const MAX_CALM_ROUNDS = 30;
-/** Just below where a number gets another digit or byte, which a faulty comparison gets wrong. */
-const THRESHOLDS = [8, 8, 98, 254, 998, 65_534];
 /** Few clients, so that their requests often repeat. */
 const CLIENTS = 3;
 
@@ -42,10 +40,17 @@ export interface ScheduleOptions {
   readonly crashes: Crashes;
   /** The instance in which the server joins; at least 2. */
   readonly firstInstance: number;
+  readonly contestsPerCycle: number;
   /** What the server must endure after the episodes. */
   readonly finale: 'starvation' | 'blackout' | null;
   /** Called before each episode. If it returns false, the schedule ends early. */
   readonly startEpisode: () => boolean;
+}
+
+export function episodeCountOf({
+  contestsPerCycle,
+}: Pick<ScheduleOptions, 'contestsPerCycle'>): number {
+  return CYCLES * (CYCLE_START.length + contestsPerCycle);
 }
 
 export class Schedule {
@@ -67,20 +72,66 @@ export class Schedule {
   }
 
   async run(): Promise<void> {
-    const { seed, finale, startEpisode } = this.#options;
+    const { seed, crashes, contestsPerCycle, finale, startEpisode } = this.#options;
+    const cycleLength = CYCLE_START.length + contestsPerCycle;
+    crashes.startSchedule();
     await this.#cluster.updateServer();
-    for (let episode = 1; episode <= EPISODES_PER_SCHEDULE; episode += 1) {
+    for (let episode = 0; episode < episodeCountOf(this.#options); episode += 1) {
       if (!startEpisode()) return this.#calmDown();
       this.#random = new Random(seed, episode);
-      await this.#runEpisode(episode % EPISODES_BETWEEN_RETRIES === 1);
-      if (episode % EPISODES_BETWEEN_CALMS === 0) await this.#calmDown();
+      const [cycle, position] = [Math.floor(episode / cycleLength), episode % cycleLength];
+      // A wait for the server's retry timer costs real time, so a cycle has only one.
+      const hasRetry = position === (cycle % 2 === 0 ? CYCLE_START.length : 0);
+      if (CYCLE_START[position] === 'storm') await this.#runStorm(hasRetry);
+      else if (CYCLE_START[position] === 'absence') await this.#runAbsence();
+      else await this.#runContest(hasRetry);
     }
+    await this.#calmDown();
     if (finale === 'starvation') await this.#starve();
     if (finale === 'blackout') await this.#blackOut();
     await this.#calmDown();
   }
 
-  async #runEpisode(hasRetry: boolean): Promise<void> {
+  async #runContest(hasRetry: boolean): Promise<void> {
+    const cluster = this.#cluster;
+    await this.#startAfresh();
+    cluster.mayCrash = !hasRetry;
+    const contest = new Contest(cluster, this.#random, (uid) => this.#newLink(uid));
+    if (hasRetry) await contest.runWithRetry(this.#drawValue(), () => this.#waitForRound());
+    else await contest.run(this.#drawValue());
+  }
+
+  /**
+   * Runs an *absence*: the peers decide some instances without the server, which may have a round
+   * in flight. Then the server gets some of the messages that it has missed, in any order.
+   */
+  async #runAbsence(): Promise<void> {
+    const [cluster, random] = [this.#cluster, this.#random];
+    const { network } = cluster;
+    await this.#startAfresh();
+    cluster.mayCrash = true;
+    const start = network.sentToServer.length;
+    network.weather = { ...CALM, faultsToServer: { accepted: 1, catchup: 1 } };
+    for (let values = random.below(3); values > 0; values -= 1)
+      await cluster.sendValue(this.#drawValue());
+    await cluster.deliver();
+    network.weather = { ...CALM, loses: ({ to }) => to === TESTED_UID };
+    for (let instances = 1 + random.below(3); instances > 0; instances -= 1) {
+      this.#outbid(random.pick(cluster.peers));
+      await cluster.deliver();
+    }
+    const missed = network.sentToServer
+      .slice(start)
+      .filter(({ message }) => message.type !== 'catchup');
+    for (let count = 0; count < RESENDS_AFTER_ABSENCE; count += 1)
+      await cluster.resend(random.pick(missed));
+    await cluster.auditVote(1);
+    await cluster.updateServer();
+    await cluster.auditVote(1);
+  }
+
+  /** Runs a *storm*: a few random events in random weather. */
+  async #runStorm(hasRetry: boolean): Promise<void> {
     const [cluster, random] = [this.#cluster, this.#random];
     const weather = drawWeather(random, this.#session.uids);
     cluster.network.weather = hasRetry ? { ...weather, isStalling: true, replay: 0.5 } : weather;
@@ -97,19 +148,19 @@ export class Schedule {
       else this.#activatePeer();
       await cluster.deliver(random.between(0, maxPause));
       if (random.chance(0.1)) await cluster.auditPromise();
-      if (random.chance(0.1)) await cluster.auditVote();
+      if (random.chance(0.1)) await cluster.auditVote(random.below(2));
     }
     if (hasRetry) await this.#waitForRound();
     await cluster.deliver(maxPause);
     await cluster.auditPromise();
-    await cluster.auditVote();
+    await cluster.auditVote(1);
     if (weather.isStalling || cluster.ledger.owed.length > 0) await this.#closeInstance();
   }
 
   async #offerValue(): Promise<void> {
     if (this.#cluster.ledger.owed.length >= MAX_OWED_VALUES) return;
     // After an audit, the server knows the highest proposal number, so its round has a chance.
-    if (this.#random.chance(0.5)) await this.#cluster.auditVote();
+    if (this.#random.chance(0.5)) await this.#cluster.auditVote(1);
     await this.#cluster.sendValue(this.#drawValue());
   }
 
@@ -123,10 +174,9 @@ export class Schedule {
       return peer.poll(random.pick(this.#session.uids.filter((uid) => uid !== peer.uid)));
     }
     const highest = cluster.highestNumberIn(peer.instanceNumber);
-    // The new number is above all others, equal to the highest, or above the peer's own promise.
-    const seenNumber = random.pick([highest, highest, highest - 1, RESERVED_NUMBER]);
-    const threshold = random.chance(0.1) ? random.pick(THRESHOLDS) : RESERVED_NUMBER;
-    peer.startRound(this.#newLink(peer.uid), Math.max(seenNumber, threshold));
+    const number = random.pick([highest + 1, highest + 1, highest, 0]);
+    const threshold = random.chance(0.1) ? random.pick(THRESHOLDS) : 0;
+    peer.startRound(this.#newLink(peer.uid), Math.max(number, threshold));
   }
 
   /** Lets a peer decide the open instance. That also ends the server's back-off. */
@@ -139,7 +189,10 @@ export class Schedule {
 
   #outbid(peer: Peer): void {
     this.#cluster.updatePeers();
-    peer.startRound(this.#newLink(peer.uid), this.#cluster.highestNumberIn(peer.instanceNumber));
+    peer.startRound(
+      this.#newLink(peer.uid),
+      this.#cluster.highestNumberIn(peer.instanceNumber) + 1,
+    );
   }
 
   /** Fills the server's queue, while the peers win one instance after the other. */
@@ -158,9 +211,10 @@ export class Schedule {
     const cluster = this.#cluster;
     cluster.network.weather = { ...CALM, cutOff: TESTED_UID };
     await cluster.sendValue(this.#drawValue());
-    let rounds = 1;
-    for (let waits = 0; waits < BLACKOUT_WAITS && rounds < BLACKOUT_ROUNDS; waits += 1) {
+    let [rounds, waitsInVain] = [1, 0];
+    while (rounds < BLACKOUT_ROUNDS && waitsInVain < BLACKOUT_WAITS) {
       if (await this.#waitForRound()) rounds += 1;
+      else waitsInVain += 1;
     }
   }
 
@@ -174,6 +228,13 @@ export class Schedule {
     });
     await this.#cluster.waitForServer();
     return hasRetried;
+  }
+
+  /** Empties the server's queue, and brings all servers to the same instance. */
+  async #startAfresh(): Promise<void> {
+    await this.#calmDown();
+    this.#cluster.updatePeers();
+    await this.#cluster.updateServer();
   }
 
   /** Heals the network, and waits until every value that the server owes is chosen. */
