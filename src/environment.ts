@@ -10,8 +10,8 @@
 import type { Link } from './chain.ts';
 import type { Uid } from './composable-paxos.ts';
 import type { PeerMessage, Reply } from './messages.ts';
+import type { ReplicaEvent } from './replica-events.ts';
 import type { ServerState } from './state.ts';
-import type { ReplicaEvent } from './wire/replica-events.ts';
 
 /** A pending timer. Cancelling it twice is harmless. */
 export interface Timer {

@@ -17,8 +17,8 @@ import type { LinkId, RequestId, RequestStatus } from '../chain.ts';
 import type { Uid } from '../composable-paxos.ts';
 import type { Refusal } from '../contracts.ts';
 import type { Environment, Timer } from '../environment.ts';
+import type { ReplicaEvents } from '../replica-events.ts';
 import { checkQueueMemory, MAX_WAITING } from '../update-queue.ts';
-import type { ReplicaEvents } from '../wire/replica-events.ts';
 import { type Arrival, ArrivalOrder, MAX_VALUE_AGE_MS } from './arrival-order.ts';
 
 /** Time between two attempts. A master drops a request that is not repeated for ten seconds. */

@@ -11,6 +11,6 @@ export {
 } from '../beyond/store/members-link.ts';
 export type { Link as SingleLink } from '../chain.ts';
 export * from '../chain.ts';
-export { digestOf } from '../wire/digest.ts';
+export { digestOf } from '../digest.ts';
 export type { Link } from './legacy/entry-points/chain.ts';
 export * from './legacy/entry-points/chain.ts';

@@ -42,6 +42,22 @@ export {
   type SnapshotRequest,
   type StatusReply,
 } from '../beyond/store/messages.ts';
+export {
+  highestNumberIn,
+  IMPLAUSIBLE_PREFIX,
+} from '../checks/plausibility.ts';
+export {
+  ANY_UID,
+  type Check,
+  type Fields,
+  isBoolean,
+  isRecord,
+  isUid,
+  type KnownServers as Names,
+  orNull,
+  UID,
+  validateFields,
+} from '../checks/shapes.ts';
 export type {
   ChosenReply,
   MasterTermReport,
@@ -51,11 +67,6 @@ export type {
   TransferMessage,
   ValueReply,
 } from '../client/messages.ts';
-export * from '../messages.ts';
-export {
-  highestNumberIn,
-  IMPLAUSIBLE_PREFIX,
-} from '../trouble/plausibility.ts';
 export {
   CHAIN_SCHEMA as CHAIN_FIELDS,
   encodedBytes,
@@ -70,19 +81,8 @@ export {
   MAX_NUMBER,
   MAX_VALUE_BYTES,
   validateStateFields,
-} from '../wire/fields.ts';
-export {
-  ANY_UID,
-  type Check,
-  type Fields,
-  isBoolean,
-  isRecord,
-  isUid,
-  type KnownServers as Names,
-  orNull,
-  UID,
-  validateFields,
-} from '../wire/shapes.ts';
+} from '../fields.ts';
+export * from '../messages.ts';
 export type RejoinRequest = PeerMessages['rejoin_request'];
 export type RejoinAnswer = PeerMessages['rejoin_answer'];
 export type ProposeMessage = ClientMessages['propose'];

@@ -1,3 +1,3 @@
+export { FatalStateError } from '../checks/cluster-check.ts';
 export * from '../state.ts';
-export { FatalStateError } from '../trouble/cluster-check.ts';
 export * from './legacy/entry-points/state.ts';

@@ -1,4 +1,4 @@
-import type { Clock } from '../environment.ts';
+import type { TimeSource } from './suspend-aware-clock.ts';
 
 /** The wall clock ticks in whole milliseconds. */
 const TICK_MS = 1;
@@ -14,7 +14,7 @@ const SLOWDOWN_FACTOR = 2;
  * resolution.
  */
 export class SteadyWallClock {
-  readonly #clock: Pick<Clock, 'now' | 'wallNow'>;
+  readonly #clock: TimeSource;
   /** How far the time of day is ahead of the monotonic clock. */
   #offsetMs: number;
   /** The previous result, and the monotonic time at which it was returned. */
@@ -22,7 +22,7 @@ export class SteadyWallClock {
   #lastMonotonicMs = 0;
 
   /** `originMs` is the time of day at monotonic time 0. Pass it if a precise value is known. */
-  constructor(clock: Pick<Clock, 'now' | 'wallNow'>, originMs = clock.wallNow() - clock.now()) {
+  constructor(clock: TimeSource, originMs = clock.wallNow() - clock.now()) {
     this.#clock = clock;
     this.#offsetMs = originMs;
   }

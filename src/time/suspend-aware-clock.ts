@@ -1,4 +1,8 @@
-import type { Clock } from '../environment.ts';
+/** The two clocks of a machine, in milliseconds. */
+export interface TimeSource {
+  now(): number;
+  wallNow(): number;
+}
 
 /** The wall clock ticks in whole milliseconds, so its offset from the monotonic clock jitters. */
 const JITTER_MS = 2;
@@ -13,12 +17,12 @@ const JITTER_MS = 2;
  * much shorter.
  */
 export class SuspendAwareClock {
-  readonly #clock: Pick<Clock, 'now' | 'wallNow'>;
+  readonly #clock: TimeSource;
   #sleptMs = 0;
   /** How far the wall clock is ahead of the monotonic one. */
   #offsetMs: number;
 
-  constructor(clock: Pick<Clock, 'now' | 'wallNow'>) {
+  constructor(clock: TimeSource) {
     this.#clock = clock;
     this.#offsetMs = clock.wallNow() - clock.now();
   }

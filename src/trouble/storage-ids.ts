@@ -47,8 +47,9 @@
  *
  * The argument does not cover a *legacy peer*, which sends no claim: see `acceptsFirstId`.
  */
+
+import { FatalStateError } from '../checks/cluster-check.ts';
 import type { Uid } from '../composable-paxos.ts';
-import { FatalStateError } from './cluster-check.ts';
 
 /** Eight random hexadecimal digits, or `r7` for a server that has rejoined from instance 7 on. */
 export type StorageId = string;

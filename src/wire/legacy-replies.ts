@@ -2,7 +2,7 @@
  * Legacy reply formats, for compatibility with early releases. Clients of those releases reject
  * replies with unknown fields. Servers of those releases omit the fields that were added later.
  */
-import { isRecord } from './shapes.ts';
+import { isRecord } from '../checks/shapes.ts';
 
 /** The fields that were added to replies later. Their names are part of the wire format. */
 type LaterField =

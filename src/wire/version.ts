@@ -2,7 +2,7 @@
  * Version checks for file formats. Version 1 of a format has no `version` field. An incompatible
  * change adds `"version": 2`, and so on: see `src/docs/compatibility.adoc`.
  */
-import { FatalStateError } from '../trouble/cluster-check.ts';
+import { FatalStateError } from '../checks/cluster-check.ts';
 
 export const NEWER_VERSION_MESSAGE =
   'a newer version of this program wrote this data: run that version instead';

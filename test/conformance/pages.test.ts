@@ -7,13 +7,13 @@ import {
   CLIENT_REQUEST_SCHEMAS,
   FORWARDING_SCHEMAS,
 } from '../../src/client/messages.ts';
+import { digestOf } from '../../src/digest.ts';
+import { isLink } from '../../src/fields.ts';
 import { RULE_DOC_PATHS } from '../../src/learn/conformance/mistake.ts';
 import { REQUIRED_STAGES, STAGES } from '../../src/learn/conformance/stages.ts';
 import { CLIENT_SCHEMAS, PEER_SCHEMAS } from '../../src/messages.ts';
 import { REJOIN_SCHEMAS } from '../../src/trouble/rejoin-strategy.ts';
 import { decodeDatagram } from '../../src/wire/datagrams.ts';
-import { digestOf } from '../../src/wire/digest.ts';
-import { isLink } from '../../src/wire/fields.ts';
 import { LISTINGS, readBookFile } from '../support/book.ts';
 import { listStaticImports } from '../support/sources.ts';
 import { ONE_FILE_SERVER, STARTER } from './servers.ts';

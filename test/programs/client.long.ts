@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { decodeDatagram, encodeDatagram } from '../../src/beyond/datagrams.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
+import { MAX_VALUE_BYTES } from '../../src/fields.ts';
 import type { ClientMessage, Reply } from '../../src/messages.ts';
 import { LOOPBACK } from '../../src/programs/common/free-port.ts';
-import { MAX_VALUE_BYTES } from '../../src/wire/fields.ts';
 import {
   assertPrints,
   type Cluster,

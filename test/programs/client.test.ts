@@ -8,6 +8,7 @@ import { PassThrough } from 'node:stream';
 import { suite, test } from 'node:test';
 import type { StatusReply } from '../../src/beyond/store/messages.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
+import { MAX_VALUE_BYTES } from '../../src/fields.ts';
 import type { Reply } from '../../src/messages.ts';
 import {
   formatClientReply,
@@ -21,7 +22,6 @@ import { watchStatus } from '../../src/programs/client/watch.ts';
 import { LOOPBACK } from '../../src/programs/common/free-port.ts';
 import { openSocket } from '../../src/shell/net/udp-socket.ts';
 import { UsageError } from '../../src/shell/runtime/failure.ts';
-import { MAX_VALUE_BYTES } from '../../src/wire/fields.ts';
 import { NEEDS_SIGNALS } from '../support/platform.ts';
 import {
   assertPrints,

@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { isLease } from '../../src/chain.ts';
-import { MAX_VALUE_BYTES } from '../../src/wire/fields.ts';
+import { MAX_VALUE_BYTES } from '../../src/fields.ts';
 import { transpileText } from '../lab/transpile.ts';
 import {
   type Cluster,

@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { suite, test } from 'node:test';
-import { MAX_VALUE_BYTES } from '../../src/wire/fields.ts';
+import { MAX_VALUE_BYTES } from '../../src/fields.ts';
 import { NEEDS_SIGNALS, skipOnWindows } from '../support/platform.ts';
 import { client, run, sendBytes, startCluster } from '../support/processes.ts';
 

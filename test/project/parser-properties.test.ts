@@ -18,6 +18,7 @@ import { combineDigests, SnapshotReader, SnapshotWriter } from '../../src/beyond
 import { MAX_ANSWER_LENGTH, quoteWord, splitWords } from '../../src/beyond/store/state-machine.ts';
 import { encodeTraceLine } from '../../src/beyond/trace/format.ts';
 import { EMPTY_CHAIN } from '../../src/chain.ts';
+import { ANY_UID } from '../../src/checks/shapes.ts';
 import { buildDiagram, findFirstViolations } from '../../src/learn/diagram/diagram.ts';
 import { renderMermaid } from '../../src/learn/diagram/mermaid.ts';
 import { parseScript } from '../../src/learn/playground/script.ts';
@@ -37,7 +38,6 @@ import { parseJson } from '../../src/shell/runtime/text-file.ts';
 import { JsonStateFile, parseStateFile } from '../../src/shell/storage/json-state-file.ts';
 import { readServerState, type ServerState, stateAfterDiskLoss } from '../../src/state.ts';
 import { printable } from '../../src/trace/printable.ts';
-import { ANY_UID } from '../../src/wire/shapes.ts';
 import { eventsOfStory } from '../support/diagram-inputs.ts';
 import {
   data,

@@ -8,14 +8,14 @@ import { suite, test } from 'node:test';
 import { chainOf, digestOf } from '../../src/beyond/store/links.ts';
 import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import { EMPTY_CHAIN } from '../../src/chain.ts';
+import { MAX_INSTANCE_LEAP, MAX_NUMBER_LEAP } from '../../src/checks/plausibility.ts';
 import type { ProposalId, Uid } from '../../src/composable-paxos.ts';
+import { MAX_NUMBER } from '../../src/fields.ts';
 import type { VirtualDisk } from '../../src/learn/simulation/disk.ts';
 import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { World } from '../../src/learn/simulation/world.ts';
 import { clusterName, type PeerMessage } from '../../src/messages.ts';
 import { type ServerState, stateAfterDiskLoss } from '../../src/state.ts';
-import { MAX_INSTANCE_LEAP, MAX_NUMBER_LEAP } from '../../src/trouble/plausibility.ts';
-import { MAX_NUMBER } from '../../src/wire/fields.ts';
 
 const UIDS = ['A', 'B', 'C'];
 /** The largest number that a forged message could make an acceptor of earlier versions promise. */

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeDatagram } from '../../src/beyond/datagrams.ts';
+import { excerpt } from '../../src/checks/mismatch.ts';
 import { printable } from '../../src/trace/printable.ts';
-import { excerpt } from '../../src/wire/mismatch.ts';
 
 const UIDS = ['A', 'B', 'C'];
 const ROUND = { cluster: 'A B C', instanceNumber: 1, proposalId: { number: 2, uid: 'C' } };

@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ChainState, EMPTY_CHAIN, type Link } from '../../src/chain.ts';
+import { MAX_NUMBER_LEAP } from '../../src/checks/plausibility.ts';
 import { ClientAnswers } from '../../src/client/answers.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { ReplicatedValue } from '../../src/replicated-value.ts';
 import { BackoffResolution } from '../../src/resolution-strategy.ts';
 import { CatchUp } from '../../src/sync-strategy.ts';
-import { MAX_NUMBER_LEAP } from '../../src/trouble/plausibility.ts';
 import { Rejoin } from '../../src/trouble/rejoin-strategy.ts';
 import { UpdateQueue } from '../../src/update-queue.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';

@@ -8,6 +8,7 @@ import {
   MAX_REMEMBERED_CLIENTS,
 } from '../../src/chain.ts';
 import { type ProposalId, type Uid, UNTOUCHED } from '../../src/composable-paxos.ts';
+import { MAX_NUMBER, MAX_VALUE_BYTES, validateStateFields } from '../../src/fields.ts';
 import {
   acceptorOf,
   readServerState,
@@ -15,7 +16,6 @@ import {
   stateAfterDiskLoss,
 } from '../../src/state.ts';
 import { printable } from '../../src/trace/printable.ts';
-import { MAX_NUMBER, MAX_VALUE_BYTES, validateStateFields } from '../../src/wire/fields.ts';
 
 const UIDS = ['A', 'B', 'C'];
 const id = (number: number, uid: Uid): ProposalId => ({ number, uid });

@@ -13,6 +13,7 @@ import {
 import { EMPTY_CHAIN, type Link } from '../../src/chain.ts';
 import type { ChosenReply, ValueReply } from '../../src/client/messages.ts';
 import type { ProposalId, Uid } from '../../src/composable-paxos.ts';
+import { MAX_NUMBER } from '../../src/fields.ts';
 import type {
   Accepted,
   CatchUpMessage,
@@ -30,7 +31,6 @@ import {
   type TimeStyle,
 } from '../../src/trace/console.ts';
 import { columnsOf, printable, shorten } from '../../src/trace/printable.ts';
-import { MAX_NUMBER } from '../../src/wire/fields.ts';
 
 type EventBody = ReplicaEvent | EnvironmentEvent;
 

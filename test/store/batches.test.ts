@@ -13,6 +13,7 @@ import { LogReplica, MasterStoreReplica, StoreReplica } from '../../src/beyond/s
 import { Store } from '../../src/beyond/store/store.ts';
 import { type ClientLink, EMPTY_CHAIN, type Link, type RequestId } from '../../src/chain.ts';
 import { ClientAnswers, REQUEST_EXPIRY_MS } from '../../src/client/answers.ts';
+import { encodedBytes } from '../../src/fields.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { Random } from '../../src/learn/simulation/random.ts';
 import { PlainReplica, type SmallStoreReplica } from '../../src/learn/simulation/replicas.ts';
@@ -24,7 +25,6 @@ import { isShortEnough } from '../../src/shell/net/udp-messenger.ts';
 import { Rejoin } from '../../src/trouble/rejoin-strategy.ts';
 import type { QueuedLink } from '../../src/update-queue.ts';
 import { UpdateQueue } from '../../src/update-queue.ts';
-import { encodedBytes } from '../../src/wire/fields.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const UIDS = ['C', 'A', 'B'];

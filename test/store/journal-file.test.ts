@@ -10,6 +10,7 @@ import { basename, join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { JournalFile } from '../../src/beyond/shell/journal-file.ts';
 import { Journal } from '../../src/beyond/store/journal.ts';
+import { FatalStateError } from '../../src/checks/cluster-check.ts';
 import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
 import type { FileSystem } from '../../src/shell/storage/state-directory.ts';
 import {
@@ -18,7 +19,6 @@ import {
   STATE_IS_MISSING,
   stateAfterDiskLoss,
 } from '../../src/state.ts';
-import { FatalStateError } from '../../src/trouble/cluster-check.ts';
 import { NEEDS_FILE_MODES, NEEDS_UNLINK } from '../support/platform.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 

@@ -11,6 +11,7 @@ import {
 import { keeping, StoreReplica } from '../../src/beyond/store/replicas.ts';
 import type { Snapshot, SnapshotHeader } from '../../src/beyond/store/snapshot.ts';
 import { EMPTY_CHAIN, type Link } from '../../src/chain.ts';
+import { FatalStateError } from '../../src/checks/cluster-check.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { Environment } from '../../src/environment.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
@@ -21,7 +22,6 @@ import {
 } from '../../src/learn/simulation/replicas.ts';
 import type { PeerMessage } from '../../src/messages.ts';
 import { type ServerState, stateAfterDiskLoss } from '../../src/state.ts';
-import { FatalStateError } from '../../src/trouble/cluster-check.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const UIDS = ['C', 'A', 'B'];

@@ -13,7 +13,7 @@ import {
   type StateMachine,
   splitWords,
 } from '../../src/beyond/store/state-machine.ts';
-import { isValue, MAX_VALUE_BYTES } from '../../src/wire/fields.ts';
+import { isValue, MAX_VALUE_BYTES } from '../../src/fields.ts';
 
 test('a command line is split into words, and quoted words are read as JSON strings', () => {
   const lines: [string, readonly string[] | null][] = [

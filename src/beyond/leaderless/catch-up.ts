@@ -12,11 +12,12 @@
  * This layer traces the messages that it handles with `traceIgnored`, even if it acts on them. The
  * text is printed in the terminal: "I" is this server, and "it" is the sender.
  */
+
+import { IMPLAUSIBLE_PREFIX } from '../../checks/plausibility.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
 import type { PeerMessage } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
-import { IMPLAUSIBLE_PREFIX } from '../../trouble/plausibility.ts';
 import type { IncomingSnapshot } from '../store/incoming-snapshot.ts';
 import type { SnapshotChunk, SnapshotRequest } from '../store/messages.ts';
 import { chunkAt } from '../store/snapshot.ts';

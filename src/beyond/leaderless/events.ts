@@ -1,8 +1,8 @@
-/** The trace events of EPaxos, as a table of field validators (see `wire/replica-events.ts`). */
+/** The trace events of EPaxos, as a table of field validators (see `replica-events.ts`). */
 
-import { isCount, isLargePositiveInteger, isLink, isRequestId } from '../../wire/fields.ts';
-import { type EventsOf, isText } from '../../wire/replica-events.ts';
-import { isListOf, isUid, orNull, type Shape } from '../../wire/shapes.ts';
+import { isListOf, isUid, orNull, type Shape } from '../../checks/shapes.ts';
+import { isCount, isLargePositiveInteger, isLink, isRequestId } from '../../fields.ts';
+import { type EventsOf, isText } from '../../replica-events.ts';
 import type { Command, EpaxosLink } from './links.ts';
 import './messages.ts'; // registers the validators of EPaxos's links
 
@@ -46,7 +46,7 @@ export const LEADERLESS_EVENT_SCHEMAS = {
 };
 
 type EventsByName = EventsOf<typeof LEADERLESS_EVENT_SCHEMAS>;
-declare module '../../wire/replica-events.ts' {
+declare module '../../replica-events.ts' {
   interface ReplicaEvents extends EventsByName {}
 }
 

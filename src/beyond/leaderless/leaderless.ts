@@ -21,6 +21,7 @@
  *      server.
  */
 
+import { IMPLAUSIBLE_PREFIX } from '../../checks/plausibility.ts';
 import { type ProposalId, RESERVED_NUMBER, type Uid } from '../../composable-paxos.ts';
 import type {
   Accept,
@@ -31,8 +32,7 @@ import type {
   PrepareOrAccept,
   Promised,
 } from '../../messages.ts';
-import { IMPLAUSIBLE_PREFIX } from '../../trouble/plausibility.ts';
-import type { ReplicaEvent } from '../../wire/replica-events.ts';
+import type { ReplicaEvent } from '../../replica-events.ts';
 import { EPAXOS_EVENT } from './events.ts';
 import { type LeaderlessInstance, NEXT_STEP, type PreAcceptVerdict } from './instance.ts';
 import { Instances } from './instances.ts';

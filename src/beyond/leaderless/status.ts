@@ -4,10 +4,10 @@
  */
 
 import type { RequestId, UpdateLink } from '../../chain.ts';
+import { FNV_OFFSET, mixText } from '../../digest.ts';
 import type { ClientAddress } from '../../environment.ts';
 import { type ClientMessage, clusterName, type Reply } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
-import { FNV_OFFSET, mixText } from '../../wire/digest.ts';
 import { MAX_CLIENT_TABLE_SIZE } from '../store/client-table.ts';
 import type { Change } from '../store/state-machine.ts';
 import type { Reads } from './reads.ts';

@@ -4,9 +4,9 @@
  * events, fields and tags are part of the trace format, and cannot change.
  */
 
-import { isLargePositiveInteger, isRequestId } from '../../wire/fields.ts';
-import { type EventsOf, isText } from '../../wire/replica-events.ts';
-import { isListOf, isOneOf, isStringMatching, isUid, orNull } from '../../wire/shapes.ts';
+import { isListOf, isOneOf, isStringMatching, isUid, orNull } from '../../checks/shapes.ts';
+import { isLargePositiveInteger, isRequestId } from '../../fields.ts';
+import { type EventsOf, isText } from '../../replica-events.ts';
 
 const instanceNumberField = { instanceNumber: isLargePositiveInteger };
 /** The digest of a state. */
@@ -57,7 +57,7 @@ export const STORE_EVENT_SCHEMAS = {
 };
 
 type StoreEvents = EventsOf<typeof STORE_EVENT_SCHEMAS>;
-declare module '../../wire/replica-events.ts' {
+declare module '../../replica-events.ts' {
   interface ReplicaEvents extends StoreEvents {}
 }
 

@@ -9,8 +9,8 @@
  * not need one long write.
  */
 
+import type { KnownServers } from '../../checks/shapes.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import type { KnownServers } from '../../wire/shapes.ts';
 import { WRONG_INSTANCE_MESSAGE } from './log.ts';
 import type { SnapshotChunk } from './messages.ts';
 import {

@@ -11,7 +11,7 @@
  * field. Every line of a checkpoint but the last has the flag `isPart`, which means that more lines
  * follow.
  */
-import { isRecord } from '../../wire/shapes.ts';
+import { isRecord } from '../../checks/shapes.ts';
 
 /**
  * The target number of lines per chunk. A checkpoint is written incrementally: each time the server

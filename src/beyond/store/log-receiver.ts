@@ -19,11 +19,11 @@
  */
 
 import type { ChainState, Link } from '../../chain.ts';
+import { IMPLAUSIBLE_PREFIX } from '../../checks/plausibility.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
 import type { PeerMessage } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
-import { IMPLAUSIBLE_PREFIX } from '../../trouble/plausibility.ts';
 import type { IncomingSnapshot } from './incoming-snapshot.ts';
 import type { LogOnDisk } from './log.ts';
 import type { LogSender } from './log-sender.ts';

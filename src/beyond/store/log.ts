@@ -28,12 +28,12 @@
  */
 
 import { type ChainState, EMPTY_CHAIN, type Link, type RequestId } from '../../chain.ts';
+import { FatalStateError } from '../../checks/cluster-check.ts';
+import { isRecord } from '../../checks/shapes.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
+import { isLink } from '../../fields.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
-import { FatalStateError } from '../../trouble/cluster-check.ts';
-import { isLink } from '../../wire/fields.ts';
-import { isRecord } from '../../wire/shapes.ts';
 import type {} from './events.ts'; // declares the events that it traces
 import { type LinkBlocks, LinkList } from './link-list.ts';
 import { applyLink } from './links.ts';

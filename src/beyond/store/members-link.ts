@@ -13,7 +13,7 @@ import {
   type RequestId,
 } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import { mixNumber, mixText } from '../../wire/digest.ts';
+import { mixNumber, mixText } from '../../digest.ts';
 
 /** The role of a server: it votes, will vote later, or never votes. */
 export type Role = 'voting' | 'joining' | 'passive';

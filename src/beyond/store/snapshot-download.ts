@@ -5,8 +5,9 @@
  * The download is saved incrementally, so that installing the snapshot does not need one long write
  * to disk.
  */
+
+import type { KnownServers } from '../../checks/shapes.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import type { KnownServers } from '../../wire/shapes.ts';
 import { IncomingSnapshot } from './incoming-snapshot.ts';
 import type { SnapshotChunk } from './messages.ts';
 import type { Snapshot, SnapshotHeader, StateBuilder } from './snapshot.ts';

@@ -11,8 +11,8 @@
  */
 
 import type { ChainState } from '../../chain.ts';
-import { CHAIN_SCHEMA, isDigest } from '../../wire/fields.ts';
-import { isRecord, type KnownServers, validateFields } from '../../wire/shapes.ts';
+import { isRecord, type KnownServers, validateFields } from '../../checks/shapes.ts';
+import { CHAIN_SCHEMA, isDigest } from '../../fields.ts';
 import { checkVersion } from '../../wire/version.ts';
 import { digestOf } from './links.ts';
 import { detachString } from './memory.ts';

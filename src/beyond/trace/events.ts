@@ -3,21 +3,21 @@
  * invariants depend only on these events, so they work on simulated and real runs alike. In a file,
  * an event is one line of JSON.
  *
- * A replica's protocol events are defined in `wire/replica-events.ts` and in the modules that
+ * A replica's protocol events are defined in `replica-events.ts` and in the modules that
  * extend it, and its I/O events in `wire/events.ts`. This file combines their schema tables, and
  * validates events against them.
  */
 import '../register-all.ts'; // registers the messages and events of all optional features
+import { excerpt } from '../../checks/mismatch.ts';
+import { ANY_UID, type Fields, isRecord, isUid, validateFields } from '../../checks/shapes.ts';
+import { isCount } from '../../fields.ts';
+import { isMs, REPLICA_EVENTS } from '../../replica-events.ts';
 import { REJOIN_EVENTS } from '../../trouble/rejoin-strategy.ts';
 import { ENVIRONMENT_EVENTS, type TraceEvent } from '../../wire/events.ts';
-import { isCount } from '../../wire/fields.ts';
-import { excerpt } from '../../wire/mismatch.ts';
-import { isMs, REPLICA_EVENTS } from '../../wire/replica-events.ts';
-import { ANY_UID, type Fields, isRecord, isUid, validateFields } from '../../wire/shapes.ts';
 import { LEADERLESS_EVENT_SCHEMAS } from '../leaderless/events.ts';
 import { STORE_EVENT_SCHEMAS } from '../store/events.ts';
 
-export { savedEvent } from '../../wire/digest.ts';
+export type { ReplicaEvent } from '../../replica-events.ts';
 export type {
   DiskLoss,
   EnvironmentEvent,
@@ -25,7 +25,7 @@ export type {
   Stamp,
   TraceEvent,
 } from '../../wire/events.ts';
-export type { ReplicaEvent } from '../../wire/replica-events.ts';
+export { savedEvent } from '../../wire/events.ts';
 export type { MembersEvent, StoreEvent } from '../store/events.ts';
 
 /** The schemas of all events. A module that extends `ReplicaEvents` must add its table here. */

@@ -8,9 +8,10 @@
  *
  * The *preview* format is that of the release before format 1: see `preview-events.ts`.
  */
+
+import { isIntegerBetween, isRecord } from '../../checks/shapes.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { encodeTraceEvent, TRACE_VERSION } from '../../trace/encode.ts';
-import { isIntegerBetween, isRecord } from '../../wire/shapes.ts';
 import { type TraceEvent, validateTraceEvent } from './events.ts';
 import { isPreviewStartEvent, upgradePreviewEvent } from './preview-events.ts';
 

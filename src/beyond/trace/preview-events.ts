@@ -3,10 +3,10 @@
  * events held the whole state instead of the changes, and did not name the cluster.
  */
 
+import { ANY_UID, isRecord, validateFields } from '../../checks/shapes.ts';
 import type { Uid } from '../../composable-paxos.ts';
+import { CHAIN_SCHEMA, validateStateFields } from '../../fields.ts';
 import type { ServerState } from '../../state.ts';
-import { CHAIN_SCHEMA, validateStateFields } from '../../wire/fields.ts';
-import { ANY_UID, isRecord, validateFields } from '../../wire/shapes.ts';
 import { chainOf, digestOf } from '../store/links.ts';
 
 /** One line of a trace file, parsed as JSON but not validated. */

@@ -5,9 +5,9 @@
  */
 import type { Roster } from '../../beyond/store/members-link.ts';
 import type { ClientLink, LinkId } from '../../chain.ts';
+import type { KnownServers } from '../../checks/shapes.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { PeerMessage } from '../../messages.ts';
-import type { KnownServers } from '../../wire/shapes.ts';
 import { addAliases, addRemovedGetters, reserveOldNames } from './hook-aliases.ts';
 
 export { RENAMED } from './hook-aliases.ts';

@@ -51,7 +51,7 @@
  * limited number at once. A configuration that reaches the end of the history proves it
  * linearizable. If none does and some were dropped, the check throws `UndecidedError`.
  */
-import { isRecord } from '../../wire/shapes.ts';
+import { isRecord } from '../../checks/shapes.ts';
 import {
   formatClientInterval,
   sortCallsAndReturns,

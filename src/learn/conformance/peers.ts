@@ -6,9 +6,9 @@
  */
 import { type ChainState, chainOf, EMPTY_CHAIN, isUpdate, type Link } from '../../chain.ts';
 import { compareProposalIds, type ProposalId, quorumOf, type Uid } from '../../composable-paxos.ts';
+import { digestOf } from '../../digest.ts';
 import type { Accept, PeerMessage, PrepareOrAccept } from '../../messages.ts';
 import { shorten } from '../../trace/printable.ts';
-import { digestOf } from '../../wire/digest.ts';
 import { chosenLink } from './knowledge.ts';
 import { withHighestId } from './safety-checks.ts';
 import { CHAIN_REQUEST, type Session } from './session.ts';

@@ -5,10 +5,10 @@
  */
 
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
+import { IMPLAUSIBLE_PREFIX } from '../../checks/plausibility.ts';
 import type { ProposalId, Uid } from '../../composable-paxos.ts';
 import type { Promised } from '../../messages.ts';
 import { formatId, type LineText } from '../../trace/event-text.ts';
-import { IMPLAUSIBLE_PREFIX } from '../../trouble/plausibility.ts';
 import type { Turn } from './turns.ts';
 
 /**

@@ -3,6 +3,7 @@
  * the value, as in `A hello`. The user may give the flag `--any` instead of a server.
  */
 import type { Command } from 'commander';
+import { UID } from '../../checks/shapes.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { loadCluster, normalizeUid, parseServerName } from '../../shell/config/cluster-file.ts';
 import {
@@ -13,7 +14,6 @@ import {
 } from '../../shell/config/typos.ts';
 import { describeError, UsageError } from '../../shell/runtime/failure.ts';
 import { commandLine } from '../../shell/runtime/invocation.ts';
-import { UID } from '../../wire/shapes.ts';
 
 /** Flags that make a complete request without a further argument, as in `A --status`. */
 const STANDALONE_FLAGS = ['--status', '--watch', '--members', '--read'];

@@ -1,8 +1,8 @@
 /** The client's interactive prompt: sends each typed line as a value and prints the outcome. */
 import type { Interface } from 'node:readline/promises';
+import { MAX_VALUE_BYTES } from '../../fields.ts';
 import { Failure } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
-import { MAX_VALUE_BYTES } from '../../wire/fields.ts';
 import { checkLineLength, createLineReader } from '../common/line-input.ts';
 import { formatUnknownOutcome } from './format.ts';
 import { validateValue } from './options.ts';

@@ -5,10 +5,10 @@
 import { existsSync, type Stats, statSync } from 'node:fs';
 import type { TraceEvent } from '../../beyond/trace/events.ts';
 import { EventReader } from '../../beyond/trace/format.ts';
+import { isRecord } from '../../checks/shapes.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { ROTATED_SUFFIX } from '../../shell/output/trace-file.ts';
 import { describeError, errorCodeOf, Failure } from '../../shell/runtime/failure.ts';
-import { isRecord } from '../../wire/shapes.ts';
 import { type JsonLine, type JsonLinesFormat, JsonLinesReader } from './json-lines.ts';
 
 /** The event types that are valid even if the trace has not yet shown the server starting. */

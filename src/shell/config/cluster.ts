@@ -6,8 +6,8 @@
 
 import { isIP, SocketAddress } from 'node:net';
 import { DEFAULT_CLUSTER } from '../../../config.ts';
+import { isRecord, UID } from '../../checks/shapes.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import { isRecord, UID } from '../../wire/shapes.ts';
 import { checkVersion } from '../../wire/version.ts';
 import { describeError, UsageError } from '../runtime/failure.ts';
 

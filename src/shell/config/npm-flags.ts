@@ -6,7 +6,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command, Option } from 'commander';
-import { UID } from '../../wire/shapes.ts';
+import { UID } from '../../checks/shapes.ts';
 import { UsageError } from '../runtime/failure.ts';
 import { commandLine, isScriptOfThisPackage, npmScript } from '../runtime/invocation.ts';
 import { closestName, findOption } from './typos.ts';

@@ -10,9 +10,11 @@
 import type { KeyObject } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isLease, type Link } from '../../chain.ts';
+import type { KnownServers } from '../../checks/shapes.ts';
 import type {} from '../../client/messages.ts'; // declares the reply `refused`
 import type { Uid } from '../../composable-paxos.ts';
 import type { ClientAddress, Messenger } from '../../environment.ts';
+import { encodedBytes, isClusterName } from '../../fields.ts';
 import type { ClientMessage, PeerMessage, Reply } from '../../messages.ts';
 import {
   decodeDatagram,
@@ -23,9 +25,7 @@ import {
   UNKNOWN_TYPE,
   validateClusterName,
 } from '../../wire/datagrams.ts';
-import { encodedBytes, isClusterName } from '../../wire/fields.ts';
 import { toLegacyReply } from '../../wire/legacy-replies.ts';
-import type { KnownServers } from '../../wire/shapes.ts';
 import {
   type Address,
   addressOf,

@@ -7,9 +7,9 @@
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { FatalStateError } from '../../checks/cluster-check.ts';
+import { isRecord } from '../../checks/shapes.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import { FatalStateError } from '../../trouble/cluster-check.ts';
-import { isRecord } from '../../wire/shapes.ts';
 import type { StateDirectory } from './state-directory.ts';
 
 /** The endings of the files that can hold a state. */

@@ -12,9 +12,9 @@
 import { createHash } from 'node:crypto';
 import * as nodeFs from 'node:fs';
 import { join } from 'node:path';
+import { isRecord } from '../../checks/shapes.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { type ServerState, STATE_IS_MISSING, stateAfterDiskLoss } from '../../state.ts';
-import { isRecord } from '../../wire/shapes.ts';
 import { checkVersion } from '../../wire/version.ts';
 import { checkNotReplaced, isStub, statePathsOf, stubOf } from './extension-files.ts';
 import {

@@ -5,8 +5,6 @@
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import type { Uid } from '../../composable-paxos.ts';
-import { type IdRecord, type IdStorage, UNKNOWN_ID } from '../../trouble/storage-ids.ts';
 import {
   ANY_UID,
   isBoolean,
@@ -15,7 +13,9 @@ import {
   isRecordByUid,
   isStringMatching,
   isUid,
-} from '../../wire/shapes.ts';
+} from '../../checks/shapes.ts';
+import type { Uid } from '../../composable-paxos.ts';
+import { type IdRecord, type IdStorage, UNKNOWN_ID } from '../../trouble/storage-ids.ts';
 import { STORAGE_ID } from '../../wire/storage-id-claims.ts';
 import { statePathsOf } from './extension-files.ts';
 import { parseStateFile, withChecksum } from './json-state-file.ts';

@@ -29,10 +29,26 @@ export {
   /** @deprecated Use `QuorumReadReport`. */
   type QuorumReadReport as Extent,
 } from '../../../beyond/store/messages.ts';
+export {
+  /** @deprecated Use `IMPLAUSIBLE_PREFIX`. */
+  IMPLAUSIBLE_PREFIX as NOT_BELIEVED,
+} from '../../../checks/plausibility.ts';
+export {
+  /** @deprecated Use `validateFields`. */
+  validateFields as wrongField,
+} from '../../../checks/shapes.ts';
 export type {
   /** @deprecated Use `MasterTermReport`. */
   MasterTermReport as ReignReport,
 } from '../../../client/messages.ts';
+export {
+  /** @deprecated Use `isLargePositiveInteger`. */
+  isLargePositiveInteger as isStoredNumber,
+  /** @deprecated Use `isLargeProposalId`. */
+  isLargeProposalId as isStoredId,
+  /** @deprecated Use `validateStateFields`. */
+  validateStateFields as wrongStateField,
+} from '../../../fields.ts';
 export {
   /** @deprecated Use `CLIENT_SCHEMAS`. */
   CLIENT_SCHEMAS as CLIENTS,
@@ -45,19 +61,3 @@ export {
   /** @deprecated Use `PrepareOrAccept`. */
   type PrepareOrAccept as Question,
 } from '../../../messages.ts';
-export {
-  /** @deprecated Use `IMPLAUSIBLE_PREFIX`. */
-  IMPLAUSIBLE_PREFIX as NOT_BELIEVED,
-} from '../../../trouble/plausibility.ts';
-export {
-  /** @deprecated Use `isLargePositiveInteger`. */
-  isLargePositiveInteger as isStoredNumber,
-  /** @deprecated Use `isLargeProposalId`. */
-  isLargeProposalId as isStoredId,
-  /** @deprecated Use `validateStateFields`. */
-  validateStateFields as wrongStateField,
-} from '../../../wire/fields.ts';
-export {
-  /** @deprecated Use `validateFields`. */
-  validateFields as wrongField,
-} from '../../../wire/shapes.ts';

@@ -1,8 +1,9 @@
 /**
  * Compatibility entry point: everything that `node/state-advice.ts` exported in earlier releases.
  */
+
+import { FatalStateError } from '../../../checks/cluster-check.ts';
 import { describeError, RECOVERY_GUIDE } from '../../../shell/runtime/failure.ts';
-import { FatalStateError } from '../../../trouble/cluster-check.ts';
 
 export * from '../../../shell/startup-errors.ts';
 

@@ -5,10 +5,10 @@ export {
   validateTraceEvent as wrongInEvent,
 } from '../../../beyond/trace/events.ts';
 export type {
+  /** @deprecated Use `ReplicaEvent`. */
+  ReplicaEvent as Decision,
+} from '../../../replica-events.ts';
+export type {
   /** @deprecated Use `EnvironmentEvent`. */
   EnvironmentEvent as WorldEvent,
 } from '../../../wire/events.ts';
-export type {
-  /** @deprecated Use `ReplicaEvent`. */
-  ReplicaEvent as Decision,
-} from '../../../wire/replica-events.ts';

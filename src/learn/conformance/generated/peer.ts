@@ -9,8 +9,8 @@ import {
   type Uid,
   UNTOUCHED,
 } from '../../../composable-paxos.ts';
+import { digestOf } from '../../../digest.ts';
 import { isPrepareOrAccept, type PeerMessage, type Promised } from '../../../messages.ts';
-import { digestOf } from '../../../wire/digest.ts';
 
 type Send = (recipients: readonly Uid[], message: PeerMessage) => void;
 

@@ -6,7 +6,7 @@ import {
   type Link,
   MAX_REMEMBERED_CLIENTS,
 } from '../../../chain.ts';
-import { MAX_VALUE_BYTES } from '../../../wire/fields.ts';
+import { MAX_VALUE_BYTES } from '../../../fields.ts';
 import type { Peers } from '../peers.ts';
 import { CONTROL_BYTES } from '../session.ts';
 import { CLIENT, sentByServer } from '../transcript.ts';

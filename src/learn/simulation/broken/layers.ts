@@ -19,6 +19,7 @@ import {
   type RequestId,
   requestStatusOf,
 } from '../../../chain.ts';
+import { highestNumberIn, MAX_NUMBER_LEAP } from '../../../checks/plausibility.ts';
 import { type AcceptorState, RESERVED_NUMBER, type Uid } from '../../../composable-paxos.ts';
 import type { ClientAddress, Clock, Environment, Messenger, Timer } from '../../../environment.ts';
 import { CLOCK_POLL_MS, HOLDER_WINDOW_MS } from '../../../master-strategy.ts';
@@ -36,7 +37,6 @@ import {
 import { type Constructor, ReplicatedValue } from '../../../replicated-value.ts';
 import { BackoffResolution, RETRANSMIT_INTERVAL_MS } from '../../../resolution-strategy.ts';
 import { CatchUp } from '../../../sync-strategy.ts';
-import { highestNumberIn, MAX_NUMBER_LEAP } from '../../../trouble/plausibility.ts';
 import { safeInstance } from '../../../trouble/rejoin-strategy.ts';
 import type { UpdateQueue } from '../../../update-queue.ts';
 import { INVARIANT } from '../../checker/invariants/numbers.ts';

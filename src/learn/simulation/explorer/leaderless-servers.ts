@@ -8,11 +8,11 @@
 import { type InstancePages, LeaderlessInstance } from '../../../beyond/leaderless/instance.ts';
 import { Leaderless } from '../../../beyond/leaderless/leaderless.ts';
 import type { Command, EpaxosLink } from '../../../beyond/leaderless/links.ts';
+import { isRecord } from '../../../checks/shapes.ts';
 import type { Uid } from '../../../composable-paxos.ts';
 import type { Environment } from '../../../environment.ts';
 import type { PeerMessage } from '../../../messages.ts';
 import type { ServerState } from '../../../state.ts';
-import { isRecord } from '../../../wire/shapes.ts';
 
 /** An event at one server. */
 export type Input =

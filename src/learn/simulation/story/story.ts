@@ -16,7 +16,7 @@
  * The commands are listed in `grammar.ts`.
  */
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
-import { abridge } from '../../../wire/mismatch.ts';
+import { abridge } from '../../../checks/mismatch.ts';
 import type { Violation } from '../../checker/invariants/checker.ts';
 import type { ReplicaClass } from '../machine.ts';
 import { type Line, StoryActions } from './actions.ts';

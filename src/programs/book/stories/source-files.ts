@@ -13,7 +13,8 @@ export const ROLES_FILE = 'src/composable-paxos.ts';
 const CORE_FOLDERS = [
   'src/',
   'src/client/', // the replies to clients
-  'src/trouble/', // the handling of lost disks and implausible messages
+  'src/checks/', // the checks of messages and saved states
+  'src/trouble/', // the handling of lost disks
   'src/wire/', // the encoding of messages
 ];
 

@@ -7,7 +7,6 @@
  * state may be the wrong one.
  */
 
-import type { Uid } from '../composable-paxos.ts';
 import { FatalStateError } from './cluster-check.ts';
 
 /** The minimum time between reports of one mismatch. Servers poll their peers less often. */
@@ -15,7 +14,7 @@ const REPORT_INTERVAL_MS = 5_000;
 
 /** Tracks the latest digest of each peer that is at the same instance as this server. */
 export class DivergenceCheck {
-  readonly #latest = new Map<Uid, { readonly digest: string; readonly atMs: number }>();
+  readonly #latest = new Map<string, { readonly digest: string; readonly atMs: number }>();
 
   /** Forgets all digests. Call it when this server moves on to another instance. */
   clear(): void {
@@ -23,7 +22,7 @@ export class DivergenceCheck {
   }
 
   /** Records a peer's digest. Returns true if it is new, or is due to be reported again. */
-  recordPeerDigest(from: Uid, digest: string, atMs: number): boolean {
+  recordPeerDigest(from: string, digest: string, atMs: number): boolean {
     const previous = this.#latest.get(from);
     this.#latest.set(from, { digest, atMs });
     return previous?.digest !== digest || atMs >= previous.atMs + REPORT_INTERVAL_MS;
@@ -35,7 +34,7 @@ export class DivergenceCheck {
    */
   throwIfOutvoted(
     peerDigest: string,
-    voters: readonly Uid[],
+    voters: readonly string[],
     quorum: number,
     instance: number,
   ): void {

@@ -2,8 +2,7 @@
  * Checks at startup that a server's saved state belongs to the cluster in its configuration. The
  * caller prefixes each error message with the server's name or the path of the state file.
  */
-import type { Uid } from '../composable-paxos.ts';
-import { ANY_UID, isListOf, isUid } from '../wire/shapes.ts';
+import { ANY_UID, isListOf, isUid } from './shapes.ts';
 
 /** A fatal error: the server must not continue with its state. The message says why. */
 export class FatalStateError extends Error {}
@@ -23,7 +22,7 @@ export class OtherClusterError extends FatalStateError {
  * Throws unless a saved state's `members` are the configured servers `uids`. Quorums of two
  * different memberships need not intersect, so a value chosen by one could be missed by the other.
  */
-export function checkCluster(members: unknown, uids: readonly Uid[]): void {
+export function checkCluster(members: unknown, uids: readonly string[]): void {
   if (!isListOf(isUid)(members, ANY_UID))
     throw new Error('the field "members" of its state is invalid: expected a list of server names');
   const saved = [...members].sort().join(' ');

@@ -1,7 +1,5 @@
 /** Digests: short, non-cryptographic hashes of a server's state. */
-import { CHAIN_EXTENSIONS, type ChainState } from '../chain.ts';
-import type { ServerState } from '../state.ts';
-import type { EnvironmentEvent } from './events.ts';
+import { CHAIN_EXTENSIONS, type ChainState } from './chain.ts';
 
 /**
  * Hashes a chain's state to 8 hex digits. Equal states have the same digest, and different ones
@@ -24,13 +22,6 @@ export function digestOf(chain: ChainState): string {
     if (name in chain) hash = mix(hash, chain[name as keyof ChainState] as never);
   }
   return hash.toString(16).padStart(8, '0');
-}
-
-/** Builds the trace event that records a durable save of this state. */
-export function savedEvent(state: ServerState): EnvironmentEvent {
-  const { instanceNumber, votesFrom, promisedId, acceptedId, acceptedValue } = state;
-  const acceptor = { promisedId, acceptedId, acceptedValue };
-  return { event: 'save', instanceNumber, votesFrom, digest: digestOf(state), ...acceptor };
 }
 
 // The hash function is FNV-1a (Fowler, Noll and Vo).

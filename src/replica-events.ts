@@ -11,10 +11,20 @@
  *
  * The names of events and fields are part of the trace format, and cannot change.
  */
-import type { ChainState, Link } from '../chain.ts';
-import type { AcceptorState, Uid } from '../composable-paxos.ts';
-import { PEER_SCHEMAS, type PrepareOrAccept } from '../messages.ts';
-import type { ServerState } from '../state.ts';
+import type { ChainState, Link } from './chain.ts';
+import { withExpectedText } from './checks/mismatch.ts';
+import {
+  isBoolean,
+  isListOf,
+  isOneOf,
+  isRecord,
+  isUid,
+  orNull,
+  type RecordOf,
+  type Shape,
+  validateFields,
+} from './checks/shapes.ts';
+import type { AcceptorState, Uid } from './composable-paxos.ts';
 import {
   CHAIN_SCHEMA,
   isCount,
@@ -26,18 +36,8 @@ import {
   isValue,
   validateStateFields,
 } from './fields.ts';
-import { withExpectedText } from './mismatch.ts';
-import {
-  isBoolean,
-  isListOf,
-  isOneOf,
-  isRecord,
-  isUid,
-  orNull,
-  type RecordOf,
-  type Shape,
-  validateFields,
-} from './shapes.ts';
+import { PEER_SCHEMAS, type PrepareOrAccept } from './messages.ts';
+import type { ServerState } from './state.ts';
 
 export const isText = (value: unknown): value is string => typeof value === 'string';
 /** The latest date that JavaScript can represent. */

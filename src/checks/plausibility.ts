@@ -3,10 +3,19 @@
  * reached yet. Otherwise one forged datagram could raise a number to its maximum, after which no
  * new round could start.
  */
-import type { ProposalId } from '../composable-paxos.ts';
-import type { PeerMessage } from '../messages.ts';
 
-type ProposalMessage = Extract<PeerMessage, { readonly proposalId: ProposalId }>;
+interface Numbered {
+  readonly number: number;
+}
+
+/** The fields of a peer's message that contain numbers. */
+interface NumberedMessage {
+  readonly type: string;
+  readonly instanceNumber: number;
+  readonly proposalId?: Numbered;
+  readonly promisedProposalId?: Numbered;
+  readonly lastAcceptedId?: Numbered | null;
+}
 
 /**
  * The largest plausible jump (*leap*) of a proposal number above the highest one seen in its
@@ -28,13 +37,10 @@ const INSTANCE_TOO_FAR_AHEAD = `${IMPLAUSIBLE_PREFIX}: instance too far ahead`;
 const PROPOSAL_NUMBER_TOO_HIGH = `${IMPLAUSIBLE_PREFIX}: number too high`;
 
 /** Returns the highest proposal number in a message. */
-export function highestNumberIn(message: ProposalMessage): number {
-  const { proposalId } = message;
-  if (message.type === 'nack') {
-    return Math.max(proposalId.number, message.promisedProposalId.number);
-  }
-  if (message.type !== 'promise') return proposalId.number;
-  return Math.max(proposalId.number, message.lastAcceptedId?.number ?? 0);
+export function highestNumberIn(message: NumberedMessage): number {
+  const { proposalId, promisedProposalId, lastAcceptedId } = message;
+  const reportedId = message.type === 'nack' ? promisedProposalId : lastAcceptedId;
+  return Math.max(proposalId?.number ?? 0, reportedId?.number ?? 0);
 }
 
 /** Detects messages with implausibly high numbers. */
@@ -53,7 +59,11 @@ export class PlausibilityCheck {
    * requests and nacks, so the limit eventually reaches its number, and the peer is not shut out
    * forever.
    */
-  whyImplausible(message: PeerMessage, openInstance: number, highestNumber: number): string | null {
+  whyImplausible(
+    message: NumberedMessage,
+    openInstance: number,
+    highestNumber: number,
+  ): string | null {
     if (message.instanceNumber > openInstance + MAX_INSTANCE_LEAP) {
       return INSTANCE_TOO_FAR_AHEAD;
     }

@@ -4,11 +4,10 @@
  * and is read only after the check has failed. So descriptions do not slow down the validation of
  * valid messages.
  */
-import type { Uid } from '../composable-paxos.ts';
 
 /** The set of server names that are valid in a message. An array of uids satisfies this. */
 export interface KnownServers {
-  includes(uid: Uid): boolean;
+  includes(uid: string): boolean;
 }
 
 /** A validator for a field's value. `uids` are the servers that the value may name. */
