@@ -2,7 +2,8 @@
  * The facts in the book are right: its listings match the files, its links work, and the files,
  * names, options and commands that it mentions exist. This test does not check the wording.
  *
- * If the source of a listing has changed, `REWRITE=1` updates the listing:
+ * If the source of a listing has changed, `REWRITE=1` updates the listing. Read the diff
+ * afterwards, because the update has to guess which lines the listing means:
  *
  *     REWRITE=1 node --import tsx --test test/docs/readme.test.ts
  */
@@ -70,6 +71,8 @@ test('refreshListingPart updates a stale code listing from its changed source fi
   assert.equal(refreshListingPart('b {\n}\n\nold {\n}', text), 'b {\n  c\n  d\n}\n\nx {\n}');
   const documented = '/**\n * New.\n */\nf() {\n}';
   assert.equal(refreshListingPart('/** Old. */\nf() {\n}', documented), documented);
+  const twoFunctions = `/**\n * Other.\n */\ng() {\n}\n${documented}`;
+  assert.equal(refreshListingPart('/**\n * Old.\n */\nf() {\n}', twoFunctions), documented);
   assert.equal(refreshListingPart('was\nhere\nonce\n}', text), null);
 });
 

@@ -11,6 +11,9 @@ export const readBookFile = (path: string) => readFileSync(join(PROJECT, path), 
 /** Marks omitted lines in a listing. */
 const ELISION = '…';
 
+/** A listing's first doc comment. Its opening line is too common to locate the listing by. */
+const LEADING_DOC_COMMENT = /^ *\/\*\*.*?\*\/(?:\n|$)/s;
+
 /** An AsciiDoc listing block, with the title and language given on the lines above it. */
 export interface Listing {
   readonly chapter: string;
@@ -87,6 +90,9 @@ export function findMissingParts(text: string, parts: readonly string[]): readon
  * many lines before and after them as the part had. Returns null if most lines are gone.
  */
 export function refreshListingPart(part: string, text: string): string | null {
+  const code = part.replace(LEADING_DOC_COMMENT, '');
+  if (code !== part && code !== '') return withDocComment(refreshListingPart(code, text), text);
+
   const old = part.split('\n');
   const lines = text.split('\n');
   const from = lines.indexOf(old[0] ?? '');
@@ -109,10 +115,15 @@ export function refreshListingPart(part: string, text: string): string | null {
   const last = matches.at(-1) ?? 0;
   const before = old.indexOf(lines[first] ?? '');
   const after = old.length - 1 - old.lastIndexOf(lines[last] ?? '');
-  let start = first - before;
-  // A doc comment at the top of the part may have grown.
-  while (old[0]?.includes('/**') && /^ *\*/.test(lines[start] ?? '')) start -= 1;
-  return lines.slice(start, last + after + 1).join('\n');
+  return lines.slice(first - before, last + after + 1).join('\n');
+}
+
+/** Prefixes `code` with the doc comment that precedes it in `text`, if there is one. */
+function withDocComment(code: string | null, text: string): string | null {
+  if (code === null) return null;
+  const before = text.slice(0, text.indexOf(code));
+  if (!before.endsWith('*/\n')) return code;
+  return before.slice(before.lastIndexOf('\n', before.lastIndexOf('/**')) + 1) + code;
 }
 
 /**
