@@ -2,7 +2,13 @@
 import assert from 'node:assert/strict';
 import { posix } from 'node:path';
 import { test } from 'node:test';
-import { CHAPTERS, findMissingParts, LISTINGS, readBookFile, splitAtElisions } from '../support/book.ts';
+import {
+  CHAPTERS,
+  findMissingParts,
+  LISTINGS,
+  readBookFile,
+  splitAtElisions,
+} from '../support/book.ts';
 
 const TUTORIAL = 'src/docs/tutorial';
 const ROWS = [...readBookFile('README.adoc').matchAll(/^\| link:(\S+)\[([0-9]+)\. (.+?)\]/gm)];
@@ -29,7 +35,12 @@ test('each chapter before "Build it" ends with a link to the next one', () => {
 
 // The listing has no file name as its title, so that the front page opens without the code pane.
 test('the README shows the mixin stack of server.ts', () => {
-  const stack = LISTINGS.find(({ chapter, language }) => chapter === 'README.adoc' && language === 'ts');
+  const stack = LISTINGS.find(
+    ({ chapter, language }) => chapter === 'README.adoc' && language === 'ts',
+  );
   assert.match(stack?.text ?? '', /PlainReplica/);
-  assert.deepEqual(findMissingParts(readBookFile('server.ts'), splitAtElisions(stack?.text ?? '')), []);
+  assert.deepEqual(
+    findMissingParts(readBookFile('server.ts'), splitAtElisions(stack?.text ?? '')),
+    [],
+  );
 });
