@@ -80,7 +80,8 @@ export function parseChildCommandTask(
   if (onChange !== undefined) {
     if (isKey(onChange)) return { kind: 'on change', key: onChange, command: command ?? [] };
     throw new UsageError(
-      `--on-change needs a key of 1 to ${MAX_KEY_LENGTH} characters, not ${JSON.stringify(onChange)}`,
+      `--on-change needs a key of 1 to ${MAX_KEY_LENGTH} characters, ` +
+        `not ${JSON.stringify(onChange)}`,
     );
   }
   if (command === null || command.length === 0) throw new UsageError(HOLD_NEEDS_COMMAND);
