@@ -1,4 +1,4 @@
-/** The page template: the header, the sidebar, Previous and Next, the pane and the search dialog. */
+/** The page template: header, sidebar, Previous and Next, code pane and search dialog. */
 import { PLAYGROUND_PAGE, sitePathOf } from '../../../learn/playground/site-paths.ts';
 import { SOURCE_PAGE } from '../site-data.ts';
 import { attributes, escapeHtml, rootUrlOf } from './html.ts';
