@@ -44,7 +44,7 @@ export async function firstFailure(
   const { code } = transformSync(source, { loader: 'ts', format: 'cjs', logLevel: 'silent' });
   const server = new Function(`{${GLOBALS.join()}}`, `{ 'use strict'; ${code} }`) as Server;
   for (const stage of stages) {
-    for (const scenario of 'run' in stage ? [stage] : stage.generate(seed, () => true)) {
+    for (const scenario of stage.generate?.(seed, () => true) ?? [stage]) {
       const { mistake, transcript } = await runScenario(scenario, server);
       if (mistake === null) continue;
       const excerpt = excerptOf(transcript, mistake.evidence);
@@ -61,7 +61,6 @@ async function runScenario({ uids, run }: Scenario, server: Server): Promise<Ses
   try {
     await testbed.start();
     await run(new Peers(session));
-    await testbed.readPendingDatagrams();
   } catch (error) {
     if (!(error instanceof Mistake)) throw error;
     session.fail(error);
@@ -114,8 +113,6 @@ class MemoryTestbed implements Testbed {
   breakDisk(): void {
     this.#isDiskBroken = true;
   }
-
-  async readPendingDatagrams(): Promise<void> {}
 
   async wait({ isSatisfied, sendRequest, isOptional }: Wait): ReturnType<Testbed['wait']> {
     const endMs = this.#nowMs + (isOptional ? OPTIONAL_WAIT_MS : TIMEOUT_MS);

@@ -1,7 +1,7 @@
 /** The stages against real processes. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { STAGES } from '../../src/learn/conformance/stages.ts';
+import { STAGES, type Stage } from '../../src/learn/conformance/stages.ts';
 import { formatResult } from '../../src/programs/conform/report.ts';
 import { NO_COLOURS } from '../../src/trace/line.ts';
 import { LISTINGS } from '../support/book.ts';
@@ -30,7 +30,7 @@ async function assertPasses(words: readonly string[], numbers: readonly number[]
   }
 }
 
-const SCRIPTED_STAGES = STAGES.filter((stage) => 'run' in stage).map(({ number }) => number);
+const SCRIPTED_STAGES = STAGES.filter(({ generate }) => !generate).map(({ number }) => number);
 const LOAD = "state = JSON.parse(fs.readFileSync(stateFile, 'utf8'))";
 
 suite('The conformance test', { concurrency: 3 }, () => {
@@ -42,10 +42,10 @@ suite('The conformance test', { concurrency: 3 }, () => {
 
   test('passes server.ts in the first generated episode, and says that it tested less', async () => {
     const stage = STAGES.at(-1);
-    assert.ok(stage !== undefined && 'generate' in stage, 'the last stage is generated');
-    const generate: typeof stage.generate = (seed, startEpisode) => {
+    assert.ok(stage?.generate, 'the last stage is generated');
+    const generate: Stage['generate'] = (seed, startEpisode) => {
       let episodes = 0;
-      return stage.generate(seed, () => ++episodes === 1 && startEpisode()).slice(0, 1);
+      return stage.generate?.(seed, () => ++episodes === 1 && startEpisode()).slice(0, 1) ?? [];
     };
     const result = await runStageWith({ ...stage, generate }, realServer);
     const report = formatResult(result, NO_COLOURS, PROJECT).join('\n');

@@ -18,20 +18,18 @@ export interface Scenario {
   readonly run: (peers: Peers) => Promise<void>;
 }
 
-interface StageName {
+export interface Stage extends Scenario {
   /** The position among all stages, from 1. */
   readonly number: number;
   /** The part of a server that the stage tests. */
   readonly topic: string;
   readonly title: string;
+  /**
+   * Returns the scenarios of a generated stage. `run` is then only one of them, for the default
+   * seed.
+   */
+  readonly generate?: (seed: number, startEpisode: () => boolean) => readonly Scenario[];
 }
-
-/** A stage with several scenarios, which follow from a seed. */
-interface GeneratedStage extends StageName, Pick<Scenario, 'uids'> {
-  readonly generate: (seed: number, startEpisode: () => boolean) => readonly Scenario[];
-}
-
-export type Stage = (StageName & Scenario) | GeneratedStage;
 
 export const DEFAULT_SEED = 1;
 
@@ -79,6 +77,10 @@ export const STAGES: readonly Stage[] = [
     topic: 'everything',
     title: 'Survive generated schedules',
     uids: FIVE_SERVERS,
+    run: async (peers) => {
+      const scenarios = generateScenarios(FIVE_SERVERS, DEFAULT_SEED, () => true);
+      await scenarios.find(({ uids }) => uids.length === FIVE_SERVERS.length)?.run(peers);
+    },
     generate: (seed, startEpisode) => generateScenarios(FIVE_SERVERS, seed, startEpisode),
   },
 ];

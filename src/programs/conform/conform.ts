@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { extname, join, resolve } from 'node:path';
 import { EPISODE_COUNT } from '../../learn/conformance/generated/scenarios.ts';
-import { REQUIRED_STAGES, STAGES } from '../../learn/conformance/stages.ts';
+import { DEFAULT_SEED, REQUIRED_STAGES, STAGES } from '../../learn/conformance/stages.ts';
 import { formatEntry } from '../../learn/conformance/transcript.ts';
 import { createColourScheme } from '../../shell/output/colours.ts';
 import { runProgram } from '../../shell/program.ts';
@@ -55,7 +55,7 @@ await runProgram(async (args) => {
 
 /** Runs the stages until one fails, and prints their results. Returns true if all pass. */
 async function testServer(options: TestOptions): Promise<boolean> {
-  const { stages, serverArgv, seed, isJson } = options;
+  const { stages, serverArgv, seed = DEFAULT_SEED, isJson } = options;
   const results: StageResult[] = [];
   for (const stage of stages) {
     const result = await runStage(stage, stageOptionsFor(options));
@@ -77,7 +77,7 @@ async function testServer(options: TestOptions): Promise<boolean> {
 }
 
 function stageOptionsFor(options: TestOptions): StageOptions {
-  const { serverArgv, timeoutMs, failsFast, seed, isVerbose } = options;
+  const { serverArgv, timeoutMs, failsFast = false, seed = DEFAULT_SEED, isVerbose } = options;
   const printOutput = (text: string) => {
     for (const line of text.trimEnd().split(/\r?\n/)) console.error(`    | ${printable(line)}`);
   };

@@ -39,8 +39,8 @@ export interface TestOptions {
   readonly stages: readonly Stage[];
   readonly timeoutMs: number;
   /** Whether an idle server fails before the timeout. An explicit `--timeout` turns that off. */
-  readonly failsFast: boolean;
-  readonly seed: number;
+  readonly failsFast?: boolean;
+  readonly seed?: number;
   readonly isJson: boolean;
   readonly isVerbose: boolean;
 }

@@ -1,8 +1,8 @@
 /**
  * Tells a server that ignores a message from one that is slow. While a wait lasts, the tester sends
- * *pings*: requests that the server has answered before, one at a time.
+ * pings, one at a time.
  */
-import type { Wait } from '../../learn/conformance/session.ts';
+import type { Ping } from '../../learn/conformance/session.ts';
 
 export const PING_INTERVAL_MS = 200;
 /** A slower answer means that the server or the machine is busy, and ends the pings. */
@@ -15,13 +15,13 @@ const PING_FOR_TIMER_MS = 2_000;
 export class Pinger {
   /** Whether the server has answered all pings promptly, and no more are needed. */
   isServerIdle = false;
-  readonly #ping: Wait['ping'];
+  readonly #ping: Ping;
   readonly #isImmediate: boolean;
   #pingsLeft: number;
   #nextPingAtMs: number;
   #pending: { readonly sentAtMs: number; readonly isAnswered: () => boolean } | null = null;
 
-  constructor(ping: Wait['ping'], isImmediate: boolean) {
+  constructor(ping: Ping, isImmediate: boolean) {
     this.#ping = ping;
     this.#isImmediate = isImmediate;
     this.#pingsLeft = isImmediate ? PINGS_FOR_IMMEDIATE : 1;

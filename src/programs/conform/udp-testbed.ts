@@ -8,7 +8,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as nextImmediate } from 'node:timers/promises';
 import type { Uid } from '../../composable-paxos.ts';
-import { MAX_DATAGRAMS, type Testbed, type Wait } from '../../learn/conformance/session.ts';
+import {
+  MAX_DATAGRAMS,
+  type Ping,
+  type Testbed,
+  type Wait,
+} from '../../learn/conformance/session.ts';
 import { CLIENT, TESTED_UID } from '../../learn/conformance/transcript.ts';
 import { openSocket } from '../../shell/net/udp-socket.ts';
 import { freePort, LOOPBACK } from '../common/free-port.ts';
@@ -173,7 +178,7 @@ export class UdpTestbed implements Testbed {
     const { timeoutMs, failsFast, onSlowWait } = this.#options;
     const requiredMs = timeoutMs * (isStarting ? START_TIMEOUT_FACTOR : 1);
     const limitMs = wait.isOptional ? OPTIONAL_WAIT_MS : requiredMs;
-    const pinger = new Pinger(() => this.#ping(wait), wait.isImmediate);
+    const pinger = new Pinger(() => this.#ping(wait), wait.isImmediate === true);
     const startMs = performance.now();
     let [resendAtMs, hasNotified] = [0, false];
     let datagramCount = this.#datagramCount;
@@ -208,10 +213,10 @@ export class UdpTestbed implements Testbed {
   }
 
   /** In the first stage, a server may answer nothing yet. Then it shows life by printing. */
-  #ping(wait: Wait): ReturnType<Wait['ping']> {
+  #ping(wait: Wait): ReturnType<Ping> {
     // A server that waits for a busy disk is not idle, so the ping waits for the disk too.
     writeFileSync(join(this.#directory, 'ping'), 'ping', { flush: true });
-    const isAnswered = wait.ping();
+    const isAnswered = wait.ping?.() ?? null;
     if (isAnswered !== null || !this.#isFirstStage) return isAnswered;
     const printCount = this.#server?.printCount;
     wait.sendRequest();

@@ -33,10 +33,10 @@ export class Contest {
   async run(value: string): Promise<void> {
     const [cluster, random] = [this.#cluster, this.#random];
     const minNumber = random.chance(0.4) ? random.pick(THRESHOLDS) : 0;
-    await this.#runRivals(random.pick([1, 2, 2, 3, 3, 4]), minNumber);
-    // One more rival's accept may reach the server only after its prepare. Then the peers that
+    // The last rival's accept may reach the server only after its prepare. Then the peers that
     // answer should not know of that rival, so that all depends on the server's own acceptor.
-    const hasLateAccept = random.chance(0.2);
+    const hasLateAccept = random.chance(0.15);
+    await this.#runRivals(random.pick(hasLateAccept ? [0, 0, 1] : [1, 2, 2, 3, 3, 4]), minNumber);
     if (hasLateAccept) await this.#runRival(minNumber, { isAcceptLate: true });
     this.#answerServer(hasLateAccept ? -1 : 0.7);
     await cluster.sendValue(value);

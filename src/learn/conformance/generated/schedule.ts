@@ -86,7 +86,7 @@ export class Schedule {
       else if (CYCLE_START[position] === 'absence') await this.#runAbsence();
       else await this.#runContest(hasRetry);
     }
-    await this.#calmDown();
+    await this.#startAfresh();
     if (finale === 'starvation') await this.#starve();
     if (finale === 'blackout') await this.#blackOut();
     await this.#calmDown();
