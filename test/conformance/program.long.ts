@@ -48,7 +48,7 @@ suite('When npm run conform tests a misbehaving program,', { concurrency: 3 }, (
     assert.equal(code, 1);
     assert.match(
       stdout,
-      /C has sent nothing in the 4 s since its start.*\n {2}Expected: a promise/,
+      /C has sent nothing in the \d+ s since its start.*\n {2}Expected: a promise/,
     );
   });
 
@@ -56,7 +56,13 @@ suite('When npm run conform tests a misbehaving program,', { concurrency: 3 }, (
     const { code, stdout } = await run(CONFORM, '--timeout', '1', ...starterThat(t, ''));
     assert.equal(code, 1);
     // On a slow machine, the timeout for the start may expire first.
-    assert.match(stdout, /within 1 s[\s\S]* raise --timeout\.|has sent nothing/);
+    assert.match(stdout, /within \d+ s[\s\S]* --timeout\.|has sent nothing/);
+  });
+
+  test('a server that answers its first prepare with a nack is told that it remembers', async (t) => {
+    const edit: Edit = ['promisedId: null as Id | null', "promisedId: { number: 50, uid: 'A' }"];
+    const words = buildServer(temporaryDirectory(t), ONE_FILE_SERVER, edit);
+    assert.match((await run(CONFORM, ...PATIENT, ...words)).stdout, /remembers an earlier stage/);
   });
 
   test('a server that floods its peers fails the test stage', async (t) => {

@@ -52,8 +52,14 @@ function findStaleCatchUp(
 ): EntryOf<'catchup'> | undefined {
   const [forgotten] = sentByServer(evidence, 'promise', 'accepted');
   if (forgotten === undefined) return undefined;
-  const { instanceNumber, type } = forgotten.message;
-  const since = transcript.slice(transcript.indexOf(forgotten));
+  const { instanceNumber, type, proposalId } = forgotten.message;
+  // The tester may have read this copy of the reply late, so the search starts at the first one.
+  const firstCopy = sentByServer(inInstance(transcript, instanceNumber), type).find(
+    ({ message }) => {
+      return compareProposalIds(message.proposalId, proposalId) === 0;
+    },
+  );
+  const since = transcript.slice(transcript.indexOf(firstCopy ?? forgotten));
   const hasLostVote =
     type === 'accepted' &&
     offence.type === 'promise' &&

@@ -34,6 +34,14 @@ export interface Proposal {
   readonly link: Link;
 }
 
+/** A run of a new server process with an empty state directory. */
+export interface Scenario {
+  /** The servers of the cluster, including the one under test. */
+  readonly uids: readonly Uid[];
+  /** Rejects with a `Mistake` if the server fails. */
+  readonly run: (peers: Peers) => Promise<void>;
+}
+
 export class Peers {
   readonly session: Session;
   /** The instance that the peers have open. Their messages belong to it by default. */

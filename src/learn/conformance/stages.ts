@@ -4,19 +4,11 @@
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { generateScenarios } from './generated/scenarios.ts';
-import type { Peers } from './peers.ts';
+import type { Scenario } from './peers.ts';
 import * as acceptor from './stages/acceptor.ts';
 import * as catchUp from './stages/catch-up.ts';
 import * as learner from './stages/learner.ts';
 import * as proposer from './stages/proposer.ts';
-
-/** A run of a new server process with an empty state directory. */
-export interface Scenario {
-  /** The servers of the cluster, including the one under test. */
-  readonly uids: readonly Uid[];
-  /** Rejects with a `Mistake` if the server fails. */
-  readonly run: (peers: Peers) => Promise<void>;
-}
 
 export interface Stage extends Scenario {
   /** The position among all stages, from 1. */

@@ -13,6 +13,7 @@ import {
   type Ping,
   type Testbed,
   type Wait,
+  type WaitFailure,
 } from '../../learn/conformance/session.ts';
 import { CLIENT, TESTED_UID } from '../../learn/conformance/transcript.ts';
 import { openSocket } from '../../shell/net/udp-socket.ts';
@@ -50,8 +51,6 @@ export interface TestbedOptions {
 }
 
 const STILL_ANSWERS = `${TESTED_UID} is running and reacts to other messages.`;
-
-type Failure = NonNullable<Awaited<ReturnType<Testbed['wait']>>>;
 
 export class UdpTestbed implements Testbed {
   /** Receives each datagram that arrives at the port of a peer. */
@@ -154,8 +153,8 @@ export class UdpTestbed implements Testbed {
   }
 
   /**
-   * Sends a request repeatedly until `isSatisfied` holds, and then returns null. If the server
-   * exits or the time runs out first, returns the reason and whether the server is still running.
+   * Sends a request repeatedly until `isSatisfied` holds. Fails if the server exits, is idle, or
+   * runs out of time.
    */
   async wait(wait: Wait): ReturnType<Testbed['wait']> {
     const failure = (await this.#waitWhile(wait, true)) ?? (await this.#waitWhile(wait, false));
@@ -174,7 +173,7 @@ export class UdpTestbed implements Testbed {
   }
 
   /** Runs one phase of a wait: until the server's first datagram if `isStarting`, or else after it. */
-  async #waitWhile(wait: Wait, isStarting: boolean): Promise<Failure | null> {
+  async #waitWhile(wait: Wait, isStarting: boolean): Promise<WaitFailure | null> {
     const { timeoutMs, failsFast, onSlowWait } = this.#options;
     const requiredMs = timeoutMs * (isStarting ? START_TIMEOUT_FACTOR : 1);
     const limitMs = wait.isOptional ? OPTIONAL_WAIT_MS : requiredMs;
@@ -194,7 +193,7 @@ export class UdpTestbed implements Testbed {
       if (!wait.isOptional && !isStarting) pinger.update(waitedMs);
       const isIgnored = pinger.isServerIdle && wait.isImmediate;
       if (waitedMs >= limitMs || (isIgnored && failsFast)) {
-        return { why: this.#describeSilence(wait, pinger, isStarting, limitMs), isRunning: true };
+        return { ...this.#explainSilence(wait, pinger, isStarting, waitedMs), isRunning: true };
       }
       const diagnosis = pinger.isServerIdle ? STILL_ANSWERS : (addressHint ?? '');
       if (!hasNotified && (waitedMs >= SLOW_WAIT_MS || diagnosis !== '')) {
@@ -223,28 +222,31 @@ export class UdpTestbed implements Testbed {
     return () => this.#server?.printCount !== printCount;
   }
 
-  #describeSilence(
+  #explainSilence(
     wait: Wait,
     { isServerIdle }: Pinger,
     isStarting: boolean,
-    limitMs: number,
-  ): string {
-    const seconds = limitMs / 1_000;
-    if (isServerIdle) {
-      const cause = wait.isImmediate
-        ? 'This part is probably not written yet.'
-        : `It did not send the expected one within ${seconds} s: is this part, or its timer, written yet?`;
-      return `${STILL_ANSWERS} ${cause}\n(If ${TESTED_UID} is meant to wait, set a longer --timeout.)`;
-    }
+    waitedMs: number,
+  ): Omit<WaitFailure, 'isRunning'> {
+    const seconds = Math.floor(waitedMs / 1_000);
     if (isStarting) {
-      const advice =
-        this.#describeWrongAddress() || 'Does it listen on its address in the cluster file?';
-      return `${TESTED_UID} has sent nothing in the ${seconds} s since its start. ${advice}`;
+      return {
+        why: `${TESTED_UID} has sent nothing in the ${seconds} s since its start.`,
+        advice:
+          this.#describeWrongAddress() ||
+          'Does it listen on its address in the cluster file, and answer from there?',
+      };
     }
-    return (
-      `${TESTED_UID} did not send the expected message within ${seconds} s, and does not answer others promptly.\n` +
-      'Is this part written? Is the server stuck? If it is only slow, raise --timeout.'
-    );
+    const why = `${TESTED_UID} did not send the expected message within ${seconds} s.`;
+    if (!isServerIdle) {
+      return {
+        why,
+        advice: 'Is this part written? Is the server stuck? If it is only slow, raise --timeout.',
+      };
+    }
+    const part = wait.isImmediate ? 'This part' : 'This part, or its timer,';
+    const advice = `${part} is probably not written yet. (If ${TESTED_UID} waits on purpose, set --timeout.)`;
+    return { why: `${why} It is running, and reacts to other messages.`, advice };
   }
 
   /** Says where the server listens, if that is only on other addresses; otherwise returns ''. */

@@ -1,6 +1,6 @@
 /** The schedules of the generated stage. */
 import type { Uid } from '../../../composable-paxos.ts';
-import type { Scenario } from '../stages.ts';
+import type { Scenario } from '../peers.ts';
 import { Crashes } from './crashes.ts';
 import { episodeCountOf, Schedule } from './schedule.ts';
 
