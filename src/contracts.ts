@@ -57,9 +57,10 @@ export declare class Resolution extends ReplicatedValue {
   protected get roundTripMs(): number;
 }
 
-/** Why a server refuses a client's request, and the master, if it knows one. */
+/** Why a server refuses a client's request. */
 export interface Refusal {
   readonly why: string;
+  /** The server at which the client should retry; null if there is none. */
   readonly master: Uid | null;
   /** True if a retry is pointless, whether later or at another server. */
   readonly isFinal?: boolean;

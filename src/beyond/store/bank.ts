@@ -34,9 +34,7 @@ export class Bank implements StateMachine {
   readonly #digest = new IncrementalDigest();
   #total = 0;
 
-  /** Validates a command. Returns an error message, or null if the command is valid. */
   validateCommand(line: string): string | null {
-    // A match has the line's `words`, or in `why` the reason why the line fits no syntax.
     const match = matchSyntax(line, COMMANDS);
     if ('why' in match) return match.why;
     const [verb, ...args] = match.words;
@@ -48,13 +46,11 @@ export class Bank implements StateMachine {
     return amount === null || amount < 1 ? INVALID_AMOUNT_MESSAGE : null;
   }
 
-  /** Validates a query. Returns an error message, or null if the query is valid. */
   validateQuery(line: string): string | null {
     const match = matchSyntax(line, QUERIES);
     return 'why' in match ? match.why : null;
   }
 
-  /** Executes a command. Returns the answer for the client, which may be an error message. */
   apply(line: string): string {
     const error = this.validateCommand(line);
     const match = matchSyntax(line, COMMANDS);
@@ -87,7 +83,6 @@ export class Bank implements StateMachine {
     return [...this.#balances];
   }
 
-  /** Adds one of the entries that `snapshot` returned. Throws if it is invalid. */
   restore(snapshotEntry: unknown): void {
     if (!isBalance(snapshotEntry))
       throw new Error(
@@ -101,12 +96,10 @@ export class Bank implements StateMachine {
     this.#set(account, balance);
   }
 
-  /** The size of the bank, as text for a status report. */
   get size(): string {
     return `${this.#balances.size} accounts`;
   }
 
-  /** A hash of all balances, by which servers compare their states. */
   get digest(): string {
     return this.#digest.toString();
   }

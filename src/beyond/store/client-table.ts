@@ -9,9 +9,8 @@
  * The table's size is bounded. It holds at most `MAX_CLIENT_TABLE_SIZE` clients, and an answer has
  * at most `MAX_ANSWER_LENGTH` characters, so all answers together take at most four million bytes.
  * `chain.ts` explains which client is evicted when a new one arrives, and why eviction cannot make
- * a request take effect twice. A leaderless (EPaxos) server evicts clients only at a *barrier*, a
- * command that is ordered against all others (see `leaderless/reads.ts`). So its table can exceed
- * the limit until the next barrier.
+ * a request take effect twice. A leaderless server evicts clients only at a barrier (see
+ * `leaderless/reads.ts`). So its table can exceed the limit until the next barrier.
  */
 import {
   parseRequestId,
@@ -33,7 +32,7 @@ interface ClientEntry {
   readonly answer: string;
 }
 
-/** A table entry as a *piece*: one of the JSON values that make up a snapshot. */
+/** A table entry in a snapshot. */
 type ClientEntryPiece = readonly [
   client: string,
   requestNumber: number,
@@ -43,7 +42,7 @@ type ClientEntryPiece = readonly [
 
 /**
  * The latest request of each client, and its answer. The table is replicated state: servers that
- * have applied the same log entries have identical tables.
+ * have applied the same links have identical tables.
  */
 export class ClientTable {
   readonly #maxClients: number;
@@ -78,9 +77,9 @@ export class ClientTable {
     // The answer may be a substring of a long command. A copy does not keep that command in memory.
     this.#put(client, { number, instanceNumber, answer: detachString(answer) });
     if (this.#entries.size <= this.#maxClients) return;
-    for (const [oldest, { instanceNumber: evictedInstance }] of this.#entries) {
+    for (const [oldest, entry] of this.#entries) {
       this.#remove(oldest);
-      return this.#setEvictedUpTo(evictedInstance);
+      return this.#setEvictedUpTo(entry.instanceNumber);
     }
   }
 

@@ -1,12 +1,12 @@
 /**
  * "Did you mean" suggestions for invalid commands and queries, based on common typing mistakes.
  *
- * A *command* changes the key-value store, and a *query* only reads it. The command-line client
- * sends a query with `--read`, and waits for a command's result with `--wait`.
+ * The command-line client sends a query with `--read`, and waits for a command's result with
+ * `--wait`.
  *
  * A correction is only shown, never executed. Corrections are computed only when a server validates
- * a client's input. They are never added to the state machine's answers (results), because those
- * are replicated and must not differ between releases.
+ * a client's input. They are never added to the state machine's answers, because those are
+ * replicated and must not differ between releases.
  */
 import { COMMANDS, validateCommand } from './commands.ts';
 import { QUERIES, validateQuery } from './queries.ts';
@@ -34,10 +34,7 @@ const TRAILING_CONDITION = new RegExp(String.raw`\sif(?:\s+${VERSIONS}?$|$|-toke
 const BEFORE_LAST_ARGUMENT = /^(?:set\s+(?:"[^"]*"|\S+)|get|entry|keys|delete)\s+/;
 /** Matches text in single or typographic quotes, and captures the text. */
 const WRONGLY_QUOTED = /(?<=\s)['‘“„]([^'‘’“”„]*)['’”“](?=\s|$)/g;
-/**
- * The verbs that a part of a transaction (`all …`) can begin with. `check` tests a key's version,
- * and `held` tests a lock.
- */
+/** The verbs that a part of a transaction can begin with. */
 const PART_VERBS = ['set', 'delete', 'check', 'held'];
 
 /** Each correction continues from the result of the previous ones. */
@@ -76,7 +73,6 @@ export function explainQuery(line: string, parserMessage: string): string {
   const verb = parseVerb(line);
   const command = findCorrection(line, validateCommand)?.line;
   const spec = Object.hasOwn(COMMANDS, verb) ? COMMANDS[verb] : undefined;
-  // An internal command is one that only servers send, so it is never suggested.
   const { form, isOfServers } = spec ?? {};
   // `lock` is both a command and a query.
   const isCommand = command !== undefined || !Object.hasOwn(QUERIES, verb);

@@ -1,6 +1,5 @@
 /**
- * The schemas of the trace events of the key-value store and of reconfiguration. Each schema maps
- * the fields of an event to their validators: see `../../wire/replica-events.ts`. The names of
+ * The schemas of the trace events of the key-value store and of reconfiguration. The names of
  * events, fields and tags are part of the trace format, and cannot change.
  */
 
@@ -14,9 +13,9 @@ const isDigest = isStringMatching(/^[0-9a-f]+$/);
 
 export const STORE_EVENT_SCHEMAS = {
   /**
-   * The server has applied the command, or batch of commands, chosen in this Paxos instance. For
-   * each command in order, `answers` has its result, and `requests` has its request id, or null if
-   * its client does not wait for the result. `digest` is the hash of the resulting state.
+   * The server has applied the command, or batch of commands, chosen in this instance. For each
+   * command in order, `answers` has its result, and `requests` has its request id, or null if its
+   * client does not wait for the result. `digest` is the hash of the resulting state.
    */
   apply: {
     ...instanceNumberField,

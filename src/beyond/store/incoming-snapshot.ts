@@ -24,8 +24,8 @@ export class IncomingSnapshot<State extends StateBuilder = StateBuilder> {
   /** The server that sends the snapshot. */
   readonly from: Uid;
   /**
-   * In Multi-Paxos, the snapshot is the state after all log entries before this instance. In
-   * EPaxos, this is the instance of the barrier at which the snapshot was taken.
+   * In Multi-Paxos, the snapshot is the state after all links before this instance. In leaderless
+   * mode, this is the instance of the barrier at which the snapshot was taken.
    */
   readonly instanceNumber: number;
   /** The new state that the parts are parsed into. */
@@ -43,10 +43,7 @@ export class IncomingSnapshot<State extends StateBuilder = StateBuilder> {
   /** The number of parts that `takePrefixToSave` has handed to the caller to save to disk. */
   #savedParts = 0;
 
-  /**
-   * Takes the part length and the total from `first`. The caller must still call `add(first)`.
-   * `knownServers` are the server names that a valid snapshot may contain.
-   */
+  /** Takes the part length and the total from `first`. The caller must still call `add(first)`. */
   constructor(from: Uid, first: SnapshotChunk, state: State, knownServers: KnownServers) {
     this.from = from;
     this.instanceNumber = first.instanceNumber;
@@ -77,8 +74,8 @@ export class IncomingSnapshot<State extends StateBuilder = StateBuilder> {
 
   /**
    * Adds a part for which `isExpected` is true, and parses up to the first missing part. Returns
-   * the snapshot's header (its instance number, chain state and digest) once all parts are parsed,
-   * and null before. Throws if the snapshot is invalid.
+   * the snapshot's header once all parts are parsed, and null before. Throws if the snapshot is
+   * invalid.
    */
   add({ offset, text }: SnapshotChunk): SnapshotHeader | null {
     this.#outOfOrder.set(offset, text);

@@ -1,15 +1,10 @@
 /**
- * Writes a checkpoint: the full state at the start of a journal (write-ahead log), split into short
- * lines.
+ * Writes a checkpoint: the full state at the start of a journal, split into short lines.
  *
  * A large state in one line would block the server while it is encoded, and could exceed V8's
- * maximum string length. So the first line holds the state with its large lists and *records*
- * (plain JSON objects) emptied, and the following lines fill them in. These lines have the same
- * format as the *changes* that later saves append to the journal.
- *
- * A change uses `add` to append to a list, `set` to assign fields, and `in` to descend into a
- * field. Every line of a checkpoint but the last has the flag `isPart`, which means that more lines
- * follow.
+ * maximum string length. So the first line holds the state with its large lists and records
+ * emptied, and the following lines fill them in. These lines have the same format as the changes
+ * that later saves append to the journal.
  */
 import { isRecord } from '../../checks/shapes.ts';
 

@@ -1,5 +1,5 @@
 /**
- * The line format of the journal (the write-ahead log), and the detection of damaged lines.
+ * The line format of the journal, and the detection of damaged lines.
  *
  * A journal begins with a *checkpoint*: the whole state, in one or more lines. Each further line
  * holds the changes of one save. The file may end in zero bytes, which are preallocated space.

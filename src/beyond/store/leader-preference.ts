@@ -43,7 +43,6 @@ export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: 
       if (isCaughtUp) this.#handOver();
     }
 
-    /** Called when the log has grown. `link` is the new entry, or null after a catch-up. */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       const holder = this.chain.lease?.holder ?? null;
@@ -51,14 +50,11 @@ export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: 
       this.#isLeaseFree = holder === null;
     }
 
-    /**
-     * Called when the server may have something to propose. Runs for master if this server is
-     * preferred and the lease has just been given up.
-     */
+    /** Runs for master if this server is preferred and the lease has just been given up. */
     protected override pursue(): void {
       const shouldRunForMaster = this.#isLeaseFree && this.preferredMaster === this.uid;
       this.#isLeaseFree = false;
-      if (shouldRunForMaster) this.stand(); // stands for election
+      if (shouldRunForMaster) this.stand();
       super.pursue();
     }
 

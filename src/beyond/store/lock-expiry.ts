@@ -2,11 +2,11 @@
  * `LockExpiry`: releases a lock whose holder has not renewed it in time.
  *
  * All servers must release the lock at the same position in the chain, but their clocks differ. So
- * a lock expires through a link (a log entry), `expire NAME SINCE`, and clocks only decide when to
- * *propose* that link. Each server times each lock on its own monotonic clock, starting when it
- * applies the command that acquired or renewed the lock. When the time is up, the master proposes
- * the link. In a cluster that elects no master, any server may propose it. Each server adds a
- * random delay, so that usually only one proposes.
+ * a lock expires through a link, `expire NAME SINCE`, and clocks only decide when to *propose* that
+ * link. Each server times each lock on its own monotonic clock, starting when it applies the
+ * command that acquired or renewed the lock. When the time is up, the master proposes the link. In
+ * a cluster that elects no master, any server may propose it. Each server adds a random delay, so
+ * that usually only one proposes.
  *
  * This gives two guarantees:
  *
@@ -38,10 +38,7 @@ const RETRY_MS = 1_000;
 /** The minimum timer delay. A timer may fire slightly early, which must not cause a busy loop. */
 const MIN_DELAY_MS = 1;
 
-/**
- * The deadline of a lock, on this server's clock. The inherited field `name` is the lock's name,
- * and `since` is the instance in which the lock was acquired or last renewed.
- */
+/** The deadline of a lock, on this server's clock. */
 interface Deadline extends Expiry {
   readonly atMs: number;
 }
@@ -49,7 +46,7 @@ interface Deadline extends Expiry {
 /** Proposes `expire` commands for expired locks. `Base` must include `Store`. */
 export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
   return class LockExpiry extends Base {
-    /** The locks for which the deadlines were last computed: an immutable map, null if empty. */
+    /** The locks for which the deadlines were last computed. */
     #lastSeenLocks: Tree<Lock> = null;
     /** The deadline of each lock, by name. */
     #deadlines = new Map<string, Deadline>();
@@ -70,10 +67,7 @@ export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
       if (this.isRunning) this.#updateDeadlines();
     }
 
-    /**
-     * Called when the chain has advanced. If `link` is null, a snapshot was installed, which may
-     * have replaced the locks.
-     */
+    /** An installed snapshot may have replaced the locks. */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       if (link === null) this.#updateDeadlines();
@@ -121,7 +115,6 @@ export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
 
     /** Queues the `expire` command, unless it is already queued or this server may not propose. */
     protected proposeExpiry(expiry: Expiry): void {
-      // A link holds its command in the field `update`.
       const update = formatExpireCommand(expiry);
       const isWaiting = this.queuedLinks.some((link) => 'update' in link && link.update === update);
       if (isWaiting || this.reasonToRefuse() !== null) return;

@@ -3,14 +3,14 @@
  *
  * A client may crash while it holds a lock, so a lock is a *lease*: it is granted for a limited
  * time, and the holder renews it. The state machine cannot read a clock, because all servers must
- * reach the same state and their clocks differ. So expiry is a command in the replicated log like
- * any other. `lock-expiry.ts` proposes that command.
+ * reach the same state and their clocks differ. So expiry is a command in the chain like any other.
+ * `lock-expiry.ts` proposes that command.
  *
  * A holder that was paused for a minute does not know that its lease has expired, and carries on.
- * So each lock has a *fencing token*: the number of the Paxos instance in which it was acquired,
- * which increases from holder to holder. The holder sends the token with every request, and the
- * receiver rejects a token older than one it has seen. In this store, `set KEY VALUE if-token NAME
- * TOKEN` makes that check. Without tokens, a lock is only advisory.
+ * So each lock has a *fencing token*: the number of the instance in which it was acquired, which
+ * increases from holder to holder. The holder sends the token with every request, and the receiver
+ * rejects a token older than one it has seen. In this store, `set KEY VALUE if-token NAME TOKEN`
+ * makes that check. Without tokens, a lock is only advisory.
  */
 import { detachString } from './memory.ts';
 import { formatResult, parseResult } from './results.ts';
@@ -69,12 +69,11 @@ export class Locks {
     const lock = getValue(this.#held, name);
     if (lock !== undefined && lock.owner !== owner) return heldBy(lock);
     if (lock === undefined && sizeOf(this.#held) >= MAX_LOCKS) {
-      return formatResult('manyLocks', { count: MAX_LOCKS }); // too many locks are held
+      return formatResult('manyLocks', { count: MAX_LOCKS });
     }
     const token = lock?.token ?? instanceNumber;
     // `owner` is a substring of the command. A copy does not keep the whole command in memory.
     const ownerCopy = detachString(owner);
-    // `since` is the instance of the latest acquisition or renewal, and `forMs` the duration.
     this.#replace(name, { owner: ownerCopy, token, since: instanceNumber, forMs: durationMs });
     return formatResult('token', { token });
   }
@@ -107,12 +106,12 @@ export class Locks {
 
   /**
    * Checks the precondition of `expire`. Returns null if the lock was last acquired or renewed in
-   * the given instance, and otherwise the failure result.
+   * instance `since`, and otherwise the failure result.
    */
-  checkCanExpire(name: string, renewedInInstance: number): string | null {
+  checkCanExpire(name: string, since: number): string | null {
     const lock = getValue(this.#held, name);
     if (lock === undefined) return NOT_HELD;
-    return lock.since === renewedInInstance ? null : formatResult('renewed');
+    return lock.since === since ? null : formatResult('renewed');
   }
 
   /** Answers the `lock` query: returns a description of the holder, or null if there is none. */
@@ -123,10 +122,7 @@ export class Locks {
     return formatResult('heldFor', { owner, token, ms: forMs, since: lock.since });
   }
 
-  /**
-   * Returns the current locks for a snapshot, as one JSON value (a *piece*) per lock. Later changes
-   * do not affect the result.
-   */
+  /** Returns one piece for each lock. Later changes do not affect the result. */
   snapshot(): Iterable<LockPiece> {
     return toPieces(this.#held);
   }
@@ -206,7 +202,6 @@ export function parseLockToken(answer: string): number | null {
 /** Parses the holder from the answer to a command or query; null if it names none. */
 export function parseLockHolder(answer: string): Pick<Lock, 'owner' | 'token'> | null {
   const { code, data = {} } = parseResult(answer) ?? {};
-  // `held` answers a command that failed, and `heldFor` answers the `lock` query.
   if (code !== 'held' && code !== 'heldFor') return null;
   return { owner: data.owner ?? '', token: Number(data.token) };
 }
@@ -234,9 +229,9 @@ export function formatExpireCommand({ name, since }: Expiry): string {
 /** Parses an `expire` command. Returns null for any other line. */
 export function parseExpireCommand(line: string): Expiry | null {
   if (!line.startsWith('expire ')) return null;
-  const [, name = '', renewedInInstance = '', ...extra] = splitWords(line) ?? [];
-  if (extra.length > 0 || !isLockName(name) || !isToken(renewedInInstance)) return null;
-  return { name, since: Number(renewedInInstance) };
+  const [, name = '', since = '', ...extra] = splitWords(line) ?? [];
+  if (extra.length > 0 || !isLockName(name) || !isToken(since)) return null;
+  return { name, since: Number(since) };
 }
 
 function heldBy({ owner, token }: Lock): string {

@@ -1,9 +1,9 @@
 /**
  * `LogReceiver`: catches up a lagging server by log replication or snapshot transfer.
  *
- * A peer sends the links (log entries) that the server has missed, and the server applies them one
- * by one. Several datagrams of links are in flight at a time. They may arrive in any order, but the
- * links are applied in instance order. When all have arrived, the server asks for more.
+ * A peer sends the links that the server has missed, and the server applies them one by one.
+ * Several datagrams of links are in flight at a time. They may arrive in any order, but the links
+ * are applied in instance order. When all have arrived, the server asks for more.
  *
  * If the peer no longer has the links, the server downloads a snapshot instead, with a sliding
  * window: it requests several chunks at once, and more as they arrive. It retransmits unanswered
@@ -13,9 +13,6 @@
  * A server without a state machine catches up with a `catchup` message: it copies a peer's latest
  * value and skips the links in between. A key-value store must apply every link, so it ignores that
  * message.
- *
- * `ignore(reason)` traces why a message had no effect. The server prints the reason in its
- * terminal, in the first person.
  */
 
 import type { ChainState, Link } from '../../chain.ts';
@@ -89,13 +86,10 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       super.stop();
     }
 
-    /**
-     * Called when the state is saved, to get the data to keep on disk. Adds the downloaded prefix
-     * of a snapshot, in the stored field `read`.
-     */
+    /** Adds the downloaded prefix of a snapshot. */
     protected override get kept(): LogOnDisk {
-      const partialDownload = this.#download.prefixToSave;
-      return partialDownload === null ? super.kept : { ...super.kept, read: partialDownload };
+      const read = this.#download.prefixToSave;
+      return read === null ? super.kept : { ...super.kept, read };
     }
 
     protected override save(): void {
@@ -116,7 +110,6 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       }
     }
 
-    /** Called when the chain has advanced by `link`, or by several skipped instances (null). */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       const { instanceNumber = 0 } = this.#download.incoming ?? {};
@@ -127,7 +120,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     // Links.
 
     #receiveLinks(from: Uid, message: LinksMessage): void {
-      if (this.isImplausible(message)) return; // its instance is too far ahead to be trusted
+      if (this.isImplausible(message)) return;
       if (!this.#hasNewLinks(message)) return this.ignore('I have reached that instance already');
       const { instanceNumber, first, links, until = first + links.length } = message;
       this.#progress = {
@@ -187,8 +180,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       if (outcome.wrong !== undefined) return this.#rejectSnapshot(from, outcome.wrong);
       if (outcome.head !== undefined) return this.#install(incoming, outcome.head.chain);
       // Save whenever enough new text has arrived, which keeps each save short.
-      const minUnsavedCharacters = this.charactersPerStep;
-      if (this.#download.markForSaveIfDue(minUnsavedCharacters)) this.save();
+      if (this.#download.markForSaveIfDue(this.charactersPerStep)) this.save();
       this.#requestChunks(incoming);
     }
 
@@ -202,13 +194,14 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       const isSameSnapshot = current?.from === from && current.instanceNumber === instanceNumber;
       if (isSameSnapshot || (current !== null && current.from !== from) || text.length > total)
         return;
-      // The chunks fill a new, empty state. `knownServers` are the valid server names.
       this.#download.begin(from, chunk, this.createStateBuilder(), this.knownServers);
       const senderInstance = Math.max(this.#progress.senderInstance, instanceNumber);
-      const { highestReportedInstance: previousHighest } = this.#progress;
-      const highestReportedInstance = Math.max(previousHighest, instanceNumber);
+      const highestReportedInstance = Math.max(
+        this.#progress.highestReportedInstance,
+        instanceNumber,
+      );
       this.#progress = { ...this.#progress, senderInstance, highestReportedInstance };
-      this.traceSnapshot('reading', instanceNumber, from, null); // the download has begun
+      this.traceSnapshot('reading', instanceNumber, from, null);
     }
 
     /** Requests as many chunks as may be in flight, and repeats requests without an answer. */
@@ -218,7 +211,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
         return {
           type: 'snapshot_request',
           instanceNumber: this.instanceNumber,
-          of: incoming.instanceNumber, // the instance at which the snapshot was taken
+          of: incoming.instanceNumber,
           offset,
         };
       };
@@ -231,11 +224,9 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     #install(incoming: IncomingSnapshot, chain: ChainState): void {
       const { from, instanceNumber, state } = incoming;
       // If the beginning of the snapshot is on disk, save the rest too, however short it is.
-      const minUnsavedCharacters = 0;
-      if (incoming.isPartlySaved && this.#download.markForSaveIfDue(minUnsavedCharacters))
-        this.save();
-      // Reuse the object that was saved. The journal (write-ahead log) detects changes by object
-      // identity, so it will not write the text again.
+      if (incoming.isPartlySaved && this.#download.markForSaveIfDue(0)) this.save();
+      // Reuse the object that was saved. The journal detects changes by object identity, so it will
+      // not write the text again.
       const snapshot = this.#download.prefixToSave ?? incoming.parsedPrefix;
       this.#download.discard();
       this.install(snapshot, state, chain);
@@ -254,7 +245,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
         if (this.isLaterInstance(this.#progress.highestReportedInstance))
           this.#requestLinks(this.#peerAfter(from));
       });
-      this.#resumeProposals();
+      this.pursue(); // proposals were held back during the catch-up
     }
 
     // Asking for more.
@@ -313,13 +304,8 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
           this.#download.discard(); // the sender may be down: start over with the next peer
           this.#requestLinks(this.#peerAfter(peer));
         }
-        this.#resumeProposals();
+        this.pursue(); // proposals were held back during the catch-up
       });
-    }
-
-    /** Resumes the proposals that were held back during the catch-up. */
-    #resumeProposals(): void {
-      this.pursue();
     }
 
     #peerAfter(peer: Uid): Uid {

@@ -1,14 +1,12 @@
 /**
- * `Log`: the replicated log, with snapshots and log compaction. Each Paxos instance chooses one log
- * entry, called a *link*.
+ * `Log`: keeps the chosen links, with snapshots and log compaction.
  *
  * Without a state machine only the latest value matters, so a lagging server may skip to the
  * current instance. A state machine needs every link. So each server keeps the latest links:
  * `log-sender.ts` sends them to a lagging server, and `log-receiver.ts` applies them there.
  *
  * Without compaction the log would grow forever, even if the state machine stays small. A
- * *snapshot* holds the state machine's state at some instance. It also holds the *protocol state*,
- * which the code calls `chain`: the master's lease, and which requests have taken effect. A
+ * *snapshot* holds the state machine's state at some instance. It also holds the `ChainState`. A
  * snapshot replaces all links before it. So a server periodically takes one and drops its oldest
  * links. The trigger is a number of links or of bytes, whichever is reached first, because a few
  * large values use as much memory as many small ones.
@@ -57,9 +55,8 @@ import {
 export const KEEP_LINKS = 10_000;
 
 /**
- * The number of blocks into which `KEEP_LINKS` links are divided. Links are stored in fixed-length
- * *blocks*, so that a save need only copy the last, unfilled one (see `link-list.ts`). Blocks
- * should be short: when one becomes full, the journal (write-ahead log) writes all its links again.
+ * The number of blocks into which `KEEP_LINKS` links are divided (see `link-list.ts`). Blocks
+ * should be short: when one becomes full, the journal writes all its links again.
  */
 const BLOCK_COUNT = 400;
 
@@ -81,8 +78,7 @@ const CHARACTERS_PER_STEP = 64_000;
 const STEP_PAUSE_MS = 1;
 
 /**
- * The saved log: a snapshot, all links chosen after it, and possibly some before it. The links are
- * in the inherited fields: full blocks in `blocks`, and the remainder in `links`. The field
+ * The saved log: a snapshot, all links chosen after it, and possibly some before it. The field
  * names are part of the format on disk, and cannot change.
  */
 export interface LogOnDisk extends LinkBlocks {
@@ -117,7 +113,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return budgetBytes(MEMORY_BUDGETS.links, this.environment);
     }
 
-    /** The length of a *part* of a snapshot's text: the characters that one datagram carries. */
+    /** The length of a snapshot's part: the characters that one datagram carries. */
     protected get partLength(): number {
       return MAX_PART_BYTES;
     }
@@ -148,10 +144,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return this.#snapshot.instanceNumber;
     }
 
-    /**
-     * A hash of the protocol state and the state machine. Servers at the same instance must agree
-     * on it.
-     */
+    /** A hash of the chain and the state machine. Servers at the same instance must agree on it. */
     override get digest(): string {
       return combineDigests(super.digest, this.stateDigest);
     }
@@ -181,8 +174,8 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     }
 
     /**
-     * Returns the state machine's state as JSON values (*pieces*), one per line of a snapshot.
-     * Later changes must not affect the result.
+     * Returns the state machine's state as the pieces of a snapshot. Later changes must not affect
+     * the result.
      */
     protected captureStatePieces(): Iterable<unknown> {
       return [];
@@ -215,14 +208,13 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       super.stop();
     }
 
-    /** Called when the server saves its state: returns the data that this mixin adds to it. */
     protected override get kept(): LogOnDisk {
       const snapshot = this.#snapshot;
-      const partialSnapshot = this.#partialSnapshot;
+      const written = this.#partialSnapshot;
       const first = this.firstKept;
       const { blocks, links } = this.#links.savedForm;
-      if (partialSnapshot === null) return { snapshot, first, blocks, links };
-      return { snapshot, written: partialSnapshot, first, blocks, links };
+      if (written === null) return { snapshot, first, blocks, links };
+      return { snapshot, written, first, blocks, links };
     }
 
     /**
@@ -233,9 +225,9 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       if (saved === undefined) {
         if (this.instanceNumber > 1) throw new FatalStateError(NOT_A_STORE_MESSAGE);
         this.#links = new LinkList(this.#blockLength);
-        const header = { instanceNumber: 1, chain: EMPTY_CHAIN, digest: this.digest };
+        const head = { instanceNumber: 1, chain: EMPTY_CHAIN, digest: this.digest };
         const writer = new SnapshotWriter(
-          { head: header, pieces: this.captureStatePieces() },
+          { head, pieces: this.captureStatePieces() },
           this.partLength,
         );
         this.#snapshot = writer.write(Number.POSITIVE_INFINITY) as Snapshot;
@@ -247,7 +239,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       for (const part of snapshot.parts) reader.add(part);
       let { chain, instanceNumber } = reader.end();
       if (instanceNumber !== snapshot.instanceNumber) throw new Error(WRONG_INSTANCE_MESSAGE);
-      state.use(); // makes the restored state the live one
+      state.use();
       this.#snapshot = snapshot;
       this.#links = new LinkList(this.#blockLength, { blocks, links });
       for (const link of [...blocks, links].flat().slice(instanceNumber - first)) {
@@ -257,7 +249,6 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       }
     }
 
-    /** Called after `link` was chosen. `link` is null after a catch-up that skipped instances. */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       if (link === null) return;
@@ -274,7 +265,6 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       state.use();
       this.#snapshot = snapshot;
       this.#links = new LinkList(this.#blockLength);
-      // Skip to the snapshot's instance, without applying the links in between.
       this.jump(snapshot.instanceNumber, chain);
     }
 
@@ -371,7 +361,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return saved as LogOnDisk;
     }
 
-    /** Traces a snapshot event. `reading` means that a download from the peer `from` has begun. */
+    /** Traces a `snapshot` event: see `events.ts`. */
     protected traceSnapshot(
       what: 'taken' | 'restored' | 'reading' | 'installed',
       instanceNumber: number,

@@ -1,7 +1,5 @@
 /**
- * Reconfiguration as an entry of the replicated log. The log is called the *chain*, and an entry a
- * *link*. This file defines the link that changes the members, and how that link updates the
- * replicated state.
+ * The link that changes the members, and how it updates the chain.
  *
  * The short field names (`used`, `of`, `by`, `since`) are part of the wire and disk formats.
  */
@@ -68,9 +66,8 @@ export function isMembersLink(link: object): link is MembersLink {
   return 'members' in link;
 }
 
-// Registers the new kind of link with the chain.
 LINK_KINDS.members = { apply: applyChange };
-// Includes the membership in the chain's digest. The `mix` functions add data to a hash.
+// Includes the membership in the chain's digest.
 CHAIN_EXTENSIONS.set('membership', (hash: number, membership: Membership) => {
   const { members, used } = membership;
   const mixed = mixText(mixNumber(hash, membership.since), membership.by);
@@ -79,8 +76,7 @@ CHAIN_EXTENSIONS.set('membership', (hash: number, membership: Membership) => {
 
 function applyChange(chain: ChainState, link: MembersLink, instanceNumber: number): ChainState {
   const { members, used } = link;
-  const latestChangeInstance = chain.membership?.since ?? 0;
-  if (link.of !== latestChangeInstance) return chain; // another change came first
+  if (link.of !== (chain.membership?.since ?? 0)) return chain; // another change came first
   // The chain records the id of each server's latest update. A removed server's name is never
   // reused, so its entry can be dropped.
   const remainingEntries = Object.entries(chain.latestUpdateIds).filter(([uid]) =>
@@ -114,8 +110,8 @@ export function splitByVotingRight(
 ): VotersAndNonVoters {
   if (membership === undefined) return { membership, voters: initialMembers, others: [] };
   const voters = votersOf(membership.members);
-  const nonVoters = Object.keys(membership.members).filter((uid) => !voters.includes(uid));
-  return { membership, voters, others: nonVoters.sort() };
+  const others = Object.keys(membership.members).filter((uid) => !voters.includes(uid));
+  return { membership, voters, others: others.sort() };
 }
 
 /** Returns the names of the voting members, sorted. */

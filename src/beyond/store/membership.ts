@@ -1,14 +1,4 @@
-/**
- * The rules for membership changes, as pure functions.
- *
- * A change has four parts. `remove` removes servers, and `vote` makes servers voters. `join` adds
- * non-voters that will vote later (role `joining`). `follow` adds non-voters that will never vote
- * (role `passive`).
- *
- * `used` lists every server name that the cluster has ever had, because a name may not be reused.
- * A `MembersLink` is the log entry that records a membership, and a `Roster` maps server names to
- * members.
- */
+/** The rules for membership changes, as pure functions. */
 
 import type { Uid } from '../../composable-paxos.ts';
 import type { Member, MembersLink, Roster } from './members-link.ts';

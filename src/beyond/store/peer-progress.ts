@@ -1,7 +1,5 @@
 /**
- * `PeerProgress`: a mixin that tracks how far each peer has got in the replicated log. Each Paxos
- * instance chooses one log entry (a *link*). A server's *current instance* is the first one whose
- * link it does not know yet.
+ * `PeerProgress`: tracks the open instance of each peer.
  *
  * Before a reconfiguration, a server needs to know which peers are reachable, and how many links
  * they lack. Afterwards, it needs to know whether a quorum of the new members has the change on
@@ -24,10 +22,7 @@ interface ProgressReport {
   readonly instanceNumber: number;
 }
 
-/**
- * Polls peers for their current instance, and answers such polls. On the wire, the poll is called
- * `level_request` and its answer `level`. Both carry the poll's id in the field `question`.
- */
+/** Polls peers for their open instance (`level_request`), and answers such polls (`level`). */
 export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>(Base: TBase) {
   return class PeerProgress extends Base {
     /**
@@ -49,7 +44,6 @@ export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>
     }
 
     #receiveProgressRequest(from: Uid, message: ProgressRequest): void {
-      // Drop a message whose instance number no server can have reached yet.
       if (this.isImplausible(message)) return;
       const { instanceNumber, question } = message;
       this.#catchUpIfBehind(from, instanceNumber);
@@ -97,7 +91,7 @@ export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>
     /** Hook: called after a peer has answered a poll. */
     protected onProgressReport(): void {}
 
-    /** Returns the current instance of `uid`, or null if it has not answered since `sinceMs`. */
+    /** Returns the open instance of `uid`, or null if it has not answered since `sinceMs`. */
     protected reportedInstanceOf(
       uid: Uid,
       sinceMs = this.environment.clock.now() - MAX_REPORT_AGE_MS,

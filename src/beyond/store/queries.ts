@@ -24,7 +24,6 @@ export const QUERIES: Readonly<Record<string, QuerySpec>> = {
     form: 'get KEY',
     find: ([, key = ''], { keys }) => keys.get(key)?.value ?? null,
   },
-  // The key's version (it identifies the key's latest change) and its value.
   entry: {
     form: 'entry KEY',
     find: ([, key = ''], { keys }) => {
@@ -80,9 +79,8 @@ export function answerQuery(line: string, state: KeyValueState): string | null {
 }
 
 /**
- * Returns the *conflict key* of a query, which identifies the key or lock that the query reads. The
- * leaderless protocol (EPaxos) uses it to find the commands that interfere with the query. Returns
- * null if the query does not read exactly one key or lock.
+ * Returns the conflict key of a query: see `commandConflictKeys`. Returns null if the query does
+ * not read exactly one key or lock.
  */
 export function queryConflictKey(line: string): string | null {
   const query = parseQuery(line);
@@ -104,5 +102,5 @@ export function checkLongQuery(query: string, waitingCount: number): Refusal | n
   const why =
     `the server is too busy for a query of ${query.length} characters: try again later, ` +
     `or shorten the query to ${LONG_QUERY_LENGTH} characters`;
-  return { why, master: null }; // the refusal does not redirect the client to a master
+  return { why, master: null };
 }

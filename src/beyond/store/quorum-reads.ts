@@ -1,6 +1,5 @@
 /**
- * `QuorumReads`: linearizable reads that need neither a master nor a new *link*, an entry in the
- * *chain* (the replicated log).
+ * `QuorumReads`: linearizable reads that need neither a master nor a new link.
  *
  * Without this mixin there are two kinds of linearizable read. A master reads from memory while its
  * clock says that its lease is valid. Or the read is a link of the chain, which costs as much as a
@@ -26,10 +25,10 @@
  * know to be chosen. A client could see it in a quorum read, then ask the master, which reads from
  * memory, and get the older value. So servers with leases do not use this mixin.
  *
- * **With reconfiguration** (`members.ts`), the server asks the voters of its current instance, and
- * starts over if the voters change before the read completes. Suppose the voters changed before
- * the read began, and this server does not know it yet. Then a quorum of the servers that it asks
- * had accepted the change, so their reports make it catch up past the change.
+ * **With reconfiguration** (`members.ts`), the server asks the voters of its open instance, and
+ * starts over if the voters change before the read completes. Suppose the voters changed before the
+ * read began, and this server does not know it yet. Then a quorum of the servers that it asks had
+ * accepted the change, so their reports make it catch up past the change.
  *
  * This mixin has no timer: each retry of the client makes the server ask its peers again.
  */
@@ -61,8 +60,8 @@ interface QuorumRead {
 
 /**
  * Answers `quorum_query` from local state, once a quorum has reported its progress and this server
- * has caught up. On the wire, the poll is called `extent_request` and a report `extent`, and both
- * carry the poll's id in the field `question`. `Base` must include `Store`.
+ * has caught up. The poll is `extent_request`, and a report is `extent`. `Base` must include
+ * `Store`.
  */
 export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TBase) {
   return class QuorumReads extends Base {
@@ -78,7 +77,6 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
         const why = `this server is overloaded: ${MAX_WAITING} quorum reads are already waiting`;
         return this.refuseClient(client, requestId, { why, master: null });
       }
-      // To bound the memory, refuse a long query while many reads are waiting.
       const refusal = existing === undefined ? checkLongQuery(query, this.#reads.size) : null;
       if (refusal !== null) return this.refuseClient(client, requestId, refusal);
       const requestedAtMs = this.environment.clock.now();
@@ -125,16 +123,12 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
 
     protected receiveQuorumReadPoll(from: Uid, { question }: QuorumReadPoll): void {
       if (!this.isAllowedToVote) return this.ignore('I have no vote here');
-      const { firstUnacceptedInstance } = this;
-      this.environment.messenger.send([from], {
-        type: 'extent',
-        instanceNumber: firstUnacceptedInstance,
-        question,
-      });
+      const instanceNumber = this.firstUnacceptedInstance;
+      this.environment.messenger.send([from], { type: 'extent', instanceNumber, question });
     }
 
     protected receiveQuorumReadReport(from: Uid, message: QuorumReadReport): void {
-      if (this.isImplausible(message)) return; // no server can have reached that instance yet
+      if (this.isImplausible(message)) return;
       const { question, instanceNumber } = message;
       const requestId = this.#requestIds.get(question) ?? '';
       const read = this.#reads.get(requestId);
@@ -143,15 +137,11 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
       if (read === undefined || !isExpected) return this.ignore('nobody waits for that any more');
       const reports = new Map([...read.reports, [from, instanceNumber]]);
       this.#reads.set(requestId, { ...read, reports });
-      // If the peer is ahead, ask it for the missing links.
       if (instanceNumber > this.instanceNumber) this.requestFrom(from);
       this.#answerIfReady(requestId);
     }
 
-    /**
-     * Called when the server may be able to make progress, in particular after the chain has
-     * advanced. Answers the reads that have become ready.
-     */
+    /** Answers the reads that have become ready. */
     protected override pursue(): void {
       super.pursue();
       for (const requestId of this.#reads.keys()) this.#answerIfReady(requestId);

@@ -10,10 +10,7 @@
  * may then display it in their own words.
  */
 
-/**
- * Matches a version of a key: the Paxos instance that chose its latest change, like 17. If one
- * instance changes a key several times, the later versions are 17.2, 17.3 and so on.
- */
+/** Matches a version of a key, like 17 or 17.2. */
 export const KEY_VERSION_PATTERN = '[1-9][0-9]{0,15}(?:\\.[1-9][0-9]{0,15})?';
 
 /** The regular expression for each placeholder in the templates. */

@@ -1,6 +1,6 @@
 /**
- * Tracks the download of a snapshot from a peer. The key-value store uses this class with both
- * Multi-Paxos and EPaxos.
+ * Tracks the download of a snapshot from a peer. The key-value store uses this class with and
+ * without leaderless mode.
  *
  * The download is saved incrementally, so that installing the snapshot does not need one long write
  * to disk.
@@ -36,8 +36,7 @@ export class SnapshotDownload<State extends StateBuilder = StateBuilder> {
 
   /**
    * Starts a new download, discarding any other. `stateBuilder` is empty, and receives the
-   * snapshot's contents. `knownServers` are the server names that are valid in the snapshot. The
-   * caller must still pass `firstChunk` to `addChunk`.
+   * snapshot's contents. The caller must still pass `firstChunk` to `addChunk`.
    */
   begin(
     from: Uid,
@@ -61,8 +60,8 @@ export class SnapshotDownload<State extends StateBuilder = StateBuilder> {
     const incoming = this.#incoming;
     if (incoming?.from !== from || !incoming.isExpected(chunk)) return null;
     try {
-      const header = incoming.add(chunk);
-      return header === null ? {} : { head: header };
+      const head = incoming.add(chunk);
+      return head === null ? {} : { head };
     } catch (error) {
       this.discard();
       return { wrong: error instanceof Error ? error.message : String(error) };

@@ -2,9 +2,9 @@
  * The snapshot format, used both on disk and on the wire.
  *
  * A snapshot consists of JSON lines. The first line, the *header*, contains the instance number,
- * the state of the chain (the replicated log) and a digest. Each further line is a *piece* of the
- * state machine's data. So a busy server can write or read a snapshot a few lines at a time,
- * between other work. It reads into a new state that is separate from the live one.
+ * the state of the chain and a digest. Each further line is a *piece* of the state machine's data.
+ * So a busy server can write or read a snapshot a few lines at a time, between other work. It reads
+ * into a new state that is separate from the live one.
  *
  * Regardless of its lines, the text is split into *parts* of equal length, and each part is sent in
  * one `snapshot_chunk` message. The text is ASCII, so no split falls inside a character.
@@ -18,7 +18,7 @@ import { digestOf } from './links.ts';
 import { detachString } from './memory.ts';
 import { MAX_PART_BYTES, SNAPSHOT_TEXT, type SnapshotChunk } from './messages.ts';
 
-/** The immutable state after applying all links (log entries) before `instanceNumber`. */
+/** The immutable state after applying all links before `instanceNumber`. */
 export interface Snapshot {
   readonly instanceNumber: number;
   /** The text. All parts but the last have the same length. */
@@ -35,7 +35,6 @@ export interface SnapshotHeader {
 
 /** The data from which a snapshot is written. */
 export interface SnapshotSource {
-  /** The header. */
   readonly head: SnapshotHeader;
   /** The state as JSON data, one piece per line. The writer iterates over it lazily. */
   readonly pieces: Iterable<unknown>;
@@ -132,15 +131,14 @@ export class SnapshotWriter {
 
 /** Parses the text of a snapshot incrementally into a new state. */
 export class SnapshotReader {
-  /** The server names that are valid in the header. */
-  readonly #uids: KnownServers;
+  readonly #knownServers: KnownServers;
   readonly #state: StateBuilder;
   #header: SnapshotHeader | null = null;
   /** The incomplete last line of the text so far. */
   #rest = '';
 
-  constructor(uids: KnownServers, state: StateBuilder) {
-    this.#uids = uids;
+  constructor(knownServers: KnownServers, state: StateBuilder) {
+    this.#knownServers = knownServers;
     this.#state = state;
   }
 
@@ -172,7 +170,7 @@ export class SnapshotReader {
     if (this.#header !== null) return this.#state.add(line);
     // Check the version first, so that a newer format is not reported as an invalid header.
     if (isRecord(line)) checkVersion(line['version']);
-    if (!isHeader(line, this.#uids))
+    if (!isHeader(line, this.#knownServers))
       throw new Error(
         'the snapshot has an invalid header: expected valid instanceNumber, chain and digest',
       );
@@ -218,9 +216,9 @@ function parseLine(line: string): unknown {
   }
 }
 
-function isHeader(value: unknown, uids: KnownServers): value is SnapshotHeader {
+function isHeader(value: unknown, knownServers: KnownServers): value is SnapshotHeader {
   if (!isRecord(value) || Object.keys(value).length !== HEADER_FIELD_COUNT) return false;
   const { chain, instanceNumber, digest } = value;
   if (!isRecord(chain) || !isDigest(digest)) return false;
-  return validateFields({ instanceNumber, ...chain }, CHAIN_SCHEMA, uids) === null;
+  return validateFields({ instanceNumber, ...chain }, CHAIN_SCHEMA, knownServers) === null;
 }

@@ -3,9 +3,7 @@
  * reconfiguration.
  *
  * Servers speak in the first person. In a line about a message, "it" is the other server or the
- * value, and "here" is the instance that the line shows. A server's *open* instance is the first
- * one whose chosen value it does not know. A `LineText` is printed as its field `before`, followed
- * by its field `value`. Either field may be absent.
+ * value, and "here" is the instance that the line shows.
  */
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
@@ -61,7 +59,7 @@ export function describeStoreMessage(message: Message): LineText | null {
       return { value: message.query };
     case 'change':
       return { before: formatChange(message) };
-    case 'extent_request': // a quorum read asks how far a peer has voted
+    case 'extent_request':
       return { before: 'it reads by a quorum' };
     case 'extent': // the reading server must reach this instance before it answers its client
       return { before: 'we must come this far before we answer' };
@@ -103,10 +101,9 @@ export function describeSentStoreMessage(message: PeerMessage): LineText | null 
 /** Describes a reply to a client; null if this file does not describe it. */
 export function describeStoreReply(message: Reply): LineText | null {
   switch (message.type) {
-    case 'answered': // the result of a command
+    case 'answered':
       return { before: 'the answer is ', value: message.answer };
     case 'found': {
-      // The result of a query, which may be stale unless `isCurrent`.
       const before = message.isCurrent ? 'it is ' : 'it may still be ';
       return message.found === null
         ? { before: `${before}not there` }
@@ -149,9 +146,9 @@ function describeSnapshotEvent({
       return eventText('I take a snapshot, and forget old links');
     case 'restored':
       return verboseEventText('my state is back');
-    case 'reading': // the download of the snapshot has started
+    case 'reading':
       return eventText(`I have missed too much: I read it from ${from}`);
-    case 'installed': // the download is complete
+    case 'installed':
       return colouredEventText('it is whole: I am here now', 'quorum');
   }
 }
@@ -161,27 +158,27 @@ function describeMembersEvent({ what, voters, others }: MembersEvent): StyledTex
   switch (what) {
     case 'changed':
       return colouredEventText(`from here on ${memberList}`, 'quorum');
-    case 'overtaken': // a competing change was chosen first
+    case 'overtaken':
       return colouredEventText('another change came before mine', 'trouble');
-    case 'past': // a quorum of the new members has saved the change
+    case 'past':
       return eventText(`a quorum of ${memberList} knows it`);
     case 'removed':
       return colouredEventText('I am no longer a member', 'trouble');
-    case 'left': // this removed server shuts down
+    case 'left':
       return colouredEventText(`${memberList} can do without me: I end`, 'quorum');
   }
 }
 
-function unstyled(text: LineText): StyledText {
-  return { words: text };
+function unstyled(words: LineText): StyledText {
+  return { words };
 }
 
 function eventText(text: string): StyledText {
   return unstyled({ before: text });
 }
 
-function colouredEventText(text: string, colour: LineTone): StyledText {
-  return { ...eventText(text), mood: colour };
+function colouredEventText(text: string, mood: LineTone): StyledText {
+  return { ...eventText(text), mood };
 }
 
 /** Returns the text of an event that is shown only with `--verbose`. */
@@ -218,10 +215,7 @@ function formatMemberList(voters: readonly Uid[], nonVoters: readonly Uid[]): st
   return nonVoters.length === 0 ? voters.join(' ') : `${voters.join(' ')} (${nonVoters.join(' ')})`;
 }
 
-/**
- * Formats a requested membership change, such as "remove B, vote D". `vote` makes servers voters,
- * `join` adds non-voters that will vote later, and `follow` adds permanent non-voters.
- */
+/** Formats a requested membership change, such as "remove B, vote D". */
 function formatChange({ remove, vote, join, follow, isForced }: ChangeMessage): string {
   const actions: [string, readonly Uid[]][] = [
     ['remove', remove],

@@ -4,10 +4,10 @@
  *     all "set alice 70 if 17" "set bob 30 if 18" "check rate if 12" "held job 5"
  *
  * Here `if 17` requires that the key has version 17. Each quoted *part* may have the same
- * conditions as a standalone command. All conditions are checked before anything changes. `check
- * KEY if VERSION` only checks a version, and `held NAME TOKEN` checks a lock's fencing token. A
- * transaction is one command in one log entry, and servers apply entries one after the other. So no
- * client ever sees half of a transaction, and no lock is needed.
+ * conditions as a standalone command. All conditions are checked before anything changes.
+ * `check KEY if VERSION` only checks a version, and `held NAME TOKEN` checks a lock's fencing
+ * token. A transaction is one command in one link, and servers apply commands one after the other.
+ * So no client ever sees half of a transaction, and no lock is needed.
  */
 import { formatResult, parseResult } from './results.ts';
 import { quoteWord, splitWords } from './state-machine.ts';

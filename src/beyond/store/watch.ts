@@ -2,13 +2,13 @@
  * `Watch`: a change feed, through which clients learn of every change in order.
  *
  * Polling a key is expensive, and misses short-lived values. Instead, a watcher names the last
- * Paxos instance (log position) that it has seen, and any server can send it every later change. So
- * a watcher that loses its server can resume at another one.
+ * instance that it has seen, and any server can send it every later change. So a watcher that loses
+ * its server can resume at another one.
  *
- * A *link* (log entry) does not show what it changed, because a command like `swap` may fail. That
- * is known only when the command is applied. So each server keeps a buffer of the latest changes.
- * The buffer reaches back no further than the snapshot that the server last loaded. A watcher that
- * needs older changes must read the keys again.
+ * A link does not show what it changed, because a command like `swap` may fail. That is known only
+ * when the command is applied. So each server keeps a buffer of the latest changes. The buffer
+ * reaches back no further than the snapshot that the server last loaded. A watcher that needs older
+ * changes must read the keys again.
  *
  * The server only tells a watcher that there may be new changes. The watcher then *pulls* them at
  * its own pace, so a slow watcher costs the server no extra memory.
@@ -103,7 +103,6 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
       if (this.#nextInstance === 0) this.#resetAt(this.instanceNumber);
     }
 
-    /** Collects the changes that one command has made. */
     protected override onCommandApplied(changes: readonly Change[], link: UpdateLink): void {
       super.onCommandApplied(changes, link);
       this.#currentChanges.push(...changes);
@@ -124,11 +123,7 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
       for (const notify of this.#watchers) notify();
     }
 
-    /**
-     * Called when the server has moved to a later instance. If it did so by installing a snapshot
-     * (`link` is null), clears the buffer, because the changes in the skipped instances are
-     * unknown.
-     */
+    /** Clears the buffer after a snapshot was installed: the skipped changes are unknown. */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       if (link !== null) return;
