@@ -1,4 +1,4 @@
-/** Tests that a reader's copies of `server.ts` and `client.ts` of every release run in a checkout. */
+/** Tests that copies of every release's `server.ts` and `client.ts` run in a checkout. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { prepareCluster, run, startProgram } from '../support/processes.ts';

@@ -95,7 +95,7 @@ test('a getter `votes` decides whether a server votes only if it returns a boole
   );
 });
 
-test('a method whose signature differs from the hook stays its own, at any place in a stack', (t) => {
+test('a method with another signature than the hook is no hook, anywhere in a stack', (t) => {
   const notes = collectNotes(t);
   const Own = (Base: Untyped): Untyped =>
     class extends Base {
