@@ -21,10 +21,7 @@ import type { Random } from './random.ts';
 export const SAVE_STEPS = ['write', 'sync', 'rename', 'sync directory'] as const;
 export type SaveStep = (typeof SAVE_STEPS)[number];
 
-/**
- * The additional steps of saving and loading a journal (write-ahead log). A line is *torn* if a
- * crash has left it incomplete.
- */
+/** The additional steps of saving and loading a journal. */
 export const JOURNAL_STEP = {
   /** The fsync after a line is appended. */
   syncLine: 'line sync',
@@ -98,11 +95,7 @@ export interface VirtualDisk {
   powerCut(fraction: number): DiskLoss;
 }
 
-/**
- * Tests whether a server with this state may vote in its current instance. After losing its state,
- * a server may vote only in instance `votesFrom` and later. `votesFrom` is null until the server
- * has determined that instance.
- */
+/** Tests whether a server with this state may vote in its current instance. */
 export function mayVote({ votesFrom, instanceNumber }: ServerState): boolean {
   return votesFrom !== null && votesFrom <= instanceNumber;
 }
@@ -154,7 +147,6 @@ export class Disk implements VirtualDisk {
     return this.#durableFile?.isSynced === true ? this.#durableFile.state : null;
   }
 
-  /** A description of the contents, for display. */
   get words(): string {
     return this.#file === null ? 'nothing' : 'a state file';
   }
@@ -200,7 +192,6 @@ export class Disk implements VirtualDisk {
     this.#isEdited = true;
   }
 
-  /** Undoes a bit flip or an edit. */
   mend(): void {
     this.#corruptedState = null;
   }

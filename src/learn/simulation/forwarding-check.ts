@@ -32,11 +32,10 @@ export class ForwardingCheck {
     return null;
   }
 
-  #onChosen({ instanceNumber, value: link }: EventOf<'chosen'>): string | null {
-    if (this.#chosenInstances.has(instanceNumber)) return null;
-    this.#chosenInstances.add(instanceNumber);
-    // A link (log entry) may be a batch of commands. The field `update` holds a client's value.
-    for (const command of unbatchLink(link).filter(isUpdate)) {
+  #onChosen(event: EventOf<'chosen'>): string | null {
+    if (this.#chosenInstances.has(event.instanceNumber)) return null;
+    this.#chosenInstances.add(event.instanceNumber);
+    for (const command of unbatchLink(event.value).filter(isUpdate)) {
       const count = this.#counts.get(command.update);
       if (count === undefined || ('request' in command && this.#requests.has(command.request))) {
         continue;

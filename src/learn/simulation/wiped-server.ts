@@ -24,10 +24,10 @@ export type Leftover = (typeof LEFTOVERS)[number];
  */
 export function isKnownToAll(world: World, uid: Uid): boolean {
   const { machines, founders } = world;
-  const hasRecordedId = ({ uid: other, storageIds }: Machine) => {
-    const recorded = Object.keys(storageIds?.peers ?? {});
-    const isWaitingToJoin = !founders.includes(other) && recorded.length === 0;
-    return other === uid || isWaitingToJoin || recorded.includes(uid);
+  const hasRecordedId = (other: Machine) => {
+    const recorded = Object.keys(other.storageIds?.peers ?? {});
+    const isWaitingToJoin = !founders.includes(other.uid) && recorded.length === 0;
+    return other.uid === uid || isWaitingToJoin || recorded.includes(uid);
   };
   return founders.includes(uid) && [...machines.values()].every(hasRecordedId);
 }

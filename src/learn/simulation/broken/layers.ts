@@ -2,11 +2,7 @@
  * Broken on purpose: subclasses of the Multi-Paxos replica, each with one deliberate bug. Compare
  * `roles.ts`, whose bugs concern a single Paxos instance.
  *
- * A *link* is an entry of the chain (the replicated log). The *reserved number* is proposal number
- * 1, with which the master skips phase 1.
- *
- * Most bugs override one hook of the correct replica. `PlainReplica` is the correct replica without
- * master leases, and `MasterReplica` is the one with them.
+ * Most bugs override one hook of the correct replica.
  */
 
 import type { Kind } from '../../../beyond/kinds.ts';
@@ -51,10 +47,7 @@ import { BROKEN_RULES, type Rules } from './roles.ts';
 /** The simulator needs fewer runs than this, each with its own seed, to detect a bug. */
 export const MAX_SEEDS_PER_BUG = 3_000;
 
-/**
- * A deliberate bug, the configuration that exposes it, and the violations to expect. The fields
- * inherited from `Variant` select the cluster's optional features, such as `leases`.
- */
+/** A deliberate bug, the configuration that exposes it, and the violations to expect. */
 export interface Bug extends Variant {
   readonly name: string;
   /** The description of the bug, in one sentence. */
@@ -91,7 +84,6 @@ export function withRules(Base: ReplicaClass, rules: Rules): ReplicaClass {
 /** A mixin with which every server uses proposal number 1, even if it does not hold the lease. */
 export function NumberOneForAll<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class NumberOneForAll extends Base {
-    /** Called when a round is to start. `assumeLeadership` starts it without phase 1. */
     protected override drive(): void {
       if (this.acceptorState.promisedId === null) return this.assumeLeadership();
       super.drive();
@@ -157,7 +149,6 @@ function withOriginalRequestIds(
     messenger.reply(to, { ...message, requestId });
   };
   const send: Messenger['send'] = (...args) => messenger.send(...args);
-  // `canCarry` tests whether a link is short enough to send.
   const canCarry: Messenger['canCarry'] = (link) => messenger.canCarry?.(link) ?? true;
   return { ...environment, messenger: { send, canCarry, reply } };
 }
@@ -168,10 +159,6 @@ function withOriginalRequestIds(
  */
 function votesTooSoon(instancesEarly: number) {
   return class VotesTooSoon extends PlainReplica {
-    /**
-     * Returns the first instance in which to vote after a disk loss. `openInstances` holds the
-     * first undecided instance of each peer.
-     */
     protected override safeInstance(openInstances: readonly number[]): number | null {
       const safe = super.safeInstance(openInstances);
       return safe === null ? null : safe - instancesEarly;
@@ -207,15 +194,11 @@ export function defineBugs(
       ...settings,
       replicaClass,
     };
-    // `broken` supplies the class that a simulation runs in place of the correct one.
     return { ...bug, broken: () => replicaClass };
   });
 }
 
-/**
- * Each key is the name by which `--break` selects the bug. Under the injected `faults`, the bug
- * must cause a violation of one of its `invariants`.
- */
+/** Each key is the name by which `--break` selects the bug. */
 const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
   'number-one-for-all': {
     description: 'every server uses the reserved number 1, not only the lease holder',
@@ -236,7 +219,7 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
       FAULT.partitions,
     ],
     replicaClass: class NumberOneAgain extends MasterReplica {
-      /** Called when a round is to start. Skips phase 1 even after a promise. */
+      /** Skips phase 1 even after a promise. */
       protected override drive(): void {
         if (this.isMaster) return this.assumeLeadership();
         super.drive();
@@ -251,12 +234,11 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
       #lastAttemptMs = Number.NEGATIVE_INFINITY;
 
       override get isMaster(): boolean {
-        // `HOLDER_WINDOW_MS` is how long a lease lasts for its holder.
         const isOurs = this.chain.lease?.holder === this.uid;
         return isOurs && this.environment.clock.now() < this.#lastAttemptMs + HOLDER_WINDOW_MS;
       }
 
-      /** Called when a prepare or an accept is to be sent. Notes an attempt to get a lease. */
+      /** Notes an attempt to get a lease. */
       protected override ask(message: PrepareOrAccept): void {
         const link = message.type === 'accept' ? message.proposalValue : this.nextLink();
         if (link !== null && 'lease' in link) this.#lastAttemptMs = this.environment.clock.now();
@@ -281,12 +263,10 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
         super.stop();
       }
 
-      /** Called when the next instance opens. `link` is null after a catch-up. */
       protected override advanced(link: Link | null): void {
         super.advanced(link);
         if (link === null || !isLease(link)) return;
         this.#timer?.cancel();
-        // `link.lease` names the server that gets the lease.
         this.#holdsLease = link.lease === this.uid;
         this.#timer = this.environment.clock.after(HOLDER_WINDOW_MS, () => {
           this.#holdsLease = false;
@@ -302,7 +282,6 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
       /** A lease's age is known only while the server applies the link that grants it. */
       #isApplyingLink = false;
 
-      /** Called when the next instance opens. `link` is null after a catch-up. */
       protected override advanced(link: Link | null): void {
         this.#isApplyingLink = link !== null;
         super.advanced(link);
@@ -371,7 +350,6 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     replicaClass: class CatchUpWithoutRequests extends PlainReplica {
       /** Catches up by adopting another server's chain, without its deduplication table. */
       protected override jump(instanceNumber: number, chain: ChainState): void {
-        // `forgottenUpTo: 0` says that no request was ever evicted from the table.
         super.jump(instanceNumber, { ...chain, requests: [], forgottenUpTo: 0 });
       }
     },
@@ -387,7 +365,6 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
         super.stop();
       }
 
-      /** Called when a prepare or an accept is to be sent to all acceptors. */
       protected override ask(message: PrepareOrAccept): void {
         if (message.type === 'accept') this.#repeat(message, this.#retransmitTimers.length);
         super.ask(message);
@@ -408,7 +385,6 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     faults: [FAULT.faultyMinority],
     replicaClass: class RepetitionIsNews extends PlainReplica {
       protected override receivePrepare(from: Uid, message: Prepare): void {
-        // `heard` restarts the timer after which this server would take over.
         this.heard(from);
         super.receivePrepare(from, message);
       }
@@ -428,7 +404,6 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     description: 'after every timeout a server starts a round, although it found no accepted value',
     invariants: [INVARIANT.liveness],
     replicaClass: class EmptyRounds extends PlainReplica {
-      /** Whether a timeout in the undecided instance is a reason to start a round. */
       protected override get mayBeUnfinished(): boolean {
         return true;
       }
@@ -467,16 +442,14 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
         super.submit(value);
         this.#next = { update: value, id: this.newLinkId() };
         this.#traceUpdate('queued', value);
-        // `pursue` starts a round if none is in progress.
         this.pursue();
       }
 
-      /** Returns the link to propose next. */
       protected override nextLink(): Link | null {
         return this.#next ?? super.nextLink();
       }
 
-      /** Called when the next instance opens. Drops the value, whether it was chosen or not. */
+      /** Drops the value, whether it was chosen or not. */
       protected override advanced(link: Link | null): void {
         super.advanced(link);
         if (this.#next !== null && 'update' in this.#next) {
@@ -519,7 +492,6 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     description: 'a read is answered from memory without a lease',
     invariants: [INVARIANT.correctReplies],
     replicaClass: class StaleReads extends PlainReplica {
-      /** Whether this server may answer a read without a round of Paxos. */
       protected override get mayReadMemory(): boolean {
         return true;
       }
@@ -531,13 +503,11 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     replicaClass: class ProposesOnce extends PlainReplica {
       #proposed: LinkId | null = null;
 
-      /** Called when a prepare or an accept is to be sent to all acceptors. */
       protected override ask(message: PrepareOrAccept): void {
         if (message.type === 'accept') this.#proposed = message.proposalValue.id;
         super.ask(message);
       }
 
-      /** Returns why a queued link must be dropped, or null if it may be proposed. */
       protected override reasonToDrop(link: Parameters<UpdateQueue['enqueue']>[0]): string | null {
         return link.id === this.#proposed ? 'it was proposed once' : super.reasonToDrop(link);
       }
@@ -563,7 +533,6 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     invariants: [INVARIANT.correctReplies],
     leases: true,
     replicaClass: class AnybodyAnswers extends MasterReplica {
-      /** Whether this server may tell a client what is chosen. */
       protected override get mayAnswer(): boolean {
         return true;
       }
@@ -635,7 +604,6 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     leases: true,
     faults: [FAULT.mismatchedLeaseFlags, FAULT.partitions],
     replicaClass: class ModeUnsaid extends MasterReplica {
-      /** The cluster's name. A server rejects messages that carry another name. */
       override get cluster(): string {
         return clusterName(this.uids, /* hasLeases */ false);
       }
@@ -646,7 +614,6 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     invariants: [INVARIANT.liveness],
     faults: [FAULT.forgedMessages],
     replicaClass: class BelievesEveryNumber extends PlainReplica {
-      /** Whether to drop a message because no server can have reached its numbers yet. */
       protected override isImplausible(message: PeerMessage): boolean {
         return message.type === 'catchup' && super.isImplausible(message);
       }
@@ -670,7 +637,6 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
         return false;
       }
 
-      /** Called when the next instance opens. */
       protected override advanced(link: Link | null): void {
         this.#highestTrusted = RESERVED_NUMBER;
         super.advanced(link);

@@ -7,10 +7,6 @@ import { BASIC_CLUSTER, defineBugs } from './layers.ts';
 /** The setting that makes a simulated server ignore conflicts between storage ids. */
 const WITHOUT_STORAGE_ID_CHECK = { skippedSaveSteps: ['storage ids'] } as const;
 
-/**
- * The bug runs in a basic cluster, which has no optional features. Under the injected `faults`, it
- * must cause a violation of one of its `invariants`.
- */
 export const STORAGE_ID_BUGS = defineBugs(BASIC_CLUSTER, {
   'no-storage-ids': {
     description: 'the votes of a server that has started with an empty disk are counted',
