@@ -3,17 +3,25 @@
 import { MessageAnimator } from '../../../learn/playground/page/message-animator.ts';
 import { drawStage } from '../../../learn/playground/page/stage-view.ts';
 import type { Scene } from '../../../learn/playground/scene.ts';
+import type { Density } from '../../../learn/playground/scene-layout.ts';
 import { colourDeclarations, STAGE_STYLE } from '../../../learn/playground/stage-style.ts';
 import type { Picture, RecordedScene } from '../stories/results.ts';
 import { h } from './dom.ts';
 
+/** More servers need smaller cards. */
+const MAX_SERVERS_WITH_LARGE_CARDS = 3;
+
+// A wider picture would get the playground's largest cards, which need twice the height.
 const STYLE = new CSSStyleSheet();
 STYLE.replaceSync(`
+:host { isolation: isolate; overflow: hidden; background: var(--panel); color: var(--ink); }
 * { box-sizing: border-box; }
-.picture { position: relative; height: 100%; overflow: hidden; background: var(--panel);
-  color: var(--ink); font-size: 0.8125rem; line-height: 1.4; }
-.current { outline: 2px solid var(--hue); }
-${STAGE_STYLE}`);
+${STAGE_STYLE}
+.picture { position: relative; max-width: 32rem; height: 100%; margin: auto; font-size: 0.8125rem;
+  line-height: 1.4; }
+.chosen-strip { z-index: 1; inset-inline: -50%; }
+.connections { overflow: visible; }
+.current { outline: 2px solid var(--hue); }`);
 
 const COLOURS = new CSSStyleSheet();
 COLOURS.replaceSync(`
@@ -26,6 +34,7 @@ export class Stage {
   readonly #picture = h('div.picture');
   readonly #animator = new MessageAnimator(this.#picture);
   #scene: Scene | null = null;
+  #density: Density = 'calm';
   #currentUid = '';
 
   constructor() {
@@ -37,7 +46,9 @@ export class Stage {
 
   /** Shows a scene, with the picture's message in full, and its server outlined. */
   show(recorded: RecordedScene, { message, uid }: Picture): void {
-    const others = recorded.messages.filter(({ name }) => name !== message?.name);
+    const isCrowded = recorded.servers.length > MAX_SERVERS_WITH_LARGE_CARDS;
+    const others = recorded.messages.filter(({ name }) => !isCrowded && name !== message?.name);
+    this.#density = isCrowded ? 'full' : 'calm';
     this.#scene = {
       ...recorded,
       // Who is master matters more here than the master's round, which its card shows anyway.
@@ -58,7 +69,7 @@ export class Stage {
 
   #draw(): void {
     if (this.#scene === null || this.element.clientWidth === 0) return;
-    drawStage(this.#picture, this.#scene);
+    drawStage(this.#picture, this.#scene, this.#density);
     const card = this.#picture.querySelector(`[data-server="${CSS.escape(this.#currentUid)}"]`);
     card?.classList.add('current');
   }
