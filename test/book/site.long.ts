@@ -100,8 +100,8 @@ suite('The static site, opened from file://', { skip }, () => {
         const [file = '', fragment] = new URL(link, page).href.split('#');
         const id = ` id="${fragment?.replace(/:\d+$/, '')}"`;
         assert.ok(fs.existsSync(new URL(file)), `${page}: ${link}`);
-        // The build itself checks the playground's fragments, which are not ids.
-        if (fragment === undefined || file === urlOf('playground.html')) continue;
+        // The playground's fragments are not ids: see `playground-links.test.ts`.
+        if (fragment === undefined || file.startsWith(urlOf('playground.html'))) continue;
         assert.ok(texts.get(file)?.includes(id), `${page}: ${link}`);
       }
     }
@@ -297,6 +297,19 @@ suite('The served book', () => {
     await verdict.waitFor({ state: 'hidden' });
     await page.waitForSelector('#book-code del', { state: 'detached' });
     assert.equal(await page.evaluate('scrollY'), scrollY);
+  });
+
+  test('shares its progress and its pages with npm run play', { skip }, async (t) => {
+    const play = new Program(join(root, 'src/programs/play/play.ts'), ['--port', '0'], {
+      cwd: root,
+    });
+    t.after(() => play.signal('SIGKILL'));
+    const [playUrl] = await play.waitForOutput(/http:\S+/);
+    const page = await open(t, `${playUrl}#lesson=orphan:2`);
+    await page.getByRole('link', { name: 'Book', exact: true }).click();
+    await page.waitForSelector('#book-navigation');
+    await page.goto(`${url}playground.html#lessons`);
+    await page.waitForURL(/#lesson=orphan:2$/);
   });
 
   test('the playground shows why an edit of the sources breaks its build', async (t) => {

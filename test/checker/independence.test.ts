@@ -9,11 +9,11 @@ import * as specification from '../../src/learn/checker/specification.ts';
 import { HOLDER_WINDOW_MS, LEASE_WINDOW_MS } from '../../src/master-strategy.ts';
 import { PROJECT } from '../support/project.ts';
 
-/** Matches an import, other than of types alone, from the Paxos roles, the base class or a layer. */
+/** Matches an import of more than types from the Paxos roles, the base class or a layer. */
 const IMPORT_OF_RULES =
   /^import (?!type )[^;]*\/(?:composable-paxos|replicated-value|[\w-]+-strategy|instance)\.ts';/m;
 
-test('no checker imports a function or constant from the roles, the base class or a strategy', () => {
+test('no checker imports code from the roles, the base class or a strategy', () => {
   const folder = join(PROJECT, 'src/learn/checker');
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' })
     .filter((path) => path.endsWith('.ts'))

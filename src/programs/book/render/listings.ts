@@ -86,8 +86,10 @@ async function describeQuotation(
 ): Promise<Figure> {
   const lineNumbers = findLineNumbers(path, lines, context);
   const numbers = lineNumbers.filter((number) => number !== null);
-  const [first, last] = [numbers[0], numbers.at(-1)];
-  const range = first === last ? `line ${first}` : `lines ${first}–${last}`;
+  const starts = numbers.filter((number) => !numbers.includes(number - 1));
+  const ends = numbers.filter((number) => !numbers.includes(number + 1));
+  const ranges = starts.map((start, n) => (start === ends[n] ? start : `${start}–${ends[n]}`));
+  const range = `${numbers.length === 1 ? 'line' : 'lines'} ${ranges.join(', ')}`;
   const link = `<a href="${context.sourceUrlOf(path)}" data-show>${escapeHtml(path)}</a>`;
   // Only the whole file shows whether a line is in a class, a comment or a string.
   const html = await highlightFile(path, context.files.readLines(path));
@@ -96,7 +98,7 @@ async function describeQuotation(
   });
   return {
     kind: 'quotation',
-    caption: first === undefined ? link : `${link}<span class="hint">${range}</span>`,
+    caption: numbers.length === 0 ? link : `${link}<span class="hint">${range}</span>`,
     body: `<pre class="wrapped" data-copy><code>${rows.join('')}</code></pre>`,
     data: { 'data-file': path },
   };
