@@ -51,8 +51,8 @@ export class PlausibilityCheck {
   #exceededLimit = 0;
 
   /**
-   * Returns why a message is implausible, or null if it is plausible. `openInstance` is our first
-   * undecided instance, and `highestNumber` the highest proposal number seen in it.
+   * Returns why a message is implausible, or null if it is plausible. `openInstance` is ours, and
+   * `highestNumber` is the highest proposal number seen in it.
    *
    * Each rejected proposal number raises the limit by `MAX_NUMBER_LEAP`. This is needed because
    * forged messages may have pushed a peer's number far above ours. That peer keeps sending

@@ -25,7 +25,7 @@ export const ANY_UID: KnownServers = { includes: (uid) => UID.test(uid) };
 
 /** A type guard. `uids` holds the server names that the value may contain. */
 export type Shape<T> = (value: unknown, uids: KnownServers) => value is T;
-/** The schema of an object. A `Check` is like a `Shape`, but returns a plain boolean. */
+/** The schema of an object. */
 export type Fields = Readonly<Record<string, Check>>;
 
 type GuardedType<C> = C extends (value: unknown, uids: never) => value is infer T ? T : unknown;
@@ -40,7 +40,7 @@ export type RecordOf<F> = {
 export function isRecord(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
-withExpectedText('an object', isRecord); // registers the text for error messages
+withExpectedText('an object', isRecord);
 
 export const isBoolean = withExpectedText(
   'true or false',

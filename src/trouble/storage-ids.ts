@@ -36,14 +36,13 @@
  * them drop each other's messages. That is intended: they may have chosen different values. An old
  * *copy* of a state is not caught either, since it has the right id.
  *
- * **Replacing an id.** A server that may not vote yet sends no id. A server that has lost its disk
- * can *rejoin* (`--rejoin`, see `rejoin-strategy.ts`): it then votes only in instances that are
- * later than all its earlier votes. Its new id is the number of the first instance in which it may
- * vote. That number grows with each rejoin, so every server can tell that this id replaces the
- * earlier ones. Rule 3 therefore drops no message if one of the two ids is newer. One risk remains.
- * Suppose that B rejoins under `x`, loses its disk again, and restarts under `y`. A server that has
- * missed the rejoin may count B's vote under `y` before it learns of `x`, although B has forgotten
- * its votes under `x`.
+ * **Replacing an id.** A server that may not vote yet sends no id. A server that has rejoined (see
+ * `rejoin-strategy.ts`) votes only in instances that are later than all its earlier votes. Its new
+ * id is the number of the first instance in which it may vote. That number grows with each rejoin,
+ * so every server can tell that this id replaces the earlier ones. Rule 3 therefore drops no
+ * message if one of the two ids is newer. One risk remains. Suppose that B rejoins under `x`, loses
+ * its disk again, and restarts under `y`. A server that has missed the rejoin may count B's vote
+ * under `y` before it learns of `x`, although B has forgotten its votes under `x`.
  *
  * The argument does not cover a *legacy peer*, which sends no claim: see `acceptsFirstId`.
  */

@@ -36,9 +36,9 @@ export interface StyledText {
 export type OutcomeEvents = Partial<Record<Message['type'], readonly TraceEvent['event'][]>>;
 
 /**
- * The display texts that one extension provides for its own messages, events and links (log
- * entries). Each function returns null if its argument belongs to another extension. To look up a
- * text, use `registered` below.
+ * The display texts that one extension provides for its own messages, events and links. Each
+ * function returns null if its argument belongs to another extension. To look up a text, use
+ * `registered` below.
  */
 export interface TextProvider {
   /** The verb that a line shows for each message type, if it differs from the type's name. */

@@ -91,7 +91,7 @@ export function describeMissingState({
   return `it has no state in ${resolve(stateDirectory)}: ${advice}`;
 }
 
-/** A saved state. With reconfiguration, `used` lists every name that a member has ever had. */
+/** A saved state, which has a `membership` after a reconfiguration. */
 type StateWithNames = ServerState & { readonly membership?: { readonly used: readonly Uid[] } };
 
 /** Explains why a server has no address: neither the cluster file nor its state has one. */

@@ -1,9 +1,4 @@
-/**
- * Reads the state of a server without changing anything.
- *
- * A journal has a *gap* if one of its lines contains zero bytes and more data
- * follows. A gap comes from copying the file while the server appends to it, or from disk damage.
- */
+/** Reads the state of a server without changing anything. */
 import * as nodeFs from 'node:fs';
 import { join } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';

@@ -19,7 +19,7 @@ export interface Address {
   readonly origin?: string;
 }
 
-/** The servers' addresses, sorted by uid (a server's name, such as `A`). */
+/** The servers' addresses, sorted by uid. */
 export type Cluster = ReadonlyMap<Uid, Address>;
 
 const MAX_SERVERS = 9;

@@ -21,7 +21,7 @@ export const SHORT_HELP: readonly FlagHelp[] = [
   ['--help all', 'all flags, with examples'],
 ];
 
-/** The flags that configure the key-value store and membership changes. Links are log entries. */
+/** The flags that configure the key-value store and membership changes. */
 export const STORE_AND_MEMBERSHIP_FLAGS: readonly FlagHelp[] = [
   ['--prefer <UID>', 'with --master: hand the lease to this server once it has caught up'],
   ['--keep-links <N>', 'with --store: keep at least this many links (default: 10000)'],
@@ -52,5 +52,5 @@ export const EXTENSION_REQUEST_REFUSALS: ReadonlyMap<string, string> = new Map([
   ['query', NOT_A_STORE],
   ['quorum_query', NOT_A_STORE],
   ['members', FIXED_MEMBERS],
-  ['change', FIXED_MEMBERS], // a request to change the members
+  ['change', FIXED_MEMBERS],
 ]);

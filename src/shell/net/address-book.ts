@@ -5,7 +5,7 @@
  * server has been silent for a while, or when a server-to-server message arrives from an unknown
  * address.
  */
-import { lookup as lookUpHost } from 'node:dns/promises';
+import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
@@ -195,20 +195,15 @@ export class AddressBook {
     if (!isNew) return;
     const address = formatAddress(first);
     const previously = before.length === 0 ? '' : `, no longer at ${before.join(' ')}`;
-    const message = `server ${uid} is at ${address}${previously}`;
-    this.#options.tell({ peer: uid, address, why: message, againMs: null });
+    const why = `server ${uid} is at ${address}${previously}`;
+    this.#options.tell({ peer: uid, address, why, againMs: null });
   }
 
   /** Reports a failed lookup. The entry keeps its previous addresses. */
-  #reportFailure(entry: Entry, why: string): void {
+  #reportFailure(entry: Entry, reason: string): void {
     const { uid, host } = entry;
-    const message = `the host ${host} of server ${uid} cannot be resolved: ${why}`;
-    this.#options.tell({
-      peer: uid,
-      address: null,
-      why: message,
-      againMs: nextLookupDelayMs(entry),
-    });
+    const why = `the host ${host} of server ${uid} cannot be resolved: ${reason}`;
+    this.#options.tell({ peer: uid, address: null, why, againMs: nextLookupDelayMs(entry) });
   }
 
   /** Whether another server has this address, and that server's latest lookup confirms it. */
@@ -275,6 +270,6 @@ function nextLookupDelayMs({ addresses, backoffMs }: Entry): number {
 
 /** Resolves a host with the operating system's resolver. */
 export async function systemLookup(host: string): Promise<readonly string[]> {
-  const found = await lookUpHost(host, { all: true });
+  const found = await lookup(host, { all: true });
   return [...new Set(found.map(({ address }) => address))];
 }

@@ -94,8 +94,6 @@ async function waitForHandshake(
   try {
     for await (const [bytes] of on(socket, 'message', { signal })) {
       const opened = envelope.open(bytes, (name) => name === uid);
-      // If this was the handshake response, `answers` holds our message, sealed again with the
-      // server's session nonce.
       if ('answers' in opened && opened.answers.length > 0) return opened.answers;
     }
   } catch (error) {

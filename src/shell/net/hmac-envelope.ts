@@ -100,7 +100,6 @@ export class HmacEnvelope implements Envelope {
     this.#maxSenders = maxSenders;
   }
 
-  /** Wraps a body in an authenticated datagram for the receiver `to`. */
   seal(to: string, body: Uint8Array): Uint8Array {
     const receiverSession = this.#sessions.get(to);
     const bytes = this.#encode(DATA, to, receiverSession ?? UNKNOWN_SESSION, body);
@@ -108,10 +107,6 @@ export class HmacEnvelope implements Envelope {
     return bytes;
   }
 
-  /**
-   * Verifies a datagram. Returns one of three results: its `body`, the handshake datagrams to send
-   * back (`answers`), or the reason for dropping it (`rejected`).
-   */
   open(datagram: Uint8Array, isAllowedSender: (name: string) => boolean): OpenedDatagram {
     const bytes = Buffer.from(datagram.buffer, datagram.byteOffset, datagram.byteLength);
     const header = this.#readHeader(bytes);

@@ -37,7 +37,7 @@ const MAX_QUERY_INTERVAL_MS = 8_000;
 /** Sends a datagram, which may be lost. */
 export type SendDatagram = (to: Uid, datagram: Uint8Array) => void;
 
-/** The check that the transport (messenger) applies to datagrams between servers. */
+/** The check that the messenger applies to datagrams between servers. */
 export interface PeerCheck {
   /** Returns this server's claim, encoded as white space, to append to an outgoing message. */
   messageSuffix(): string;

@@ -238,8 +238,7 @@ export class UdpTransport {
 
 /** Reports a failed send asynchronously, as a socket would. */
 function failLater(onError: OnSendError, why: string): void {
-  const isTooLong = false;
-  setImmediate(onError, why, isTooLong);
+  setImmediate(onError, why, false);
 }
 
 /**

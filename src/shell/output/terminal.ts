@@ -37,13 +37,11 @@ export function createTerminalSink(
   options: TerminalOptions,
   lines: LineWriter,
 ): Sink {
-  const colours = wantsColour(options) ? createColourScheme(uids) : NO_COLOURS;
-  const { isVerbose, time } = options;
   return new RetransmissionFilter({
     uids,
-    verbose: isVerbose,
-    time,
-    paint: colours,
+    verbose: options.isVerbose,
+    time: options.time,
+    paint: wantsColour(options) ? createColourScheme(uids) : NO_COLOURS,
     write: (line) => lines.write(line),
   });
 }

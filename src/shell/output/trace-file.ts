@@ -105,7 +105,6 @@ export class TraceFile implements Sink {
     }
   }
 
-  /** Implements `Sink`, through which a server passes on each of its events. */
   show(event: TraceEvent): void {
     this.append(event);
   }

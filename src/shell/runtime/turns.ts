@@ -1,7 +1,7 @@
 /**
- * Runs and traces a server's event handlers. The handling of one datagram, timer or external call
- * is a *turn*, and each trace event carries the number of its turn. If a turn throws, no further
- * turn runs (fail-stop).
+ * Runs and traces a server's event handlers. Each datagram, timer or external call is handled in
+ * one turn, and each trace event carries the number of its turn. If a turn throws, no further turn
+ * runs (fail-stop).
  */
 import { performance } from 'node:perf_hooks';
 import type { Uid } from '../../composable-paxos.ts';
@@ -69,7 +69,6 @@ export class Turns {
       const immediate = setImmediate(() => this.run(handler));
       return { cancel: () => clearImmediate(immediate) };
     }
-    // Unlike Node's timers, an `Alarm` never fires early.
     return new Alarm(delayMs, () => this.run(handler));
   }
 

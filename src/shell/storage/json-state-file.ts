@@ -116,8 +116,7 @@ export class JsonStateFile implements StateFile {
  * or is a stub. Throws if it is corrupt.
  */
 export function readJsonState(directory: string, uid: Uid): ServerState | null {
-  const followSymlinks = true;
-  const file = readRegularFile(join(directory, `${uid}.json`), nodeFs, followSymlinks);
+  const file = readRegularFile(join(directory, `${uid}.json`), nodeFs, /* followSymlinks */ true);
   if (file === null) return null;
   const { state } = parseStateFile(file);
   return isStub(state) ? null : (state as ServerState);

@@ -25,7 +25,6 @@ export class AsyncClient {
   ) {
     const clientId = randomBytes(8).toString('hex');
     this.#session = new ClientSession(clientId, network.uids, {
-      // Starts a timer that can be cancelled.
       after: (delayMs, callback) => new Alarm(delayMs, callback),
       send: (to, message) => {
         onSend(to, message);
