@@ -1,7 +1,4 @@
-/**
- * Decides which slots fit into the strip of chosen values: the row above the picture of the
- * cluster, with one slot per instance.
- */
+/** Decides which slots fit into the strip of chosen values. */
 import type { ChosenSlot } from './scene.ts';
 
 /** Estimated widths, in units of the strip's font size. */

@@ -1,6 +1,6 @@
 /**
- * Reads and writes the cluster configuration of a story (a script of simulator commands), including
- * any rule of the protocol that is broken on purpose.
+ * Reads and writes the cluster configuration of a story, including any rule of the protocol that is
+ * broken on purpose.
  */
 import { findBug } from '../simulation/broken/all.ts';
 import type { Bug } from '../simulation/broken/layers.ts';

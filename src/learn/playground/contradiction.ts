@@ -11,7 +11,7 @@ import { INVARIANT } from '../checker/invariants/numbers.ts';
 
 type EventPairTest = (earlier: TraceEvent, later: TraceEvent) => boolean;
 
-/** Returns the link (log entry) that the event proposes, accepts, chooses or applies, or null. */
+/** Returns the link that the event proposes, accepts, chooses or applies, or null. */
 function chainLinkOf(event: TraceEvent): Link | null {
   if (event.event === 'accept' || event.event === 'chosen') return event.value;
   if (event.event === 'send' && event.message.type === 'accept') return event.message.proposalValue;
@@ -44,12 +44,9 @@ const isSameProposal: EventPairTest = (earlier, later) =>
 
 const isSameServer: EventPairTest = (earlier, later) => earlier.server === later.server;
 
-/** The value of a lease event's `what` field when the server has won the master lease. */
-const LEASE_WON = 'ours';
-
 /** Tests whether another server won the lease in the earlier event. */
 const isOtherServersLease: EventPairTest = (earlier, later) =>
-  earlier.event === 'lease' && earlier.what === LEASE_WON && !isSameServer(earlier, later);
+  earlier.event === 'lease' && earlier.what === 'ours' && !isSameServer(earlier, later);
 
 const hasAcceptedAnotherValue: EventPairTest = (earlier, later) =>
   earlier.event === 'accept' && hasConflictingLink(earlier, later);
@@ -84,14 +81,14 @@ const EARLIER_EVENT_TESTS: Readonly<Record<number, EventPairTest>> = {
  * Returns no events if the violation is not tied to an event.
  */
 export function contradictedEvents(
-  { invariant, event: later }: Violation,
+  violation: Violation,
   events: readonly TraceEvent[],
 ): readonly TraceEvent[] {
+  const later = violation.event;
   if (later === null) return [];
-  const contradicts = EARLIER_EVENT_TESTS[invariant];
+  const contradicts = EARLIER_EVENT_TESTS[violation.invariant];
   if (contradicts === undefined) return [later];
   const before = events.slice(0, events.lastIndexOf(later));
-  // A turn is a server's handling of one message or timer.
   const isSameTurn = (event: TraceEvent) => isSameServer(event, later) && event.turn === later.turn;
   const earlier = before.findLast((event) => !isSameTurn(event) && contradicts(event, later));
   return earlier === undefined ? [later] : [earlier, later];

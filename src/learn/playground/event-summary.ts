@@ -1,7 +1,6 @@
 /**
  * Summarises a *move* in one sentence, based on the servers' trace events. A move is one action of
- * the playground's user. It runs one or more story commands on the simulated cluster. A *link* is
- * an entry of the replicated log: the value that one instance of Paxos chooses.
+ * the playground's user. It runs one or more story commands.
  */
 
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
@@ -21,7 +20,6 @@ type Formatter<Event> = (event: Event, events: readonly TraceEvent[]) => string 
 type EventFormatters = { readonly [Kind in TraceEvent['event']]?: Formatter<EventOf<Kind>> };
 
 function formatValue(link: Link): string {
-  // In the leaderless protocol (EPaxos), `placed` is the link's payload, or null for a no-op.
   if (isEpaxosLink(link) && link.placed === null) return 'a no-op';
   return withCurlyQuotes(formatShortValue(link)).replace(/^lease for/, 'a lease for');
 }
@@ -40,7 +38,6 @@ const EVENT_FORMATTERS: EventFormatters = {
     server === from
       ? `${server} proposes ${formatValue(value)}, and accepts it itself.`
       : `${server} accepts ${formatValue(value)}, which ${from} proposes.`,
-  // The event has a `chain` only if the server has copied a peer's state to catch up.
   advance: ({ server, chain, instanceNumber }) =>
     chain === null ? null : `${server} catches up, and goes on with #${instanceNumber}.`,
   promise: ({ server, to, proposalId }) =>
@@ -156,17 +153,16 @@ const COMMAND_SUMMARIES: readonly (readonly [RegExp, string])[] = [
 ];
 
 /**
- * Describes the move that consists of the session's steps (executed commands) from `start` up to
- * but not including `end`. Only one command is described: the last `wait`, or else the first
- * command. The move's other commands are of no interest: they wait for timers that have no effect,
- * or deliver the periodic polls by which servers check whether they are behind.
+ * Describes the move that consists of the session's steps from `start` up to but not including
+ * `end`. Only one command is described: the last `wait`, or else the first command. The move's
+ * other commands are of no interest: they wait for timers that have no effect, or deliver the
+ * periodic polls by which servers check whether they are behind.
  */
 export function summarizeMove(
   { steps, events }: Pick<StorySession, 'steps' | 'events'>,
   start: number,
   end: number,
 ): string {
-  // A step's `item` is the script line that holds its command.
   const lastWait = steps.slice(start, end).findLastIndex(({ item }) => /^wait /.test(item.text));
   const index = start + Math.max(0, lastWait);
   const step = steps[index];

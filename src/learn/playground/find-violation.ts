@@ -1,8 +1,7 @@
 /**
- * Finds an invariant violation and turns it into a story (a script of simulator commands). The
- * simulator runs the *schedule* of one seed, which is a list of random client actions and faults.
- * If the run violates an invariant, the schedule is minimised and written out as a story, with one
- * command per delivery.
+ * Finds an invariant violation and turns it into a story. The simulator runs the schedule of one
+ * seed. If the run violates an invariant, the schedule is minimised and written out as a story,
+ * with one command per delivery.
  *
  * The story uses the same seed, so the same timers fire at the same times. Faults that no story
  * command can express are removed from the schedule first. Some other faults can be expressed only
@@ -19,7 +18,7 @@ import { generateScheduleFor } from '../simulation/generate-schedule.ts';
 import { minimise } from '../simulation/minimise.ts';
 import { storyCommandsFor } from '../simulation/nemesis.ts';
 import { run, type Variant } from '../simulation/run.ts';
-import type { Schedule } from '../simulation/schedule.ts';
+import { isPermanentFault, type Schedule } from '../simulation/schedule.ts';
 import { escapeStoryValue } from '../simulation/story/escaping.ts';
 import { StoryInterpreter } from '../simulation/story/story.ts';
 import { ordinal } from './cluster-snapshot.ts';
@@ -28,8 +27,6 @@ import { formatScript, parseScript } from './script.ts';
 import { roundUpToMicrosecond } from './story-session.ts';
 
 const RUN_SECONDS = 60;
-/** The name, in a schedule, of the action that impairs a server permanently. */
-const PERMANENT_FAULT_ACTION = 'spoil';
 /** The clause of a story command that forces a membership change even if a new voter lags. */
 const FORCE_CLAUSE = 'level or not';
 /** A story has the clients `c1` to `c9`. */
@@ -86,7 +83,7 @@ function truncateAfterViolation(story: string, invariants: readonly number[]): s
 
 /** Removes the faults that a story cannot express: those that impair a server permanently. */
 function withoutPermanentFaults(schedule: Schedule): Schedule {
-  const actions = schedule.actions.filter((action) => action.do !== PERMANENT_FAULT_ACTION);
+  const actions = schedule.actions.filter((action) => !isPermanentFault(action));
   return { ...schedule, actions };
 }
 
@@ -126,10 +123,7 @@ function formatCrash({ server, where, lost }: Crash): string {
   return `crash ${server}${at}${lost === null ? '' : ' with power cut'}`;
 }
 
-/**
- * Translates the trace of a simulated run into story commands, one turn at a time. A turn is a
- * server's handling of one message or timer.
- */
+/** Translates the trace of a simulated run into story commands, one turn at a time. */
 class StoryWriter {
   readonly #commands: string[];
   readonly #hasLeases: boolean;
@@ -158,7 +152,6 @@ class StoryWriter {
     cluster.push(`seed ${seed}`);
     const slowDiskUids = uids.filter((uid) => (saveMs[uid] ?? 0) > 0);
     this.#commands = [cluster.join(' ')];
-    // The command `break` injects a deliberate bug.
     if (bugName !== null) this.#commands.push(`break ${bugName}`);
     for (const uid of slowDiskUids) this.#commands.push(`save takes ${saveMs[uid]} at ${uid}`);
     const timedCommands = actions.flatMap((action) => {
@@ -318,7 +311,6 @@ class StoryWriter {
 
 /** Formats a membership change as the arguments of the story command `change`. */
 function formatChange({ remove, vote, join, follow, isForced }: MembersChange): string {
-  // `join` adds non-voters that will vote later, `vote` voters, and `follow` permanent non-voters.
   const byRole = { join, vote, follow };
   const clauses: string[] = [];
   if (remove.length > 0) clauses.push(`remove ${remove.join(' ')}`);

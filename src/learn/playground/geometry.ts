@@ -1,7 +1,7 @@
 /**
- * The geometry of the stage (the picture of the cluster), in pixels. Each server is drawn as a
- * card, and the cards lie on an ellipse. The label of a message goes beside the line that
- * connects its sender and its receiver, where it covers nothing else.
+ * The geometry of the stage, in pixels. Each server is drawn as a card, and the cards lie on an
+ * ellipse. The label of a message goes beside the line that connects its sender and its receiver,
+ * where it covers nothing else.
  */
 import type { Uid } from '../../composable-paxos.ts';
 
@@ -70,10 +70,10 @@ export function cardSize(
     return { width: medium, height: CARD_HEIGHT_PX.medium, form: 'medium' };
   }
   const small = serverCount <= 5 ? medium : widthOf(CARD_WIDTHS.small);
-  const sizeClass = small >= MIN_CARD_WIDTH_PX.small ? 'small' : 'narrow';
+  const form = small >= MIN_CARD_WIDTH_PX.small ? 'small' : 'narrow';
   const { upToSevenServers, moreServers } = SMALL_CARD_HEIGHT_FRACTION;
   const maxHeight = Math.floor((serverCount <= 7 ? upToSevenServers : moreServers) * height);
-  return { width: small, height: Math.min(CARD_HEIGHT_PX.small, maxHeight), form: sizeClass };
+  return { width: small, height: Math.min(CARD_HEIGHT_PX.small, maxHeight), form };
 }
 
 /** Returns the centre of each card: the first at the top, the others clockwise. */

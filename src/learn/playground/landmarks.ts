@@ -13,10 +13,8 @@ export type Landmark = 'chosen' | 'instance' | 'violation';
  */
 export function landmarkAfter(session: StorySession, landmark: Landmark): Position | null {
   const { allEvents } = session;
-  // `moment` is the snapshot of the run that the page shows now.
-  const { events } = session.moment;
   const indices = landmarkIndices(session, landmark, allEvents);
-  const next = indices.find((index) => index >= events) ?? indices[0];
+  const next = indices.find((index) => index >= session.moment.events) ?? indices[0];
   return next === undefined ? null : session.positionOfEvent(next);
 }
 
@@ -31,7 +29,6 @@ function landmarkIndices(
       .filter((index) => index >= 0)
       .sort((a, b) => a - b);
   }
-  // A server emits `advance` when it moves on to a later instance.
   const eventName = landmark === 'chosen' ? 'chosen' : 'advance';
   const seenInstances = new Set<number>();
   return events.flatMap((event, index) => {

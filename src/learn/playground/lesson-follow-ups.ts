@@ -5,8 +5,8 @@
 
 export interface LessonFollowUp {
   /**
-   * The name of the exercise's *goal*: its definition in `goals.ts`. URLs use this name too.
-   * Solving the exercise leads to the next lesson, so no two lessons may share a goal.
+   * The name of the exercise's goal. URLs use this name too. Solving the exercise leads to the next
+   * lesson, so no two lessons may share a goal.
    */
   readonly goal: string;
   /** The file and anchor of the section, such as `src/docs/tutorial/algorithm.adoc#algorithm`. */

@@ -12,12 +12,9 @@ import type { InFlightMessage } from './cluster-snapshot.ts';
 import { formatShortValue, withCurlyQuotes } from './labels.ts';
 import type { SceneMessage } from './scene.ts';
 
-/**
- * Converts a message for display. In the result, `says` is the text, `carries` is the short
- * payload, and `owner` is the proposer.
- */
+/** Converts a message for display. */
 export function toSceneMessage({ message, name, from, to }: InFlightMessage): SceneMessage {
-  const [text, payload] = describeMessage(message);
+  const [text, carries] = describeMessage(message);
   const id = formatMessageId(message);
   const instanceText = 'instanceNumber' in message ? `#${message.instanceNumber}` : '';
   return {
@@ -25,7 +22,7 @@ export function toSceneMessage({ message, name, from, to }: InFlightMessage): Sc
     from,
     to,
     id,
-    carries: payload,
+    carries,
     type: displayName(message.type),
     // A leaderless message without a proposal id already shows its instance as its id.
     instance: id.startsWith('#') ? '' : instanceText,
@@ -51,8 +48,7 @@ function describeMessage(message: Message): readonly [text: string, payload: str
       return describeValue('please accept', message.proposalValue);
     case 'accepted':
       return describeValue('I accepted', message.proposalValue);
-    // In the leaderless protocol (EPaxos), a pre-accept carries a command (`link`), and asks which
-    // other commands must come before it.
+    // A pre-accept asks which other commands must come before it.
     case 'pre_accept':
       return [`before ${formatShortValue(message.link)}?`, ''];
     case 'pre_accepted': {
@@ -78,8 +74,8 @@ function describeMessage(message: Message): readonly [text: string, payload: str
 }
 
 /**
- * Describes a proposed value (a `Link` is a log entry). Leaves out `prefix` for an EPaxos command,
- * because its list of dependencies needs the room.
+ * Describes a proposed value. Leaves out `prefix` for an EPaxos command, because its list of
+ * dependencies needs the room.
  */
 function describeValue(prefix: string, value: Link): readonly [text: string, payload: string] {
   const short = formatShortValue(value);

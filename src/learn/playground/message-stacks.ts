@@ -2,8 +2,8 @@
  * Lays out the messages in flight in the playground's picture of the cluster. The messages from one
  * server to another form a stack beside the connection, oldest first. The more messages there are,
  * the less detail each shows. Messages that do not fit are only counted, and listed in a menu. A
- * message never covers another message or a server's box (its *card*), because the cards show the
- * state that the user needs to see.
+ * message never covers another message or a card, because the cards show the state that the user
+ * needs to see.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { measureText } from '../diagram/text-width.ts';
@@ -90,8 +90,8 @@ export function layOutMessageStacks(
     if (areaOf(sized) > freeArea) continue;
     const stacks = placeStacks(sized, obstacles, place);
     if (stacks.length < routes.length) continue;
-    const cutLabels = placeCutLabels(cutConnections, cards, [...obstacles, ...stacks], place);
-    return { piles: stacks, isBrief: detail.isBrief, others: null, cuts: cutLabels };
+    const cuts = placeCutLabels(cutConnections, cards, [...obstacles, ...stacks], place);
+    return { piles: stacks, isBrief: detail.isBrief, others: null, cuts };
   }
   return layOutCrowded(routes, picture, obstacles, place);
 }
@@ -115,8 +115,8 @@ function layOutCrowded(
   const sized = routes.map((messages) => measureStack(messages, MIN_DETAIL, picture));
   const stacks = placeStacks(sized, occupied, place);
   const messages = routes.slice(stacks.length).flat();
-  const overflow = counterBox === null ? null : { messages, at: counterBox };
-  return { piles: stacks, isBrief: true, others: overflow, cuts: new Map() };
+  const others = counterBox === null ? null : { messages, at: counterBox };
+  return { piles: stacks, isBrief: true, others, cuts: new Map() };
 }
 
 /** Groups messages by sender and receiver, oldest first. */

@@ -80,8 +80,8 @@ function parseQuestion(lines: readonly string[], lineNumber: number): Paragraph 
     entries.flatMap(([mark, content]) => (mark === wantedMark ? [content] : []));
   const answers = entries.flatMap(([mark, content]) => {
     if (mark !== '+' && mark !== '-') return [];
-    const [text = '', explanation = ''] = content.split(/ +=> +/);
-    return [{ text, isRight: mark === '+', why: explanation }];
+    const [text = '', why = ''] = content.split(/ +=> +/);
+    return [{ text, isRight: mark === '+', why }];
   });
   const text = entriesMarked('?').join(' ');
   const question = { answers, proof: entriesMarked('!').join(' ') };

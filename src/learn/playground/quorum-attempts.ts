@@ -17,9 +17,9 @@ export interface QuorumAttempt {
 }
 
 /**
- * Returns every minimal quorum, with what its promises have reported about the chosen value.
- * `scene` is the cluster as it is drawn. The cluster must have three servers, so that a quorum is
- * two: the proposer, and the sender of one promise.
+ * Returns every minimal quorum, with what its promises have reported about the chosen value. The
+ * cluster must have three servers, so that a quorum is two: the proposer, and the sender of one
+ * promise.
  */
 export function quorumAttempts(scene: Scene, events: readonly TraceEvent[]): QuorumAttempt[] {
   const [chosenValue = ''] = scene.chosen[0]?.values ?? [];

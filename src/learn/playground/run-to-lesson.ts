@@ -1,8 +1,7 @@
 /**
  * Turns a user's run in the playground into a lesson, so that the user can share a run that
- * violates an invariant. A lesson is a story (a scripted simulation) with explanations, played page
- * by page. Each move (one action of the user, recorded as one or more commands) becomes one page of
- * the lesson, with a heading that summarises its effect.
+ * violates an invariant. Each move becomes one page of the lesson, with a heading that summarises
+ * its effect.
  */
 import { INVARIANTS } from '../checker/invariants/all.ts';
 import { summarizeMove } from './event-summary.ts';
@@ -10,10 +9,8 @@ import { formatScript, type ScriptItem } from './script.ts';
 import type { StorySession } from './story-session.ts';
 
 /**
- * Returns the lesson as the text of a story. A `ScriptItem` is one paragraph or command of a story,
- * and `session.steps` has one entry for each item that was played. The first `setupLength` items
- * set up the cluster. `moveStarts` has the index at which each move starts; by default, every later
- * item is a move.
+ * Returns the lesson as the text of a story. The first `setupLength` items set up the cluster.
+ * `moveStarts` has the index at which each move starts; by default, every later item is a move.
  */
 export function runToLesson(
   session: StorySession,

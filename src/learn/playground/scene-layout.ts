@@ -1,7 +1,6 @@
 /**
- * Lays out a scene (the data for the picture of the cluster) on the stage, the area in which it is
- * drawn. Each server is drawn as a card, and the `Density` selects how messages are drawn. A *cut*
- * is a direction of a connection in which no message gets through.
+ * Lays out a scene on the stage. The `Density` selects how messages are drawn. A *cut* is a
+ * direction of a connection in which no message gets through.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import {
@@ -171,7 +170,8 @@ function layOutSimplified(scene: Scene, stage: Size): SceneLayout {
       stage.height - BOTTOM_MARGIN_PX - (isNarrow ? 0 : TOP_MARGIN_PX),
     ),
   };
-  const { sizeClass, card, nextMessage: size } = isNarrow ? narrowSizes(area) : WIDE_SIZES;
+  const sizes = isNarrow ? narrowSizes(area) : WIDE_SIZES;
+  const { sizeClass, card } = sizes;
   const left = (stage.width - area.width) / 2;
   const top = (stage.height - BOTTOM_MARGIN_PX - area.height + (isNarrow ? 0 : TOP_MARGIN_PX)) / 2;
   const uids = servers.map(({ uid }) => uid);
@@ -181,7 +181,9 @@ function layOutSimplified(scene: Scene, stage: Size): SceneLayout {
   );
   const nextMessage = messages.find(({ name }) => name === next);
   const nextMessageBox =
-    nextMessage === undefined ? null : placeNextMessage(nextMessage, cards, size, stage);
+    nextMessage === undefined
+      ? null
+      : placeNextMessage(nextMessage, cards, sizes.nextMessage, stage);
   const occupied: Box[] = [...cards.values(), ...(nextMessageBox === null ? [] : [nextMessageBox])];
   const markers: MessageMarker[] = [];
   for (const message of messages) {
@@ -206,10 +208,10 @@ function layOutSimplified(scene: Scene, stage: Size): SceneLayout {
  * by side, with the message below them.
  */
 function narrowSizes({ width, height }: Size): Sizes {
-  const { nextMessage, card: maxCard, widthFraction, minHeightInTwoRows } = NARROW_SIZES;
+  const { nextMessage, widthFraction, minHeightInTwoRows } = NARROW_SIZES;
   const card = {
-    width: Math.min(maxCard.width, Math.floor(widthFraction * width)),
-    height: maxCard.height,
+    ...NARROW_SIZES.card,
+    width: Math.min(NARROW_SIZES.card.width, Math.floor(widthFraction * width)),
   };
   const fitsSideBySide = 3 * card.width <= width && card.height + 2 * GAP_PX < height;
   if (fitsSideBySide) return { sizeClass: 'medium', card, nextMessage };

@@ -1,8 +1,8 @@
 /**
  * Encodes and parses the URL fragments of the playground.
  *
- * - `#story=…`: a whole story (a script of simulator commands, with explanatory paragraphs),
- *   compressed so that 200 commands fit into a URL that any browser or chat program accepts.
+ * - `#story=…`: a whole story, compressed so that 200 commands fit into a URL that any browser or
+ *   chat program accepts.
  * - `#break=…`, `#goal=…`: a cluster with a deliberate bug, or an exercise, in the expert view.
  * - `#at=02-duel`: one of the project's stories. `#at=02-duel:12` plays its first 12 paragraphs and
  *   commands.

@@ -1,7 +1,6 @@
 /**
- * The CSS of the picture of the cluster, shared by lessons, exercises and free play (a simulation
- * without a task). The picture (the *stage*) shows the chosen values, a card for each server, and
- * the messages in flight.
+ * The CSS of the picture of the cluster, shared by lessons, exercises and free play. The picture
+ * (the *stage*) shows the chosen values, a card for each server, and the messages in flight.
  *
  * The colours are CSS variables:
  *

@@ -1,8 +1,7 @@
 /// <reference lib="dom" />
 /**
  * Renders a server's *card*: its box in the picture of the cluster. A card shows the server's
- * status, the latest Paxos instances of its chain (the replicated log), the votes it has
- * collected, and short notes. `h` creates an HTML element.
+ * status, the latest instances of its chain, the votes it has collected, and short notes.
  */
 import type { Instance, Scene, SceneServer, Votes } from '../scene.ts';
 import type { SceneLayout } from '../scene-layout.ts';
@@ -11,7 +10,6 @@ import { buttonOrDiv, h, type Props, svgElement } from './dom.ts';
 import { hueVariables } from './hues.ts';
 import { positionStyle } from './lengths.ts';
 
-/** The size of the cards in a layout, from `wide` to `narrow`. */
 type SizeClass = SceneLayout['form'];
 
 /** The number of instances that fit on a card of each size class. */
@@ -20,9 +18,9 @@ const MAX_INSTANCES_BY_SIZE = { wide: 2, large: 2, medium: 2, small: 2, narrow: 
 const MIN_HEIGHT_FOR_NOTES_PX = 64;
 
 /**
- * Renders a card. The picture (`scene`) may outline two groups of voters, such as the quorums of
- * two rounds. `isInBothQuorums` highlights a server that belongs to both. With `handlers`, the card
- * is a button.
+ * Renders a card. The scene may outline two groups of voters, such as the quorums of two rounds.
+ * `isInBothQuorums` highlights a server that belongs to both. With `handlers`, the card is a
+ * button.
  */
 export function cardView(
   scene: Scene,
@@ -95,11 +93,9 @@ function instanceView(scene: Scene, { number, isChosen, value, id }: Instance): 
 }
 
 /** Renders as many slots as there are servers. Each vote fills one slot with the voter's name. */
-function votesView(
-  { servers, enough }: Scene,
-  { label, by, servers: serverCount, missing }: Votes,
-): HTMLElement {
-  const slots = Array.from({ length: serverCount }, (_, index) => {
+function votesView({ servers, enough }: Scene, votes: Votes): HTMLElement {
+  const { label, by, missing } = votes;
+  const slots = Array.from({ length: votes.servers }, (_, index) => {
     const uid = by[index];
     const isNeeded = uid === undefined && index < by.length + missing;
     const emptyClass = isNeeded ? 'slot needed' : 'slot';

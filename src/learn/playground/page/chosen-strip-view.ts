@@ -1,7 +1,6 @@
 /// <reference lib="dom" />
 /**
- * Renders the strip of chosen values: the row above the picture of the cluster, with one slot per
- * instance. `h` creates an HTML element.
+ * Renders the strip of chosen values.
  *
  * The states of a slot differ in shape, and not only in text and colour. An open slot is dashed,
  * and a chosen value has a check mark. Two values chosen in one instance, which violates agreement,

@@ -4,10 +4,7 @@ import type { Scene } from '../scene.ts';
 import { h } from './dom.ts'; // `h` creates an HTML element
 import { hueOf } from './hues.ts';
 
-/**
- * The parts of a scene (the data for the picture of the cluster) that decide a value's colour.
- * `owners` maps each value to the server that it was submitted to.
- */
+/** The parts of a scene that decide a value's colour. */
 type ValueColours = Pick<Scene, 'owners' | 'servers'>;
 
 const QUOTED_OR_EMPHASIZED = /(["“][^"“”]*["”]|\*[^*]+\*)/;

@@ -1,9 +1,8 @@
 /// <reference lib="dom" />
 /**
- * Renders the SVG layer of the playground's picture of the cluster (the `Scene`). It lies behind
- * the servers' boxes (*cards*). It holds the network connections and the messages on them. It also
- * draws a shape around each *group*: the servers that promised or accepted the same proposal. The
- * next message to arrive gets an arrow, and each other message a small triangle (a marker).
+ * Renders the SVG layer of a scene, which lies behind the cards. It holds the network connections
+ * and the messages on them. It also draws a shape around each `VoteGroup`. The next message to
+ * arrive gets an arrow, and each other message a small triangle (a marker).
  */
 import type { Uid } from '../../../composable-paxos.ts';
 import type { Box, Point, Size } from '../geometry.ts';
@@ -32,7 +31,6 @@ export function connectionsView(
   { width, height }: Size,
   handlers: ConnectionHandlers | undefined,
 ) {
-  // Each cut direction of a connection is a pair of sender and receiver.
   const { servers, cuts } = scene;
   const uids = servers.map(({ uid }) => uid);
   const pairs = uids.flatMap((a, index) => uids.slice(index + 1).map((b) => [a, b] as const));

@@ -1,7 +1,7 @@
 /// <reference lib="dom" />
 /**
  * The playground's form controls, and the keys that step through a lesson, an exercise or the
- * tutorial. `h(tag, attributes, ...children)` creates an HTML element.
+ * tutorial.
  */
 import { h, type Props } from './dom.ts';
 import { writeStorage } from './storage.ts';

@@ -1,7 +1,7 @@
 /// <reference lib="dom" />
 /**
- * Drag and drop, by mouse or touch, on the stage (the picture of the cluster): dropping a message
- * on its receiver delivers it. Each message in flight is an element with the class `chip`.
+ * Drag and drop, by mouse or touch, on the stage: dropping a message on its receiver delivers it.
+ * Each message in flight is an element with the class `chip`.
  */
 
 /** A pointer movement below this distance is a click, not a drag. */

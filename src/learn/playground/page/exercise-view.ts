@@ -1,11 +1,5 @@
 /// <reference lib="dom" />
-/**
- * Renders the text and the buttons of an exercise.
- *
- * An exercise usually has a goal, which the page checks. One without a goal is called *free play*.
- * `h` creates an HTML element. `button` takes a label, a key that identifies the button across
- * renders, and a click handler.
- */
+/** Renders the text and the buttons of an exercise. */
 
 import type { Exercise } from '../exercise.ts';
 import type { Goal } from '../goal.ts';
@@ -38,7 +32,6 @@ const SERVER_STATUS_NOTE =
 export function exerciseTextView(page: ExercisePageApi): (Node | null)[] {
   const { exercise } = page;
   const { goal, statusText, progress } = exercise;
-  // The scene is the data for the picture of the cluster. The text uses the same colours.
   const scene = exercise.scene ?? EMPTY_SCENE;
   const task =
     goal?.task ?? 'Give a value to a server. You decide which messages arrive, and when.';
@@ -51,7 +44,6 @@ export function exerciseTextView(page: ExercisePageApi): (Node | null)[] {
     statusText === ''
       ? null
       : h('p.verdict', { role: 'status' }, colouredTextView(scene, statusText)),
-    // The goal is reached, no longer reachable (`lost`), or still to be reached (`open`).
     progress === 'reached' ? reachedView(page) : null,
     progress === 'lost' ? unreachableView(page) : null,
     progress === 'open' ? hintsView(page) : null,
@@ -67,7 +59,6 @@ export function exerciseTextView(page: ExercisePageApi): (Node | null)[] {
 
 function categoryLabel(goal: Goal | null): string {
   if (goal === null) return 'Free play';
-  // The story command `break` disables a rule of the protocol.
   const hasDisabledRule = goal.story.includes('\nbreak ');
   return hasDisabledRule ? 'Exercise: one rule is disabled' : 'Exercise';
 }

@@ -1,7 +1,7 @@
 /// <reference lib="dom" />
 /**
- * Converts between screen pixels and layout pixels. The stage (the picture of the cluster) is laid
- * out for a root font size of 16 px, and scales with the font in larger windows.
+ * Converts between screen pixels and layout pixels. The stage is laid out for a root font size of
+ * 16 px, and scales with the font in larger windows.
  */
 import type { Box, Size } from '../geometry.ts';
 

@@ -1,8 +1,5 @@
 /// <reference lib="dom" />
-/**
- * Renders the header of lessons and exercises: the lesson selector and the navigation buttons. Each
- * lesson is a story (a scripted run with explanations). `h` creates an HTML element.
- */
+/** Renders the header of lessons and exercises: the lesson selector and the navigation buttons. */
 import { bookLinkView } from './book.ts';
 import { button, toggleTheme } from './controls.ts';
 import { h } from './dom.ts';
@@ -54,7 +51,7 @@ export function lessonHeaderView(
       'div.buttons',
       button('Share', 'share-lesson', share),
       button(navigation.label, 'other-view', navigation.act),
-      bookLinkView(), // a hyperlink to the documentation
+      bookLinkView(),
       button('◐', 'lesson-theme', toggleTheme, { 'aria-label': 'light or dark' }),
     ),
   ];

@@ -1,8 +1,7 @@
 /// <reference lib="dom" />
 /**
- * The page of the lessons: a text, a picture of the cluster (the stage), and a main button that
- * names the next step. The page shows one of the project's lessons, or a run that a user has
- * shared.
+ * The page of the lessons: a text, the stage, and a main button that names the next step. The page
+ * shows one of the project's lessons, or a run that a user has shared.
  */
 
 import { formatStepLabel } from '../lesson-commands.ts';
@@ -35,7 +34,6 @@ export interface LessonPageCallbacks {
 }
 
 export class LessonPage {
-  /** The page's state. `app.isBuiltIn` is true for a lesson, and false for a shared run. */
   readonly app: LessonsState;
   readonly #callbacks: LessonPageCallbacks;
   readonly #stage: HTMLElement;
@@ -56,9 +54,8 @@ export class LessonPage {
     const { app } = this;
     // Keep the text unchanged while a series of messages is animated.
     if (app.isAnimatingSeries) return this.#renderStage();
-    const { shown } = this.#callbacks;
     document.body.dataset['mode'] = 'lessons';
-    shown();
+    this.#callbacks.shown();
     const freePlayButton = { label: 'Free play', act: this.#callbacks.playFreely };
     const urlTarget = app.isBuiltIn ? 'this step of the lesson' : 'this run';
     const description = `This URL opens ${urlTarget}.`;
@@ -76,11 +73,10 @@ export class LessonPage {
 
   #renderStage(): void {
     const { app } = this;
-    const { scene } = app; // the servers and messages to draw
+    const { scene } = app;
     if (scene !== null) {
       const buttonProps = { 'data-key': 'next-message', tabindex: -1, title: 'deliver it' };
-      const density = 'calm'; // show the text of only the next message
-      drawStage(this.#stage, scene, density, {
+      drawStage(this.#stage, scene, 'calm', {
         message: () => ({ ...buttonProps, onclick: () => app.advance() }),
       });
     }
@@ -112,10 +108,9 @@ export class LessonPage {
   handleKey(event: KeyboardEvent): boolean {
     const { app } = this;
     const direction = navigationDirection(event);
-    const isForward = direction === 'on';
     const { asked } = app.lesson.page;
     const answerIndex = Number(event.key) - 1;
-    if (isForward) this.#advance();
+    if (direction === 'on') this.#advance();
     else if (direction === 'back') app.back();
     else if (asked?.answers[answerIndex] !== undefined) app.selectAnswer(answerIndex);
     else return false;
@@ -125,9 +120,8 @@ export class LessonPage {
   /** Handles the main button: takes the next step or, if the lesson is over, opens its exercise. */
   #advance(): void {
     const { app } = this;
-    const { tryGoal } = this.#callbacks;
     const exerciseName = LESSON_FOLLOW_UPS[lessonSlug(app.name)]?.goal;
-    if (app.lesson.isOver && exerciseName !== undefined) tryGoal(exerciseName);
+    if (app.lesson.isOver && exerciseName !== undefined) this.#callbacks.tryGoal(exerciseName);
     else app.advance();
   }
 
@@ -141,7 +135,6 @@ export class LessonPage {
     const step = isUnanswered ? 'Show me' : formatStepLabel(lesson.nextCommands);
     const label = lesson.isOver ? labelAtEnd : step;
     const isFirst = lesson.stepIndex === 0;
-    // A button's second argument is an id, used to restore the focus after a render.
     return [
       button('◀ Back', 'lesson-back', () => app.back(), {
         disabled: isFirst,

@@ -1,8 +1,5 @@
 /// <reference lib="dom" />
-/**
- * Renders the text of a lesson: its paragraphs, its question, and the follow-up exercise. `h`
- * creates an HTML element.
- */
+/** Renders the text of a lesson: its paragraphs, its question, and the follow-up exercise. */
 
 import { GOALS } from '../goals.ts';
 import type { PageQuestion, Verdict } from '../lesson.ts';
@@ -99,7 +96,7 @@ function verdictView(lessons: LessonsState, verdict: Verdict | null): HTMLElemen
   );
 }
 
-/** Renders the exercise that follows a lesson. A *goal* is the definition of an exercise. */
+/** Renders the exercise that follows a lesson. */
 function followUpView(lessons: LessonsState): HTMLElement | null {
   const followUp = LESSON_FOLLOW_UPS[lessonSlug(lessons.name)];
   const goal = GOALS.find(({ name }) => name === followUp?.goal);

@@ -1,9 +1,8 @@
 /// <reference lib="dom" />
 /**
  * The state of the lessons, and all actions that the user can take in them. A lesson is a story
- * (a scripted run of a simulated cluster) that advances by one step with each press of the page's
- * main button. A step may deliver several messages, which are animated one after another. Such a
- * sequence is called a *series*.
+ * that advances by one step with each press of the page's main button. A step may deliver several
+ * messages, which are animated one after another. Such a sequence is called a *series*.
  */
 
 import type { InFlightMessage } from '../cluster-snapshot.ts';
@@ -71,15 +70,13 @@ export class LessonsState {
   /** The message that arrives next, or null if the next step is not a delivery. */
   get nextMessage(): InFlightMessage | null {
     const { session, nextCommands } = this.lesson;
-    const { stage } = session;
-    return this.#animatedMessage ?? firstDeliveredMessage(nextCommands, stage);
+    return this.#animatedMessage ?? firstDeliveredMessage(nextCommands, session.stage);
   }
 
   /** The data for the picture of the cluster, or null if there is no cluster yet. */
   get scene(): Scene | null {
     const scene = buildScene(this.lesson.session, this.nextMessage);
-    // The scene's field `enough` holds the label "a quorum". Hide that label until the first lesson
-    // has introduced the word.
+    // Hide the label "a quorum" until the first lesson has introduced the word.
     const hidesQuorum = this.index === 0 && !this.lesson.hasMentioned('quorum');
     return hidesQuorum && scene !== null ? { ...scene, enough: '' } : scene;
   }
@@ -206,10 +203,7 @@ export class LessonsState {
     this.#onChange();
   }
 
-  /**
-   * Whether a lesson was ever opened in this browser. A completed lesson also proves that, because
-   * earlier releases did not store the open lesson.
-   */
+  /** Whether a lesson was ever opened in this browser. A completed lesson also proves that. */
   get hasBegun(): boolean {
     return (
       this.#hasBegun || readStorage(OPEN_LESSON_STORAGE_KEY) !== '' || this.#completed.size > 0

@@ -1,7 +1,6 @@
 /// <reference lib="dom" />
 /**
  * Animates messages in the picture of the cluster: out of their sender, and into their receiver.
- * The *next message* is the one that will be delivered next.
  */
 
 const APPEARANCE_MS = 180;

@@ -1,12 +1,10 @@
 /// <reference lib="dom" />
 /**
- * Renders the history of a simulated run in the expert view (the playground's page with all
- * controls): the space-time diagram and the servers' terminal lines. `app` is the page's state, and
- * `h` creates an HTML element.
+ * Renders the history of a simulated run in the expert view: the space-time diagram and the
+ * servers' terminal lines.
  *
- * A turn is a server's handling of one message or timer. It has one row in the diagram, and
- * elements with the same `data-turn` are highlighted together. The row and the lines of the current
- * turn have the CSS class `now`.
+ * Each turn has one row in the diagram, and elements with the same `data-turn` are highlighted
+ * together. The row and the lines of the current turn have the CSS class `now`.
  */
 
 import { buildDiagram } from '../../diagram/diagram.ts';
@@ -39,7 +37,7 @@ function serverNames({ stage }: ExpertState): readonly string[] {
 
 /** Renders the checkboxes that filter the diagram. */
 export function optionsView(app: ExpertState): Node[] {
-  const { kinds, servers } = app.diagramFilter; // the kinds of message and the servers to hide
+  const { kinds, servers } = app.diagramFilter;
   const toggled = <T>(set: ReadonlySet<T>, item: T): ReadonlySet<T> => {
     const others = [...set].filter((other) => other !== item);
     return new Set(set.has(item) ? others : [...others, item]);
@@ -62,9 +60,10 @@ export function optionsView(app: ExpertState): Node[] {
 
 /** Renders the diagram for an available width of `availableWidthPx`. */
 export function diagramView(app: ExpertState, availableWidthPx: number): Node[] {
-  const { events: allEvents, stage, violations, wasMasterAfterEvent } = app.session;
-  if (stage === null || allEvents.length === 0) return [];
-  const events = allEvents.slice(-MAX_EVENTS);
+  const { stage, violations, wasMasterAfterEvent } = app.session;
+  const eventCount = app.session.events.length;
+  if (stage === null || eventCount === 0) return [];
+  const events = app.session.events.slice(-MAX_EVENTS);
   const visibleViolations = violations.filter(
     ({ event }) => event !== null && events.includes(event),
   );
@@ -73,8 +72,8 @@ export function diagramView(app: ExpertState, availableWidthPx: number): Node[] 
     uids,
     traced: uids, // the simulator has the trace of every server
     violations: visibleViolations,
-    beliefs: wasMasterAfterEvent, // whether each server considered itself master
-    hued: colouredServers(uids), // the servers that get a colour of their own
+    beliefs: wasMasterAfterEvent,
+    hued: colouredServers(uids),
   };
   const unfiltered = buildDiagram(events, options);
   const diagram = filterDiagram(unfiltered, app.diagramFilter);
@@ -86,12 +85,12 @@ export function diagramView(app: ExpertState, availableWidthPx: number): Node[] 
     availableWidthPx,
   );
   const width = Math.ceil(layout.width);
-  const laneHeaders = drawLaneHeaders(layout, PALETTE); // a lane is one server's column
+  const laneHeaders = drawLaneHeaders(layout, PALETTE);
   const rows = drawRows(layout, PALETTE);
   const legend = drawLegend(layout, PALETTE);
   const svg = svgFromMarkup('rows', width, Math.ceil(rows.height), rows.svg);
   svg.append(rowTargetsView(app, layout, width));
-  const isTruncated = events.length < allEvents.length || layout.rows.length < rowCount;
+  const isTruncated = events.length < eventCount || layout.rows.length < rowCount;
   const patterns = drawPatterns(diagram, PALETTE);
   const moreButton = app.showsMoreDiagramRows
     ? null

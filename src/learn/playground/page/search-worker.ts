@@ -4,8 +4,7 @@
  * user can cancel the search.
  *
  * The search simulates one random seed after another, with one rule of the protocol disabled (a
- * deliberate *bug*). It tries to return the failing run as a story: a script of simulator commands
- * that the page can replay.
+ * deliberate *bug*). It tries to return the failing run as a story that the page can replay.
  */
 import { INVARIANT } from '../../checker/invariants/numbers.ts';
 import { findBug } from '../../simulation/broken/all.ts';
@@ -40,7 +39,7 @@ export function startViolationSearch(
   name: string,
   onProgress: (progress: SearchProgress) => void,
 ): () => void {
-  const fail = (reason: string) => onProgress({ kind: 'failed', why: reason });
+  const fail = (why: string) => onProgress({ kind: 'failed', why });
   return startWorker(name, (data) => onProgress(data as SearchProgress), fail);
 }
 

@@ -1,10 +1,5 @@
 /// <reference lib="dom" />
-/**
- * Searches for a run that shows why a rule of the protocol is needed, and plays that run.
- *
- * The search simulates random seeds with one rule of the protocol disabled, until a run violates an
- * invariant. The result is a story: a script of simulator commands.
- */
+/** Searches for a run that shows why a rule of the protocol is needed, and plays that run. */
 import type { ClusterSettings } from '../cluster-settings.ts';
 import { firstViolation } from '../steps.ts';
 import type { StorySession } from '../story-session.ts';
@@ -40,67 +35,47 @@ export class ViolationSearch {
   }
 
   start(): void {
-    const { choice } = this.#app;
-    const { broken } = choice;
+    const { broken } = this.#app.choice;
     if (broken === null) return;
     this.stop();
     try {
       this.#cancel = startViolationSearch(broken.name, (progress) => this.#onProgress(progress));
-      this.#setProgress({ seed: 1, isMinimising: false });
+      this.progress = { seed: 1, hasFallen: false };
     } catch (error) {
-      this.#showNotice(error);
+      this.#app.say(error);
     }
-    this.#requestRender();
+    this.#app.changed();
   }
 
   stop(): void {
     this.#cancel();
     this.#cancel = () => {};
     this.progress = null;
-    this.#requestRender();
-  }
-
-  #setProgress({ seed, isMinimising }: { seed: number; isMinimising: boolean }): void {
-    this.progress = { seed, hasFallen: isMinimising };
-  }
-
-  #showNotice(messageOrError: unknown): void {
-    this.#app.say(messageOrError);
-  }
-
-  #playStory(story: string): Promise<boolean> {
-    return this.#app.paste(story);
-  }
-
-  #requestRender(): void {
     this.#app.changed();
   }
 
   #onProgress(progress: SearchProgress): void {
     // Only a search that is still running reports its current seed.
     if ('seed' in progress) {
-      this.#setProgress({ seed: progress.seed, isMinimising: progress.kind === MINIMISING });
-      return this.#requestRender();
+      this.progress = { seed: progress.seed, hasFallen: progress.kind === MINIMISING };
+      return this.#app.changed();
     }
     this.stop();
-    if (progress.kind === 'failed')
-      return this.#showNotice(`the search has failed: ${progress.why}`);
+    if (progress.kind === 'failed') return this.#app.say(`the search has failed: ${progress.why}`);
     void this.#play(progress);
   }
 
   async #play({ found, seeds }: Extract<SearchProgress, { kind: 'found' }>): Promise<void> {
     const app = this.#app;
-    if (found === null) return this.#showNotice(`none of ${seeds} seeds violates an invariant`);
+    if (found === null) return this.#app.say(`none of ${seeds} seeds violates an invariant`);
     const { seed, invariant, why, story } = found;
     const headline = `seed ${seed} violates invariant ${invariant}`;
     if (story === null)
-      return this.#showNotice(`${headline}: ${why}; this run cannot be replayed as a story`);
-    const hasPlayed = await this.#playStory(story);
-    if (!hasPlayed) return;
-    const eventsToSkip = 0;
-    const violationPosition = firstViolation(app.session, eventsToSkip);
+      return this.#app.say(`${headline}: ${why}; this run cannot be replayed as a story`);
+    if (!(await app.paste(story))) return;
+    const violationPosition = firstViolation(app.session, 0);
     if (violationPosition !== null) app.session.goTo(violationPosition);
     const { length } = app.session.script;
-    this.#showNotice(`${headline}; this story of ${length} commands reproduces it`);
+    this.#app.say(`${headline}; this story of ${length} commands reproduces it`);
   }
 }

@@ -1,7 +1,6 @@
 /// <reference lib="dom" />
 /**
  * The dialog that the Share button opens. It adds itself to the document, so any page can open it.
- * `h('tag.class', attributes, ...children)` creates an HTML element.
  */
 import { shareWarnings } from '../share-warnings.ts';
 import { button } from './controls.ts';

@@ -2,7 +2,7 @@
 /**
  * Draws a scene (see `scene.ts`), which is the picture of the cluster, into an element called the
  * stage. The caller makes servers, connections and messages interactive by supplying attributes and
- * listeners for their elements. `h` creates an HTML element.
+ * listeners for their elements.
  *
  * Each server is drawn as a box, its *card*. The *strip* above the scene shows the chosen values.
  */
@@ -48,11 +48,7 @@ export interface StageHandlers {
   readonly more?: (messages: readonly SceneMessage[], route: string, key: string) => Props;
 }
 
-/**
- * Renders a scene into `container`, sized to fill it. `density` is the level of detail. With
- * `calm`, only the next message is shown with its text. With `full`, each message is a small chip
- * that the user can select.
- */
+/** Renders a scene into `container`, sized to fill it. */
 export function drawStage(
   container: HTMLElement,
   scene: Scene,
@@ -70,14 +66,6 @@ function stageView(
 ): (Node | null)[] {
   const area = sceneArea(scene, size, density);
   const layout = layOutScene(scene, area, density);
-  const {
-    // the size class of the servers' cards
-
-    // one stack of messages for each sender and receiver
-    // symbols for the messages other than the next one
-    isBrief,
-  } = layout;
-  // A scene can outline two groups of voters, such as the quorums of two rounds.
   const inBothGroups = serversInBothGroups(scene);
   const style = `top:${rem(area.top)};height:${rem(area.height)}`;
   return [
@@ -97,7 +85,7 @@ function stageView(
         ),
       ),
       layout.letter === null ? null : nextMessageView(scene, layout.letter, handlers),
-      ...layout.piles.map((stack) => stackView(scene, stack, isBrief, handlers)),
+      ...layout.piles.map((stack) => stackView(scene, stack, layout.isBrief, handlers)),
       overflowCounterView(layout, handlers),
     ),
     area.isBelow ? null : legendView(scene, inBothGroups, layout.marks.length > 0),
@@ -141,7 +129,7 @@ function nextMessageView(
 function stackView(
   scene: Scene,
   { shown, rest, from, to, ...box }: MessageStack,
-  omitsPayloads: boolean,
+  isBrief: boolean,
   handlers: StageHandlers,
 ): HTMLElement {
   const route = `from ${from ?? 'a client'} to ${to}`;
@@ -154,7 +142,7 @@ function stackView(
     'div.message-stack',
     { style: positionStyle(box) },
     ...shown.map((message, index) => {
-      const chip = chipView(scene, message, omitsPayloads, handlers);
+      const chip = chipView(scene, message, isBrief, handlers);
       return index < shown.length - 1 ? chip : h('div.last', chip, counter);
     }),
   );
@@ -162,17 +150,11 @@ function stackView(
 
 /** Renders all messages in flight as a list, for a stage that has no room to show them all. */
 export function messageListView(scene: Scene, handlers: StageHandlers): HTMLElement {
-  const omitsPayloads = true;
-  const chips = scene.messages.map((message) => chipView(scene, message, omitsPayloads, handlers));
+  const chips = scene.messages.map((message) => chipView(scene, message, true, handlers));
   return h('div.in-flight', { role: 'group', 'aria-label': 'messages in flight' }, ...chips);
 }
 
-function chipView(
-  scene: Scene,
-  message: SceneMessage,
-  omitsPayloads: boolean,
-  handlers: StageHandlers,
-) {
+function chipView(scene: Scene, message: SceneMessage, isBrief: boolean, handlers: StageHandlers) {
   const { name, type, id, instance, carries, to } = message;
   const isNext = scene.next === name;
   return buttonOrDiv(
@@ -187,7 +169,7 @@ function chipView(
     h('span.to', `${formatMessageRoute(message)} `),
     `${type} `,
     id === '' ? null : h('b', `${id} `),
-    omitsPayloads ? null : `${instance} ${carries}`.trim(),
+    isBrief ? null : `${instance} ${carries}`.trim(),
   );
 }
 

@@ -1,9 +1,5 @@
 /// <reference lib="dom" />
-/**
- * Renders the toolbar of the expert view (the playground's page with all controls): the playback
- * controls and the cluster settings. `app` is the page's state, `app.say` shows a notice, and `h`
- * creates an HTML element.
- */
+/** Renders the toolbar of the expert view: the playback controls and the cluster settings. */
 
 import { ALL_BUGS, findBug } from '../../simulation/broken/all.ts';
 import { STOP_CONDITIONS, type StopCondition } from '../autopilot.ts';
@@ -71,7 +67,7 @@ function rerenderingSelect(
   });
 }
 
-/** Renders the cluster settings: size, features, injected bug (the field `broken`) and seed. */
+/** Renders the cluster settings: size, features, injected bug and seed. */
 export function clusterSettingsView(app: ExpertState): HTMLElement[] {
   const { choice } = app;
   const counts = Array.from(
