@@ -15,7 +15,7 @@ import { colourDeclarations, STAGE_STYLE } from '../playground/stage-style.ts';
  * Returns the complete HTML page.
  *
  * - `program`: the bundled script.
- * - `stories`: the project's stories (scripted runs) as JSON, compressed with `compressText`.
+ * - `stories`: the project's stories as JSON, compressed with `compressText`.
  * - `previewImageUrl`: the URL of a preview image for shared links, or null.
  * - `bookUrl`: the base URL of the project's documentation, or null.
  */

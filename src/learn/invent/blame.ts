@@ -1,7 +1,5 @@
 /**
- * Finds the wrong answer that made a protocol fail. In "Invent it", the user designs a protocol by
- * answering four design questions (`designs.ts`). A `DesignDecision` names one question, and a
- * `Design` holds the answers to all four.
+ * Finds the wrong answer that made a protocol fail.
  *
  * The counterexample is replayed with one of the user's answers replaced by the answer that Paxos
  * gives. If the replay then differs from the original, the replaced answer is to blame. The first
@@ -64,12 +62,12 @@ function firstDivergence(
   );
   const model = new ClusterModel(buildProtocol({ ...design, ...paxosAnswers }), world.proposers);
   let state = model.initialState;
-  for (const [index, { step, state: originalState }] of schedule.entries()) {
-    // `asked` lists the servers that say yes in phase 1. A design has one quorum size for both
-    // phases.
+  for (const [index, original] of schedule.entries()) {
+    const { step } = original;
+    // A design has one quorum size for both phases.
     const hasQuorum = !isPrepareStep(step) || step.asked.length >= model.acceptQuorum;
     const next = hasQuorum ? model.applyStep(state, step) : null;
-    const value = originalState.rounds[step.round]?.value;
+    const value = original.state.rounds[step.round]?.value;
     if (next === null || next.rounds[step.round]?.value !== value) return index;
     state = next;
   }

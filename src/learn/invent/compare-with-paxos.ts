@@ -1,8 +1,8 @@
 /**
  * Compares a user's protocol with Paxos, by giving both the same inputs. Only their replies and
  * proposed values are compared, so it does not matter how the protocol is written, or in which
- * field of the acceptor's state (its *memory*) it stores the promised id. The accepted proposal
- * must be in the field `accepted`, because the reply to a prepare (a *promise*) reports that field.
+ * field of the acceptor's memory it stores the promised id. The accepted proposal must be in the
+ * field `accepted`, because a promise reports that field.
  */
 import {
   type Accepted,

@@ -1,10 +1,10 @@
 /**
  * Finds the event at which a user's change to a consensus protocol prevents a failure. It compares
- * two *playbacks* of the same schedule (order of events): the original, which failed under the old
- * protocol, and the replay under the changed protocol.
+ * two playbacks of the same schedule: the original, which failed under the old protocol, and the
+ * replay under the changed protocol.
  *
- * Each event belongs to a *round*: one proposer's attempt to get a value chosen. The sentences
- * returned here are shown to the user, and "Before" in them means "under the old protocol".
+ * The sentences returned here are shown to the user, and "Before" in them means "under the old
+ * protocol".
  */
 import { completesQuorum, type Playback, type PlaybackEvent } from './playback.ts';
 
@@ -17,8 +17,7 @@ export interface Divergence {
 
 /** Returns where `replay` first differs from `original`, or null if `replay` also fails. */
 export function findDivergence(original: Playback, replay: Playback): Divergence | null {
-  const hasChosenOneValue = replay.ending === 'agreed';
-  if (!hasChosenOneValue) return null;
+  if (replay.ending !== 'agreed') return null;
   for (const event of replay.events) {
     const oldBehaviourText = describeDifference(original, replay, event);
     if (oldBehaviourText !== null) return { event, oldBehaviourText };

@@ -1,8 +1,6 @@
 /**
  * Splits the playback of a Paxos run into *frames*. The page of "Invent it" shows one frame per
- * click on its main button, and each click delivers at most one message. A *schedule* is a list of
- * steps, from the guided tour or from the model checker. Its *playback* is the list of events that
- * those steps cause.
+ * click on its main button, and each click delivers at most one message.
  */
 import type { Scene } from '../playground/scene.ts';
 import type { ClusterModel } from './checker.ts';

@@ -2,10 +2,6 @@
  * Narrates a Paxos run for the tutorial "Invent it", one event at a time, using only terms that the
  * reader has met. In the tutorial's example, the value to agree on is the customer who gets the
  * last seat.
- *
- * A `Playback` is a run that the reader steps through. In its states, `memories` holds each
- * acceptor's state, and `rounds` holds each proposal attempt, or null if it has not begun. An
- * event's `round` is an index into `rounds`.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/line-content.ts';

@@ -3,10 +3,6 @@
  * design questions. The panel lets the reader change each answer, model-checks the result, and
  * plays any counterexample. In the tutorial's example, the value to agree on is which of two
  * customers, “plum” and “pear”, gets the last seat.
- *
- * A *design* is one set of answers, and a *decision* names one of the questions. Each answer has a
- * short *key*, such as `always`. A *screen* is what the page shows between two clicks. The *blame*
- * lists the decisions that caused a failure.
  */
 import { type Blame, explainWrongAnswer, findBlame } from './blame.ts';
 import {
@@ -34,8 +30,8 @@ import {
 import { type Counterexample, TRIALS, type TrialOutcome } from './trials.ts';
 
 /**
- * Starts the model checker's runs (trials), and reports the outcome of each. Returns a function
- * that cancels them.
+ * Starts the model checker's trials, and reports the outcome of each. Returns a function that
+ * cancels them.
  */
 export type StartTrials = (
   design: Design,
@@ -139,8 +135,7 @@ export class Panel implements Walkthrough {
     this.#replayScreens = [];
     if (original !== undefined) {
       const replay = play(buildProtocol(design), original.schedule);
-      const isOneValueChosen = replay.ending === 'agreed';
-      const nextLabel = isOneValueChosen ? 'Try to break it' : 'See why';
+      const nextLabel = replay.ending === 'agreed' ? 'Try to break it' : 'See why';
       const captions = { opening: '', takeaway: '', nextLabel };
       this.#replayScreens = replayScreens(original, replay, FULL_DETAIL, captions);
     }

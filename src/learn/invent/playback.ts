@@ -1,6 +1,6 @@
 /**
- * Plays a schedule (an order of events) under any of the consensus protocols of the tutorial
- * "Invent it", one message at a time. The result is a *playback*.
+ * Plays a schedule under any of the consensus protocols of the tutorial "Invent it", one message at
+ * a time. The result is a *playback*.
  *
  * In the model checker, one step sends a prepare to a whole quorum, and only steps that succeed are
  * explored. A playback also records refusals. So if a schedule made one protocol fail, a playback
@@ -37,8 +37,8 @@ export interface PlaybackEvent {
    */
   readonly kind: 'prepare' | 'propose' | 'blocked' | 'accept' | 'crash';
   /**
-   * The index of the round (one proposer's attempt) in the schedule's `proposers`. Equals
-   * `proposers.length` for a crash, and for the extra round after the schedule.
+   * The index of the round in the schedule's `proposers`. Equals `proposers.length` for a crash,
+   * and for the extra round after the schedule.
    */
   readonly round: number;
   readonly server: Uid;
@@ -161,7 +161,6 @@ class Player {
     const stateBeforePrepares = this.#state;
     const promisers: Uid[] = [];
     for (const server of servers.toSorted((a, b) => Number(a === uid) - Number(b === uid))) {
-      // `memories` holds each acceptor's state. `prepare` returns the new state, or null to refuse.
       const { memories, rounds } = this.#state;
       const memory = this.#model.protocol.prepare(memories[server] as AcceptorMemory, number);
       const nextState = memory && { memories: { ...memories, [server]: memory }, rounds };

@@ -25,7 +25,7 @@ export interface QuorumSizes {
 export interface QuorumProblem {
   readonly description: string;
   readonly explanation: readonly string[];
-  /** A schedule (a list of protocol steps) that chooses two values; null if none was found. */
+  /** A schedule that chooses two values; null if none was found. */
   readonly counterexample: Counterexample | null;
 }
 
@@ -96,7 +96,6 @@ function describeDisjointQuorums(protocol: Protocol, sizes: QuorumSizes): Quorum
  */
 function chooseWithDisjointQuorums(model: ClusterModel): Counterexample | null {
   const { servers, prepareQuorum, acceptQuorum } = model;
-  // A step with `asked` is phase 1 with those servers. A step with `acceptor` is one phase 2 vote.
   const steps: Step[] = [
     { round: 0, asked: servers.slice(0, prepareQuorum) },
     ...servers.slice(0, acceptQuorum).map((acceptor) => ({ round: 0, acceptor })),
@@ -112,6 +111,5 @@ function chooseWithDisjointQuorums(model: ClusterModel): Counterexample | null {
     schedule.push({ step, state });
   }
   const chosen = model.chosenValues(state);
-  // `world` is the model of the run. `down` would name a crashed server, but none crashes here.
   return chosen.length > 1 ? { world: model, schedule, chosen, down: null } : null;
 }

@@ -2,9 +2,6 @@
  * Detects functions of a user's protocol that are not pure. The model checker calls one set of
  * functions for all servers and all schedules, in no particular order. Its verdict therefore means
  * nothing if a result depends on anything but the arguments, such as a module-level variable.
- *
- * A *memory* is the state of one acceptor, which `prepare` and `accept` take and return. Their
- * `id` is the proposal number.
  */
 import type { AcceptorMemory, Protocol } from './checker.ts';
 import type { ProtocolFunctionName } from './own-protocol.ts';

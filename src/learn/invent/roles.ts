@@ -2,7 +2,7 @@
  * Adapts a protocol that a user has invented (its four functions `prepare`, `accept`, `propose` and
  * `quorum`) to the proposer, acceptor and learner of `composable-paxos.ts`. Anything that runs
  * those roles can then run the user's protocol: the message-level model checker, and real servers
- * over UDP. The protocol's *memory* is the state that its acceptor keeps.
+ * over UDP.
  */
 import {
   type AcceptedMessage,

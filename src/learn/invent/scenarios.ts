@@ -16,11 +16,7 @@ import {
 } from './checker.ts';
 import type { Counterexample, Trial } from './trials.ts';
 
-/**
- * One configuration of the model checker. `proposers` has one letter per round: `ABA` means A, then
- * B, then A again. `isOneDown` adds the check that a value can still be chosen with any one server
- * down. `firstId` is the proposal number of the first round; each later round adds 1.
- */
+/** One configuration of the model checker. */
 export type Scenario = Trial & ModelOptions;
 
 export interface ScenarioOutcome {
@@ -62,13 +58,11 @@ export const LARGER_SCENARIOS: readonly Scenario[] = [
  */
 class AnyOrderModel extends ClusterModel {
   override possibleSteps(state: State): Step[] {
-    // `memories` holds each acceptor's state. A promise reports the acceptor's `accepted` field.
     const reportOf = (uid: Uid) => JSON.stringify(state.memories[uid]?.accepted);
     return super.possibleSteps(state).flatMap((step): Step[] => {
       if (!isPrepareStep(step)) return [step];
-      // `asked` lists the servers that promise, in the order in which their promises arrive. The
-      // user's function `propose` sees only the promises that report a value, so only their order
-      // matters.
+      // `asked` is in the order in which the promises arrive. The user's function `propose` sees
+      // only the promises that report a value, so only their order matters.
       const withoutValue = step.asked.filter((uid) => state.memories[uid]?.accepted === null);
       const withValue = step.asked.filter((uid) => !withoutValue.includes(uid));
       const orders = distinctOrders(withValue, reportOf);
@@ -97,7 +91,6 @@ export function runScenario(protocol: Protocol, scenario: Scenario): ScenarioOut
   const isViolation = (state: State) =>
     hasTwoChosen(state) || (scenario.isOneDown && model.findBlockingCrash(state) !== null);
   const keyOf = createStateKey(model, isLargerCluster);
-  // `schedule` is a shortest path of steps to a violation, or null.
   const { states, schedule } = search(model, isViolation, {
     keyOf,
     maxStates: MAX_STATES,
@@ -107,12 +100,11 @@ export function runScenario(protocol: Protocol, scenario: Scenario): ScenarioOut
 
   const state = schedule.at(-1)?.state ?? model.initialState;
   const chosen = [...new Set(schedule.flatMap((entry) => model.chosenValues(entry.state)))];
-  const crashedServer = hasTwoChosen(state) ? null : model.findBlockingCrash(state);
+  const down = hasTwoChosen(state) ? null : model.findBlockingCrash(state);
   return {
     stateCount: states,
     isComplete,
-    // `world` is the model of the run, and `down` the server whose crash blocks all progress.
-    counterexample: { world: model, schedule, chosen, down: crashedServer },
+    counterexample: { world: model, schedule, chosen, down },
   };
 }
 

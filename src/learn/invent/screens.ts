@@ -2,10 +2,6 @@
  * The view model of the tutorial "Invent it": a *screen* is what the page shows between two clicks
  * on its main button, as plain data. In the tutorial's example, the value to agree on is the
  * customer who gets the last seat.
- *
- * A *schedule* is one order in which messages are delivered. A *playback* is the list of events
- * that a schedule causes under the reader's protocol, and a *frame* is the part of a playback that
- * one click reveals.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Scene } from '../playground/scene.ts';
@@ -114,7 +110,7 @@ export function playbackScreens(
   return playbackFrames(playback, detail).map((frame) => {
     if (frame.next === null)
       return { ...endingScreen(playback, frame), takeaway, nextLabel: captions.nextLabel };
-    const narration = narrationOf(frame) || opening;
+    const narration = frame.told || opening;
     return {
       ...SCREEN_DEFAULTS,
       title,
@@ -147,10 +143,9 @@ export function replayScreens(
   const frames = playbackFrames(replay, detail);
   const last = frames.at(-1) as Frame;
   const ending = { ...endingScreen(replay, last), takeaway, nextLabel };
-  // The divergence is the first event of the replay that differs from the original.
   const divergence = findDivergence(original, replay);
   if (divergence === null) {
-    return [{ ...ending, narration: `The same schedule still fails. ${narrationOf(last)}` }];
+    return [{ ...ending, narration: `The same schedule still fails. ${last.told}` }];
   }
   const index = frames.findIndex(({ events }) => events.includes(divergence.event));
   const [before, after] = frames.slice(index - 1) as [Frame, Frame];
@@ -167,7 +162,7 @@ export function replayScreens(
   const divergenceScreen: Screen = {
     title: 'Your rule makes the difference',
     tone: 'good',
-    narration: narrationOf(after),
+    narration: after.told,
     takeaway: divergence.oldBehaviourText,
     note: scene.messages.some(({ type }) => type === 'nack') ? NACK_NOTE : '',
     picture: { ...clusterPicture(after), scene, divergingServer: divergence.event.server },
@@ -208,10 +203,6 @@ export function illustratedScreen(
   return { ...SCREEN_DEFAULTS, ...texts, picture: { kind } };
 }
 
-function narrationOf({ told }: Frame): string {
-  return told;
-}
-
 function clusterPicture({ scene }: Frame): ClusterPicture {
   return { kind: 'stage', scene, ending: null, divergingServer: null };
 }
@@ -227,7 +218,7 @@ function endingScreen(playback: Playback, last: Frame): Omit<Screen, 'nextLabel'
     ...SCREEN_DEFAULTS,
     title: titles[ending],
     tone: ending === 'agreed' ? 'good' : 'bad',
-    narration: narrationOf(last),
+    narration: last.told,
     picture: { ...clusterPicture(last), ending },
   };
 }

@@ -164,7 +164,6 @@ function failureScreens(chapterIndex: number, failedAnswers: ReadonlySet<TourAns
 function answerScreens(chapterIndex: number, answer: TourAnswer): Screen[] {
   const chapter = CHAPTERS[chapterIndex] as Chapter;
   const { protocol } = rulesAfterChapters(chapterIndex);
-  // `opening` is the text before the replay, and `takeaway` is the conclusion after it.
   const { rules, detail, opening = '', takeaway, failure, texts } = answer;
   const changedProtocol = { ...protocol, ...rules };
   const retryLabel = 'Try another answer';

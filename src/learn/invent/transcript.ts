@@ -1,7 +1,7 @@
 /**
  * Formats the model checker's counterexamples as text: what each server says in each step, as in a
- * server's terminal. A counterexample is a schedule (a list of steps) that either chooses two
- * values, or ends with a crash after which no value can be chosen.
+ * server's terminal. A counterexample is a schedule that either chooses two values, or ends with a
+ * crash after which no value can be chosen.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/line-content.ts';

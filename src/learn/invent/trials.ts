@@ -48,7 +48,6 @@ export interface TrialOutcome {
 export function runTrial(protocol: Protocol, trial: Trial): TrialOutcome {
   const model = new ClusterModel(protocol, trial.proposers);
   const hasTwoChosen = (state: State) => model.chosenValues(state).length > 1;
-  // `findBlockingCrash` returns a server without which no value can be chosen, or null.
   const isViolation = (state: State) =>
     hasTwoChosen(state) || (trial.isOneDown && model.findBlockingCrash(state) !== null);
   const { states, schedule } = search(model, isViolation);
@@ -56,8 +55,8 @@ export function runTrial(protocol: Protocol, trial: Trial): TrialOutcome {
 
   const state = schedule.at(-1)?.state ?? model.initialState;
   const chosen = [...new Set(schedule.flatMap((entry) => model.chosenValues(entry.state)))];
-  const crashedServer = hasTwoChosen(state) ? null : model.findBlockingCrash(state);
-  return { trial, states, fault: { world: model, schedule, chosen, down: crashedServer } };
+  const down = hasTwoChosen(state) ? null : model.findBlockingCrash(state);
+  return { trial, states, fault: { world: model, schedule, chosen, down } };
 }
 
 /** Runs the trials in order, and stops after the first failure. */

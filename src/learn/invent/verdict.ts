@@ -17,7 +17,6 @@ const COMPARED_RANGE = `${COMPARED_IDS[0]} to ${COMPARED_IDS.at(-1)?.toLocaleStr
 
 /** Returns the lines of the verdict. `comparison` is the result of `compareWithPaxos`. */
 export function formatVerdict(protocol: Protocol, comparison: Comparison): string[] {
-  // For each number of `servers`: the quorum sizes of phase 1 (`prepare`) and phase 2 (`accept`).
   const sizes = CLUSTER_SIZES.toSorted((a, b) => a - b).map((n) => quorumSizes(protocol, n));
   const areMajorities = sizes.every(({ servers, prepare, accept }) => {
     return prepare === majorityOf(servers) && accept === majorityOf(servers);

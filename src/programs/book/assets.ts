@@ -1,7 +1,4 @@
-/**
- * Builds the documentation site's assets: its script, its style sheet, and the playground (an
- * interactive page with a simulated cluster).
- */
+/** Builds the documentation site's assets: its script, its style sheet, and the playground. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';

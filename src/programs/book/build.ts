@@ -1,7 +1,7 @@
 /**
- * Builds the whole documentation site (the *book*) as static files: the pages, the output of the
- * stories (scripted simulations) that they show, the highlighted sources, and the playground (the
- * simulator in the browser). The build is strict: any problem fails it.
+ * Builds the whole documentation site as static files: the pages, the output of the stories that
+ * they show, the highlighted sources, and the playground. The build is strict: any problem fails
+ * it.
  */
 import { availableParallelism } from 'node:os';
 import { PLAYGROUND_PAGE, sitePathOf } from '../../learn/playground/site-paths.ts';
@@ -41,7 +41,6 @@ export async function buildSite(
 
   onProgress('rendering the pages');
   failOn(await site.findProblems());
-  // A page's `context` has its path, and the images and stories that it refers to.
   const pages = (await site.allPages()).map(({ context }) => context);
   for (const { path, images } of pages) {
     output.set(sitePathOf(path), await site.pageHtml(path));

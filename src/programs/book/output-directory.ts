@@ -1,7 +1,7 @@
 /**
- * Writes the documentation site (the *book*) into a directory. A manifest marks the directory as a
- * build and lists its files, so that the next build removes exactly those, and never overwrites an
- * unrelated directory.
+ * Writes the documentation site into a directory. A manifest marks the directory as a build and
+ * lists its files, so that the next build removes exactly those, and never overwrites an unrelated
+ * directory.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -1,7 +1,7 @@
 /**
  * Prepares what the documentation site's code pane shows: highlighted source files, and the output
- * of stories (scripted simulations). The reader may edit the sources, so each file is compared with
- * its original, and each story's output with the recorded output.
+ * of stories. The reader may edit the sources, so each file is compared with its original, and each
+ * story's output with the recorded output.
  */
 import { applyBreak, type Break } from './break-it.ts';
 import { diffLines } from './line-diff.ts';

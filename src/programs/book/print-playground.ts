@@ -1,7 +1,7 @@
 /**
- * Prints the playground's HTML for the documentation site (the *book*). This runs in a child
- * process, because the build loads the Paxos sources, and a user's edits may have broken them. The
- * optional argument is a preview image's URL.
+ * Prints the playground's HTML for the documentation site. This runs in a child process, because
+ * the build loads the Paxos sources, and a user's edits may have broken them. The optional argument
+ * is a preview image's URL.
  */
 import { SAME_DIRECTORY_BOOK_URL } from '../../learn/playground/site-paths.ts';
 import { describeError } from '../../shell/runtime/failure.ts';

@@ -40,8 +40,7 @@ export function createBookServer(
   const site = new LiveSite(root, onProblem);
   return createServer(async (request, response) => {
     const reply = await answer(request, site, listenOptions).catch((error): Reply => {
-      const suggestedFixes = adviceOf(error);
-      const lines = [describeError(error), ...suggestedFixes, 'Once this is corrected, reload.'];
+      const lines = [describeError(error), ...adviceOf(error), 'Once this is corrected, reload.'];
       return { status: 500, body: lines.join('\n') };
     });
     response.writeHead(reply.status, { ...HEADERS, 'content-type': reply.type ?? PLAIN_TEXT });

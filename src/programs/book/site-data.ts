@@ -1,6 +1,6 @@
 /**
- * The data that a page of the documentation site (the *book*) loads on demand, and where the site
- * keeps it. Both the generator and the browser import this file.
+ * The data that a page of the documentation site loads on demand, and where the site keeps it. Both
+ * the generator and the browser import this file.
  *
  * A page that is opened from `file://` cannot fetch, so each piece of data is a script that passes
  * its value to a global callback.
@@ -29,7 +29,7 @@ export interface SourceData {
   readonly rows: readonly { readonly html: string; readonly change?: 'added' | 'removed' }[];
 }
 
-/** A line from a run of a story (a scripted simulation), compared with the story's file. */
+/** A line from a run of a story, compared with the story's file. */
 export interface ComparedStoryLine extends StoryLine {
   /** The number of this line in the story's file, or null if the file does not have it. */
   readonly recordedLine: number | null;

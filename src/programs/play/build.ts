@@ -66,10 +66,7 @@ function readLessons() {
   return lessons;
 }
 
-/**
- * Reads the stories (scripted runs) in a directory, without their recorded output: the page
- * recomputes it.
- */
+/** Reads the stories in a directory, without their recorded output: the page recomputes it. */
 function readStories(directory: string) {
   const files = readdirSync(directory).filter((name) => name.endsWith('.txt'));
   return files.map((file) => {

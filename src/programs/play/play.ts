@@ -22,7 +22,6 @@ import { buildPlayground } from './build.ts';
 
 const PLAYGROUND: OutputKind = {
   name: 'the playground',
-  // A file that contains this text is an earlier output, and may be overwritten.
   sign: '<title>Paxos playground</title>',
 };
 
@@ -67,7 +66,6 @@ await runProgram(async (args) => {
 });
 
 function writePage(output: string, page: string): void {
-  // A remark to append if an earlier file was overwritten.
   const replacedNote = writeOutput(PLAYGROUND, output, page);
   const size = `${Math.round(page.length / 1_000)} kB`;
   console.log(printable(`the playground is in ${output}: ${size}${replacedNote}`));

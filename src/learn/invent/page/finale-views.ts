@@ -1,8 +1,8 @@
 /// <reference lib="dom" />
 /**
- * Renders the last two screens of the tutorial "Invent it". The first takes the schedules (orders
- * of messages) that broke the earlier protocols, and replays them with Paxos. The second lists the
- * rules of Paxos, with references to the documentation. `h` creates an HTML element.
+ * Renders the last two screens of the tutorial "Invent it". The first takes the schedules that
+ * broke the earlier protocols, and replays them with Paxos. The second lists the rules of Paxos,
+ * with references to the documentation.
  *
  * In the tutorial's example, two customers want the last seat. So the outcome of a run is drawn as
  * a seat with the customers who got it: none, one or two.

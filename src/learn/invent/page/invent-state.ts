@@ -34,7 +34,6 @@ export class InventState {
   /** Calls `onChange` after each action, and `onProgress` when the model checker advances. */
   constructor(onChange: () => void, onProgress: () => void) {
     this.#onChange = onChange;
-    // `startTrials` runs the model checker.
     this.panel = new Panel(startTrials, onProgress);
   }
 

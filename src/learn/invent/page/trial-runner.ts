@@ -1,8 +1,7 @@
 /// <reference lib="dom" />
 /**
- * Model-checks a protocol in the browser. A *trial* is one run of the model checker, with a fixed
- * list of proposers. The small trials take a few milliseconds. The larger ones run in a Web Worker,
- * so that the page stays responsive.
+ * Model-checks a protocol in the browser. The small trials take a few milliseconds. The larger ones
+ * run in a Web Worker, so that the page stays responsive.
  */
 import { startWorker } from '../../playground/page/worker.ts';
 import type { State, Step } from '../checker.ts';
@@ -52,15 +51,12 @@ export function startTrials(
     onOutcome(outcome);
     if (outcome.fault !== null) return () => {};
   }
-  const onWorkerResult = ({ trial: index, states, fault }: SerializedOutcome) => {
-    const trial = TRIALS[index] as Trial;
-    // The worker cannot send the model (a counterexample's `world`), so it is rebuilt here.
-    const model = new ClusterModel(protocol, trial.proposers);
-    onOutcome({
-      trial,
-      states,
-      fault: fault === null ? null : { ...fault, world: model },
-    });
+  const onWorkerResult = (outcome: SerializedOutcome) => {
+    const { states, fault } = outcome;
+    const trial = TRIALS[outcome.trial] as Trial;
+    // The worker cannot send the model, so it is rebuilt here.
+    const world = new ClusterModel(protocol, trial.proposers);
+    onOutcome({ trial, states, fault: fault === null ? null : { ...fault, world } });
   };
   const task: TrialRequest = { invent: design };
   // If workers are not allowed, run on the main thread, which blocks the page for about a second.

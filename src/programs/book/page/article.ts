@@ -1,7 +1,7 @@
 /// <reference lib="dom" />
 /**
  * The parts of a documentation page that need a script, such as copy buttons and hyperlinks to
- * source files. `h('tag.class', attributes, ...children)` creates an HTML element.
+ * source files.
  */
 import { h, selectAll } from './dom.ts';
 

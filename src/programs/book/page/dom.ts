@@ -1,6 +1,6 @@
 /// <reference lib="dom" />
 /// <reference lib="dom.iterable" />
-/** DOM helpers of the documentation site. `h('tag.class', …)` creates an element. */
+/** DOM helpers of the documentation site. */
 
 export { elementById, h } from '../../../learn/playground/page/dom.ts';
 

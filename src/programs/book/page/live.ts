@@ -13,7 +13,7 @@ const RETRY_INTERVAL_MS = 3_000;
 
 /**
  * Polls for files that have changed since `version` of the project, for as long as the page is
- * open. `pane` is the panel beside the text that shows source code.
+ * open.
  */
 export async function watchForEdits(version: number, pane: Pane): Promise<void> {
   const changes = document.hidden ? { version, paths: [] } : await fetchChanges(version);

@@ -1,7 +1,7 @@
 /// <reference lib="dom" />
 /**
- * Loads the data of the documentation site (the *book*) on demand, and caches it: source files,
- * the output of stories (scripted simulations), and the search index.
+ * Loads the data of the documentation site on demand, and caches it: source files, the output of
+ * stories, and the search index.
  *
  * A page that is opened from `file://` cannot use `fetch`. So each data file is a script, which
  * passes its value to a global callback.

@@ -17,7 +17,7 @@ import { applyTheme, setUpThemeButton } from './theme.ts';
 const { classList, dataset } = document.documentElement;
 followRedirects();
 applyTheme();
-// The *pane* shows source code beside the text. Some pages start with it open, in a wide window.
+// Some pages start with the pane open, in a wide window.
 classList.toggle('pane-open', classList.contains('has-code') && WIDE_WINDOW.matches);
 
 document.addEventListener('DOMContentLoaded', () => {

@@ -1,7 +1,7 @@
 /**
  * Renders the listing blocks of the documentation. A listing's title decides its kind: the path of
- * a story (a scripted simulation), the path of another file, or "Break it: …". A "Break it" listing
- * asks the reader to edit a file, run a story, and undo the edit.
+ * a story, the path of another file, or "Break it: …". A "Break it" listing asks the reader to edit
+ * a file, run a story, and undo the edit.
  *
  * The `data-` attributes tell the page's script what to show in the code pane beside the text. A
  * click on a link with `data-show` opens its listing there.

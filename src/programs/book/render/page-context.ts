@@ -25,7 +25,7 @@ export class PageContext {
   readonly path: string;
   /** The links to sections, as `PAGE#ID`. They can be checked once all pages are rendered. */
   readonly sectionLinks = new Set<string>();
-  /** The paths of the source files, stories (scripted runs) and images that the page refers to. */
+  /** The paths of the source files, stories and images that the page refers to. */
   readonly sources = new Set<string>();
   readonly stories = new Set<string>();
   readonly images = new Set<string>();

@@ -1,6 +1,6 @@
 /**
- * Compiles the sources into the scripts that run the documentation's stories (scripted
- * simulations), and instruments the protocol's code in them. Nothing is written to disk.
+ * Compiles the sources into the scripts that run the documentation's stories, and instruments the
+ * protocol's code in them. Nothing is written to disk.
  *
  * To map each line of output to the code that caused it, `recorder.ts` captures the call stack at
  * each trace event. But the methods that made the decision, such as those of the proposer, acceptor

@@ -1,9 +1,9 @@
 /**
- * Finds the source line, usually an `if`, that caused an event in a story (a scripted simulation).
- * The documentation site shows that line.
+ * Finds the source line, usually an `if`, that caused an event in a story. The documentation site
+ * shows that line.
  *
  * Each event comes with the call stack at which it was traced, and with the `return` statements
- * that ran before it in the same *turn*: the server's handling of one message or timer.
+ * that ran before it in the same turn.
  *
  * The innermost frame of that stack only *reports* a decision, by tracing the event. The decision
  * itself is found in one of three places, in this order:
@@ -50,7 +50,6 @@ const REFUSING_CALL = /\bthis\.(?:ignore|dropAll|dropQueuedLinks|refuseClient)\(
  * is unknown.
  */
 export class CauseFinder {
-  /** Tells which file, method and `if` each line of the bundle belongs to. */
   readonly #outline: BundleOutline;
 
   constructor(outline: BundleOutline) {
@@ -78,9 +77,7 @@ export class CauseFinder {
    * traced no event.
    */
   findHandlerWithoutEvents(arrival: TraceEvent): CodeLocation[] {
-    // Unlike `returns`, `returnsOfTurn` includes the returns that ran after the event.
     const returns = originOf(arrival)?.returnsOfTurn ?? [];
-    // A `void` return is one without a value.
     const stacks = returns
       .filter(({ kind }) => kind === 'void')
       .map(({ stack }) => this.#handlerStack(stack()));

@@ -1,8 +1,7 @@
 /**
  * Rules that map a trace event to the source line that caused it. `cause-finder.ts` applies them,
- * and the documentation site highlights that line. An event is caused either by a *role*
- * (`Proposer`, `Acceptor` or `Learner`), or by a *layer*: one of the mixins that make up the rest
- * of the server.
+ * and the documentation site highlights that line. An event is caused either by a role (`Proposer`,
+ * `Acceptor` or `Learner`), or by a layer.
  *
  * Methods are recognised by their names, and lines by a part of their code, never by position, so
  * the rules survive edits. After a renaming, `test/book/decisions.long.ts` shows which rule needs
@@ -18,7 +17,6 @@ import type { TraceEvent } from '../../../beyond/trace/events.ts';
  */
 const REPORTING_HELPERS: ReadonlySet<string> = new Set(
   Object.values({
-    // `turnAway` traces that a client's value is refused.
     tracing: ['ignore', '#trace', '#traceTimer', 'turnAway'],
     toPeers: ['sendToPeers', '#reply', '#sendNack', '#sendTo', 'sendCatchUp', 'requestFrom'],
     toClients: [
@@ -29,9 +27,7 @@ const REPORTING_HELPERS: ReadonlySet<string> = new Set(
       '#replyValue',
       '#answerRequest',
     ],
-    // `prepare` starts phase 1, and `lead` starts phase 2.
     rounds: ['prepare', 'lead', 'assumeLeadership'],
-    // The chain is the replicated log. `enter` and `jump` move the server to a later instance.
     chain: ['enter', '#apply', 'applyChosenLinks', 'jump'],
     queue: ['enqueue', 'enqueueRequest', 'dropQueuedLinks', 'dropAll'],
     forwarding: ['#forwarder', '#sendRequest', '#removeHead', '#dropHead'],
@@ -108,9 +104,8 @@ const LINE_PATTERNS: Readonly<Record<string, RegExp>> = {
   backoff: /const delayMs =/,
   differs: /=== this\.digest\b/, // a peer's digest does not match ours
   'update queued': /\.enqueue(?:Request)?\(/,
-  'update chosen': /\.countDone\(/, // counts the queued updates that are now chosen
+  'update chosen': /\.countDone\(/,
   'lease ours': /this\.#ownLease = /, // this server has acquired the lease
-  // After a disk loss, `safeInstance` computes the first instance in which the server may vote.
   'rejoin waiting': /\.safeInstance\(/,
 };
 

@@ -1,7 +1,6 @@
 /**
- * The data that is exchanged to run the documentation's stories (scripted simulations).
- * `run-stories.ts` sends a job to a supervisor process, which runs it in a worker thread and stops
- * that thread if it hangs.
+ * The data that is exchanged to run the documentation's stories. `run-stories.ts` sends a job to a
+ * supervisor process, which runs it in a worker thread and stops that thread if it hangs.
  */
 import type { StoryResults } from './results.ts';
 

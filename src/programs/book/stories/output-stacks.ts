@@ -1,7 +1,7 @@
 /**
- * For each line that a story (a scripted simulation) prints, finds the call stack that caused it.
- * One line may merge two events: the arrival of a message, and its outcome (such as a promise). The
- * line then refers to the arrival, but the useful call stack is that of the outcome.
+ * For each line that a story prints, finds the call stack that caused it. One line may merge two
+ * events: the arrival of a message, and its outcome (such as a promise). The line then refers to
+ * the arrival, but the useful call stack is that of the outcome.
  */
 import type { Stamp, TraceEvent } from '../../../beyond/trace/events.ts';
 import type { Line } from '../../../learn/simulation/story/story.ts';
@@ -16,7 +16,7 @@ const INTERLEAVED_EVENTS = new Set(['save', 'lost']);
 /** Finds the call stacks for the output of one story, after it has run. */
 export class OutputStacks {
   readonly #causeFinder: CauseFinder;
-  /** The events of each turn (one run of a server's event handler), by server and turn number. */
+  /** The events of each turn, by server and turn number. */
   readonly #turns = new Map<string, TraceEvent[]>();
 
   constructor(events: readonly TraceEvent[], causeFinder: CauseFinder) {
@@ -29,8 +29,8 @@ export class OutputStacks {
   }
 
   /**
-   * Returns the call stack for a line of output, innermost frame first. `firstEvent` is the event
-   * that began the line, or null if the line does not come from a server.
+   * Returns the call stack for a line of output, innermost frame first. `stamp` is the event that
+   * began the line, or null if the line does not come from a server.
    */
   stackOf({ stamp }: Line): CodeLocation[] {
     const turn = stamp === null ? [] : (this.#turns.get(turnKey(stamp)) ?? []);

@@ -1,8 +1,7 @@
 /**
  * Records how each trace event of a simulated server came about: the call stack that traced it, and
- * what the protocol's methods had returned earlier in the same *turn*. A turn is one run of a
- * server's event handler. The documentation site uses this to show which code caused each line of
- * a story's output.
+ * what the protocol's methods had returned earlier in the same turn. The documentation site uses
+ * this to show which code caused each line of a story's output.
  *
  * This file patches `Machine`, the class of simulated servers, and `Error`. So it must only be
  * loaded in the instrumented bundle that `bundle.ts` builds, which runs in a thread of its own.

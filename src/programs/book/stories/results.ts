@@ -1,6 +1,6 @@
 /**
- * The results of running stories (scripted simulations) for the documentation site. They are plain
- * data, and can be sent as JSON.
+ * The results of running stories for the documentation site. They are plain data, and can be sent
+ * as JSON.
  */
 import type { Scene, SceneMessage } from '../../../learn/playground/scene.ts';
 

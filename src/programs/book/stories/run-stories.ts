@@ -1,6 +1,6 @@
 /**
- * Runs stories (scripted simulations) against the sources as they are on disk now, and finds the
- * source line that caused each line of their output.
+ * Runs stories against the sources as they are on disk now, and finds the source line that caused
+ * each line of their output.
  *
  * The user may be in the middle of an edit, so the sources never run in this process:
  *

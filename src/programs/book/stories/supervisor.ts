@@ -1,6 +1,6 @@
 /**
- * The child process of `run-stories.ts`. A *job* runs stories (scripts of simulator commands)
- * against source code that a reader of the documentation may have edited.
+ * The child process of `run-stories.ts`. A *job* runs stories against source code that a reader of
+ * the documentation may have edited.
  *
  * This process runs the job in a worker thread, and sends back the results, or the reason why the
  * worker did not finish. The main thread stays free, so it can detect an endless loop. The process

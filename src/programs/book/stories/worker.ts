@@ -1,7 +1,7 @@
 /**
- * Runs stories (scripted simulations) in a worker thread, and maps each line of their output to the
- * source lines that caused it. This is the entry point of the instrumented bundle that `bundle.ts`
- * builds for the documentation site.
+ * Runs stories in a worker thread, and maps each line of their output to the source lines that
+ * caused it. This is the entry point of the instrumented bundle that `bundle.ts` builds for the
+ * documentation site.
  */
 import { parentPort, workerData } from 'node:worker_threads';
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
@@ -23,9 +23,7 @@ import type { StoryLine, StoryRun } from './results.ts';
 import { recordScenes } from './scenes.ts';
 
 const { stories, bundle } = workerData as StoryJob;
-/** Maps positions in the bundle to source files and functions. */
 const outline = new BundleOutline(bundle);
-/** Finds the source lines that caused a trace event. */
 const causeFinder = new CauseFinder(outline);
 const { execute } = StoryInterpreter.prototype;
 
