@@ -71,7 +71,9 @@ function shownInBook(): string[] {
       .map((path) => join(name, path)),
   );
   const book = ['README.adoc', ...pages].map((path) => readFileSync(join(PROJECT, path), 'utf8'));
-  return STORY_NAMES.filter((name) => book.some((text) => text.includes(`${name}-dark.svg`)));
+  return STORY_NAMES.filter((name) =>
+    book.some((text) => text.includes(`diagrams/${name}-dark.svg`)),
+  );
 }
 
 suite('The SVG diagram', () => {

@@ -138,6 +138,13 @@ test('each documented timer and limit has the value of its constant in the code'
   }
 });
 
+/** Constants that are named like limits, but that no user can reach or needs to know. */
+const INTERNAL_CONSTANTS = [
+  'MAX_STORED_NUMBER in src/fields.ts', // only validates files
+  'MAX_MS in src/replica-events.ts', // only validates traces
+  'MAX_FORWARD_ATTEMPTS in src/client/forwarding.ts', // the ratio of two documented values
+];
+
 test('the timers page lists every timer and limit of the basic server', () => {
   const documented = DOCUMENTED_CONSTANTS.map(({ file, name }) => `${name} in ${file}`);
   const defined = ['src', 'src/client', 'src/trouble'].flatMap(sourcesIn).flatMap((file) => {
@@ -146,7 +153,7 @@ test('the timers page lists every timer and limit of the basic server', () => {
   });
   assert.notEqual(defined.length, 0);
   assert.deepEqual(
-    defined.filter((constant) => !documented.includes(constant)),
+    defined.filter((constant) => ![...documented, ...INTERNAL_CONSTANTS].includes(constant)),
     [],
   );
 });

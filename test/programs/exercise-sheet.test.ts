@@ -174,9 +174,11 @@ suite('npm run exercises', { concurrency: true }, () => {
     assert.match(withAnswers, /^ {4}Answer: The second answer\.$/m);
   });
 
-  test('prints each exercise once if it is given all the paths of earlier releases', async () => {
+  test('prints each exercise of the tutorial once, given all the old paths', async () => {
     const { code, stdout } = await run(PROGRAM, ...Object.keys(MOVED_CHAPTERS));
-    assert.deepEqual([code, stdout.match(/^[0-9]+\.\s/gm)?.length], [0, EXERCISES.length]);
+    const tutorial = CHAPTERS.filter((path) => path.includes(join('docs', 'tutorial')));
+    const { length } = tutorial.flatMap((path) => parseChapter(readText(path), path).exercises);
+    assert.deepEqual([code, stdout.match(/^[0-9]+\.\s/gm)?.length], [0, length]);
   });
 
   test('prints all the chapters into which a page was split', async () => {

@@ -73,7 +73,7 @@ const LEADERLESS: MovedChapter = {
   },
 };
 
-/** The moved pages, by their old paths. A page that has lost only some sections is its own `page`. */
+/** The moved pages, by old path. A page that has only lost some sections is its own `page`. */
 export const MOVED_CHAPTERS: Readonly<Record<string, MovedChapter>> = {
   'README.adoc': {
     page: 'README.adoc',
