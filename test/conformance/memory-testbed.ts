@@ -1,6 +1,6 @@
 /**
- * Runs a variant of the one-file server inside the test's process, with a simulated socket, disk and
- * clock. A stage then takes milliseconds, and gives the same result every time.
+ * Runs a variant of the one-file server inside the test's process, with a simulated socket, disk
+ * and clock. A stage then takes milliseconds, and gives the same result every time.
  */
 import { type ParseArgsConfig, parseArgs } from 'node:util';
 import { transformSync } from 'esbuild';

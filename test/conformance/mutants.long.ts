@@ -1,4 +1,4 @@
-/** The stages pass correct variants of the one-file server, and fail faulty ones. All run in memory. */
+/** The stages against correct and faulty variants of the one-file server, in memory. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Rule } from '../../src/learn/conformance/mistake.ts';
@@ -164,7 +164,8 @@ test('the report of a miscounted quorum shows the vote from the earlier instance
 test('the report of a server that goes back shows the stale catchup', async () => {
   const edit: Edit = [
     '(instanceNumber > state.instanceNumber)',
-    "(instanceNumber > state.instanceNumber || (type === 'catchup' && instanceNumber < state.instanceNumber))",
+    `(instanceNumber > state.instanceNumber ||
+      (type === 'catchup' && instanceNumber < state.instanceNumber))`,
   ];
   assert.match(await reportFor([edit], STAGES), /←B +catch-up +#3 [\s\S]*#catch-up$/);
 });

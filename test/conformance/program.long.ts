@@ -59,7 +59,7 @@ suite('When npm run conform tests a misbehaving program,', { concurrency: 3 }, (
     assert.match(stdout, /within \d+ s[\s\S]* --timeout\.|has sent nothing/);
   });
 
-  test('a server that answers its first prepare with a nack is told that it remembers', async (t) => {
+  test('a server that refuses its first prepare is told that it remembers', async (t) => {
     const edit: Edit = ['promisedId: null as Id | null', "promisedId: { number: 50, uid: 'A' }"];
     const words = buildServer(temporaryDirectory(t), ONE_FILE_SERVER, edit);
     assert.match((await run(CONFORM, ...PATIENT, ...words)).stdout, /remembers an earlier stage/);

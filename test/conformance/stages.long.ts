@@ -40,7 +40,7 @@ suite('The conformance test', { concurrency: 3 }, () => {
     await assertPasses(realServer, SCRIPTED_STAGES);
   });
 
-  test('passes server.ts in the first generated episode, and says that it tested less', async () => {
+  test('passes server.ts in one generated episode, and says that it tested less', async () => {
     const stage = STAGES.at(-1);
     assert.ok(stage?.generate, 'the last stage is generated');
     const generate: Stage['generate'] = (seed, startEpisode) => {

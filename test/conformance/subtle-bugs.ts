@@ -1,4 +1,4 @@
-/** Bugs for the one-file server that need a rare order of events, each with the edits that seed it. */
+/** Bugs that show only in a rare order of events, as edits of the one-file server. */
 import type { Edit } from './servers.ts';
 
 const SAVE_PROMISE = 'save({ promisedId: proposalId });';
@@ -40,7 +40,8 @@ export const SUBTLE_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'notices a duplicate vote only if it follows the original': [
     [
       /const accepted = .*/,
-      'const accepted = voters.get(key) ?? { size: 0 }; if (accepted.last !== from) accepted.size += 1; accepted.last = from;',
+      `const accepted = voters.get(key) ?? { size: 0 };
+      if (accepted.last !== from) accepted.size += 1; accepted.last = from;`,
     ],
   ],
   'counts its own vote twice': [['.add(from);', '.add(from === me ? Math.random() : from);']],
@@ -50,13 +51,15 @@ export const SUBTLE_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'counts its own promise without recording it': [
     [
       "send([me, ...peers], { type: 'prepare'",
-      "round.promises.set(me, state.vote); latestNackNumber = number; send(peers, { type: 'prepare'",
+      `round.promises.set(me, state.vote); latestNackNumber = number;
+      send(peers, { type: 'prepare'`,
     ],
   ],
   'counts a vote for its own proposal that it has refused': [
     [
       "send([...peers, me], { type: 'accept', proposalId, proposalValue });",
-      "send([...peers, me], { type: 'accept', proposalId, proposalValue }); if (compare(proposalId, state.promisedId) < 0) countVote(me, proposalId, proposalValue);",
+      `send([...peers, me], { type: 'accept', proposalId, proposalValue });
+      if (compare(proposalId, state.promisedId) < 0) countVote(me, proposalId, proposalValue);`,
     ],
   ],
   'does not save a promise with the same number': [
@@ -73,7 +76,8 @@ export const SUBTLE_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'keeps the old id when it votes for one link again': [
     [
       'lastAcceptedId: proposalId,',
-      'lastAcceptedId: link.id === state.vote.lastAcceptedValue?.id ? state.vote.lastAcceptedId : proposalId,',
+      `lastAcceptedId: link.id === state.vote.lastAcceptedValue?.id ?
+      state.vote.lastAcceptedId : proposalId,`,
     ],
   ],
   'ignores a failed save of the vote': [[SAVE_VOTE, `try { save(${VOTE}); } catch {}`]],
@@ -86,25 +90,29 @@ export const SUBTLE_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'loads the id of its vote as its promise': [
     [
       LOAD,
-      `if (fs.existsSync(stateFile)) ${READ}; state.promisedId = state.vote.lastAcceptedId ?? state.promisedId;`,
+      `if (fs.existsSync(stateFile)) ${READ}; state.promisedId = state.vote.lastAcceptedId ??
+      state.promisedId;`,
     ],
   ],
   'overwrites its state file when it starts': [
     [
       LOAD,
-      `if (fs.existsSync(stateFile)) { const empty = state; ${READ}; fs.writeFileSync(stateFile, JSON.stringify(empty)); }`,
+      `if (fs.existsSync(stateFile)) { const empty = state; ${READ};
+      fs.writeFileSync(stateFile, JSON.stringify(empty)); }`,
     ],
   ],
   'loads a vote for an empty value as no vote': [
     [
       LOAD,
-      `if (fs.existsSync(stateFile)) ${READ}; if (state.vote.lastAcceptedValue?.update === '') state.vote = NO_VOTE;`,
+      `if (fs.existsSync(stateFile)) ${READ};
+      if (state.vote.lastAcceptedValue?.update === '') state.vote = NO_VOTE;`,
     ],
   ],
   'loads its promise without the name': [
     [
       LOAD,
-      `if (fs.existsSync(stateFile)) ${READ}; state.promisedId &&= { ...state.promisedId, uid: 'A' };`,
+      `if (fs.existsSync(stateFile)) ${READ};
+      state.promisedId &&= { ...state.promisedId, uid: 'A' };`,
     ],
   ],
   'forgets the requests of clients in a restart': [
@@ -117,7 +125,8 @@ export const SUBTLE_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'takes a lower id than it has promised, and promises it': [
     [
       NEXT_NUMBER,
-      'const number = (latestNackNumber = Math.max(latestNackNumber, 1) + 1); state.promisedId = null;',
+      `const number = (latestNackNumber = Math.max(latestNackNumber, 1) + 1);
+      state.promisedId = null;`,
     ],
   ],
   'compares proposal numbers as text': [
@@ -141,7 +150,8 @@ export const SUBTLE_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'compares the ids of votes as text': [
     [
       SORT,
-      'votes.sort((a, b) => String(b.lastAcceptedId?.number ?? 0).localeCompare(String(a.lastAcceptedId?.number ?? 0)) || compare(b.lastAcceptedId, a.lastAcceptedId));',
+      `votes.sort((a, b) => String(b.lastAcceptedId?.number ?? 0).localeCompare(String(a.lastAcceptedId?.number ?? 0)) ||
+      compare(b.lastAcceptedId, a.lastAcceptedId));`,
     ],
   ],
   'compares the ids of votes by number only': [
@@ -153,7 +163,9 @@ export const SUBTLE_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'adopts the link that most promises report': [
     [
       SORT,
-      'votes.sort((a, b) => count(b) - count(a) || compare(b.lastAcceptedId, a.lastAcceptedId)); function count({ lastAcceptedValue }) { return votes.filter((vote) => lastAcceptedValue && vote.lastAcceptedValue?.id === lastAcceptedValue.id).length; }',
+      `votes.sort((a, b) => count(b) - count(a) || compare(b.lastAcceptedId, a.lastAcceptedId));
+      function count({ lastAcceptedValue }) { return votes.filter((vote) => lastAcceptedValue &&
+      vote.lastAcceptedValue?.id === lastAcceptedValue.id).length; }`,
     ],
   ],
   'takes a higher vote only from the first two promises': [
@@ -186,19 +198,22 @@ export const SUBTLE_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'takes a catch-up for the previous instance': [
     [
       IS_AHEAD,
-      "if (instanceNumber > state.instanceNumber || (type === 'catchup' && instanceNumber === state.instanceNumber - 1)) {",
+      `if (instanceNumber > state.instanceNumber || (type === 'catchup' &&
+      instanceNumber === state.instanceNumber - 1)) {`,
     ],
   ],
   'counts a vote from the next instance': [
     [
       IS_AHEAD,
-      `if (type === 'accepted' && instanceNumber === state.instanceNumber + 1) countVote(from, message.proposalId, message.proposalValue); else ${IS_AHEAD}`,
+      `if (type === 'accepted' && instanceNumber === state.instanceNumber + 1)
+      countVote(from, message.proposalId, message.proposalValue); else ${IS_AHEAD}`,
     ],
   ],
   'votes for an accept from the next instance': [
     [
       IS_AHEAD,
-      `if (type === 'accept' && instanceNumber === state.instanceNumber + 1) answer(from, message.proposalId, message.proposalValue); else ${IS_AHEAD}`,
+      `if (type === 'accept' && instanceNumber === state.instanceNumber + 1)
+      answer(from, message.proposalId, message.proposalValue); else ${IS_AHEAD}`,
     ],
   ],
   'drops a value after any catch-up': [
@@ -207,7 +222,8 @@ export const SUBTLE_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'drops a value that equals the chosen one': [
     [
       DEQUEUE,
-      'if (chain.latestUpdateIds[me] === queue[0]?.id || chain.currentValue === queue[0]?.update) queue.shift();',
+      `if (chain.latestUpdateIds[me] === queue[0]?.id ||
+      chain.currentValue === queue[0]?.update) queue.shift();`,
     ],
   ],
   'drops a value when any link of its own is chosen': [
@@ -235,7 +251,8 @@ export const SUBTLE_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'keeps a value whose link was chosen before another one': [
     [
       DEQUEUE,
-      'if (chain.latestUpdateIds[me] === queue[0]?.id && chain.currentValue === queue[0]?.update) queue.shift();',
+      `if (chain.latestUpdateIds[me] === queue[0]?.id &&
+      chain.currentValue === queue[0]?.update) queue.shift();`,
     ],
   ],
 };

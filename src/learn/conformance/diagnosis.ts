@@ -30,8 +30,8 @@ export function withCause(
   const stale = findStaleCatchUp(transcript, evidence, offence.message);
   if (stale === undefined) return new Mistake(rule, message, entries);
   const hint =
-    `The likely cause: ${TESTED_UID} got a catchup for #${stale.message.instanceNumber}, which was not ` +
-    'ahead of it.\nSuch a catchup must change nothing.';
+    `The likely cause: ${TESTED_UID} got a catchup for #${stale.message.instanceNumber}, ` +
+    'which was not ahead of it.\nSuch a catchup must change nothing.';
   return new Mistake('catch-up', `${message}\n${hint}`, [...entries, stale]);
 }
 
@@ -52,14 +52,8 @@ function findStaleCatchUp(
 ): EntryOf<'catchup'> | undefined {
   const [forgotten] = sentByServer(evidence, 'promise', 'accepted');
   if (forgotten === undefined) return undefined;
-  const { instanceNumber, type, proposalId } = forgotten.message;
-  // The tester may have read this copy of the reply late, so the search starts at the first one.
-  const firstCopy = sentByServer(inInstance(transcript, instanceNumber), type).find(
-    ({ message }) => {
-      return compareProposalIds(message.proposalId, proposalId) === 0;
-    },
-  );
-  const since = transcript.slice(transcript.indexOf(firstCopy ?? forgotten));
+  const { instanceNumber, type } = forgotten.message;
+  const since = transcript.slice(transcript.indexOf(forgotten));
   const hasLostVote =
     type === 'accepted' &&
     offence.type === 'promise' &&

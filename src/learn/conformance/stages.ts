@@ -1,6 +1,6 @@
 /**
  * The *stages* of the conformance test: its test cases, in the order in which one writes a Paxos
- * server. A stage only sends messages and waits. The safety checks decide whether a reply is unsafe.
+ * server. A stage only sends messages and waits. The safety checks judge the replies.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { generateScenarios } from './generated/scenarios.ts';

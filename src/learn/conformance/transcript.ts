@@ -70,8 +70,8 @@ const INDEXES = new WeakMap<
 >();
 
 /**
- * Returns the messages between servers that belong to one instance. A transcript only grows, so each
- * call indexes just the new entries.
+ * Returns the messages between servers that belong to one instance. A transcript only grows, so
+ * each call indexes just the new entries.
  */
 export function inInstance(transcript: Transcript, instanceNumber: number): Transcript {
   const index = INDEXES.get(transcript) ?? {

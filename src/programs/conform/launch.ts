@@ -32,7 +32,7 @@ export function launchOf(
   };
 }
 
-/** Looks a program up as Windows does. Returns its path if it is a batch file, and otherwise null. */
+/** Looks a program up as Windows does. Returns its path if it is a batch file, or else null. */
 export function findBatchFile(
   program: string,
   directory: string,
@@ -86,7 +86,7 @@ function explainMissingInterpreter(path: string): string {
   if (interpreter === undefined) return 'it was built for another system; compile it here';
   if (interpreter.endsWith('\r'))
     return 'its first line ends in CR LF; save it with Unix line ends';
-  return `its first line names the interpreter ${JSON.stringify(interpreter)}, which does not exist`;
+  return `the interpreter in its first line, ${JSON.stringify(interpreter)}, does not exist`;
 }
 
 function isFile(path: string): boolean {

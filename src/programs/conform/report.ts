@@ -17,6 +17,8 @@ import type { StageResult } from './run-stage.ts';
 export const PACKAGE_DIRECTORY = join(import.meta.dirname, '..', '..', '..');
 /** Enough for the error and the stack trace of Node or Python. */
 const MAX_OUTPUT_LINES = 20;
+/** Unless the server has ended or never started, its stdout is only a log, and needs less room. */
+const MAX_LOG_LINES = 6;
 const MAX_OUTPUT_COLUMNS = 200;
 /** The cluster in which a finished server joins A and B. */
 const JOINT_CLUSTER = { A: '127.0.0.1:1234', B: '127.0.0.1:1235', C: '127.0.0.1:1236' };
@@ -35,7 +37,9 @@ export function formatResult(
   const { stage, uids, mistake, excerpt, generated } = result;
   if (mistake === null) return [`✓ ${formatStage(stage)}`, ...formatShortfall(result)];
   const output = (['stdout', 'stderr'] as const).flatMap((stream) => {
-    const lines = lastLines(result[stream]).map((line) => `    | ${printable(line)}`);
+    const lines = lastLines(result[stream])
+      .slice(stream === 'stdout' && mistake.rule !== 'program' ? -MAX_LOG_LINES : 0)
+      .map((line) => `    | ${printable(line)}`);
     return lines.length === 0 ? [] : [`  The end of the server's ${stream}:`, ...lines];
   });
   return [

@@ -61,7 +61,7 @@ timer = None
 
 
 def set_timer(seconds, action):
-    """Calls `action` after this time, in place of any earlier timer. You need it from stage 10 on."""
+    """Calls `action` after this time, and cancels any earlier timer. Stage 10 needs it."""
     global timer
     timer = (time.monotonic() + seconds, action)
 

@@ -1,9 +1,17 @@
 /**
- * The real surroundings of one scenario: the server's process, a temporary directory, and a loopback
- * socket for each peer and for the client.
+ * The real surroundings of one scenario: the server's process, a temporary directory, and a
+ * loopback socket for each peer and for the client.
  */
 import type { Socket } from 'node:dgram';
-import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as nextImmediate } from 'node:timers/promises';
@@ -55,6 +63,8 @@ const STILL_ANSWERS = `${TESTED_UID} is running and reacts to other messages.`;
 export class UdpTestbed implements Testbed {
   /** Receives each datagram that arrives at the port of a peer. */
   onDatagram: (to: Uid, datagram: Uint8Array, isFromServerPort: boolean) => void = () => {};
+  /** The total time spent waiting for the server's first datagram after each start. */
+  startUpMs = 0;
   readonly #options: TestbedOptions;
   readonly #isFirstStage: boolean;
   readonly #directory = mkdtempSync(join(tmpdir(), 'paxos-conform-'));
@@ -157,7 +167,10 @@ export class UdpTestbed implements Testbed {
    * runs out of time.
    */
   async wait(wait: Wait): ReturnType<Testbed['wait']> {
-    const failure = (await this.#waitWhile(wait, true)) ?? (await this.#waitWhile(wait, false));
+    const startMs = performance.now();
+    let failure = await this.#waitWhile(wait, true);
+    this.startUpMs += performance.now() - startMs;
+    failure ??= await this.#waitWhile(wait, false);
     if (failure === null) return null;
     // The answer may be waiting unread in a socket, if this process was suspended.
     await (failure.isRunning ? this.readPendingDatagrams() : this.kill());
@@ -172,7 +185,7 @@ export class UdpTestbed implements Testbed {
     await this.#terminal?.close();
   }
 
-  /** Runs one phase of a wait: until the server's first datagram if `isStarting`, or else after it. */
+  /** Runs one phase of a wait: before the server's first datagram (`isStarting`), or after it. */
   async #waitWhile(wait: Wait, isStarting: boolean): Promise<WaitFailure | null> {
     const { timeoutMs, failsFast, onSlowWait } = this.#options;
     const requiredMs = timeoutMs * (isStarting ? START_TIMEOUT_FACTOR : 1);
@@ -229,11 +242,13 @@ export class UdpTestbed implements Testbed {
     waitedMs: number,
   ): Omit<WaitFailure, 'isRunning'> {
     const seconds = Math.floor(waitedMs / 1_000);
+    const stateHint = this.#describeUnusedDirectory();
     if (isStarting) {
       return {
         why: `${TESTED_UID} has sent nothing in the ${seconds} s since its start.`,
         advice:
           this.#describeWrongAddress() ||
+          stateHint ||
           'Does it listen on its address in the cluster file, and answer from there?',
       };
     }
@@ -241,12 +256,25 @@ export class UdpTestbed implements Testbed {
     if (!isServerIdle) {
       return {
         why,
-        advice: 'Is this part written? Is the server stuck? If it is only slow, raise --timeout.',
+        advice:
+          stateHint ||
+          'Is this part written? Is the server stuck? If it is only slow, raise --timeout.',
       };
     }
     const part = wait.isImmediate ? 'This part' : 'This part, or its timer,';
-    const advice = `${part} is probably not written yet. (If ${TESTED_UID} waits on purpose, set --timeout.)`;
+    const advice = `${part} is probably not written yet. (To wait longer, set --timeout.)`;
     return { why: `${why} It is running, and reacts to other messages.`, advice };
+  }
+
+  /** Returns a hint if a server that is past the first stage has saved nothing; otherwise ''. */
+  #describeUnusedDirectory(): string {
+    if (this.#isFirstStage || this.#isDiskBroken) return '';
+    if (!existsSync(this.#stateDirectory) || readdirSync(this.#stateDirectory).length > 0)
+      return '';
+    return (
+      'Its state directory is empty. If it saves elsewhere, it remembers an earlier stage.\n' +
+      'If it is only slow, raise --timeout.'
+    );
   }
 
   /** Says where the server listens, if that is only on other addresses; otherwise returns ''. */
@@ -255,7 +283,8 @@ export class UdpTestbed implements Testbed {
     const [own, wildcard] = [`${LOOPBACK}:${this.#serverPort}`, `*:${this.#serverPort}`];
     if (addresses.length === 0 || addresses.includes(own) || addresses.includes(wildcard))
       return '';
-    return `It is bound to ${addresses.join(' and ')}, but its address in the cluster file is ${own}.`;
+    const bound = addresses.join(' and ');
+    return `It is bound to ${bound}, but its address in the cluster file is ${own}.`;
   }
 
   readonly #cleanUp = (): void => {

@@ -9,7 +9,7 @@ import { TESTED_UID } from '../transcript.ts';
 import type { Cluster } from './cluster.ts';
 import { CALM, type Weather } from './network.ts';
 
-/** The last numbers before a number gets another digit or byte, which a faulty comparison gets wrong. */
+/** Numbers whose successor has another digit or byte, which a faulty comparison gets wrong. */
 export const THRESHOLDS = [9, 9, 9, 99, 255, 999, 65_535];
 /** Time for one round, if no message is late. */
 const ROUND_TICKS = 4;

@@ -65,7 +65,7 @@ export class Ledger {
     if (voters.size >= this.#quorum) this.recordChosen(vote.instanceNumber, vote.proposalValue);
   }
 
-  /** Catches up with a server that has completed a quorum with a vote that the tester has not read. */
+  /** Catches up with a server whose own vote, which may be unread, has completed a quorum. */
   recordOpened(instanceNumber: number): void {
     for (let earlier = this.instanceNumber; earlier < instanceNumber; earlier += 1) {
       const link = chosenLink(inInstance(this.#session.transcript, earlier), this.#quorum);

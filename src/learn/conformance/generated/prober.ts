@@ -1,7 +1,7 @@
 /**
- * Keeps a schedule in step with the server. A *probe* is a `sync_request` for instance 1: it changes
- * nothing, and the answer shows the server's chain. A server that handles messages in order has
- * sent its earlier replies by then. No safety check relies on that.
+ * Keeps a schedule in step with the server. A *probe* is a `sync_request` for instance 1: it
+ * changes nothing, and the answer shows the server's chain. A server that handles messages in order
+ * has sent its earlier replies by then. No safety check relies on that.
  */
 import type { Uid } from '../../../composable-paxos.ts';
 import type { PeerMessage } from '../../../messages.ts';

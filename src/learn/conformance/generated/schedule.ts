@@ -218,7 +218,7 @@ export class Schedule {
     }
   }
 
-  /** Waits briefly for the server's retry timer, which is much slower than the simulated network. */
+  /** Waits briefly for the server's retry timer, which runs in real time. */
   async #waitForRound(): Promise<boolean> {
     if (this.#cluster.ledger.owed.length === 0) return false;
     const hasRetried = await this.#session.waitBriefly({
