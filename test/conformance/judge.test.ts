@@ -93,6 +93,16 @@ test('checkSafety holds a proposer to its own promise if its accept needed that 
   assert.equal(brokenRule([first, second, ...round], accepted('4.B', PLUM)), null);
 });
 
+test('checkSafety lets a server adopt its own vote, although a crash has lost the accept', () => {
+  const kill = { kind: 'kill', text: '' } as const;
+  const first = [PROPOSE_KIWI, from('A', promise('3.C'))];
+  const second = from('B', promise('4.C', '2.B', PLUM));
+  const vote = to('A', accepted('3.C', KIWI));
+  assert.equal(brokenRule([...first, vote, kill, second], accept('4.C', KIWI)), null);
+  assert.equal(brokenRule([...first, kill, second], accept('4.C', KIWI)), null);
+  assert.equal(brokenRule([...first, second], accept('4.C', KIWI)), 'highest-id');
+});
+
 test('checkSafety reports a new server that remembers a promise, a vote or an instance', () => {
   const start = [from('A', prepare('10.A'))];
   const nack = { type: 'nack', ...head('10.A'), promisedProposalId: parseId('20.B') } as const;

@@ -120,8 +120,9 @@ const VARIANTS: Readonly<Record<string, readonly Edit[]>> = {
     [/setInterval\(.*/, ''],
     ['of recipients', 'of [...recipients.filter((uid) => uid !== me), ...recipients]'],
   ],
-  'accepts only the id that it has promised, and handles messages out of order': [
+  'accepts only the id that it has promised, and reorders its messages': [
     [IS_BELOW_PROMISE, `(link ? compare(proposalId, state.promisedId) : ${IS_BELOW_PROMISE})`],
+    ['socket.send(JSON', 'setTimeout(socket.send, 20 * Math.random(), JSON'],
     [' receive(from, message);', ' setTimeout(receive, 20 * Math.random(), from, message);'],
   ],
 };

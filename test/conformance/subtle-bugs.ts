@@ -150,7 +150,8 @@ export const SUBTLE_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'compares the ids of votes as text': [
     [
       SORT,
-      `votes.sort((a, b) => String(b.lastAcceptedId?.number ?? 0).localeCompare(String(a.lastAcceptedId?.number ?? 0)) ||
+      `votes.sort((a, b) => String(b.lastAcceptedId?.number ?? 0)
+      .localeCompare(String(a.lastAcceptedId?.number ?? 0)) ||
       compare(b.lastAcceptedId, a.lastAcceptedId));`,
     ],
   ],

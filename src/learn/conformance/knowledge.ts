@@ -25,18 +25,28 @@ export interface Vote {
 export function votesIn(instanceMessages: Transcript): Vote[] {
   const proposals = [
     ...receivedByServer(instanceMessages, 'accept', 'accepted'),
-    ...sentByServer(instanceMessages, 'accept'),
+    ...sentByServer(instanceMessages, 'accept', 'accepted'),
   ];
-  const announced = proposals.map(({ peer, message }) => ({
-    voter: message.type === 'accept' ? TESTED_UID : peer,
+  const announced = proposals.map(({ kind, peer, message }) => ({
+    voter: kind === 'received' && message.type === 'accepted' ? peer : TESTED_UID,
     id: message.proposalId,
     link: message.proposalValue,
   }));
-  const reported = receivedByServer(instanceMessages, 'promise').flatMap(({ peer, message }) => {
+  const promises = [
+    ...receivedByServer(instanceMessages, 'promise'),
+    ...sentByServer(instanceMessages, 'promise'),
+  ];
+  const reported = promises.flatMap(({ kind, peer, message }) => {
     const { lastAcceptedId, lastAcceptedValue } = message;
     return lastAcceptedId === null || lastAcceptedValue === null
       ? []
-      : [{ voter: peer, id: lastAcceptedId, link: lastAcceptedValue }];
+      : [
+          {
+            voter: kind === 'sent' ? TESTED_UID : peer,
+            id: lastAcceptedId,
+            link: lastAcceptedValue,
+          },
+        ];
   });
   return [...announced, ...reported];
 }
