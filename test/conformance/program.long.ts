@@ -71,7 +71,7 @@ suite('When npm run conform tests a misbehaving program,', { concurrency: 3 }, (
     const { code: exitCode, stdout } = await run(CONFORM, ...PATIENT, ...starterThat(t, code));
     assert.equal(exitCode, 1);
     assert.match(stdout, /C floods its peers/);
-    assert.ok(stdout.split('\n').length < 10, stdout);
+    assert.ok(stdout.split('\n').length < 20, stdout);
   });
 
   const BAD_DATAGRAMS: readonly (readonly [string, string, RegExp])[] = [

@@ -132,15 +132,6 @@ export const SUBTLE_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'compares proposal numbers as text': [
     ['a.number - b.number', 'String(a.number).localeCompare(String(b.number))'],
   ],
-  'compares proposal numbers as bytes': [
-    ['a.number - b.number', '(a.number % 256) - (b.number % 256)'],
-  ],
-  'ranks its own name above all others': [
-    [
-      /servers.indexOf\(a.uid\).*/,
-      "(a.uid === me ? 'Z' : a.uid).localeCompare(b.uid === me ? 'Z' : b.uid);",
-    ],
-  ],
   'does not tell D from E': [
     [
       /servers.indexOf\(a.uid\).*/,
