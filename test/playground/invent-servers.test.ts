@@ -8,7 +8,7 @@ import { memoryToSave, rolesOf } from '../../src/learn/invent/roles.ts';
 import { serverNames } from '../../src/learn/invent/scenarios.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
-import { run as simulate } from '../../src/learn/simulation/run.ts';
+import { run } from '../../src/learn/simulation/run.ts';
 import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
 import { World } from '../../src/learn/simulation/world.ts';
 import { ByMyRules } from '../examples/by-my-rules.ts';
@@ -63,7 +63,7 @@ test('a ByMyRules server that stores promises in a custom field is safe under fa
   const broken = (Base: ReplicaClass) => ByMyRules(Base, WITH_OWN_FIELD);
   for (let seed = 1; seed <= 3; seed += 1) {
     const schedule = generateSchedule(seed, 3, 30, ['loss', 'crashes']);
-    assert.equal(simulate(schedule, { leases: false, broken }).violation, null);
+    assert.equal(run(schedule, { leases: false, broken }).violation, null);
   }
 });
 

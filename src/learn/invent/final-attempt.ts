@@ -20,8 +20,8 @@ export interface FinalAttempt {
 }
 
 /**
- * Simulates one more round, without `down`, after the steps of a counterexample that the
- * model checker has found.
+ * Simulates one more round, without `down`, after the steps of a counterexample that the model
+ * checker has found.
  */
 export function simulateFinalAttempt({ world, schedule }: Counterexample, down: Uid): FinalAttempt {
   const up = world.servers.filter((uid) => uid !== down);

@@ -1,8 +1,8 @@
 /**
  * Model-checks a single-value consensus protocol, such as a user's attempt to invent Paxos, in five
- * *trials*: small models that differ in their rounds and proposers.
- * The trials run from the smallest to the largest, until one fails. Passing them is not a proof: it
- * covers only the states that were explored.
+ * *trials*: small models that differ in their rounds and proposers. The trials run from the
+ * smallest to the largest, until one fails. Passing them is not a proof: it covers only the states
+ * that were explored.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { ClusterModel, type Protocol, type State, type Step, search } from './checker.ts';

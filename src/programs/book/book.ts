@@ -1,6 +1,6 @@
 /**
- * `npm run book`: serves the documentation as a website that shows the source code beside the text.
- * With `--output`, it writes the site to a directory instead.
+ * `npm run book`: serves the documentation (the *book*) as a website that shows the source code
+ * beside the text. With `--output`, it writes the site to a directory instead.
  */
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
