@@ -72,9 +72,7 @@ suite('The "Invent it" tutorial in a browser', { skip }, () => {
     await page.click(key('invent-press'));
     assert.deepEqual(
       await page.evaluate('[...document.querySelectorAll(".paxos a")].map(({ hash }) => hash)'),
-      ['quorum', 'highest-id', 'promise', 'highest-id', 'promise', 'unique-id', 'save'].map(
-        (rule) => `#rule-${rule}`,
-      ),
+      ['quorum', 'promise', 'highest-id', 'unique-id', 'save'].map((rule) => `#rule-${rule}`),
     );
     await page.click(key('open-panel'));
     await page.waitForSelector('[data-view=panel] .comparisons');
