@@ -17,7 +17,7 @@ export function digestOf(chain: ChainState): string {
     hash = mixNumber(mixNumber(mixText(hash, client), number), instanceNumber);
   }
   hash = mixNumber(hash, forgottenUpTo);
-  // Extensions register further fields of the state, such as the membership.
+  // Other files may add fields to the state.
   for (const [name, mix] of CHAIN_EXTENSIONS) {
     if (name in chain) hash = mix(hash, chain[name as keyof ChainState] as never);
   }
@@ -27,7 +27,7 @@ export function digestOf(chain: ChainState): string {
 // The hash function is FNV-1a (Fowler, Noll and Vo).
 
 export const FNV_OFFSET = 0x811c9dc5;
-const FNV_PRIME = 0x01000193;
+export const FNV_PRIME = 0x01000193;
 
 /** Mixes a string and its length into a hash. Null hashes differently from the empty string. */
 export function mixText(hash: number, text: string | null): number {

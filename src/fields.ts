@@ -80,10 +80,7 @@ export const isLinkId: Shape<string> = withExpectedText(
     typeof value === 'string' && isUid(LINK_ID.exec(value)?.[1], uids),
 );
 
-/**
- * Matches a request id. Its parts are the client's id, the chain's instance number when the request
- * was created, and the client's counter. Captures the last two.
- */
+/** Matches a request id. Captures its instance and its counter. */
 const REQUEST_ID = /^[0-9a-f]{16}-([1-9][0-9]{0,14})-([1-9][0-9]{0,14})$/;
 export const isRequestId = withExpectedText(
   '"0123456789abcdef-1-1" (a client, an instance, a counter)',
@@ -103,7 +100,6 @@ export const LINK_VALIDATORS: { [Name in keyof Links]?: Shape<Links[Name]> } = {
     isObjectOf({ update: isValue, id: isLinkId }),
     isObjectOf({ request: isRequestId, update: isValue, id: isLinkId }),
   ),
-  /** A no-op that orders a linearizable read. */
   read: isObjectOf({ read: isNull, id: isLinkId }),
   lease: isObjectOf({ lease: orNull(isUid), id: isLinkId }),
 };
@@ -143,11 +139,8 @@ export const CHAIN_SCHEMA = {
   instanceNumber: isPositiveInteger,
   currentValue: orNull(isValue),
   lease: orNull(isObjectOf({ holder: isUid, id: isLinkId })),
-  /** The id of each server's latest chosen update or read. */
   latestUpdateIds: isLatestUpdateIds,
-  /** The latest request of each recent client, for deduplication. */
   requests: isListOf(isRememberedRequest, MAX_REMEMBERED_CLIENTS, ({ client }) => client),
-  /** The instance of the latest request that was evicted from `requests`. */
   forgottenUpTo: isCount,
 };
 
@@ -156,7 +149,6 @@ const STATE_SCHEMA = {
   uid: isUid,
   members: isListOf(isUid),
   instanceNumber: isLargePositiveInteger,
-  /** The first instance in which the server may vote; null while it rejoins after a disk loss. */
   votesFrom: orNull(isLargePositiveInteger),
   promisedId: orNull(isLargeProposalId),
   acceptedId: orNull(isLargeProposalId),

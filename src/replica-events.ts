@@ -80,8 +80,8 @@ const proposalFields = { ...instanceFields, proposalId: isLargeProposalId };
 /** `servers` is the number of voters, and `count` is how many of them have answered. */
 const countFields = { ...proposalFields, count: isCount, servers: isPositive };
 /**
- * The fields of a start event: the cluster's servers, the names of the replica's mixins (`layers`,
- * outermost first) and the stored state.
+ * The fields of a start event: the cluster's servers, the names of the replica's layers (outermost
+ * first) and the stored state.
  */
 export const START_FIELDS = { uids: isUids, layers: isListOf<string>(isText), state: isState };
 /** The contents of an acceptor's disk. */
@@ -149,8 +149,8 @@ export const REPLICA_EVENTS = {
     why: isText,
   },
   /**
-   * What has happened to a value that a non-master forwards to the master, for a client that does
-   * not wait for a reply.
+   * What has happened to a value that a follower forwards to the master, for a client that does not
+   * wait for a reply.
    * - `held`: the value waits to be sent.
    * - `sent`: the value was sent to the master `to`. In all other cases `to` is null.
    * - `refused`: the master has refused the value.

@@ -2,12 +2,11 @@
  * `ForwardedValues`: the part of `ClientAnswers` that gets fire-and-forget values to the master. A
  * follower passes them to its `Forwarder`, and the master treats that follower as a client.
  */
-import { isUpdate, type Link, parseRequestId, type RequestId } from '../chain.ts';
+import { type ClientLink, isUpdate, type Link, parseRequestId, type RequestId } from '../chain.ts';
 import type { Uid } from '../composable-paxos.ts';
 import type { ClientAddress } from '../environment.ts';
 import type { ClientMessage, PeerMessage, Reply } from '../messages.ts';
 import type { Constructor } from '../replicated-value.ts';
-import type { QueuedLink } from '../update-queue.ts';
 import { Forwarder } from './forwarding.ts';
 import type { RequestMessage } from './messages.ts';
 import { type Requests, SERVER_PREFIX } from './requests.ts';
@@ -52,7 +51,7 @@ export function ForwardedValues<TBase extends Constructor<Requests>>(Base: TBase
     }
 
     /**
-     * Forwards all waiting values before the base class gives up the lease, because this server may
+     * Forwards all waiting values before `MasterLeases` gives up the lease, because this server may
      * still win the lease while it forwards.
      */
     override retire(done: () => void): void {
@@ -127,7 +126,7 @@ export function ForwardedValues<TBase extends Constructor<Requests>>(Base: TBase
     }
 
     /** Gives the link of a forwarded value its request id. */
-    protected override enqueue(link: QueuedLink): void {
+    protected override enqueue(link: ClientLink): void {
       if (this.#submitting === null || !isUpdate(link)) return super.enqueue(link);
       const request = this.#submitting.requestId;
       this.#submitting = null;

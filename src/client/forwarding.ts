@@ -209,13 +209,13 @@ export class Forwarder {
   }
 
   /**
-   * Builds a request id, `CLIENT-INSTANCE-COUNTER`. The client part has 16 hex digits: 8 for this
-   * server's name, and 8 for its process. So a restarted server counts as a new client.
+   * Builds a request id. Its client part has 16 hex digits: 8 for this server's name, and 8 for its
+   * run. So a restarted server counts as a new client.
    */
   #newRequestId(): RequestId {
-    const [uid = '', processId, counter] = this.#server.newLinkId().split('-');
+    const [uid = '', runId, counter] = this.#server.newLinkId().split('-');
     const uidInHex = Number.parseInt(uid, ALPHANUMERIC_RADIX).toString(16).padStart(8, '0');
-    const client = uidInHex + processId;
+    const client = uidInHex + runId;
     return `${client}-${this.#server.instanceNumber()}-${counter}`;
   }
 

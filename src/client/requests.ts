@@ -21,6 +21,7 @@
  */
 
 import {
+  type ClientLink,
   isUpdate,
   type Link,
   type LinkId,
@@ -33,7 +34,7 @@ import type { AbstractAnswers, Queue, Refusal } from '../contracts.ts';
 import type { ClientAddress } from '../environment.ts';
 import type { ClientMessage, PrepareOrAccept, Reply } from '../messages.ts';
 import type { Constructor } from '../replicated-value.ts';
-import { MAX_WAITING, type QueuedLink } from '../update-queue.ts';
+import { MAX_WAITING } from '../update-queue.ts';
 import { type Arrival, ArrivalOrder, MAX_VALUE_AGE_MS } from './arrival-order.ts';
 import { type ReadMessage, type RequestMessage, UNSUPPORTED_REQUEST_MESSAGES } from './messages.ts';
 
@@ -69,7 +70,7 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
     /** A read link that was not proposed yet: new readers can share it. */
     #sharedRead: LinkId | null = null;
     /** The arrival of each queued value whose client does not wait. */
-    readonly #arrivals = new WeakMap<QueuedLink, Arrival>();
+    readonly #arrivals = new WeakMap<ClientLink, Arrival>();
     readonly #arrivalOrder = new ArrivalOrder(this.environment);
 
     protected get arrivalOrder(): ArrivalOrder {
@@ -113,7 +114,7 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
       super.submit(value);
     }
 
-    protected override enqueue(link: QueuedLink): void {
+    protected override enqueue(link: ClientLink): void {
       if (isUpdate(link) && !('request' in link))
         this.#arrivals.set(link, this.arrivalOrder.next());
       super.enqueue(link);
@@ -146,7 +147,7 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
     }
 
     /** Drops a link if its request is settled, if no client waits for it, or if it is too late. */
-    protected override reasonToDrop(link: QueuedLink): string | null {
+    protected override reasonToDrop(link: ClientLink): string | null {
       if ('request' in link) {
         const status = this.requestStatus(link.request);
         if (typeof status === 'number') return `it was chosen in instance ${status}`;
@@ -164,7 +165,7 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
     }
 
     /** Answers the reads that waited for this link. */
-    protected override onQueuedLinkChosen(link: QueuedLink): void {
+    protected override onQueuedLinkChosen(link: ClientLink): void {
       super.onQueuedLinkChosen(link);
       if (!('read' in link)) return;
       for (const [requestId, { client }] of this.#takeWaiters(link)) {
@@ -173,11 +174,11 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
     }
 
     /** Refuses the clients that waited for this link. */
-    protected override dropped(link: QueuedLink, why: string, isFinal = false): void {
+    protected override dropped(link: ClientLink, why: string, isFinal = false): void {
       super.dropped(link, why, isFinal);
       for (const [requestId, { client }] of this.#takeWaiters(link)) {
-        // The base class drops a link that is too long to send from this machine. A client can then
-        // try another server. A forwarding server cannot, so its refusal is final.
+        // The queue drops a link that is too long to send from this machine. A client can then try
+        // another server. A forwarding server cannot, so its refusal is final.
         const isUndeliverable =
           client.startsWith(SERVER_PREFIX) && super.reasonToDrop(link) !== null;
         this.refuseClient(client, requestId, {
@@ -189,14 +190,14 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
     }
 
     /** Returns false if the link's clients wait for answers, and have all stopped retrying. */
-    #isWanted(link: QueuedLink): boolean {
+    #isWanted(link: ClientLink): boolean {
       const sinceMs = this.environment.clock.now() - REQUEST_EXPIRY_MS;
       if (isUpdate(link) && !('request' in link)) return true;
       return this.#waitersFor(link).some(([, { arrival }]) => arrival.atMs >= sinceMs);
     }
 
     /** Removes and returns the clients that wait for this link. */
-    #takeWaiters(link: QueuedLink): WaitingClients {
+    #takeWaiters(link: ClientLink): WaitingClients {
       this.#stopSharing(link);
       const waiters = this.#waitersFor(link);
       for (const [requestId] of waiters) {
@@ -206,7 +207,7 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
       return waiters;
     }
 
-    #waitersFor(link: QueuedLink): WaitingClients {
+    #waitersFor(link: ClientLink): WaitingClients {
       if ('read' in link) return [...this.#readers].filter(([, { linkId }]) => linkId === link.id);
       if (!('request' in link)) return [];
       const waiter = this.#requests.get(link.request);
@@ -320,7 +321,6 @@ export function Requests<TBase extends Constructor<Queue>>(Base: TBase) {
       this.reply(client, { type: 'refused', requestId, ...fields, isFinal });
     }
 
-    /** Sends a client its answer. */
     protected reply(client: ClientAddress, message: Reply): void {
       this.environment.messenger.reply(client, message);
     }

@@ -31,8 +31,8 @@ export function MasterTransfer<TBase extends Constructor<StatusReports>>(Base: T
     }
 
     /**
-     * Transfers leadership to `to`. The master gives up its lease and redirects the client to `to`,
-     * which then asks for the lease at once. If another server wins it, the client goes there next.
+     * Makes `to` the master. The master gives up its lease and redirects the client to `to`, which
+     * then asks for the lease at once. If another server wins it, the client goes there next.
      */
     #transfer(client: ClientAddress, { requestId, to }: TransferMessage): void {
       const redirect = (why: string, master: Uid) =>

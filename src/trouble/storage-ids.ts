@@ -100,12 +100,9 @@ export interface IdStorage {
 /** What the check needs to know of a replica. */
 export interface Voter {
   readonly uid: Uid;
-  /** The voting servers. */
   readonly uids: readonly Uid[];
   readonly quorum: number;
-  /** Whether the server may vote now. */
   readonly isAllowedToVote: boolean;
-  /** The first instance in which it may vote: 1 unless it has rejoined, and null while unknown. */
   readonly votesFrom: number | null;
 }
 

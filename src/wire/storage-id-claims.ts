@@ -11,8 +11,8 @@
  *   - `p` if `predatesId` is set, followed by the `olderPeers`; this field may be empty;
  *   - `NAME=ID` for each peer whose id the sender knows.
  *
- * So in the example, A has the id 1a2b3c4d and voted before it had one. C has sent A a message
- * without a claim. A knows the ids of B and C.
+ * So in the example, A has the id 1a2b3c4d and saved its state before it had one. C has sent A a
+ * message without a claim. A knows the ids of B and C.
  *
  * Each character then becomes six bits, with a space for 0 and a tab for 1. One more bit follows: a
  * space if the sender has saved a state on disk, and otherwise a tab.
@@ -30,7 +30,7 @@ export const STORAGE_ID = '(?:[0-9a-f]{8}|r[1-9][0-9]{0,15})';
 const NAME = '[A-Z][0-9]{0,4}';
 /** One `NAME=ID` field. */
 const PEER = `${NAME}=(?:${STORAGE_ID}|${UNKNOWN_ID})`;
-/** Captures the name, the id, the `p` flag, the older peers, and the list of `,NAME=ID` entries. */
+/** Captures the name, the id, the `p` flag, the `olderPeers`, and the `,NAME=ID` entries. */
 const CLAIM = new RegExp(`^(${NAME}),(${STORAGE_ID}?),(p?)((?:${NAME}){0,9})((?:,${PEER}){0,9})$`);
 
 /** Returns the white space that stands for a claim. */

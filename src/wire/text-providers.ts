@@ -51,10 +51,7 @@ export interface TextProvider {
   readonly tells?: readonly Message['type'][];
   /** The events that report the outcome of each message type. */
   readonly consequences?: OutcomeEvents;
-  /**
-   * The text that a server prints when it starts from a saved state. `layers` lists the server's
-   * mixins.
-   */
+  /** The text that a server prints when it starts from a saved state. */
   readonly ofStart?: (layers: readonly string[]) => LineText | null;
   /** The summary of a message, used on both the sender's and the receiver's line. */
   readonly ofMessage?: (message: Message) => LineText | null;
@@ -91,7 +88,7 @@ export const registered = {
     TEXT_PROVIDERS.some(({ chatter }) => chatter?.includes(type)),
   isPeriodic: (type: Message['type']) => TEXT_PROVIDERS.some(({ polls }) => polls?.includes(type)),
   isCatchUp: (type: Message['type']) => TEXT_PROVIDERS.some(({ tells }) => tells?.includes(type)),
-  startText: (mixins: readonly string[]) => queryTextProviders(({ ofStart }) => ofStart?.(mixins)),
+  startText: (layers: readonly string[]) => queryTextProviders(({ ofStart }) => ofStart?.(layers)),
   messageText: (message: Message) => queryTextProviders(({ ofMessage }) => ofMessage?.(message)),
   sentText: (message: PeerMessage) => queryTextProviders(({ whenSent }) => whenSent(message)),
   replyText: (message: Reply) => queryTextProviders(({ ofReply }) => ofReply?.(message)),

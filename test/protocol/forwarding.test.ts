@@ -1,4 +1,4 @@
-/** Tests that a fire-and-forget value sent to a non-master is forwarded, and chosen once. */
+/** Tests that a fire-and-forget value sent to a follower is forwarded, and chosen once. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MasterStoreReplica } from '../../src/beyond/store/replicas.ts';

@@ -90,7 +90,7 @@ for (const replicaClass of [TrackingReplica, TrackingStore]) {
   });
 }
 
-test('a server that missed an election reports a lower bound for the leadership duration', () => {
+test('a server that missed an election reports a lower bound for the length of the term', () => {
   const { world, leases, reignAt } = startCluster(3, TrackingReplica);
   world.runUntil(MINUTE_MS);
   const other = UIDS.find((uid) => uid !== leases.at(-1)?.holder) ?? '';

@@ -252,7 +252,7 @@ test('a master asked for two lease transfers performs only the first', () => {
   assert.deepEqual(others, []);
 });
 
-test('a master that has begun to shut down does not run for master again', () => {
+test('a master that has begun to shut down does not stand for election again', () => {
   const server = startAsMaster();
   server.wait(LEASE_WINDOW_MS / 2 - 1); // just before it would renew the lease
   server.replica.retire(() => {});

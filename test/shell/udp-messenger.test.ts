@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { createSocket, Socket } from 'node:dgram';
 import { EventEmitter, once } from 'node:events';
 import { suite, type TestContext, test } from 'node:test';
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { encodeDatagram } from '../../src/beyond/datagrams.ts';
 import { FullMessenger } from '../../src/beyond/shell/full-messenger.ts';
@@ -224,7 +224,7 @@ suite('A UdpMessenger', () => {
     const messenger = opened.messenger as FullMessenger;
     assert.deepEqual(messenger.unheard(), ['B']);
     await openCluster(t, cluster, {}, 'B');
-    while (messenger.unheard().length > 0) await pause(5);
+    while (messenger.unheard().length > 0) await sleep(5);
     assert.deepEqual(messenger.olderThan(2), []);
   });
 

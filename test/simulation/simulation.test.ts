@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { describeKind, type Kind } from '../../src/beyond/kinds.ts';
 import type { TraceEvent } from '../../src/beyond/trace/events.ts';
-import { type ChainState, EMPTY_CHAIN, isUpdate } from '../../src/chain.ts';
+import { type ChainState, type ClientLink, EMPTY_CHAIN, isUpdate } from '../../src/chain.ts';
 import { serversThatMayOutlastLease } from '../../src/learn/simulation/clock-assumptions.ts';
 import { generateScheduleFor } from '../../src/learn/simulation/generate-schedule.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
@@ -14,7 +14,6 @@ import { run, type Variant } from '../../src/learn/simulation/run.ts';
 import { type Action, FAULTS, generateSchedule } from '../../src/learn/simulation/schedule.ts';
 import { GRAMMAR } from '../../src/learn/simulation/story/grammar.ts';
 import { chainAfter } from '../../src/trace/fold.ts';
-import type { QueuedLink } from '../../src/update-queue.ts';
 import { assertMessagesRoundTrip, runSeeds } from '../support/run-seeds.ts';
 
 const SECONDS = 60;
@@ -85,7 +84,7 @@ for (const [variant, sizes, seeds, seconds, types] of RUNS) {
 test('proposing a request that is already in the chain violates no invariant', () => {
   const neverDropsRequests = (Base: ReplicaClass): ReplicaClass =>
     class Careless extends (Base as typeof PlainReplica) {
-      protected override reasonToDrop(link: QueuedLink): string | null {
+      protected override reasonToDrop(link: ClientLink): string | null {
         const isSettled = 'request' in link && this.requestStatus(link.request) !== 'new';
         return isSettled ? null : super.reasonToDrop(link);
       }

@@ -23,7 +23,6 @@ import type { PeerMessage, Reply } from '../../src/messages.ts';
 import { BackoffResolution } from '../../src/resolution-strategy.ts';
 import { isShortEnough } from '../../src/shell/net/udp-messenger.ts';
 import { Rejoin } from '../../src/trouble/rejoin-strategy.ts';
-import type { QueuedLink } from '../../src/update-queue.ts';
 import { UpdateQueue } from '../../src/update-queue.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
@@ -388,7 +387,7 @@ suite('A batch in the chain', () => {
 test('proposing an already chosen request again violates no invariant, even in a batch', () => {
   const withoutDeduplication = (Base: ReplicaClass): ReplicaClass =>
     class Careless extends (Base as typeof SmallStoreReplica) {
-      protected override reasonToDrop(link: QueuedLink): string | null {
+      protected override reasonToDrop(link: ClientLink): string | null {
         const isSettled = 'request' in link && this.requestStatus(link.request) !== 'new';
         return isSettled ? null : super.reasonToDrop(link);
       }

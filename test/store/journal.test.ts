@@ -1,6 +1,6 @@
 /**
- * Tests the journal (the write-ahead log) in memory: its encoding of changes, its compaction, and
- * its handling of torn or corrupt data.
+ * Tests the journal in memory: its encoding of changes, its compaction, and its handling of torn or
+ * corrupt data.
  */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';

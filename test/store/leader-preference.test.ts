@@ -92,7 +92,7 @@ suite('The preferred master', () => {
     assert.ok(handovers > 20, `${handovers}`);
   });
 
-  test('releases its lease when it stops, and does not run for master again', () => {
+  test('releases its lease when it stops, and does not stand for election again', () => {
     for (const seed of SEEDS) {
       const { world, masters, candidates } = startWorld(seed);
       world.runUntil(MINUTE_MS / 2);

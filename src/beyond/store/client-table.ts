@@ -26,7 +26,6 @@ export const MAX_CLIENT_TABLE_SIZE = 10_000;
 
 /** A client's latest request that took effect, the instance that chose it, and its answer. */
 interface ClientEntry {
-  /** The client's sequence number for the request. */
   readonly number: number;
   readonly instanceNumber: number;
   readonly answer: string;
@@ -49,7 +48,7 @@ export class ClientTable {
   /** The entries by client, least recently active first. */
   readonly #entries = new Map<string, ClientEntry>();
   /** The highest instance number of any evicted request; 0 if none was evicted. */
-  #evictedUpTo = 0;
+  #forgottenUpTo = 0;
   readonly #digest = new IncrementalDigest();
 
   constructor(maxClients: number) {
@@ -59,7 +58,7 @@ export class ClientTable {
   /** Classifies a request against the table. Only a request that is `'new'` may take effect. */
   statusOf(request: RequestId): RequestStatus {
     const latestRequest = this.#entries.get(parseRequestId(request).client);
-    return requestStatusFromLatest(latestRequest, this.#evictedUpTo, request);
+    return requestStatusFromLatest(latestRequest, this.#forgottenUpTo, request);
   }
 
   /** Returns the answer to the latest request of the client that sent `request`, if known. */
@@ -79,7 +78,7 @@ export class ClientTable {
     if (this.#entries.size <= this.#maxClients) return;
     for (const [oldest, entry] of this.#entries) {
       this.#remove(oldest);
-      return this.#setEvictedUpTo(entry.instanceNumber);
+      return this.#setForgottenUpTo(entry.instanceNumber);
     }
   }
 
@@ -92,26 +91,23 @@ export class ClientTable {
     });
     for (const [client, { instanceNumber }] of oldestFirst.slice(0, count)) {
       this.#remove(client);
-      this.#setEvictedUpTo(instanceNumber);
+      this.#setForgottenUpTo(instanceNumber);
     }
   }
 
-  /**
-   * Returns a copy of the table as snapshot pieces. The first piece is
-   * `#evictedUpTo`, and each further piece is an entry.
-   */
+  /** Returns a copy of the table as snapshot pieces: `#forgottenUpTo`, and then the entries. */
   snapshot(): Iterable<unknown> {
     const pieces = [...this.#entries].map(
       ([client, { number, instanceNumber, answer }]): ClientEntryPiece => {
         return [client, number, instanceNumber, answer];
       },
     );
-    return [this.#evictedUpTo, ...pieces];
+    return [this.#forgottenUpTo, ...pieces];
   }
 
   /** Adds one snapshot piece. Throws, and changes nothing, if the piece is invalid. */
   restore(piece: unknown): void {
-    if (isNonNegativeInteger(piece)) return this.#setEvictedUpTo(piece);
+    if (isNonNegativeInteger(piece)) return this.#setForgottenUpTo(piece);
     if (!isClientEntryPiece(piece))
       throw new Error(
         'invalid client table entry in the snapshot: expected [client, request number, ' +
@@ -123,7 +119,7 @@ export class ClientTable {
     this.#put(client, { number, instanceNumber, answer });
   }
 
-  /** A checksum of the table, as eight hexadecimal digits. */
+  /** The digest of the table, as eight hexadecimal digits. */
   get digest(): string {
     return this.#digest.toString();
   }
@@ -139,11 +135,11 @@ export class ClientTable {
     this.#entries.delete(client);
   }
 
-  #setEvictedUpTo(instanceNumber: number): void {
+  #setForgottenUpTo(instanceNumber: number): void {
     // The digest includes this number under the empty name, which no client has.
-    this.#digest.remove('', `${this.#evictedUpTo}`);
+    this.#digest.remove('', `${this.#forgottenUpTo}`);
     this.#digest.add('', `${instanceNumber}`);
-    this.#evictedUpTo = instanceNumber;
+    this.#forgottenUpTo = instanceNumber;
   }
 }
 

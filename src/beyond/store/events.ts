@@ -15,7 +15,7 @@ export const STORE_EVENT_SCHEMAS = {
   /**
    * The server has applied the command, or batch of commands, chosen in this instance. For each
    * command in order, `answers` has its result, and `requests` has its request id, or null if its
-   * client does not wait for the result. `digest` is the hash of the resulting state.
+   * client does not wait for the result. `digest` is that of the resulting state.
    */
   apply: {
     ...instanceNumberField,

@@ -1,5 +1,5 @@
 /**
- * Writes a checkpoint: the full state at the start of a journal, split into short lines.
+ * Splits a checkpoint into short lines.
  *
  * A large state in one line would block the server while it is encoded, and could exceed V8's
  * maximum string length. So the first line holds the state with its large lists and records
@@ -8,11 +8,8 @@
  */
 import { isRecord } from '../../checks/shapes.ts';
 
-/**
- * The target number of lines per chunk. A checkpoint is written incrementally: each time the server
- * saves its state, it also writes one chunk of `chunkBytes` bytes.
- */
-const LINES_PER_CHUNK = 4;
+/** The target number of lines per `JournalPiece`. */
+const LINES_PER_PIECE = 4;
 /** The assumed size of a list entry, for deciding whether a list needs lines of its own. */
 const BYTES_PER_ENTRY = 2_000;
 /** A list or record with more characters of JSON than this is never written in one line. */
@@ -28,12 +25,12 @@ const FIELD_PUNCTUATION_LENGTH = 4;
 type Deferred = readonly [path: readonly string[], value: object];
 
 /** Yields the contents of the lines of a checkpoint. */
-export function* checkpointLines(state: object, chunkBytes: number): Generator<object, void> {
+export function* checkpointLines(state: object, pieceBytes: number): Generator<object, void> {
   const deferred: Deferred[] = [];
-  const maxEntriesPerList = chunkBytes / BYTES_PER_ENTRY;
+  const maxEntriesPerList = pieceBytes / BYTES_PER_ENTRY;
   let line: object = { state: stripLargeValues(state, [], maxEntriesPerList, deferred) };
   for (const [path, value] of deferred) {
-    for (const change of changesToFill(value, chunkBytes / LINES_PER_CHUNK)) {
+    for (const change of changesToFill(value, pieceBytes / LINES_PER_PIECE)) {
       yield { isPart: true, ...line }; // not the last line, since `change` follows
       // Wraps the change in one `in` for each key of its path.
       line = path.reduceRight((inner, key) => ({ in: { [key]: inner } }), change);

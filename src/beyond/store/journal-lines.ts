@@ -56,7 +56,7 @@ export interface JournalEntry {
   readonly state?: unknown;
   /** What the line changes in the state. */
   readonly change: RecordChange;
-  /** Whether the checkpoint (the initial state) continues in the next line. */
+  /** Whether the checkpoint continues in the next line. */
   readonly isPart: boolean;
   readonly checksum: number;
   /** The line as it is in the file, with its newline. */

@@ -1,18 +1,19 @@
 /**
  * `LeaderPreference`: moves the master's lease to a preferred server whenever that is possible.
  *
- * Which server leads does not affect correctness, but one machine may be faster, or closer to the
- * clients. All servers know which one is preferred. A handover takes two steps:
+ * Which server is master does not affect correctness, but one machine may be faster, or closer to
+ * the clients. All servers know which one is preferred. A handover takes two steps:
  *
  * - A *master* that is not preferred resigns when it receives a message from the preferred server
  *   and that server is caught up. The message shows that the preferred server is up now. The master
  *   hears from every live server each time it renews its lease.
- * - The *preferred* server runs for master as soon as a lease is given up. The others wait for a
- *   random time, and the one that resigned waits longest.
+ * - The *preferred* server stands for election as soon as a lease is given up. The others wait for
+ *   a random time, and the one that resigned waits longest.
  *
  * No server gets a lease that it could not have got without this mixin, so the mixin cannot affect
- * safety. Availability may suffer: a preferred server that is reachable but cannot lead would cause
- * one handover after another. So the master backs off exponentially after each failed handover.
+ * safety. Availability may suffer: a preferred server that is reachable but cannot become master
+ * would cause one handover after another. So the master backs off exponentially after each failed
+ * handover.
  */
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
@@ -50,11 +51,11 @@ export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: 
       this.#isLeaseFree = holder === null;
     }
 
-    /** Runs for master if this server is preferred and the lease has just been given up. */
+    /** Stands for election if this server is preferred and the lease has just been given up. */
     protected override pursue(): void {
-      const shouldRunForMaster = this.#isLeaseFree && this.preferredMaster === this.uid;
+      const shouldStand = this.#isLeaseFree && this.preferredMaster === this.uid;
       this.#isLeaseFree = false;
-      if (shouldRunForMaster) this.stand();
+      if (shouldStand) this.stand();
       super.pursue();
     }
 

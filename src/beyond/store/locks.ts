@@ -51,7 +51,7 @@ export class Locks {
   #held: Tree<Lock> = null;
   readonly #digest: IncrementalDigest;
 
-  /** `digest` is the checksum of the whole store. This class updates it whenever a lock changes. */
+  /** `digest` covers the whole store. This class updates it whenever a lock changes. */
   constructor(digest: IncrementalDigest) {
     this.#digest = digest;
   }
@@ -62,10 +62,10 @@ export class Locks {
   }
 
   /**
-   * Acquires the lock for `owner`, until at least `durationMs` after the owner sent the command. An
+   * Acquires the lock for `owner`, until at least `forMs` after the owner sent the command. An
    * owner that already holds the lock gets the same token again.
    */
-  acquire(name: string, owner: string, durationMs: number, instanceNumber: number): string {
+  acquire(name: string, owner: string, forMs: number, instanceNumber: number): string {
     const lock = getValue(this.#held, name);
     if (lock !== undefined && lock.owner !== owner) return heldBy(lock);
     if (lock === undefined && sizeOf(this.#held) >= MAX_LOCKS) {
@@ -74,15 +74,15 @@ export class Locks {
     const token = lock?.token ?? instanceNumber;
     // `owner` is a substring of the command. A copy does not keep the whole command in memory.
     const ownerCopy = detachString(owner);
-    this.#replace(name, { owner: ownerCopy, token, since: instanceNumber, forMs: durationMs });
+    this.#replace(name, { owner: ownerCopy, token, since: instanceNumber, forMs });
     return formatResult('token', { token });
   }
 
   /** Restarts the duration of a lock, keeping its owner and token. */
-  renew(name: string, durationMs: number, instanceNumber: number): string {
+  renew(name: string, forMs: number, instanceNumber: number): string {
     const lock = getValue(this.#held, name);
     if (lock === undefined) return NOT_HELD;
-    this.#replace(name, { ...lock, since: instanceNumber, forMs: durationMs });
+    this.#replace(name, { ...lock, since: instanceNumber, forMs });
     return formatResult('done');
   }
 

@@ -6,13 +6,11 @@
  * are applied in instance order. When all have arrived, the server asks for more.
  *
  * If the peer no longer has the links, the server downloads a snapshot instead, with a sliding
- * window: it requests several chunks at once, and more as they arrive. It retransmits unanswered
+ * window: it requests several parts at once, and more as they arrive. It retransmits unanswered
  * requests. After a few attempts it starts over with another peer, because the first may have
- * crashed, taken a newer snapshot, or sent an invalid chunk.
+ * crashed, taken a newer snapshot, or sent an invalid part.
  *
- * A server without a state machine catches up with a `catchup` message: it copies a peer's latest
- * value and skips the links in between. A key-value store must apply every link, so it ignores that
- * message.
+ * A store must apply every link, so it ignores `catchup` messages.
  */
 
 import type { ChainState, Link } from '../../chain.ts';
@@ -181,7 +179,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       if (outcome.head !== undefined) return this.#install(incoming, outcome.head.chain);
       // Save whenever enough new text has arrived, which keeps each save short.
       if (this.#download.markForSaveIfDue(this.charactersPerStep)) this.save();
-      this.#requestChunks(incoming);
+      this.#requestParts(incoming);
     }
 
     /**
@@ -204,8 +202,8 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       this.traceSnapshot('reading', instanceNumber, from, null);
     }
 
-    /** Requests as many chunks as may be in flight, and repeats requests without an answer. */
-    #requestChunks(incoming: IncomingSnapshot): void {
+    /** Requests as many parts as may be in flight, and repeats requests without an answer. */
+    #requestParts(incoming: IncomingSnapshot): void {
       const { from } = incoming;
       const requestAt = (offset: number): PeerMessage => {
         return {
@@ -235,7 +233,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       this.requestFrom(from); // the sender may have links after its snapshot
     }
 
-    /** Handles an invalid snapshot chunk: reports it, and tries the next peer after a delay. */
+    /** Handles an invalid snapshot: reports it, and tries the next peer after a delay. */
     #rejectSnapshot(from: Uid, why: string): void {
       // This makes `isCatchingUp` false.
       this.#progress = { ...this.#progress, lastReceivedAtMs: Number.NEGATIVE_INFINITY };

@@ -2,7 +2,7 @@
  * `Log`: keeps the chosen links, with snapshots and log compaction.
  *
  * Without a state machine only the latest value matters, so a lagging server may skip to the
- * current instance. A state machine needs every link. So each server keeps the latest links:
+ * open instance. A state machine needs every link. So each server keeps the latest links:
  * `log-sender.ts` sends them to a lagging server, and `log-receiver.ts` applies them there.
  *
  * Without compaction the log would grow forever, even if the state machine stays small. A
@@ -50,7 +50,7 @@ import {
 
 /**
  * The number of recent links that compaction keeps. A snapshot is taken when the log has twice as
- * many links, or when their size is twice `keepBytes`.
+ * many links, or when their size is twice `#targetBytes`.
  */
 export const KEEP_LINKS = 10_000;
 
@@ -186,7 +186,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return NO_STATE;
     }
 
-    /** The hash of the state machine's state: eight hexadecimal digits. */
+    /** The digest of the state machine's state: eight hexadecimal digits. */
     protected get stateDigest(): string {
       return NO_STATE.digest;
     }
@@ -344,7 +344,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return Math.ceil(this.keepLinks / BLOCK_COUNT);
     }
 
-    /** Validates a saved log. Throws if it is malformed or does not end at the current instance. */
+    /** Validates a saved log. Throws if it is malformed or does not end at the open instance. */
     #validate(saved: unknown): LogOnDisk {
       const { knownServers } = this;
       const { snapshot, first, blocks, links } = isRecord(saved) ? saved : {};

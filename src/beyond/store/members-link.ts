@@ -57,7 +57,7 @@ declare module '../../chain.ts' {
     members: MembersLink;
   }
   interface ChainState {
-    /** The members. Absent before the first change, when the configuration file defines them. */
+    /** The members. Absent before the first change, when the cluster file defines them. */
     readonly membership?: Membership;
   }
 }

@@ -42,9 +42,9 @@ export function applyMembershipChange(
       members.set(uid, { address: address ?? '', role });
     }
   }
-  const usedNames = [...new Set([...before.used, ...members.keys()])];
-  const why = validateMembers(members, usedNames, before.members);
-  return why ?? { members: Object.fromEntries(members), used: usedNames };
+  const used = [...new Set([...before.used, ...members.keys()])];
+  const why = validateMembers(members, used, before.members);
+  return why ?? { members: Object.fromEntries(members), used };
 }
 
 /**
@@ -98,20 +98,16 @@ function makeVoter(
 }
 
 /** Checks that a new member has an unused name and an address. Returns an error message or null. */
-function validateNewMember(
-  uid: Uid,
-  address: string | null,
-  usedNames: readonly Uid[],
-): string | null {
-  if (usedNames.includes(uid))
-    return `the name ${uid} was given before: take a new one, like ${newNameFor(uid, usedNames)}`;
+function validateNewMember(uid: Uid, address: string | null, used: readonly Uid[]): string | null {
+  if (used.includes(uid))
+    return `the name ${uid} was given before: take a new one, like ${newNameFor(uid, used)}`;
   return address === null ? `the address of ${uid} is unknown: use ${uid}=host:port` : null;
 }
 
 /** Checks the size limits, and that addresses are distinct. Returns an error message or null. */
 function validateMembers(
   members: ReadonlyMap<Uid, Member>,
-  usedNames: readonly Uid[],
+  used: readonly Uid[],
   before: Roster,
 ): string | null {
   const voters = [...members.values()].filter(({ role }) => role === 'voting').length;
@@ -121,7 +117,7 @@ function validateMembers(
   const nonVoters = members.size - voters;
   if (nonVoters > MAX_NON_VOTERS)
     return `the change would leave ${nonVoters} non-voters, but the limit is ${MAX_NON_VOTERS}`;
-  if (usedNames.length > MAX_USED_NAMES)
+  if (used.length > MAX_USED_NAMES)
     return `the change would exceed the cluster's lifetime limit of ${MAX_USED_NAMES} server names`;
   const owners = new Map<string, Uid>();
   for (const [uid, { address }] of members) {

@@ -61,7 +61,7 @@ interface QuorumRead {
 /**
  * Answers `quorum_query` from local state, once a quorum has reported its progress and this server
  * has caught up. The poll is `extent_request`, and a report is `extent`. `Base` must include
- * `Store`.
+ * `Store` and `CatchUp`.
  */
 export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TBase) {
   return class QuorumReads extends Base {

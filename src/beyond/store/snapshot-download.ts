@@ -12,7 +12,7 @@ import { IncomingSnapshot } from './incoming-snapshot.ts';
 import type { SnapshotChunk } from './messages.ts';
 import type { Snapshot, SnapshotHeader, StateBuilder } from './snapshot.ts';
 
-/** The outcome of adding a chunk. Neither field is set if more chunks are needed. */
+/** The outcome of adding a part. Neither field is set if more parts are needed. */
 interface ChunkOutcome {
   /** The snapshot's header, once the download is complete. */
   readonly head?: SnapshotHeader;
@@ -55,7 +55,7 @@ export class SnapshotDownload<State extends StateBuilder = StateBuilder> {
     this.#prefixToSave = null;
   }
 
-  /** Adds a chunk. Returns null if the chunk was not requested from `from`, or is a duplicate. */
+  /** Adds a part. Returns null if it was not requested from `from`, or is a duplicate. */
   addChunk(from: Uid, chunk: SnapshotChunk): ChunkOutcome | null {
     const incoming = this.#incoming;
     if (incoming?.from !== from || !incoming.isExpected(chunk)) return null;

@@ -22,7 +22,7 @@ import type { ChangeMessage, LinksMessage, SnapshotChunk } from './messages.ts';
 
 /** The display names of messages, where they differ from the message type. */
 export const STORE_MESSAGE_LABELS: Partial<Record<Message['type'], string>> = {
-  snapshot_request: 'next part', // asks for the next chunk of a snapshot
+  snapshot_request: 'next part', // asks for the next part of a snapshot
   snapshot_chunk: 'snapshot',
   level_request: 'level?', // asks which instance a server has reached; `level` answers
   members_report: 'answer',

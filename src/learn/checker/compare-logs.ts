@@ -5,7 +5,7 @@
 
 import type { ReplicaEvent, TraceEvent } from '../../beyond/trace/events.ts';
 import type { Link } from '../../chain.ts';
-import { formatValue } from '../../trace/event-text.ts';
+import { describeLink } from './invariants/links.ts';
 
 /** One server's log, as its trace reports it. */
 export class TracedLog {
@@ -14,7 +14,7 @@ export class TracedLog {
   readonly links = new Map<number, Link>();
   /** The digest of the server's state just before each instance. */
   readonly digests = new Map<number, string>();
-  /** The first instance that the server has not decided yet. */
+  /** The server's open instance. */
   end = 1;
   /**
    * Describes the first instance for which the server reported two links; null if there is none.
@@ -61,7 +61,7 @@ export class TracedLog {
     const previous = this.links.get(instanceNumber);
     this.links.set(instanceNumber, link);
     if (previous === undefined || areLinksEqual(previous, link)) return;
-    const details = `${formatLink(previous)} and ${formatLink(link)}`;
+    const details = `${describeLink(previous)} and ${describeLink(link)}`;
     this.contradiction ??= `${this.name} has two links in instance ${instanceNumber}: ${details}`;
   }
 
@@ -121,8 +121,8 @@ function findLinkDifference(log: TracedLog, otherLog: TracedLog): Difference | n
   for (const [instanceNumber, link] of [...log.links].sort(([a], [b]) => a - b)) {
     const otherLink = otherLog.links.get(instanceNumber);
     if (otherLink === undefined || areLinksEqual(link, otherLink)) continue;
-    const first = `${log.name} has ${formatLink(link)}`;
-    const details = `${first}, and ${otherLog.name} has ${formatLink(otherLink)}`;
+    const first = `${log.name} has ${describeLink(link)}`;
+    const details = `${first}, and ${otherLog.name} has ${describeLink(otherLink)}`;
     return {
       instanceNumber,
       sentence: `the logs differ: in instance ${instanceNumber} ${details}`,
@@ -153,8 +153,4 @@ function areLinksEqual(link: Link, otherLink: Link): boolean {
 
 function canonicalJson(link: Link): string {
   return JSON.stringify(Object.entries(link).sort(([a], [b]) => (a < b ? -1 : 1)));
-}
-
-function formatLink(link: Link): string {
-  return `${formatValue(link, (text) => JSON.stringify(text))} (${link.id})`;
 }

@@ -133,9 +133,9 @@ function toStoreOperation(
   result: Outcome,
 ): StoreOperation | null {
   const { client, message, callMs } = request;
-  const command = extractCommand(message);
-  if (command === null || !isSingleKeyLine(command)) return null;
-  const common = { client, line: command, call: callMs };
+  const line = extractLine(message);
+  if (line === null || !isSingleKeyLine(line)) return null;
+  const common = { client, line, call: callMs };
   if (result.outcome !== 'answered') {
     const outcome = result.outcome === 'refused' ? 'refused' : 'unknown';
     return { ...common, answer: null, return: null, outcome };
@@ -146,12 +146,12 @@ function toStoreOperation(
   const answer = reply.type === 'answered' ? reply.answer : queryResult;
   const operation = { ...common, answer, return: endMs, outcome: 'ok' } as const;
   // The checker needs the instance of a lock command, because fencing tokens are instance numbers.
-  const isLockOperation = reply.type === 'answered' && parseLockLine(command) !== null;
+  const isLockOperation = reply.type === 'answered' && parseLockLine(line) !== null;
   return isLockOperation ? { ...operation, instanceNumber: reply.instanceNumber } : operation;
 }
 
 /** Returns the text of a command or a linearizable query, or null for any other request. */
-function extractCommand(message: SessionRequest): string | null {
+function extractLine(message: SessionRequest): string | null {
   if (message.type === 'request') return message.value;
   const isLinearizableRead =
     message.type === 'quorum_query' || (message.type === 'query' && !message.isLocal);

@@ -4,8 +4,7 @@
  *
  * Servers, not clients, propose the expiry of a lock, so servers appear in the history too: each
  * proposed expiry is an operation with an unknown outcome. In a valid history, only such an expiry
- * or an `unlock` releases a lock, and fencing tokens never decrease. A lock's fencing token is the
- * number of the instance in which the lock was granted.
+ * or an `unlock` releases a lock, and fencing tokens never decrease.
  */
 
 import { parseLockHolder, parseLockToken } from '../../beyond/store/locks.ts';

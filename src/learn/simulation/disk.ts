@@ -95,7 +95,7 @@ export interface VirtualDisk {
   powerCut(fraction: number): DiskLoss;
 }
 
-/** Tests whether a server with this state may vote in its current instance. */
+/** Tests whether a server with this state may vote in its open instance. */
 export function mayVote({ votesFrom, instanceNumber }: ServerState): boolean {
   return votesFrom !== null && votesFrom <= instanceNumber;
 }

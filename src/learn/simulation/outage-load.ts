@@ -28,8 +28,8 @@ const LOCK_COUNT = 20;
 const LOCK_MS = 1_000;
 /**
  * A request carries a recent instance number, so that a server can reject a late retry after it has
- * evicted the client from its deduplication table. A client normally asks a server for that number
- * first. This pool is too small to cause evictions, so a constant saves the round trip.
+ * evicted the client. A client normally asks a server for that number first. This pool is too small
+ * to cause evictions, so a constant saves the round trip.
  */
 const KNOWN_INSTANCE = 1;
 

@@ -3,7 +3,7 @@
  * rounds and disk writes. Rounds and writes that keep a master's lease alive do not count as work.
  *
  * At the end of a run, the simulator submits some values to test liveness. It checks quiescence
- * before that: choosing a value ends all rounds in the current instance, which would hide useless
+ * before that: choosing a value ends all rounds in the open instance, which would hide useless
  * ones.
  */
 

@@ -8,7 +8,7 @@
  * command runs, only the latest value is reported.
  */
 import { spawn } from 'node:child_process';
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { quoteWord, splitWords } from '../../beyond/store/state-machine.ts';
 import type { SessionRequest } from '../../client/session.ts';
 import { describeError, Failure } from '../../shell/runtime/failure.ts';
@@ -61,7 +61,7 @@ export async function watchKey(
       if (command.length === 0) show(keyState);
       else await runCommand(command, keyState, signal);
     }
-    await pause(POLL_INTERVAL_MS, undefined, { signal }).catch(() => {});
+    await sleep(POLL_INTERVAL_MS, undefined, { signal }).catch(() => {});
   }
 }
 

@@ -3,7 +3,7 @@
  * prints one line per poll.
  */
 import { clearScreenDown, cursorTo, moveCursor } from 'node:readline';
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   formatClusterStatus,
   formatStatusJson,
@@ -31,7 +31,7 @@ export async function watchStatus(
   const aborted = whenAborted(signal);
   let isFirst = true;
   while (!signal.aborted) {
-    const nextPoll = pause(POLL_INTERVAL_MS, undefined, { signal }).catch(() => {});
+    const nextPoll = sleep(POLL_INTERVAL_MS, undefined, { signal }).catch(() => {});
     const reports = await Promise.race([fetchReports(), aborted]);
     if (reports === null) return;
     if (isJson) screen.write(`[${reports.map(formatStatusJson).join(',')}]\n`);

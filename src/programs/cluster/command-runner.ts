@@ -1,5 +1,5 @@
 /** Executes the commands typed at the prompt of `npm run cluster`, and prints their results. */
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { AsyncClient } from '../../beyond/shell/client/async-client.ts';
 import { ClientNetwork } from '../../beyond/shell/client/client-network.ts';
 import type { Options, SessionRequest } from '../../client/session.ts';
@@ -106,7 +106,7 @@ export class ClusterCommandRunner {
       case 'resume':
         return this.#controlServer(command.kind, command.server);
       case 'wait':
-        return pause(command.ms, undefined, { ref: false });
+        return sleep(command.ms, undefined, { ref: false });
       case 'help':
         for (const [usage, description] of COMMANDS)
           this.#print(`${usage.padEnd(14)} ${description}`);

@@ -107,7 +107,7 @@ function answer(from: string, proposalId: Id, link: Link | null): void {
 
 // The learner.
 
-/** The servers that have accepted each proposal of the current instance. */
+/** The servers that have accepted each proposal of the open instance. */
 const voters = new Map<string, Set<string>>();
 
 function countVote(from: string, { number, uid }: Id, link: Link): void {

@@ -1,5 +1,5 @@
 /** The demo's narration: headings and remarks between the servers' own output. */
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import chalk from 'chalk';
 import { wantsColour } from '../../shell/output/terminal.ts';
 import { TimestampOrderedWriter } from './lines.ts';
@@ -14,7 +14,7 @@ process.once('exit', () => demoOutput.flush());
 let headingCount = 0;
 
 export async function printHeading(text: string): Promise<void> {
-  await pause(PAUSE_MS);
+  await sleep(PAUSE_MS);
   headingCount += 1;
   demoOutput.print(`\n${bold(`== ${headingCount}. ${text} ==`)}`);
 }

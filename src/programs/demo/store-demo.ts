@@ -4,7 +4,7 @@
  * thousands. The servers' own output would be too long, so the demo summarizes it in lines that
  * start with `--`.
  */
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { AsyncClient } from '../../beyond/shell/client/async-client.ts';
 import { ClientNetwork } from '../../beyond/shell/client/client-network.ts';
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -155,7 +155,7 @@ export class StoreDemo {
     let comparison = compare();
     const deadlineMs = performance.now() + TIMEOUT_MS;
     while (!comparison.isLevel && performance.now() < deadlineMs) {
-      await pause(POLL_INTERVAL_MS);
+      await sleep(POLL_INTERVAL_MS);
       comparison = compare();
     }
     const { isLevel, sentence } = comparison;

@@ -7,7 +7,6 @@ import { describeError, errorCodeOf, Failure } from '../../shell/runtime/failure
 import { printable } from '../../trace/printable.ts';
 import { checkProtocolInWorker } from './check-in-worker.ts';
 import { formatResult } from './format-result.ts';
-import { violationOf } from './results.ts';
 import { SourceWatcher } from './source-watcher.ts';
 import { TEMPLATE } from './template.ts';
 
@@ -94,7 +93,7 @@ async function check(path: string, signal: AbortSignal): Promise<boolean> {
       // A check has several stages, and each reports a result. The last stage explores every order
       // of message delivery.
       const isLastStage = result.kind === 'explored';
-      hasPassed = isLastStage && violationOf(result) === null;
+      hasPassed = isLastStage && result.wrong === null;
       for (const line of formatResult(result, basename(path))) print(line);
     },
     signal,

@@ -48,11 +48,6 @@ export type ProtocolCheckResult = (IntermediateResult | FinalResult | ErrorResul
   readonly output?: readonly string[];
 };
 
-/** Returns the description of the violation that a check has found, or null if it has passed. */
-export function violationOf({ wrong }: CheckResult): string | null {
-  return wrong;
-}
-
 // The slots of the shared `Int32Array` in which the worker shows the watchdog what it is doing.
 
 /** Holds the index in `PROTOCOL_FUNCTIONS` of the running function, or `IDLE` or `LOADING`. */

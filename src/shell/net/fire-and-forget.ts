@@ -4,7 +4,7 @@ import type { KeyObject } from 'node:crypto';
 import { createSocket, type Socket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { on, once } from 'node:events';
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
 import { encodeDatagram } from '../../wire/datagrams.ts';
@@ -66,7 +66,7 @@ export async function fireAndForget(
 async function send(socket: Socket, bytes: Uint8Array): Promise<void> {
   const refused = once(socket, 'error').then(([error]) => Promise.reject(error));
   socket.send(bytes);
-  await Promise.race([refused, pause(ICMP_WAIT_MS)]);
+  await Promise.race([refused, sleep(ICMP_WAIT_MS)]);
 }
 
 /**

@@ -8,7 +8,7 @@
  */
 
 import type { KeyObject } from 'node:crypto';
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isLease, type Link } from '../../chain.ts';
 import type { KnownServers } from '../../checks/shapes.ts';
 import type {} from '../../client/messages.ts'; // declares the reply `refused`
@@ -76,7 +76,7 @@ const NO_PROTECTION: Protection = { key: null, trustsNetwork: false };
 export interface MessengerOptions {
   readonly faults: NetworkFaults;
   readonly protection?: Protection;
-  /** The address to bind; null for the server's address in the cluster configuration. */
+  /** The address to bind; null for the server's address in the cluster file. */
   readonly listen?: Address | null;
   readonly lookup?: Lookup;
   /** Whether all servers are on this machine, so that long messages need not be fragmented. */
@@ -169,7 +169,7 @@ export class UdpMessenger implements Messenger {
     // Slower lookups finish in the background while the server runs.
     await Promise.race([
       transport.addressBook.open(),
-      pause(STARTUP_LOOKUP_TIMEOUT_MS, null, { ref: false }),
+      sleep(STARTUP_LOOKUP_TIMEOUT_MS, null, { ref: false }),
     ]);
     await transport.openSockets();
     return messenger;

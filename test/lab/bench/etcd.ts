@@ -5,7 +5,7 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts, LOOPBACK } from '../../../src/programs/common/free-port.ts';
 import { Failure } from '../../../src/shell/runtime/failure.ts';
 import { HttpClients, type HttpRequest } from './http-clients.ts';
@@ -62,7 +62,7 @@ async function findLeader(ports: readonly number[]): Promise<HttpClients> {
       if (leader !== undefined && leader === header?.member_id) return clients;
       clients.close();
     }
-    await pause(POLL_MS);
+    await sleep(POLL_MS);
   }
   throw new Failure('etcd has no leader');
 }

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import type { Reply } from '../../../src/messages.ts';
 import { freePort, freePorts, LOOPBACK } from '../../../src/programs/common/free-port.ts';
@@ -240,7 +240,7 @@ async function findLeader(servers: readonly BenchClients[], value: string): Prom
       }));
       if (isChosen(reply)) return server;
     }
-    await pause(POLL_MS);
+    await sleep(POLL_MS);
   }
   throw new Failure('no master was elected');
 }

@@ -23,7 +23,7 @@ export interface Violation {
   readonly sentence: string;
   /** The violating event; null if an end-of-run check failed. */
   readonly event: TraceEvent | null;
-  /** The Paxos instance that the event belongs to, or else its server's current instance. */
+  /** The Paxos instance that the event belongs to, or else its server's open instance. */
   readonly instanceNumber?: number;
   /** How the invariant was violated, in one sentence. */
   readonly why: string;
@@ -99,7 +99,6 @@ export class Invariants {
     this.#checks = checks;
   }
 
-  /** Warnings about things that violate no invariant but should not happen. */
   get warnings(): readonly string[] {
     return this.#run.warnings;
   }

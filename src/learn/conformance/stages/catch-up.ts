@@ -59,7 +59,7 @@ export async function catchUpWhenBehind(peers: Peers): Promise<void> {
   const olderChain = applyLink(EMPTY_CHAIN, PLUM_LINK, plumInstance);
   await peers.prepareUntilPromised('A');
   await peers.proposeUntilAccepted('A', PLUM_LINK);
-  // Votes of a later instance say nothing about the server's current instance.
+  // Votes of a later instance say nothing about the server's open instance.
   await peers.sendAndWaitUntilRead(() => {
     const proposal = { id: peers.nextId('B'), link: PEAR_LINK };
     peers.sendAccepted('A', proposal, pearInstance);

@@ -348,7 +348,7 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
     description: 'a server that catches up does not learn which requests have taken effect',
     invariants: [INVARIANT.sameState],
     replicaClass: class CatchUpWithoutRequests extends PlainReplica {
-      /** Catches up by adopting another server's chain, without its deduplication table. */
+      /** Catches up by adopting another server's chain, without its remembered requests. */
       protected override jump(instanceNumber: number, chain: ChainState): void {
         super.jump(instanceNumber, { ...chain, requests: [], forgottenUpTo: 0 });
       }

@@ -495,7 +495,7 @@ export class StoryActions {
     if (this.#activeWorld.inFlight.length === 0) this.#note('nothing');
   }
 
-  /** Prints each server's current instance, its value or state digest, and whether it is master. */
+  /** Prints each server's open instance, its value or state digest, and whether it is master. */
   show(): void {
     for (const { uid, replica } of this.#activeWorld.machines.values()) {
       if (replica === null) {
