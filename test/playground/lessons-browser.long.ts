@@ -271,8 +271,7 @@ suite('The exercises in a browser', { skip }, () => {
     const fragment = url.slice(url.indexOf('#'));
     const { page: other } = await openPlayground(t, { hash: fragment, reducedMotion: 'reduce' });
     assert.equal(await readHeading(other), 'I broke Paxos in 10 moves');
-    // One value, two hints, the request for the solution, and its eight moves.
-    for (let press = 0; press < 12; press += 1) await other.keyboard.press('ArrowRight');
+    for (let press = 0; press < 10; press += 1) await other.keyboard.press('ArrowRight');
     assert.match(
       await other.innerText('.violation-banner'),
       /^✗ “Agreement” is violated: .*“apple”.*“pear”/,
@@ -304,7 +303,8 @@ suite('The exercises in a browser', { skip }, () => {
   test('play the solution on request, and then open the next lesson', async (t) => {
     const hash = '#exercise=first-value';
     const { page } = await openPlayground(t, { hash, reducedMotion: 'reduce' });
-    for (let press = 0; press < 10; press += 1) await page.keyboard.press('PageDown');
+    // One value, two hints, the request for the solution, and its eight moves.
+    for (let press = 0; press < 12; press += 1) await page.keyboard.press('PageDown');
     assert.match(await page.innerText(key('press')), /^Next lesson/);
     await page.keyboard.press('PageDown');
     await page.waitForSelector('text=C has crashed. Does it matter?');
