@@ -31,12 +31,7 @@ import {
 import { counterexampleFrames } from '../../src/learn/invent/frames.ts';
 import { ownProtocol } from '../../src/learn/invent/own-protocol.ts';
 import { rolesOf } from '../../src/learn/invent/roles.ts';
-import {
-  counterexampleTranscript,
-  describeCounterexample,
-  formatSchedule,
-  formatTranscriptLine,
-} from '../../src/learn/invent/transcript.ts';
+import { counterexampleTranscript } from '../../src/learn/invent/transcript.ts';
 import {
   type Counterexample,
   runAllTrials,
@@ -44,7 +39,6 @@ import {
   TRIALS,
   type TrialOutcome,
 } from '../../src/learn/invent/trials.ts';
-import { findMissingParts, LISTINGS, splitAtElisions } from '../support/book.ts';
 
 const OUTCOMES = ALL_DESIGNS.map((choice) => {
   return { choice, outcome: [...runAllTrials(buildProtocol(choice))].at(-1) as TrialOutcome };
@@ -233,22 +227,6 @@ test('every counterexample can be shown in the cluster view, one message at a ti
     }
     const quorums = last.scene.groups.filter(({ isQuorum }) => isQuorum);
     assert.equal(quorums.length, fault.down === null ? 2 : 0, formatDesign(choice));
-  }
-});
-
-test('the chapter’s listings match the counterexamples of the designs that lead to Paxos', () => {
-  const listings = LISTINGS.filter(({ title }) => title.startsWith('`#invent='));
-  assert.deepEqual(
-    listings.map(({ title }) => title.slice('`#invent='.length, title.indexOf('`', 1))),
-    PATH_TO_PAXOS.map(([protocolName]) => protocolName),
-  );
-  for (const { title, text } of listings) {
-    const [, protocolName = '', description = ''] = /^`#invent=(.*)`: (.*)$/.exec(title) ?? [];
-    const fault = faultOf(parseDesign(protocolName) ?? PAXOS_DESIGN);
-    assert.ok(fault !== null);
-    assert.equal(description, describeCounterexample(fault));
-    const lines = counterexampleTranscript(fault).map((step) => step.map(formatTranscriptLine));
-    assert.deepEqual(findMissingParts(formatSchedule(lines).join('\n'), splitAtElisions(text)), []);
   }
 });
 

@@ -62,19 +62,22 @@ suite('A simulated server that answers a rejoining peer and loses its disk befor
     ...['cluster A B C', 'start A B C', 'submit A x', 'drop all'],
     ...['lose disk A', 'rejoin A', 'deliver all', 'lose disk B'],
   ];
-  /** Returns what B prints when the command `rejoin B` follows these commands. */
+  /** Returns what the servers print when B is started again after these commands. */
   function outputOfRejoin(...commands: string[]): string {
-    const { text } = executeStory([...SETUP, ...commands, 'rejoin B'].join('\n'));
+    const story = [...SETUP, ...commands, 'rejoin B', 'wait 1000', 'deliver all'];
+    const { text, violations } = executeStory(story.join('\n'));
+    assert.deepEqual(violations, []);
+    assert.doesNotMatch(text, /FAIL|reject/);
     return text.slice(text.lastIndexOf('rejoin B'));
   }
 
-  test('rejoins without a vote', () => {
-    assert.match(outputOfRejoin(), /my state is lost/);
+  test('starts as a new server, because it had nothing to lose', () => {
+    assert.match(outputOfRejoin(), /with a new state/);
   });
 
-  test('rejoins without a vote if a crash has interrupted its next save', () => {
+  test('starts as a new server if a crash has interrupted its next save', () => {
     const commands = ['save takes 500 at B', 'start B', 'submit B y', 'wait 100', 'crash B'];
-    assert.match(outputOfRejoin(...commands, 'save takes 0 at B'), /my state is lost/);
+    assert.match(outputOfRejoin(...commands, 'save takes 0 at B'), /with a new state/);
   });
 
   test('keeps a state that it has saved since the loss', () => {

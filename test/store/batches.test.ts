@@ -175,7 +175,7 @@ suite('A proposed batch', () => {
     assert.deepEqual(server.answers, ['1', '2', '3', '4']);
   });
 
-  test('omits a command that is already chosen and those it has overtaken, but not those queued after it', () => {
+  test('omits a chosen command and those it has overtaken, but not later ones', () => {
     const server = new TestServer().submit('add n 1');
     const request = server.request(7, 1, 'add n 10');
     server.submit('add n 100');

@@ -67,7 +67,7 @@ export const LESSON_FOLLOW_UPS: Readonly<Record<string, LessonFollowUp>> = {
   },
   'the-master-dies': {
     goal: 'new-master', // make a second server become master
-    section: 'src/docs/tutorial/master-leases.adoc#old-lease',
+    section: 'src/docs/tutorial/failover.adoc#old-lease',
     heading: 'How long a lease binds',
   },
   'nobody-leads': {
