@@ -31,7 +31,12 @@ import {
 import { counterexampleFrames } from '../../src/learn/invent/frames.ts';
 import { ownProtocol } from '../../src/learn/invent/own-protocol.ts';
 import { rolesOf } from '../../src/learn/invent/roles.ts';
-import { counterexampleTranscript } from '../../src/learn/invent/transcript.ts';
+import {
+  counterexampleTranscript,
+  describeCounterexample,
+  formatSchedule,
+  formatTranscriptLine,
+} from '../../src/learn/invent/transcript.ts';
 import {
   type Counterexample,
   runAllTrials,
@@ -39,6 +44,7 @@ import {
   TRIALS,
   type TrialOutcome,
 } from '../../src/learn/invent/trials.ts';
+import { findMissingParts, LISTINGS, splitAtElisions } from '../support/book.ts';
 
 const OUTCOMES = ALL_DESIGNS.map((choice) => {
   return { choice, outcome: [...runAllTrials(buildProtocol(choice))].at(-1) as TrialOutcome };
@@ -227,6 +233,19 @@ test('every counterexample can be shown in the cluster view, one message at a ti
     }
     const quorums = last.scene.groups.filter(({ isQuorum }) => isQuorum);
     assert.equal(quorums.length, fault.down === null ? 2 : 0, formatDesign(choice));
+  }
+});
+
+test('the chapter’s listings match the counterexamples of the designs that lead to Paxos', () => {
+  const listings = LISTINGS.filter(({ chapter }) => chapter.endsWith('/invent-it.adoc'));
+  assert.equal(listings.length, PATH_TO_PAXOS.length);
+  for (const [index, { title, text }] of listings.entries()) {
+    const [protocolName = ''] = PATH_TO_PAXOS[index] ?? [];
+    const fault = faultOf(parseDesign(protocolName) ?? PAXOS_DESIGN);
+    assert.ok(fault !== null);
+    assert.equal(title, describeCounterexample(fault));
+    const lines = counterexampleTranscript(fault).map((step) => step.map(formatTranscriptLine));
+    assert.deepEqual(findMissingParts(formatSchedule(lines).join('\n'), splitAtElisions(text)), []);
   }
 });
 
