@@ -208,5 +208,5 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
   };
 }
 
-/** An alias of `Resolution`, so that mixins that depend on it work with any implementation. */
+/** An alias of `Resolution`, so that layers that depend on it work with any implementation. */
 export type BackoffResolution = Resolution;

@@ -9,11 +9,10 @@
  * So this server answers each retry of such a write by naming itself as the server to ask. If the
  * partition lasts, the client times out with an unknown outcome. Writes of other keys fail over.
  */
-import { isUpdate, type Link, type LinkId } from '../../chain.ts';
+import { type ClientLink, isUpdate, type Link, type LinkId } from '../../chain.ts';
 import type { ClientAddress } from '../../environment.ts';
 import type { ClientMessage } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
-import type { QueuedLink } from '../../update-queue.ts';
 import { commandConflictKeys } from '../store/commands.ts';
 import { unbatchLink } from '../store/links.ts';
 import type { Store } from '../store/store.ts';
@@ -32,7 +31,7 @@ export function WriteOrder<TBase extends Constructor<Store>>(Base: TBase) {
       this.refuseClient(client, message.requestId, { why, master: this.uid });
     }
 
-    protected override enqueue(link: QueuedLink): void {
+    protected override enqueue(link: ClientLink): void {
       for (const key of fireAndForgetKeysOf(link)) {
         this.#pendingByKey.set(key, (this.#pendingByKey.get(key) ?? new Set()).add(link.id));
       }
@@ -44,7 +43,7 @@ export function WriteOrder<TBase extends Constructor<Store>>(Base: TBase) {
       super.advanced(link);
     }
 
-    protected override dropped(link: QueuedLink, why: string, isFinal = false): void {
+    protected override dropped(link: ClientLink, why: string, isFinal = false): void {
       this.#release(link);
       super.dropped(link, why, isFinal);
     }

@@ -10,7 +10,7 @@
  * - The *preferred* server stands for election as soon as a lease is given up. The others wait for
  *   a random time, and the one that resigned waits longest.
  *
- * No server gets a lease that it could not have got without this mixin, so the mixin cannot affect
+ * No server gets a lease that it could not have got without this layer, so the layer cannot affect
  * safety. Availability may suffer: a preferred server that is reachable but cannot become master
  * would cause one handover after another. So the master backs off exponentially after each failed
  * handover.

@@ -154,7 +154,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return this.#isRunning;
     }
 
-    // Hooks for the mixins that extend this one and build a state machine from the links.
+    // Hooks for the layers that extend this one and build a state machine from the links.
 
     /** Applies the link chosen in this instance. Also called during replay at startup. */
     protected apply(_link: Link, _instanceNumber: number): void {}
@@ -384,7 +384,7 @@ const NOT_A_STORE_MESSAGE =
 export const WRONG_INSTANCE_MESSAGE =
   'the snapshot is corrupt: the instance number in its header is not the expected one';
 
-/** The empty state, used when no other mixin builds a state from the log. */
+/** The empty state, used when no other layer builds a state from the log. */
 const NO_STATE: StateBuilder = {
   digest: '00000000',
   add() {

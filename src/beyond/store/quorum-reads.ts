@@ -1,7 +1,7 @@
 /**
  * `QuorumReads`: linearizable reads that need neither a master nor a new link.
  *
- * Without this mixin there are two kinds of linearizable read. A master reads from memory while its
+ * Without this layer there are two kinds of linearizable read. A master reads from memory while its
  * clock says that its lease is valid. Or the read is a link of the chain, which costs as much as a
  * write: two phases, and a disk write at every server. This third kind needs no clock and no disk
  * write. A server asks a quorum how far their logs reach, catches up to that point, and answers the
@@ -23,14 +23,14 @@
  *
  * **Incompatible with masters.** A quorum may have accepted a value that the master does not yet
  * know to be chosen. A client could see it in a quorum read, then ask the master, which reads from
- * memory, and get the older value. So servers with leases do not use this mixin.
+ * memory, and get the older value. So servers with leases do not use this layer.
  *
  * **With reconfiguration** (`members.ts`), the server asks the voters of its open instance, and
  * starts over if the voters change before the read completes. Suppose the voters changed before the
  * read began, and this server does not know it yet. Then a quorum of the servers that it asks had
  * accepted the change, so their reports make it catch up past the change.
  *
- * This mixin has no timer: each retry of the client makes the server ask its peers again.
+ * This layer has no timer: each retry of the client makes the server ask its peers again.
  */
 
 import type { LinkId, RequestId } from '../../chain.ts';

@@ -27,13 +27,9 @@ export class Mistake extends Error {
   /** The few entries of the transcript that show the mistake. */
   readonly evidence: Transcript;
 
-  /** `explanation` may have several lines. Undefined entries of `evidence` are dropped. */
-  constructor(
-    rule: Rule,
-    explanation: string,
-    evidence: readonly (TranscriptEntry | undefined)[] = [],
-  ) {
-    super(explanation);
+  /** `why` may have several lines. Undefined entries of `evidence` are dropped. */
+  constructor(rule: Rule, why: string, evidence: readonly (TranscriptEntry | undefined)[] = []) {
+    super(why);
     this.rule = rule;
     this.evidence = evidence.filter((entry) => entry !== undefined);
   }

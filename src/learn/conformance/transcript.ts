@@ -1,6 +1,6 @@
 /**
- * The record of one scenario: the messages that the server under test sent
- * and received, and the faults that were injected.
+ * The record of a scenario: the messages that the server under test sent and received, and the
+ * faults that were injected.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Message, PeerMessage, PeerMessages } from '../../messages.ts';
@@ -150,7 +150,7 @@ function contentOf(entry: TranscriptEntry): LineContent {
   }
   const { message, peer } = entry;
   if (!isPeerMessage(message)) return messageContent(message);
-  const mustAdoptValue = false; // the server's reason for its proposal is unknown here
-  if (peer !== CLIENT) return sentMessageContent(message, mustAdoptValue);
+  // The server's reason for its proposal is unknown here.
+  if (peer !== CLIENT) return sentMessageContent(message, /* isAdoptedValue */ false);
   return { ...messageContent(message), words: { before: 'from a port outside the cluster' } };
 }

@@ -1,7 +1,6 @@
 /**
- * Parses and writes the comments of a story (a script of commands for the simulated cluster). In
- * story format 2, a comment can be a heading, or a question that the user answers before the next
- * command reveals the right answer.
+ * Parses and writes the comments of a story. In story format 2, a comment can be a heading, or a
+ * question that the user answers before the next command reveals the right answer.
  *
  *     # story format 2
  *     #

@@ -1,4 +1,4 @@
-/** Paths in the site that `npm run book` builds: the documentation (*book*) and the playground. */
+/** Paths in the site that `npm run book` builds: the book and the playground. */
 
 /** The playground's path in the site. */
 export const PLAYGROUND_PAGE = 'playground.html';

@@ -1,4 +1,4 @@
-/** The HTTP server of the *book*, the project's documentation site (`npm run book`). */
+/** The HTTP server of the book. */
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { posix } from 'node:path';
 import { unescape as unescapeUrl } from 'node:querystring';

@@ -1,7 +1,7 @@
 /// <reference lib="dom" />
 /** Renders text in which each value has the colour of the server that it was submitted to. */
 import type { Scene } from '../scene.ts';
-import { h } from './dom.ts'; // `h` creates an HTML element
+import { h } from './dom.ts';
 import { hueOf } from './hues.ts';
 
 /** The parts of a scene that decide a value's colour. */

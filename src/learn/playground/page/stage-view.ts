@@ -4,7 +4,7 @@
  * stage. The caller makes servers, connections and messages interactive by supplying attributes and
  * listeners for their elements.
  *
- * Each server is drawn as a box, its *card*. The *strip* above the scene shows the chosen values.
+ * The *strip* above the scene shows the chosen values.
  */
 import type { Uid } from '../../../composable-paxos.ts';
 import type { Box, Size } from '../geometry.ts';

@@ -22,7 +22,7 @@ class RecreatesOnSlowPath extends SmallLeaderlessReplica {
     super.fallBackToSlowPath(instanceNumber);
   }
 
-  /** Lets a subclass call the base class's `discardInstance`, and so skip the `Thrifty` mixin. */
+  /** Lets a subclass call the base class's `discardInstance`, and so skip the `Thrifty` layer. */
   protected discardBypassingThrifty(instanceNumber: number): void {
     super.discardInstance(instanceNumber);
   }

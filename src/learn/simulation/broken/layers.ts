@@ -81,7 +81,7 @@ export function withRules(Base: ReplicaClass, rules: Rules): ReplicaClass {
   };
 }
 
-/** A mixin with which every server uses proposal number 1, even if it does not hold the lease. */
+/** A layer with which every server uses proposal number 1, even if it does not hold the lease. */
 export function NumberOneForAll<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class NumberOneForAll extends Base {
     protected override drive(): void {
@@ -114,7 +114,7 @@ function monotonicOnly(clock: Clock): Clock {
   return { now, wallNow: now, after: (delayMs, callback) => clock.after(delayMs, callback) };
 }
 
-/** A mixin that replaces the id of each incoming request with the result of `replacementId`. */
+/** A layer that replaces the id of each incoming request with the result of `replacementId`. */
 function RenamesRequests(Base: ReplicaClass) {
   return class RenamesRequests extends Base {
     readonly #realIds: Map<RequestId, RequestId>;

@@ -16,10 +16,10 @@ import { type Bug, defineBugs } from './layers.ts';
 const NO_INSTANCE = 0;
 
 type InstanceClass = typeof LeaderlessInstance;
-/** A mixin that adds the bug to a replica class of the simulator or of the model checker. */
+/** A layer that adds the bug to a replica class of the simulator or of the model checker. */
 type BugMixin = (Base: Constructor<Leaderless>) => Constructor<Leaderless>;
 
-/** Returns a mixin that replaces the replica's instance class with a broken one. */
+/** Returns a layer that replaces the replica's instance class with a broken one. */
 function withInstances(addBug: (Base: InstanceClass) => InstanceClass): BugMixin {
   const brokenClasses = new Map<InstanceClass, InstanceClass>();
   return (Base) =>

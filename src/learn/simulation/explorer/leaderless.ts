@@ -34,7 +34,7 @@ export interface LeaderlessScenario {
    */
   readonly told?: readonly Uid[];
   readonly maxStates?: number;
-  /** A mixin that adds a deliberate bug to the servers. */
+  /** A layer that adds a deliberate bug to the servers. */
   readonly breaking?: LeaderlessBug['breaking'];
 }
 

@@ -2,8 +2,6 @@
  * The verdict on a run of a story. A transcript has hundreds of lines, so the verdict repeats what
  * went wrong. It lists the violated invariants. If there are none, it shows where the output
  * differs from the output recorded in the story. Its last line says what that means.
- *
- * A *story* is a script of simulator commands (*steps*), each followed by its recorded output.
  */
 import { shorten } from '../../../trace/printable.ts';
 import { formatViolationHeadline } from '../../checker/violation.ts';
@@ -16,9 +14,9 @@ const MAX_OUTPUT_COLUMNS = 94;
 /** How many removed lines, and how many added ones, are shown for a step. */
 const MAX_CHANGED_LINES = 3;
 /**
- * A server is composed of mixin classes (*layers*), and prints their names at startup. Some layers
- * had other names in version 1.2. This maps the old names to the current ones, so that stories
- * recorded with that version still match.
+ * A server prints the names of its layers at startup. Some layers had other names in version 1.2.
+ * This maps the old names to the current ones, so that stories recorded with that version still
+ * match.
  */
 const RENAMED_LAYERS = new Map([
   ['Pursuit', 'Recovery'],

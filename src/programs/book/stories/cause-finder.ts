@@ -116,7 +116,7 @@ export class CauseFinder {
     const stackOfReturn =
       this.#roleStack(rule, origin.returns) ?? this.#reasonStack(event, origin.returns);
     if (stackOfReturn !== null) return stackOfReturn;
-    // A mixin outside the core that overrides a helper may have changed what the helper reports.
+    // A layer outside the core that overrides a helper may have changed what the helper reports.
     if (stack.slice(0, helperCount + 1).every(isInCore)) {
       return [this.#matchingLineOrCause(linePatternFor(event), callSite), ...callers];
     }
