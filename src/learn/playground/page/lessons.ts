@@ -13,7 +13,7 @@ import type { Scene } from '../scene.ts';
 import { buildScene } from '../scene-of-run.ts';
 import type { NamedStory } from './expert-state.ts';
 import type { MessageAnimator } from './message-animator.ts';
-import { readStorage, writeStorage } from './storage.ts';
+import { readAllCopies, readStorage, writeStorage } from './storage.ts';
 
 /** The `localStorage` keys for the completed lessons and for the open one. */
 const COMPLETED_STORAGE_KEY = 'paxos-lessons-done';
@@ -245,7 +245,7 @@ export class LessonsState {
 }
 
 function readCompleted(): readonly string[] {
-  return readStorage(COMPLETED_STORAGE_KEY)
-    .split(' ')
+  return readAllCopies(COMPLETED_STORAGE_KEY)
+    .flatMap((names) => names.split(' '))
     .filter((name) => name !== '');
 }
