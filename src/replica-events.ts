@@ -168,13 +168,14 @@ export const REPLICA_EVENTS = {
    * - `wanted`: the server asks for a lease.
    * - `handing back`: the server returns its lease early.
    * - `ours`: the server is master for `lastsMs` from now.
+   * - `extended`: the same, but the server was master already, and has renewed by a heartbeat.
    * - `theirs`: another server holds the lease.
    * - `unknown`: the chain names a lease holder, but the server cannot tell when the lease began.
    * - `over`: the lease has ended.
    */
   lease: {
     ...instanceFields,
-    what: isOneOf('wanted', 'handing back', 'ours', 'theirs', 'unknown', 'over'),
+    what: isOneOf('wanted', 'handing back', 'ours', 'extended', 'theirs', 'unknown', 'over'),
     holder: orNull(isUid),
     lastsMs: isMs,
   },

@@ -160,6 +160,11 @@ export function ForwardedValues<TBase extends Constructor<Requests>>(Base: TBase
       this.#forwarder.onChainAdvanced();
     }
 
+    protected override onMasterChanged(): void {
+      super.onMasterChanged();
+      this.#forwarder.onMasterChanged();
+    }
+
     protected override reply(client: ClientAddress, message: Reply): void {
       if (!client.startsWith(SERVER_PREFIX)) return super.reply(client, message);
       // A forwarding server is told only of final refusals and of a full key-value store. It sees

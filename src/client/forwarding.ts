@@ -123,6 +123,11 @@ export class Forwarder {
     else if (status !== 'new') this.#scheduleSend(FORWARD_RETRY_MS);
   }
 
+  /** Sends the next value now, even to the same master: it may have turned the value away. */
+  onMasterChanged(): void {
+    if (this.waitingCount > 0) this.#scheduleSend(0);
+  }
+
   /** Drops the value of this request, which the master has refused, and goes on to the next. */
   onRefused(request: RequestId, why: string): void {
     if (request !== this.#inFlight?.request) return;

@@ -26,6 +26,15 @@ export function MasterTransfer<TBase extends Constructor<StatusReports>>(Base: T
 
     protected override advanced(link: Link | null): void {
       super.advanced(link);
+      this.#noteElection();
+    }
+
+    protected override onMasterChanged(): void {
+      super.onMasterChanged();
+      this.#noteElection();
+    }
+
+    #noteElection(): void {
       if (this.isMaster) this.#masterSinceMs ??= this.environment.clock.now();
       else this.#masterSinceMs = null;
     }

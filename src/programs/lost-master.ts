@@ -5,6 +5,8 @@ import {
   type MasterLoss,
   measureFailoverMs,
 } from '../learn/simulation/lost-master.ts';
+import type { ReplicaClass } from '../learn/simulation/machine.ts';
+import { HeartbeatReplica, MasterReplica } from '../learn/simulation/replicas.ts';
 import { parseArguments, parseWholeNumber, runProgram } from '../shell/program.ts';
 
 const CLUSTER_SIZES = [3, 4, 5];
@@ -15,9 +17,9 @@ const MAX_RUNS = 10_000;
  * Simulates `runs` failovers, and formats the shortest and longest time without a master, in
  * seconds. `loss` is the way in which the master fails, and labels the table row.
  */
-function measure(loss: MasterLoss, servers: number, runs: number): string {
+function measure(loss: MasterLoss, servers: number, runs: number, Replica: ReplicaClass): string {
   const times = Array.from({ length: runs }, (_, index) =>
-    measureFailoverMs(loss, servers, index + 1),
+    measureFailoverMs(loss, servers, index + 1, Replica),
   );
   // An infinite time means that no failover happened: the old master kept its lease.
   if (times.includes(Number.POSITIVE_INFINITY)) return 'stays master';
@@ -28,9 +30,11 @@ await runProgram(async (args) => {
   const command = new Command('npm run lost-master --')
     .description('Measures, in the simulator, how long a cluster has no master after one is lost.')
     .option('--runs <N>', 'runs per failure type and cluster size', '100')
+    .option('--heartbeats', 'measure servers with --heartbeats instead of --master')
     .addHelpText('after', '\nExamples:\n  npm run lost-master\n  npm run lost-master -- --runs 10');
   parseArguments(command, args);
   const runs = parseWholeNumber('--runs', command.opts()['runs'], 1, MAX_RUNS);
+  const Replica = command.opts()['heartbeats'] === true ? HeartbeatReplica : MasterReplica;
 
   // Each row's label completes the heading, as in "seconds without a master, if it is killed".
   const labelWidth = Math.max(...MASTER_LOSSES.map(({ length }) => length));
@@ -46,7 +50,7 @@ await runProgram(async (args) => {
     console.log(
       formatRow(
         loss,
-        CLUSTER_SIZES.map((servers) => measure(loss, servers, runs)),
+        CLUSTER_SIZES.map((servers) => measure(loss, servers, runs, Replica)),
       ),
     );
   }

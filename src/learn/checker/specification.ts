@@ -11,6 +11,11 @@ export const MAX_TERM_MS = 9_000;
 /** Leases must work while the master's clock runs at least this fast, relative to the others. */
 export const MIN_RELATIVE_CLOCK_RATE = 0.9;
 
+/** Returns whether a server with these layers elects a master. */
+export function hasLeaseLayer(layers: readonly string[]): boolean {
+  return layers.includes('MasterLeases') || layers.includes('HeartbeatLeases');
+}
+
 /** Returns the smallest number of servers that is more than half of them. */
 export function majorityOf(servers: number): number {
   return Math.ceil((servers + 1) / 2);

@@ -15,6 +15,7 @@
 import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { LEASE_WINDOW_MS } from '../../master-strategy.ts';
+import type { ReplicaClass } from './machine.ts';
 import { Random } from './random.ts';
 import { MasterReplica } from './replicas.ts';
 import { World } from './world.ts';
@@ -50,7 +51,12 @@ const MAX_FAILOVER_MS = 10 * LEASE_WINDOW_MS;
  * takes over. That happens, for example, if the master still forms a quorum with its one connected
  * peer.
  */
-export function measureFailoverMs(loss: MasterLoss, servers: number, seed: number): number {
+export function measureFailoverMs(
+  loss: MasterLoss,
+  servers: number,
+  seed: number,
+  replicaClass: ReplicaClass = MasterReplica,
+): number {
   const uids = [...'ABCDEFGHI'].slice(0, servers);
   const random = new Random(seed, 'loss');
   let master: Uid = '';
@@ -65,7 +71,7 @@ export function measureFailoverMs(loss: MasterLoss, servers: number, seed: numbe
   const wrong = (invariant: number, why: string) => {
     throw new Error(`the failover run with seed ${seed} violates invariant ${invariant}: ${why}`);
   };
-  const world: World = new World({ uids, replicaClass: MasterReplica, seed, trace, wrong });
+  const world: World = new World({ uids, replicaClass, seed, trace, wrong });
   for (const uid of uids) world.machine(uid).start();
   world.runUntil(FIRST_ELECTION_MS + random.between(0, LEASE_WINDOW_MS));
 

@@ -105,6 +105,11 @@ export function MyLayer<TBase extends Constructor<ReplicatedValue>>(Base: TBase)
       super.stand();
     }
 
+    /** Called when `master` names a new server although the chain has not advanced. */
+    protected override onMasterChanged(): void {
+      super.onMasterChanged();
+    }
+
     /** Called when the acceptor or the learner has learned something new from `from`. */
     protected override heard(from: Uid): void {
       super.heard(from);

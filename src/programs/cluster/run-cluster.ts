@@ -53,6 +53,7 @@ export async function runClusterProgram(
     .description('Starts a cluster in this terminal, with a prompt to set values and cause faults.')
     .option('-n, --servers <N>', `how many servers, 1 to 9 (default: ${defaultServers})`)
     .option('--master', 'elect a master, which is then the only proposer')
+    .option('--heartbeats', 'like --master, with faster failover')
     .option('--directory <DIR>', 'keep state and traces here, and reuse them on the next start')
     .option('--no-color', 'no colours')
     .option('-v, --verbose', 'make the servers print all events')
@@ -74,7 +75,7 @@ export async function runClusterProgram(
     return String.fromCharCode(CHAR_CODE_OF_A + index);
   });
   const uids = wanted === null ? letters : [...wanted.keys()];
-  const flags = [options['master'] && '--master', options['verbose'] && '--verbose'];
+  const flags = ['master', 'heartbeats', 'verbose'].map((flag) => options[flag] && `--${flag}`);
   const isColoured = wantsColour({ isColoured: options['color'] });
   const directory: string | null = options['directory'] ?? null;
   await runCluster(

@@ -18,6 +18,7 @@ import {
 import type { Uid } from '../../composable-paxos.ts';
 import { encodeTraceEvent } from '../../trace/encode.ts';
 import { ResumeTracker } from '../../trace/fold.ts';
+import { HeartbeatFilter } from '../../trace/heartbeats.ts';
 import { printable } from '../../trace/printable.ts';
 import type { TraceEvent } from '../../wire/events.ts';
 import { describeError, Failure } from '../runtime/failure.ts';
@@ -86,6 +87,7 @@ export class TraceFile implements Sink {
   #bytes = 0;
   /** Tracks the state for the `resume` event with which a new file must begin. */
   readonly #resumeTracker = new ResumeTracker();
+  readonly #heartbeats = new HeartbeatFilter();
   #latestEvent: TraceEvent | null = null;
 
   /**
@@ -106,7 +108,7 @@ export class TraceFile implements Sink {
   }
 
   show(event: TraceEvent): void {
-    this.append(event);
+    for (const passed of this.#heartbeats.pass(event)) this.append(passed);
   }
 
   /** Writes the event synchronously, so that the trace is complete even if the server is killed. */

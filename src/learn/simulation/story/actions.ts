@@ -182,12 +182,14 @@ export class StoryActions {
       faults: [],
     });
     const leaderless = options.includes('without a leader');
+    const heartbeats = options.includes('with heartbeats');
     // Server names are a capital letter and optional digits, as in `with members A B2`.
     this.#founders = / with members((?: [A-Z]\d*)+)/.exec(options)?.[1]?.trim().split(' ') ?? null;
     this.#kind = {
       leaderless,
       store: leaderless || options.includes('of stores'),
-      leases: options.includes('with leases'),
+      leases: heartbeats || options.includes('with leases'),
+      heartbeats,
       members: this.hasMembers,
       journal: options.includes('with journals'),
     };

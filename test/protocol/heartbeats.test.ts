@@ -1,0 +1,90 @@
+/** Tests `HeartbeatLeases`, its flags, and what it leaves in traces and diagrams. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { buildDiagram, findFirstViolations } from '../../src/learn/diagram/diagram.ts';
+import { HeartbeatReplica, MasterReplica } from '../../src/learn/simulation/replicas.ts';
+import { withLeaseSetting } from '../../src/shell/lease-setting.ts';
+import { readPlainOptions } from '../../src/shell/plain-options.ts';
+import { withoutHeartbeats } from '../../src/trace/heartbeats.ts';
+import { validateClusterName } from '../../src/wire/datagrams.ts';
+import { HeartbeatCluster } from '../support/heartbeat-cluster.ts';
+
+function electedCluster() {
+  const cluster = new HeartbeatCluster(3, 1);
+  cluster.runFor(1_000);
+  const [master = ''] = cluster.masters;
+  return { cluster, master, followers: cluster.world.uids.filter((uid) => uid !== master) };
+}
+
+test('idle heartbeats save nothing, and add nothing to traces or diagrams', () => {
+  const { cluster, followers } = electedCluster();
+  cluster.world.machine(followers[0] ?? '').kill();
+  const before = [...cluster.events];
+  cluster.runFor(5_000);
+  assert.equal(cluster.masters.length, 1);
+  assert.deepEqual(withoutHeartbeats(cluster.events), withoutHeartbeats(before));
+  assert.equal(buildDiagram(cluster.events).rows.length, buildDiagram(before).rows.length);
+});
+
+test('a trace without heartbeats still shows that a server was master when it proposed', () => {
+  const { cluster, master } = electedCluster();
+  cluster.runFor(12_000);
+  cluster.write(master);
+  cluster.runFor(100);
+  const { uids } = cluster.world;
+  assert.deepEqual(findFirstViolations(withoutHeartbeats(cluster.events), uids, uids), []);
+});
+
+test('values that followers hold are chosen as soon as heartbeats name a master', () => {
+  const { cluster, master, followers } = electedCluster();
+  cluster.world.machine(master).kill();
+  for (const uid of followers) cluster.world.submit(uid, `held by ${uid}`);
+  cluster.runFor(1_200);
+  for (const uid of followers) assert.equal(cluster.world.machine(uid).replica?.waitingCount, 0);
+});
+
+test('a server that restarts as the master dies honours the lease for ten seconds', () => {
+  const { cluster, master, followers } = electedCluster();
+  const restarted = cluster.world.machine(followers[0] ?? '');
+  cluster.world.machine(master).kill();
+  restarted.kill();
+  restarted.start();
+  cluster.runFor(9_900);
+  assert.equal(cluster.masters.length, 1);
+  cluster.runFor(2_000);
+  assert.equal(cluster.masters.length, 2);
+});
+
+test('a lease that keeps lapsing is reported with a --lease that ends the lapses', () => {
+  const adviceWith = (leaseMs: number | null) => {
+    const advice: string[] = [];
+    const Replica = withLeaseSetting(HeartbeatReplica, leaseMs, (lines) => advice.push(...lines));
+    const cluster = new HeartbeatCluster(3, 1, Replica);
+    for (const uid of cluster.world.uids) cluster.world.machine(uid).saveMs = 1_000;
+    const keepWriting = () => cluster.write('A', keepWriting);
+    keepWriting();
+    cluster.runFor(40_000);
+    assert.notEqual(cluster.masters.length, 0);
+    return advice.join('\n');
+  };
+  const [, advisedMs] = /800 ms keeps lapsing.*?--lease (\d+)/s.exec(adviceWith(null)) ?? [];
+  assert.notEqual(advisedMs, undefined);
+  assert.equal(adviceWith(Number(advisedMs)), '');
+});
+
+test('--heartbeats refuses a replica class that has no heartbeats', () => {
+  assert.throws(() => withLeaseSetting(MasterReplica, null, () => {}), /needs the layer Heartbeat/);
+});
+
+test('--heartbeats implies --master, and --lease needs it and a valid window', async () => {
+  const { isMaster, leaseMs } = await readPlainOptions(['A', '--heartbeats', '--lease', '2000']);
+  assert.deepEqual({ isMaster, leaseMs }, { isMaster: true, leaseMs: 2_000 });
+  await assert.rejects(readPlainOptions(['A', '--lease', '2000']), /requires --heartbeats/);
+  await assert.rejects(readPlainOptions(['A', '--heartbeats', '--lease', '299']), /300/);
+});
+
+test('servers with and without heartbeats name the flag when they reject each other', () => {
+  const [own, other] = ['A B C with heartbeats', 'A B C with leases'];
+  assert.equal(validateClusterName(other, own), 'we were started with --heartbeats, it was not');
+  assert.equal(validateClusterName(own, other), 'it was started with --heartbeats, we were not');
+});
