@@ -23,6 +23,8 @@ for (const bug of ALL_BUGS.filter((rule) => !COMPACTION_BUGS.includes(rule))) {
       assert.ok(invariants.includes(violation.invariant), `${violation.invariant}`);
       // Shrinking these takes too long: hardly any of the many clients can be omitted.
       if (leaderless === true || faults?.includes('crowds')) return;
+      // Runs with heartbeats are long, and their traps cannot be omitted.
+      if (bug.heartbeats === true) return;
       const minimised = minimise(schedule, bug, violation.invariant, () => {}, MAX_SHRINK_RUNS);
       assert.ok(minimised.actions.length < schedule.actions.length);
       assert.equal(run(minimised, bug).violation?.invariant, violation.invariant);

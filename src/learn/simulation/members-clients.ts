@@ -45,14 +45,18 @@ export class MembersClients {
 
   /** Starts a client that contacts `server` first. `seed` determines the change. */
   requestChange(server: Uid, seed: number): void {
+    this.request(server, pickChange(this.#world, new Random('change', seed)));
+  }
+
+  /** Starts a client that requests this change. A null change only uses up a client's name. */
+  request(server: Uid, change: Partial<MembersChange> | null): void {
     this.#clientCount += 1;
-    const change = pickChange(this.#world, new Random('change', seed));
     if (change === null) return;
     const clientName = `a${this.#clientCount}`; // "a" for administrator
     const session = createClientSession(this.#world, clientName);
     const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true };
     // Send the request, and ignore its outcome.
-    session.inquire({ type: 'change', ...change }, options, () => {});
+    session.inquire({ type: 'change', ...NO_CHANGE, ...change }, options, () => {});
   }
 }
 

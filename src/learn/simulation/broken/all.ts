@@ -1,6 +1,7 @@
 /** All deliberate bugs that a simulation or a story can enable by name. */
 import { describeKind, type Kind } from '../../../beyond/kinds.ts';
 import { COMPACTION_BUGS } from './compaction.ts';
+import { HEARTBEAT_BUGS } from './heartbeats.ts';
 import { JOURNAL_BUGS } from './journals.ts';
 import { BASIC_SERVER_BUGS, type Bug } from './layers.ts';
 import { LEADERLESS_BUGS } from './leaderless.ts';
@@ -12,6 +13,7 @@ import { STORE_BUGS } from './stores.ts';
 
 export const ALL_BUGS: readonly Bug[] = [
   ...BASIC_SERVER_BUGS,
+  ...HEARTBEAT_BUGS,
   ...STORAGE_ID_BUGS,
   ...STORE_BUGS,
   ...SINGLE_LEARNER_BUGS,
