@@ -9,6 +9,7 @@ import {
 } from '../../src/client/messages.ts';
 import { digestOf } from '../../src/digest.ts';
 import { isLink } from '../../src/fields.ts';
+import { HEARTBEAT_SCHEMAS } from '../../src/heartbeat-strategy.ts';
 import { RULE_DOC_PATHS } from '../../src/learn/conformance/mistake.ts';
 import { REQUIRED_STAGES, STAGES } from '../../src/learn/conformance/stages.ts';
 import { CLIENT_SCHEMAS, PEER_SCHEMAS } from '../../src/messages.ts';
@@ -21,7 +22,12 @@ import { ONE_FILE_SERVER, STARTER } from './servers.ts';
 const WIRE_PAGE = 'src/docs/wire-protocol.adoc';
 const CHAPTER = 'src/docs/tutorial/build-it.adoc';
 const UIDS = ['A', 'B', 'C'];
-const BETWEEN_SERVERS = { ...PEER_SCHEMAS, ...REJOIN_SCHEMAS, ...FORWARDING_SCHEMAS };
+const BETWEEN_SERVERS = {
+  ...PEER_SCHEMAS,
+  ...REJOIN_SCHEMAS,
+  ...FORWARDING_SCHEMAS,
+  ...HEARTBEAT_SCHEMAS,
+};
 const SCHEMAS = {
   ...BETWEEN_SERVERS,
   ...CLIENT_SCHEMAS,
@@ -39,7 +45,7 @@ function linesOfListings(page: string, titlePrefix: string): string[] {
 
 test('the wire protocol page has a decodable example of every message type', () => {
   const types = linesOfListings(WIRE_PAGE, 'Datagrams').map((line) => {
-    const cluster = line.includes('"forward') ? 'A B C with leases' : 'A B C';
+    const cluster = /"(A B C with \w+)"/.exec(line)?.[1] ?? 'A B C';
     const decoded = decodeDatagram(new TextEncoder().encode(line), UIDS, cluster);
     assert.ok('message' in decoded, `${line}: ${JSON.stringify(decoded)}`);
     return decoded.message.type;
@@ -47,11 +53,15 @@ test('the wire protocol page has a decodable example of every message type', () 
   assert.deepEqual([...new Set(types)].sort(), Object.keys(SCHEMAS).sort());
 });
 
-test('only the two expected files register message schemas for the basic server', () => {
+test('only the three expected files register message schemas for the basic server', () => {
   const definers = listStaticImports('server.ts').filter((path) => {
     return /Object\.assign\(MESSAGE_SCHEMAS|MESSAGE_SCHEMAS\.\w+\S* = /.test(readBookFile(path));
   });
-  assert.deepEqual(definers, ['src/client/messages.ts', 'src/trouble/rejoin-strategy.ts']);
+  assert.deepEqual(definers, [
+    'src/client/messages.ts',
+    'src/heartbeat-strategy.ts',
+    'src/trouble/rejoin-strategy.ts',
+  ]);
 });
 
 test('the wire protocol page lists the exact fields of every message type', () => {
