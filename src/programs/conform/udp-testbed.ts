@@ -193,6 +193,7 @@ export class UdpTestbed implements Testbed {
     const pinger = new Pinger(() => this.#ping(wait), wait.isImmediate === true);
     const startMs = performance.now();
     let [resendAtMs, hasNotified] = [0, false];
+    let retryMs = isStarting ? STARTING_RETRY_MS : RUNNING_RETRY_MS;
     let datagramCount = this.#datagramCount;
     let addressHint: string | undefined;
     while (!wait.isSatisfied() && !(isStarting && this.#datagramCount > 0)) {
@@ -215,9 +216,10 @@ export class UdpTestbed implements Testbed {
       }
       if (waitedMs >= resendAtMs) {
         wait.sendRequest();
-        // The pauses grow with the time waited, more slowly while the server is starting.
-        resendAtMs =
-          waitedMs + (isStarting ? STARTING_RETRY_MS + waitedMs / 4 : RUNNING_RETRY_MS + waitedMs);
+        // The pauses grow with the attempts, not with the clock. So the third attempt, which some
+        // correct servers need, precedes the last ping even if this process is suspended.
+        resendAtMs = waitedMs + retryMs;
+        retryMs *= isStarting ? 1.25 : 2;
       }
       await this.#pause(Math.min(resendAtMs, limitMs) - waitedMs);
     }
