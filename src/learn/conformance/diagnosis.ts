@@ -67,7 +67,10 @@ function findStaleCatchUp(
   });
 }
 
-/** Returns messages of nearby instances that have an id for which the server lacks a quorum. */
+/**
+ * Returns messages of nearby instances that would fill the quorum that the server lacks: they have
+ * the same id, and other senders. The server's own votes are among them.
+ */
 function findLookalikes(transcript: Transcript, offence: PeerMessage): Transcript {
   const type = offence.type === 'accept' ? 'promise' : 'accepted';
   const instanceNumber = offence.instanceNumber - (type === 'promise' ? 0 : 1);
@@ -79,12 +82,21 @@ function findLookalikes(transcript: Transcript, offence: PeerMessage): Transcrip
   ).at(-1);
   if (counted === undefined) return [];
   const sinceStart = transcript.slice(transcript.findLastIndex(({ kind }) => kind === 'kill') + 1);
-  const lookalikes = receivedByServer(sinceStart, type).filter(({ message }) => {
-    const distance = Math.abs(message.instanceNumber - instanceNumber);
-    const hasSameId = compareProposalIds(message.proposalId, counted.message.proposalId) === 0;
-    return hasSameId && distance > 0 && distance <= MAX_LOOKALIKE_DISTANCE;
+  const sameId = sinceStart.filter((entry): entry is EntryOf<typeof type> => {
+    if (!('message' in entry) || entry.message.type !== type) return false;
+    return compareProposalIds(entry.message.proposalId, counted.message.proposalId) === 0;
   });
-  return lookalikes.slice(-MAX_LOOKALIKES);
+  const senderOf = ({ kind, peer }: MessageEntry) => (kind === 'sent' ? TESTED_UID : peer);
+  const distanceOf = ({ message }: EntryOf<typeof type>) =>
+    Math.abs(message.instanceNumber - instanceNumber);
+  const rightSenders = sameId.filter((entry) => distanceOf(entry) === 0).map(senderOf);
+  const lookalikes = sameId.filter((entry) => {
+    return distanceOf(entry) <= MAX_LOOKALIKE_DISTANCE && !rightSenders.includes(senderOf(entry));
+  });
+  const latestBySender = new Map(lookalikes.map((entry) => [senderOf(entry), entry]));
+  return lookalikes
+    .filter((entry) => latestBySender.get(senderOf(entry)) === entry)
+    .slice(-MAX_LOOKALIKES);
 }
 
 /** Returns a hint if one of the messages that the server has not acted on was long. */

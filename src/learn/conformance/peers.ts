@@ -27,6 +27,8 @@ const NUMBER_STEP = 10;
 const MAX_ACCEPTS_WITHOUT_PREPARE = 2;
 /** A longer value is shortened in messages to the user. */
 const MAX_SHOWN_VALUE_COLUMNS = 20;
+/** Follows the description of a wait for a value, which the server may have dropped. */
+export const QUEUE_RULE = 'A link may leave the queue only when latestUpdateIds has its id';
 
 /** A proposal: an id, and the link that it carries. */
 export interface Proposal {
@@ -271,8 +273,9 @@ export class Peers {
   /** Waits until a value of the client is chosen, and the server has learned that. */
   async expectChosen(value: string): Promise<void> {
     const { transcript, uids } = this.session;
+    const shownValue = shorten(value, MAX_SHOWN_VALUE_COLUMNS);
     const { message } = await this.session.expect({
-      description: `new rounds until "${shorten(value, MAX_SHOWN_VALUE_COLUMNS)}" is chosen`,
+      description: `new rounds until "${shownValue}" is chosen.\n${QUEUE_RULE}`,
       rule: 'queue',
       find: () => {
         return receivedByServer(transcript, 'accepted').find(({ message }) => {

@@ -142,7 +142,14 @@ export class Cluster {
 
   async #deliverToServer(packet: Packet): Promise<void> {
     if (this.#random.chance(this.network.weather.replay)) await this.#replayBefore(packet);
+    // A nack carries a peer's promise. It is rarely outdated by chance, so a prepare overtakes it.
+    const isOvertaken =
+      packet.message.type === 'nack' &&
+      packet.message.instanceNumber === this.#prober.instanceNumber &&
+      this.network.weather !== CALM;
+    if (isOvertaken) await this.auditVote(1);
     await this.resend(packet);
+    if (isOvertaken) await this.auditPromise();
   }
 
   /** Sends a copy of another packet that the server could confuse with this one. */

@@ -9,6 +9,7 @@ import type { Uid } from '../../../composable-paxos.ts';
 import { isPrepareOrAccept } from '../../../messages.ts';
 import { Random } from '../../simulation/random.ts';
 import { Mistake } from '../mistake.ts';
+import { QUEUE_RULE } from '../peers.ts';
 import type { Session } from '../session.ts';
 import { linkId, requestId } from '../stages/links.ts';
 import { sentByServer, TESTED_UID, type Transcript } from '../transcript.ts';
@@ -34,6 +35,8 @@ const BLACKOUT_WAITS = 10;
 const MAX_CALM_ROUNDS = 30;
 /** Few clients, so that their requests often repeat. */
 const CLIENTS = 3;
+/** A value that a home-made format for the state file may not give back unchanged. */
+const AWKWARD_VALUE = ' "pé\\ar"\n🍐 ';
 
 export interface ScheduleOptions {
   readonly seed: string;
@@ -251,7 +254,7 @@ export class Schedule {
     const { network, ledger } = this.#cluster;
     const description =
       `new rounds until the client's ${JSON.stringify(clientValue.value)} is chosen in a link ` +
-      `of ${TESTED_UID}.\nA link may leave the queue only when latestUpdateIds has its id`;
+      `of ${TESTED_UID}.\n${QUEUE_RULE}`;
     for (let round = 0; round < MAX_CALM_ROUNDS; round += 1) {
       await this.#cluster.deliver();
       if (!ledger.owed.includes(clientValue)) return;
@@ -297,7 +300,7 @@ export class Schedule {
     this.#linkCount += 1;
     const id = linkId(uid, this.#linkCount);
     if (random.chance(0.15)) return { read: null, id };
-    const link = { update: random.pick(['plum', 'pear', '', this.#latestValue]), id };
+    const link = { update: random.pick(['plum', AWKWARD_VALUE, '', this.#latestValue]), id };
     if (random.chance(0.7)) return link;
     const counter = 1 + Math.floor(this.#linkCount / 10) + random.below(2);
     const client = 1 + random.below(CLIENTS);

@@ -188,6 +188,11 @@ export async function ignoreStrayDatagrams(peers: Peers): Promise<void> {
   peers.autoReplyAs('B');
   peers.sendClientValue(longest);
   await peers.expectChosen(longest);
+  // The longest state: that value in the chain, and in a vote.
+  peers.autoReplyAs();
+  await peers.proposeUntilAccepted('A', { ...PLUM_LINK, update: longest });
+  await session.restart();
+  await peers.prepareUntilPromised('B');
 }
 
 /**
