@@ -209,7 +209,7 @@ class MemoryTestbed implements Testbed {
       if (this.#isDiskBroken) throw new Error(`cannot write ${path}`);
       files.set(path, text);
     };
-    const doNothing = () => {};
+    let isDirectoryOpen = false;
     return {
       existsSync: (path: string) => !this.#isDiskBroken && files.has(path),
       readFileSync: read,
@@ -218,10 +218,18 @@ class MemoryTestbed implements Testbed {
         write(to, read(from));
         files.delete(from);
       },
-      mkdirSync: doNothing,
-      openSync: doNothing,
-      fsyncSync: doNothing,
-      closeSync: doNothing,
+      mkdirSync: (path: string, { recursive }: { recursive: boolean }) => {
+        if (!recursive) throw new Error(`${path} exists`);
+      },
+      openSync: () => {
+        isDirectoryOpen = true;
+      },
+      fsyncSync: () => {
+        if (!isDirectoryOpen) throw new Error('cannot fsync a closed directory');
+      },
+      closeSync: () => {
+        isDirectoryOpen = false;
+      },
     };
   }
 }

@@ -11,7 +11,7 @@ import { readBookFile } from '../support/book.ts';
 import { PROJECT } from '../support/project.ts';
 import { firstFailure } from './memory-testbed.ts';
 import { type Edit, editSource, ONE_FILE_SERVER } from './servers.ts';
-import { SUBTLE_BUGS } from './subtle-bugs.ts';
+import { FIRST_SCHEDULES, SUBTLE_BUGS } from './subtle-bugs.ts';
 
 const IS_BELOW_PROMISE = 'compare(proposalId, state.promisedId) < 0';
 const LOAD = "state = JSON.parse(fs.readFileSync(stateFile, 'utf8'))";
@@ -102,6 +102,12 @@ const BUGS: readonly (readonly [string, number, Rule, Edit])[] = [
     ['REMEMBERED_CLIENTS = 100', 'REMEMBERED_CLIENTS = 200'],
   ],
   ['a new server is told that it has voted', 19, 'binary', ['of(5, 0)', 'of(5, 1)']],
+  [
+    'a long state file is taken for none',
+    19,
+    'save',
+    [LOAD, `{ if (fs.readFileSync(stateFile, 'utf8').length <= 4096) ${LOAD}; }`],
+  ],
   ['invalid values are queued', 20, 'datagrams', [' && isValidValue(message.value)', '']],
   [
     'a datagram from an unknown port is attributed to server A',
@@ -127,7 +133,13 @@ const VARIANTS: Readonly<Record<string, readonly Edit[]>> = {
   ],
 };
 
-const GENERATED = STAGES.filter((stage) => 'generate' in stage);
+/** Returns the generated stage, with only this slice of its schedules. */
+function generatedStage(start?: number, end?: number): Stage[] {
+  return STAGES.flatMap(({ generate, ...stage }): Stage[] => {
+    if (generate === undefined) return [];
+    return [{ ...stage, generate: (...args) => generate(...args).slice(start, end) }];
+  });
+}
 
 /** Returns the report of the first stage that the edited server fails, or ''. */
 async function reportFor(edits: readonly Edit[], stages: readonly Stage[]): Promise<string> {
@@ -135,9 +147,19 @@ async function reportFor(edits: readonly Edit[], stages: readonly Stage[]): Prom
   return failure === null ? '' : formatResult(failure, NO_COLOURS, PROJECT).join('\n');
 }
 
-for (const [behaviour, edits] of Object.entries(VARIANTS)) {
+const SCRIPTED_STAGES = STAGES.filter(({ generate }) => generate === undefined);
+/** The variants share the schedules. Each gets clusters of three, four and five. */
+const SCHEDULES_PER_VARIANT = 3;
+
+test('the scripted stages pass the one-file server', async () => {
+  assert.equal(await reportFor([], SCRIPTED_STAGES), '');
+});
+
+for (const [index, [behaviour, edits]] of Object.entries(VARIANTS).entries()) {
   test(`all stages pass a server that ${behaviour}`, async () => {
-    assert.equal(await reportFor(edits, STAGES), '');
+    const start = index * SCHEDULES_PER_VARIANT;
+    const stages = [...SCRIPTED_STAGES, ...generatedStage(start, start + SCHEDULES_PER_VARIANT)];
+    assert.equal(await reportFor(edits, stages), '');
   });
 }
 
@@ -151,7 +173,7 @@ for (const [bug, number, rule, edit] of BUGS) {
 
 for (const [bug, edits] of Object.entries(SUBTLE_BUGS)) {
   test(`the generated stage fails a server that ${bug}`, async () => {
-    const report = await reportFor(edits, GENERATED);
+    const report = await reportFor(edits, generatedStage(FIRST_SCHEDULES[bug]));
     assert.match(report, /^✗/);
     assert.doesNotMatch(report, /exited/);
   });
@@ -160,6 +182,13 @@ for (const [bug, edits] of Object.entries(SUBTLE_BUGS)) {
 test('the report of a miscounted quorum shows the vote from the earlier instance', async () => {
   const report = await reportFor([['voters.clear();', '']], STAGES);
   assert.match(report, /←. +accepted \S+ +#1 [\s\S]*←. +accepted \S+ +#2 /);
+});
+
+test('the report of a server that keeps votes after a catch-up shows such a vote', async () => {
+  const edits = SUBTLE_BUGS['keeps its votes after a catch-up'] ?? [];
+  const report = await reportFor(edits, generatedStage());
+  const instances = Array.from(report.matchAll(/ accepted \S+ +#(\d+)/g), ([, number]) => number);
+  assert.ok(new Set(instances).size > 1, report);
 });
 
 test('the report of a server that goes back shows the stale catchup', async () => {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { STAGES, type Stage } from '../../src/learn/conformance/stages.ts';
 import { formatResult } from '../../src/programs/conform/report.ts';
+import { runStage } from '../../src/programs/conform/run-stage.ts';
 import { NO_COLOURS } from '../../src/trace/line.ts';
 import { LISTINGS } from '../support/book.ts';
 import { NEEDS_SH, skipOnWindows } from '../support/platform.ts';
@@ -52,10 +53,6 @@ suite('The conformance test', { concurrency: 3 }, () => {
     assert.match(report, /^✓ 21\..*\n.*tested less: 1 of \d+ episodes/);
   });
 
-  test('passes the single-file example server at every scripted stage', async (t) => {
-    await assertPasses(buildServer(temporaryDirectory(t), ONE_FILE_SERVER), SCRIPTED_STAGES);
-  });
-
   test('passes a server that takes half a second to handle each message', async (t) => {
     const edit: Edit = [' receive(from, message);', ' setTimeout(receive, 500, from, message);'];
     await assertPasses(buildServer(temporaryDirectory(t), ONE_FILE_SERVER, edit), [9]);
@@ -92,6 +89,27 @@ suite('The conformance test', { concurrency: 3 }, () => {
     const words = buildServer(temporaryDirectory(t), ONE_FILE_SERVER, edit);
     assert.equal((await runStageNumber(6, words)).mistake?.rule, 'save');
   });
+});
+
+test('stage 3 passes a server that needs a third request, although the tester stalls', async (t) => {
+  const edit: Edit = [
+    'compare(proposalId, state.promisedId) < 0',
+    '(link ? compare(proposalId, state.promisedId) : compare(proposalId, state.promisedId) < 0)',
+  ];
+  const argv = buildServer(temporaryDirectory(t), ONE_FILE_SERVER, edit);
+  const now = performance.now.bind(performance);
+  let stallMs = 0;
+  t.mock.method(performance, 'now', () => now() + stallMs);
+  const { mistake } = await runStage(STAGES[2] as Stage, {
+    command: { argv, directory: PROJECT },
+    timeoutMs: 120_000,
+    failsFast: true,
+    onEntry: (entry) => {
+      if ('message' in entry && entry.message.type === 'accept') stallMs = 5_000;
+    },
+    onSlowWait: () => {},
+  });
+  assert.equal(mistake?.message, undefined);
 });
 
 test("the starter server with the book's stage 1 code passes it but fails stage 2", async (t) => {

@@ -118,6 +118,20 @@ export const SUBTLE_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'forgets the requests of clients in a restart': [
     [LOAD, `if (fs.existsSync(stateFile)) ${READ}; state.chain.requests = [];`],
   ],
+  'loads only the first line of a value': [
+    [
+      LOAD,
+      `if (fs.existsSync(stateFile)) state = JSON.parse(fs.readFileSync(stateFile, 'utf8'),
+      (name, value) => (name === 'update' ? value.split('\\n')[0] : value));`,
+    ],
+  ],
+  'takes the id in a nack for its own promise': [
+    [
+      'latestNackNumber = message.promisedProposalId.number;',
+      `{ if (compare(message.proposalId, round?.id ?? null) === 0)
+      save({ promisedId: message.promisedProposalId }); }`,
+    ],
+  ],
   'numbers its links from 1 after each restart': [
     declare('let links = 0'),
     [/\$\{randomBytes.*-1`/, "` + '00000000-' + ++links"],
@@ -247,4 +261,20 @@ export const SUBTLE_BUGS: Readonly<Record<string, readonly Edit[]>> = {
       chain.currentValue === queue[0]?.update) queue.shift();`,
     ],
   ],
+};
+
+/**
+ * The index of the schedule at which the test of a bug begins, if not 0. That saves seconds: these
+ * bugs show with four or five servers, or in the blackout.
+ */
+export const FIRST_SCHEDULES: Readonly<Record<string, number>> = {
+  'takes two of four votes for a quorum': 1,
+  'takes two of four promises for a quorum': 1,
+  'notices a duplicate vote only if it follows the original': 1,
+  'keeps the promises of its previous round': 2,
+  'does not tell D from E': 2,
+  'compares the ids of votes by number only': 2,
+  'adopts the link that most promises report': 2,
+  'takes a higher vote only from the first two promises': 2,
+  'drops a value after five rounds in one instance': 5,
 };
