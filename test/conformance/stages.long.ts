@@ -91,7 +91,7 @@ suite('The conformance test', { concurrency: 3 }, () => {
   });
 });
 
-test('stage 3 passes a server that needs a third request, although the tester stalls', async (t) => {
+test('stage 3 passes a server that needs a third request, if the tester stalls', async (t) => {
   const edit: Edit = [
     'compare(proposalId, state.promisedId) < 0',
     '(link ? compare(proposalId, state.promisedId) : compare(proposalId, state.promisedId) < 0)',
