@@ -71,11 +71,15 @@ export function adviceToRestoreId(id: StorageId, { uid, stateDirectory }: Advice
   ];
 }
 
-/** Explains how to keep the data of a new cluster after `peer` has returned from an earlier one. */
+/**
+ * Explains how to keep the data of a new cluster after a server has returned from an earlier one.
+ * That may be `peer` or this server: the two see the same conflict.
+ */
 export function adviceForOutdatedPeer(peer: Uid, { uid }: AdviceOptions): string[] {
   return [
-    `If you have reset the cluster, and ${peer} still has the state of the old one, you can keep`,
-    `the new data: stop ${peer}, and move only its files (${peer}.*) out of its state directory.`,
+    'If you have reset the cluster, one server may still have the state from before the reset.',
+    `If that is ${uid}, keep the new data: leave the others alone, and treat its state as lost.`,
+    `If it is ${peer}, stop ${peer}, and move only its files (${peer}.*) out of its directory.`,
     `Do the same with any other old server. Then start all servers, ${uid} with its present files.`,
   ];
 }

@@ -106,6 +106,7 @@ test('a new cluster keeps its data if a server returns from the old one', async 
   await set(cluster, 'A', 'new');
   await cluster.server('C').start();
   const { stderr } = await cluster.server('A').program.end();
+  assert.match(stderr, /If that is A, keep the new data: leave the others alone/);
   assert.match(stderr, /stop C, and move only its files.*--rejoin.*To start over/s);
   await cluster.kill();
   removeState(cluster, 'C', 'json', 'mark', 'ids');
