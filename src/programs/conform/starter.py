@@ -80,7 +80,9 @@ def read_datagram():
         udp.sendto(STORAGE_REPLY_NO, source)
     try:
         message = json.loads(datagram.decode())
-    except ValueError:
+    except ValueError as error:
+        if datagram.startswith(b"{"):
+            print(f"skipped {len(datagram)} bytes; is the receive buffer too small? {error}")
         return  # servers also send a few datagrams that are not JSON
     if not isinstance(message, dict):
         return
