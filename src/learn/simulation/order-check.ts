@@ -79,7 +79,9 @@ export class OrderCheck {
 
   #onReply({ server, message }: EventOf<'reply'>): void {
     if (message.type !== 'refused' || message.master === null || message.master === server) return;
-    this.#writes.get(message.requestId)?.redirectedBy.add(server);
+    const write = this.#writes.get(message.requestId);
+    // A follower also redirects a write that is already chosen, which cannot change its place.
+    if (write?.hasTakenEffect !== true) write?.redirectedBy.add(server);
   }
 
   #onApplied(server: Uid, link: Link): string | null {
