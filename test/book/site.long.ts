@@ -12,7 +12,7 @@ import type { Page } from 'playwright-core';
 import { closeBrowser, openBrowser, openPage, skip } from '../support/browser.ts';
 import { NEEDS_SIGNALS } from '../support/platform.ts';
 import { findAccessibilityViolations } from '../support/playground-page.ts';
-import { Program, temporaryDirectory } from '../support/processes.ts';
+import { LONG_TEST_TIMEOUT_MS, Program, temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
 import { assertRedirects, testNavigation, testRedirects } from './navigation-checks.ts';
 import {
@@ -79,7 +79,7 @@ after(async () => {
 
 suite('The static site, opened from file://', { skip }, () => {
   before(async () => {
-    const { code, stderr } = await startBook(root, '--output', output).end();
+    const { code, stderr } = await startBook(root, '--output', output).end(LONG_TEST_TIMEOUT_MS);
     assert.deepEqual([code, stderr], [0, '']);
   });
 

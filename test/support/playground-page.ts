@@ -1,6 +1,6 @@
-/** Helpers that open and operate the playground page in browser tests. The page is built once. */
+/** Helpers that open and operate the playground page in browser tests. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
@@ -8,9 +8,17 @@ import axe from 'axe-core';
 import type { Page } from 'playwright-core';
 import { buildPlayground } from '../../src/programs/play/build.ts';
 import { openPage } from './browser.ts';
-import { temporaryDirectory } from './processes.ts';
+import { BUNDLES } from './processes.ts';
 
-let buildPromise: Promise<string> | null = null;
+const PAGE_FILE = join(BUNDLES, 'playground.html');
+
+/** Builds the page, unless a test of this run, in any process, has done so. */
+async function buildPageOnce(): Promise<void> {
+  if (existsSync(PAGE_FILE)) return;
+  const draft = `${PAGE_FILE}.${process.pid}`;
+  writeFileSync(draft, await buildPlayground());
+  renameSync(draft, PAGE_FILE);
+}
 
 export interface PageOptions extends NonNullable<Parameters<typeof openPage>[1]> {
   readonly hash?: string;
@@ -23,21 +31,18 @@ export async function openPlayground(
   t: TestContext,
   { hash = '#free', prepare = () => {}, ...options }: PageOptions = {},
 ): Promise<{ readonly page: Page; readonly text: string }> {
-  buildPromise ??= buildPlayground();
-  const text = await buildPromise;
+  await buildPageOnce();
   const page = await openPage(t, options);
   const errors: string[] = [];
   page.on('pageerror', ({ message }) => errors.push(message));
   page.on('console', (message) => errors.push(message.text()));
   t.after(() => assert.deepEqual(errors, []));
   prepare(page);
-  const file = join(temporaryDirectory(t), 'playground.html');
-  writeFileSync(file, text);
-  await page.goto(`${pathToFileURL(file)}${hash}`);
+  await page.goto(`${pathToFileURL(PAGE_FILE)}${hash}`);
   await page.waitForSelector('.invariants, #lesson-text h2, #invent-verdict h3');
   // Expand all `<details>` elements, so that tests can reach their contents.
   await page.evaluate('for (const fold of document.querySelectorAll("details")) fold.open = true');
-  return { page, text };
+  return { page, text: readFileSync(PAGE_FILE, 'utf8') };
 }
 
 /** Returns the CSS selector of the control with this `data-key`. */

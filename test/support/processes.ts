@@ -50,6 +50,8 @@ export const TEST_TIMEOUT_MS = 300_000;
 export const LONG_TEST_TIMEOUT_MS = 6 * TEST_TIMEOUT_MS;
 
 process.env['PAXOS_BUNDLES'] ??= await transpile();
+/** The temporary directory of the compiled programs, which all test files of a run share. */
+export const BUNDLES = process.env['PAXOS_BUNDLES'];
 
 /** Returns the `node` arguments that run `file`, using its prebuilt bundle if there is one. */
 export function nodeArgumentsFor(file: string): readonly string[] {
