@@ -71,6 +71,8 @@ async function answer(
   }
   const sitePath = path === '' ? 'index.html' : unescapeUrl(path);
   const body = await site.read(sitePath);
-  if (body === null) return { status: 404, body: 'the book has no such page; its first page is /' };
+  if (body === null) {
+    return { status: 404, body: 'the book has no such page; its first page is /index.html' };
+  }
   return { status: 200, body, type: CONTENT_TYPES[posix.extname(sitePath)] };
 }
