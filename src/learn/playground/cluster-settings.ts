@@ -41,7 +41,7 @@ export function parseClusterSettings(script: readonly ScriptItem[]): ClusterSett
     servers: (initialMembers ?? uids).trim().split(' ').length,
     store: leaderless || cluster.includes(' of stores'),
     leaderless,
-    leases: cluster.includes(' with leases'),
+    leases: / with (leases|heartbeats)/.test(cluster),
     members: initialMembers !== null,
     seed: / seed ([0-9]+)$/.exec(cluster)?.[1] ?? null,
     broken: findBug(bugName),
@@ -64,7 +64,8 @@ export function clusterSetupCommands(settings: ClusterSettings): readonly string
   const cluster = [`cluster ${uids.join(' ')}`];
   if (clusterKind.leaderless === true) cluster.push('without a leader');
   else if (clusterKind.store === true) cluster.push('of stores');
-  if (clusterKind.leases) cluster.push('with leases');
+  if (broken?.heartbeats === true) cluster.push('with heartbeats');
+  else if (clusterKind.leases) cluster.push('with leases');
   if (broken?.journal === true) cluster.push('with journals');
   if (hasDynamicMembership) cluster.push(`with members ${initialMembers.join(' ')}`);
   if (seed !== null) cluster.push(`seed ${seed}`);

@@ -13,6 +13,7 @@
 import type { MembersChange } from '../../beyond/store/messages.ts';
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
+import { hasLeaseLayer } from '../checker/specification.ts';
 import type { Bug } from '../simulation/broken/layers.ts';
 import { generateScheduleFor } from '../simulation/generate-schedule.ts';
 import { minimise } from '../simulation/minimise.ts';
@@ -136,7 +137,7 @@ class StoryWriter {
   readonly #timedCommands: { readonly atMs: number; readonly command: string }[];
 
   constructor(schedule: Schedule, variant: Variant, bugName: string | null) {
-    const { leases, store, leaderless, journal } = variant;
+    const { leases, heartbeats, store, leaderless, journal } = variant;
     const { seed, uids, founders, actions, clockRates, saveMs } = schedule;
     this.#hasLeases = leases;
     this.#bugName = bugName;
@@ -144,7 +145,7 @@ class StoryWriter {
     const cluster = ['cluster', ...uids];
     if (store === true) cluster.push('of stores');
     if (leaderless === true) cluster.push('without a leader');
-    if (leases) cluster.push('with leases');
+    if (leases) cluster.push(heartbeats === true ? 'with heartbeats' : 'with leases');
     if (journal === true) cluster.push('with journals');
     if (founders !== undefined) cluster.push('with members', ...founders);
     if (driftingUids.length > 0)
@@ -228,7 +229,7 @@ class StoryWriter {
    * (no leases) changes that setting before the start, and a second `switch to` then restores it.
    */
   #start({ server, layers }: EventOf<'start'>): void {
-    const hasLeases = layers.includes('MasterLeases');
+    const hasLeases = hasLeaseLayer(layers);
     const switchCommand = (leases: boolean) => `switch to ${leases ? 'leases' : 'plain'}`;
     const differsFromCluster = hasLeases !== this.#hasLeases;
     if (differsFromCluster) this.#commands.push(switchCommand(hasLeases));
