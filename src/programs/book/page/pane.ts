@@ -64,6 +64,8 @@ export class Pane {
     elementById('book-pane').addEventListener('click', () => this.#pinSelection());
     document.addEventListener('click', (event) => this.#onClick(event));
     addEventListener('scroll', () => this.#follow(), { passive: true });
+    // In a narrow window, an open pane would cover the text.
+    WIDE_WINDOW.addEventListener('change', ({ matches }) => matches || this.#setOpen(false));
     if (this.#isOpen) this.#showNearest();
   }
 
@@ -162,8 +164,9 @@ export class Pane {
   #showNearest(): void {
     this.#followed = this.#targetAtReadingLine();
     if (this.#followed !== null) return void this.#show(this.#followed);
-    // Above the first listing, the pane shows the beginning of the page's first file.
+    // Above the first listing, the pane shows the page's first quotation or file.
     const first = this.#targets.find(({ dataset }) => dataset['file'] !== undefined);
+    if (first?.matches('.quotation')) return void this.#show(first);
     this.#markActive(null);
     void this.#code.show({ path: first?.dataset['file'] ?? DEFAULT_FILE, focus: { kind: 'top' } });
   }

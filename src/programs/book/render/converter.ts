@@ -12,6 +12,9 @@ import { renderImage } from './images.ts';
 import { renderListing } from './listings.ts';
 import { type PageContext, PLAYGROUND_PLACE } from './page-context.ts';
 
+/** Matches the dashes of a flag and its first word, or the `--` that ends a program's flags. */
+const FLAG_START = /(?<=^| )--?\w*/g;
+
 export class SiteConverter extends Html5Converter {
   readonly #context: PageContext;
 
@@ -86,7 +89,7 @@ export class SiteConverter extends Html5Converter {
   override async convert_inline_quoted(quoted: Inline): Promise<string> {
     const code = quoted.type === 'monospaced' ? (quoted.text ?? '') : '';
     // A line must not break after the dashes of a flag.
-    if (code.startsWith('--')) quoted.text = code.replace(/^--\w+/, '<span class="flag">$&</span>');
+    if (code !== '') quoted.text = code.replaceAll(FLAG_START, '<span class="flag">$&</span>');
     if (PLAYGROUND_PLACE.exec(code)?.[0] === code) {
       const { id, href } = this.#context.linkToPlayground(code);
       return `<code${attributes({ id, 'data-href': href })}>${code}</code>`;
