@@ -17,7 +17,7 @@ const AFTER_ACCEPT_GUARD = '\n\n    // If it was accepted already';
 
 function isOfPartOne({ lines }: StoryRun): boolean {
   const cluster = lines.find(({ kind }) => kind === 'command')?.text ?? '';
-  return !/of stores|with members|without a leader|leases for/.test(cluster);
+  return !/of stores|with members|without a leader|leases for|with heartbeats/.test(cluster);
 }
 
 /** Reduces a server's line to its direction, verb and explanation. Null for any other line. */

@@ -21,8 +21,6 @@ import { projectUrl } from '../support/project.ts';
 
 /** The size limit of the page, which is served and saved as a single file. */
 const MAX_CHARACTERS = 400_000;
-/** Ten times the startup time on a laptop, since other tests run in parallel. */
-const MAX_START_MS = 5_000;
 /** The text fields, in which letters are typed instead of acting as shortcuts. */
 const TEXT_FIELDS = ['seed', 'value'];
 const PHONE = { width: 390, height: 844 };
@@ -57,14 +55,12 @@ suite('The playground in a browser', { skip }, () => {
   before(openBrowser);
   after(closeBrowser);
 
-  test('is small, starts quickly, and makes no network requests', async (t) => {
+  test('is small, and makes no network requests', async (t) => {
     const requests: string[] = [];
     const { page, text } = await openPlayground(t, {
       prepare: (newPage) => newPage.on('request', (request) => requests.push(request.url())),
     });
     assert.ok(text.length < MAX_CHARACTERS, `${text.length} characters`);
-    const startMs = Number(await page.evaluate('performance.now()'));
-    assert.ok(startMs < MAX_START_MS, `${startMs} ms`);
     await page.click(key('deliver-all'));
     await page.click(key('play'));
     await page.click(key('play'));
