@@ -304,6 +304,6 @@ export class Schedule {
     if (random.chance(0.7)) return link;
     const counter = 1 + Math.floor(this.#linkCount / 10) + random.below(2);
     const client = 1 + random.below(CLIENTS);
-    return { ...link, request: requestId({ client, sinceInstance: 1, counter }) };
+    return { ...link, request: requestId({ client, since: 1, counter }) };
   }
 }

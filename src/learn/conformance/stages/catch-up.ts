@@ -17,15 +17,15 @@ const FIRST_INSTANCE = 1;
 const MAX_PREPARES_BEFORE_SYNC = 2;
 
 // The next five constants describe the chain that `withManyClients` builds.
-/** The requests chosen up to this instance have been evicted from the table of recent requests. */
+/** The requests chosen up to this instance have been evicted from `requests`. */
 const FORGOTTEN_UP_TO = 100;
-/** The instance of the oldest request in that table. */
+/** The instance of the oldest remembered request. */
 const OLDEST_REMEMBERED_INSTANCE = 150;
-/** The first undecided instance. */
+/** The open instance. */
 const INSTANCE_AFTER_MANY_CLIENTS = 300;
-/** The sequence number in the id of the latest link that A submitted. */
+/** The counter in the id of the latest link that A submitted. */
 const LATEST_COUNTER_OF_A = 100;
-/** Clients with higher numbers are not in the table. */
+/** Clients with higher numbers are not remembered. */
 const NEW_CLIENT_BASE = 500;
 
 /** A binary datagram with which real servers test whether a peer supports fragments. */
@@ -87,7 +87,7 @@ export async function catchUpWhenBehind(peers: Peers): Promise<void> {
 
 /**
  * The server learns from a catch-up that its value is chosen. It must then apply new links to the
- * chain that it received. The chain's table of recent client requests is almost full.
+ * chain that it received. The chain's `requests` is almost full.
  */
 export async function continueAfterCatchUp(peers: Peers): Promise<void> {
   await peers.prepareUntilPromised('A');
@@ -103,8 +103,8 @@ export async function continueAfterCatchUp(peers: Peers): Promise<void> {
   await expectSyncRequest(peers, 'sync_request', () => peers.sendSyncRequest('A'));
   await peers.expectInstance(INSTANCE_AFTER_MANY_CLIENTS);
 
-  const newClientRequest = (offset: number, sinceInstance: number) =>
-    requestId({ client: NEW_CLIENT_BASE + offset, sinceInstance, counter: 1 });
+  const newClientRequest = (offset: number, since: number) =>
+    requestId({ client: NEW_CLIENT_BASE + offset, since, counter: 1 });
   const links: readonly Link[] = [
     // This request is old enough to be a duplicate of an evicted one, so it takes no effect.
     {
@@ -127,7 +127,7 @@ export async function continueAfterCatchUp(peers: Peers): Promise<void> {
   await peers.sendAndWaitUntilRead(() => peers.sendPrepare(peers.nextId('B'), laterInstance));
 }
 
-/** Returns the chain with a table of client requests that has room for one more client. */
+/** Returns the chain with `requests` that have room for one more client. */
 function withManyClients(chain: ChainState): ChainState {
   const requests = Array.from({ length: MAX_REMEMBERED_CLIENTS - 1 }, (_, index) => {
     return {
@@ -175,10 +175,13 @@ export async function ignoreStrayDatagrams(peers: Peers): Promise<void> {
     // Two message types that the server need not implement.
     session.send(CLIENT, {
       type: 'reach',
-      requestId: requestId({ client: 1, sinceInstance: 1, counter: 1 }),
+      requestId: requestId({ client: 1, since: 1, counter: 1 }),
     });
-    const nonce = PEAR_LINK.id;
-    session.send('B', { type: 'rejoin_request', instanceNumber: FIRST_INSTANCE, question: nonce });
+    session.send('B', {
+      type: 'rejoin_request',
+      instanceNumber: FIRST_INSTANCE,
+      question: PEAR_LINK.id,
+    });
     // A catch-up from a port outside the cluster, which the server must not trust.
     session.send(CLIENT, { type: 'catchup', instanceNumber: 50, ...EMPTY_CHAIN });
     peers.requestServerChain('B');

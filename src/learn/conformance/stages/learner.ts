@@ -58,7 +58,7 @@ export async function openNextInstance(peers: Peers): Promise<void> {
 /** The server must apply reads and client requests to its chain, and skip repeated requests. */
 export async function applyLinks(peers: Peers): Promise<void> {
   const request = (client: number, counter: number) =>
-    requestId({ client, sinceInstance: FIRST_INSTANCE, counter });
+    requestId({ client, since: FIRST_INSTANCE, counter });
   const links: readonly Link[] = [
     { read: null, id: linkId('B', 1) }, // a read, which leaves the value unchanged
     { update: 'plum', id: linkId('A', 1), request: request(1, 9) },

@@ -21,13 +21,11 @@ export function clientId(number: number): string {
 
 interface RequestIdFields {
   readonly client: number;
-  /** An instance that the cluster had reached before the client first sent the request. */
-  readonly sinceInstance: number;
-  /** The number of the request among those of this client. */
+  readonly since: number;
   readonly counter: number;
 }
 
 /** Returns the id of a client's request. */
-export function requestId({ client, sinceInstance, counter }: RequestIdFields): string {
-  return `${clientId(client)}-${sinceInstance}-${counter}`;
+export function requestId({ client, since, counter }: RequestIdFields): string {
+  return `${clientId(client)}-${since}-${counter}`;
 }
