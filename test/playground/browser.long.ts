@@ -245,8 +245,10 @@ suite('The playground in a browser', { skip }, () => {
       await page.focus(key(name));
       const position = await page.innerText('output');
       await page.keyboard.press('t');
-      const hasActed = (await page.innerText('output')) !== position;
-      assert.equal(hasActed, !TEXT_FIELDS.includes(name), `t on ${name}`);
+      // After an undo, the page first replays the story, which may take several turns.
+      const hasActed = !TEXT_FIELDS.includes(name);
+      if (hasActed) await page.locator('output', { hasNotText: position }).waitFor();
+      else assert.equal(await page.innerText('output'), position, `t on ${name}`);
       assert.equal(
         await page.evaluate('document.activeElement?.dataset?.key'),
         name,
