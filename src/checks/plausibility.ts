@@ -33,7 +33,7 @@ export const MAX_INSTANCE_LEAP = 2 ** 36;
 
 /** The prefix of the reason that a server prints when it ignores an implausible message. */
 export const IMPLAUSIBLE_PREFIX = 'implausible';
-const INSTANCE_TOO_FAR_AHEAD = `${IMPLAUSIBLE_PREFIX}: instance too far ahead`;
+const INSTANCE_TOO_FAR_AHEAD = `${IMPLAUSIBLE_PREFIX}: too far ahead`;
 const PROPOSAL_NUMBER_TOO_HIGH = `${IMPLAUSIBLE_PREFIX}: number too high`;
 
 /** Returns the highest proposal number in a message. */

@@ -176,7 +176,10 @@ suite('npm run exercises', { concurrency: true }, () => {
 
   test('prints each exercise of the tutorial once, given all the old paths', async () => {
     const { code, stdout } = await run(PROGRAM, ...Object.keys(MOVED_CHAPTERS));
-    const tutorial = CHAPTERS.filter((path) => path.includes(join('docs', 'tutorial')));
+    const tutorial = CHAPTERS.filter((path) => {
+      const hadOldPage = !path.endsWith('heartbeats.adoc');
+      return hadOldPage && path.includes(join('docs', 'tutorial'));
+    });
     const { length } = tutorial.flatMap((path) => parseChapter(readText(path), path).exercises);
     assert.deepEqual([code, stdout.match(/^[0-9]+\.\s/gm)?.length], [0, length]);
   });

@@ -69,3 +69,15 @@ test('npm run story prints a violation on stderr only, and still exits with 0', 
     /^✗ invariant \d+ is violated\. .*\n {2}at step 4 \(line 5\): submit A x\n {2}\S/m,
   );
 });
+
+test('formatVerdict accepts the layers and the words of a story recorded by version 1.3', () => {
+  const story = [
+    ...['cluster A B C with leases', 'start A', '----'],
+    '00:00.000 A ·   start         #1   with a new state: nothing promised yet',
+    '          ClientAnswers(Rejoin(MasterLeases(UpdateQueue(BackoffResolution(',
+    '            CatchUp(ReplicatedValue))))))',
+    ...['', 'stop A', '----'],
+    '00:00.000 A ·   stop               in good order',
+  ];
+  assert.deepEqual(formatVerdict(executeStory(story.join('\n'))), []);
+});

@@ -6,6 +6,7 @@
 import { shorten } from '../../../trace/printable.ts';
 import { formatViolationHeadline } from '../../checker/violation.ts';
 import { findConsequence } from './consequence.ts';
+import { normalizeOutput } from './recorded-output.ts';
 import type { StoryResult, StoryStepResult } from './story.ts';
 
 const MAX_COMMAND_COLUMNS = 60;
@@ -13,18 +14,6 @@ const MAX_REASON_COLUMNS = 400;
 const MAX_OUTPUT_COLUMNS = 94;
 /** How many removed lines, and how many added ones, are shown for a step. */
 const MAX_CHANGED_LINES = 3;
-/**
- * A server prints the names of its layers at startup. Some layers had other names in version 1.2.
- * This maps the old names to the current ones, so that stories recorded with that version still
- * match.
- */
-const RENAMED_LAYERS = new Map([
-  ['Pursuit', 'Recovery'],
-  ['Forgetting', 'Compaction'],
-  ['Levels', 'PeerProgress'],
-]);
-/** Matches the list of layers that a server prints at startup: `Outer(Inner(Base))`, indented. */
-const LAYER_LIST = /^ +\w+\([\w()]*(?:\n +[\w()]+)*$/gm;
 
 /** Returns the lines of the verdict, or none if the run is correct and matches the story. */
 export function formatVerdict({ steps }: StoryResult): readonly string[] {
@@ -56,15 +45,6 @@ function describeChanges(steps: readonly StoryStepResult[]): readonly string[] {
       ...formatDiff(step.recorded ?? [], step.printed),
     ]),
   ];
-}
-
-/** Returns output in a form for comparing: each list of layers is one line, with current names. */
-function normalizeOutput(lines: readonly string[]): string {
-  return lines.join('\n').replaceAll(LAYER_LIST, (list) => {
-    // Old and current names differ in length, so the list may be wrapped at different places.
-    const unwrapped = list.replaceAll(/\n +/g, '');
-    return unwrapped.replaceAll(/\w+/g, (name) => RENAMED_LAYERS.get(name) ?? name);
-  });
 }
 
 function formatLocation(step: StoryStepResult, steps: readonly StoryStepResult[]): string {
