@@ -109,7 +109,7 @@ export const EXPECTED_DECISIONS: Readonly<Record<string, RegExp>> = {
   'Rejoin.receiveRejoinAnswer: if (votesFrom === null)': /others that I need/,
   'Rejoin.receiveRejoinAnswer: const votesFrom =': /^← open I shall vote/,
   'Rejoin.#finishIfVoting: if (!this.#isRejoining || !this.isAllowedToVote)': /I have a VOTE again/,
-  'PlausibilityCheck.whyImplausible: if (message.instanceNumber >': /instance too far/,
+  'PlausibilityCheck.whyImplausible: if (message.instanceNumber >': /too far ahead/,
   'PlausibilityCheck.whyImplausible: if (highestNumberIn(message) <= limit)': /number too high/,
   'DivergenceCheck.throwIfOutvoted: if (agreeing.length < quorum)': /FAIL its state differs/,
   'checkCluster: if (saved !== configured)': /FAIL its state belongs to cluster/,

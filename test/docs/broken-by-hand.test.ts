@@ -38,7 +38,6 @@ class StoryRunnerBuilder {
       write: false,
       bundle: true,
       format: 'iife',
-      logLevel: 'error',
       globalName: 'story',
       footer: { js: 'story;' },
       keepNames: true, // layers report their names

@@ -19,22 +19,17 @@ const REQUIRE_SHIM =
   'import * as $module from "node:module"; ' +
   'const require = $module.createRequire(import.meta.url);';
 
-/** Declares the value that replaces `import.meta` in a module's text. */
-function withImportMeta(text: string, path: string): string {
-  const importMeta = { dirname: dirname(path), url: pathToFileURL(path).href };
-  return `const $importMeta = ${JSON.stringify(importMeta)}; ${text}`;
-}
-
-/**
- * Makes `import.meta` in a bundle refer to each module's original source location. Only `server.ts`
- * gets the location of its own bundle, because it checks whether Node was started with it.
- */
+/** Makes `import.meta` in a bundle refer to each module's original source location. */
 const IMPORT_META_PLUGIN: Plugin = {
   name: 'import-meta',
-  setup({ onLoad, initialOptions: { outdir = PROJECT } }) {
+  setup({ onLoad }) {
     onLoad({ filter: /\.ts$/ }, ({ path }) => {
-      const location = path === join(PROJECT, 'server.ts') ? join(outdir, 'server.mjs') : path;
-      return { loader: 'ts', contents: withImportMeta(readFileSync(path, 'utf8'), location) };
+      const importMeta = { dirname: dirname(path), url: pathToFileURL(path).href };
+      const text = readFileSync(path, 'utf8');
+      return {
+        loader: 'ts',
+        contents: `const $importMeta = ${JSON.stringify(importMeta)}; ${text}`,
+      };
     });
   },
 };
@@ -57,8 +52,7 @@ const SINGLE_FILE_OPTIONS: BuildOptions = {
 };
 
 /** Bundles a program from its source text. Imports are resolved from the project directory. */
-export async function transpileText(text: string, outfile: string): Promise<void> {
-  const contents = withImportMeta(text, outfile);
+export async function transpileText(contents: string, outfile: string): Promise<void> {
   const stdin = { contents, resolveDir: PROJECT, loader: 'ts' } as const;
   await build({ ...SINGLE_FILE_OPTIONS, stdin, outfile });
 }

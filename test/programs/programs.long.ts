@@ -241,7 +241,7 @@ suite('Server shutdown', () => {
     const cluster = await prepareCluster(t, { uids: ['A'] });
     const file = join(cluster.directory, 'leaving.mjs');
     const source = `
-      import { PlainReplica } from "./server.ts";
+      import { PlainReplica } from "./src/learn/simulation/replicas.ts";
       import { readPlainOptions } from "./src/shell/plain-options.ts";
       import { PlainServer } from "./src/shell/plain-server.ts";
       const options = await readPlainOptions(process.argv.slice(2));

@@ -5,7 +5,8 @@ import { copyFileSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { buildSync } from 'esbuild';
-import { nodeArgumentsFor, temporaryDirectory } from '../support/processes.ts';
+import { transpileText } from '../lab/transpile.ts';
+import { nodeArgumentsFor, run, temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
 
 const manifest = JSON.parse(readProjectFile('package.json'));
@@ -46,8 +47,7 @@ test('on an unsupported Node version, the server prints the required version and
     platform: 'node',
     packages: 'external',
     write: false,
-    // Node 18 has neither of these.
-    define: { 'import.meta.dirname': 'undefined', 'process.getBuiltinModule': 'undefined' },
+    define: { 'import.meta.dirname': 'undefined' }, // as in Node 18
   });
   const input = outputFiles[0]?.text ?? '';
   const args = ['--input-type=module', '-', '--help'];
@@ -75,4 +75,10 @@ test('pnpm and npm have the same settings for install scripts', () => {
 
 test('.gitattributes enforces LF line endings, also on Windows', () => {
   assert.match(readProjectFile('.gitattributes'), /^\* text=auto eol=lf$/m);
+});
+
+test('a wrapper script that imports server.ts runs the server program', async (t) => {
+  const file = join(temporaryDirectory(t), 'wrapper.mjs');
+  await transpileText('import "./server.ts";', file);
+  assert.match((await run(file, '--help')).stdout, /^Usage: server\.ts /);
 });

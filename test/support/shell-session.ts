@@ -8,7 +8,6 @@ import { spawn } from 'node:child_process';
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { pathToFileURL } from 'node:url';
 import { freePorts } from '../../src/programs/common/free-port.ts';
 import { scriptPath } from '../../src/programs/common/node-arguments.ts';
 import { readBookFile } from './book.ts';
@@ -49,13 +48,8 @@ export class ShellSession {
       symlinkSync(join(PROJECT, name), join(directory, name));
     }
     for (const program of ['server.ts', 'client.ts']) {
-      const [bundle, copy] = [scriptPath(program), join(directory, program)];
-      // `server.ts` starts only if its own URL is that of the file which Node was given.
-      const text = readFileSync(bundle, 'utf8').replace(
-        pathToFileURL(bundle).href,
-        pathToFileURL(copy).href,
-      );
-      writeFileSync(copy, session.#localize(text));
+      const text = readFileSync(scriptPath(program), 'utf8');
+      writeFileSync(join(directory, program), session.#localize(text));
     }
     // Point the npm scripts at the prebuilt JavaScript, which starts faster.
     const scripts = readBookFile('package.json').replaceAll(

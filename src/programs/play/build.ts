@@ -45,7 +45,6 @@ async function bundle(file: string, define: Record<string, string> = {}): Promis
     format: 'iife',
     target: TARGETS,
     legalComments: 'none',
-    logOverride: { 'empty-import-meta': 'silent' }, // `server.ts` needs it only under Node
     define,
   });
   return outputFiles[0]?.text ?? '';

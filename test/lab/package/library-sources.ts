@@ -24,7 +24,7 @@ export function copyLibrarySources(project: string): string {
     START_OF_PROGRAM,
   );
   assert.ok(program !== undefined, `server.ts has no line "${START_OF_PROGRAM}"`);
-  const module = classes.replace(/^import \{ isEntryPoint .*\n/m, '').replaceAll("'./src/", "'./");
+  const module = classes.replace(/^import \{ simulator .*\n/m, '').replaceAll("'./src/", "'./");
   writeFileSync(join(copy, 'src/server.ts'), module);
   const importer = join(copy, 'src/learn/simulation/replicas.ts');
   writeFileSync(importer, readFileSync(importer, 'utf8').replace('../server.ts', 'server.ts'));
