@@ -4,4 +4,4 @@ import { findTestFiles } from './lab/test-files.ts';
 import { transpile } from './lab/transpile.ts';
 
 process.env['PAXOS_BUNDLES'] = await transpile();
-runTests(['--import', 'tsx', '--test-concurrency=2'], findTestFiles('.long.ts'));
+runTests(['--import', 'tsx', '--test-concurrency=3'], findTestFiles('.long.ts'));

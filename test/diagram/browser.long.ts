@@ -18,7 +18,7 @@ import {
 } from '../support/browser.ts';
 import { seeds } from '../support/seeds.ts';
 
-const DIAGRAMS = 8;
+const DIAGRAMS = 4;
 const KEYS = ['j', 'k', 'n', 'p', 'x', 'ArrowDown', 'ArrowUp', 'Home', 'End', 'Escape', 'Tab'];
 const KEYS_IN_A_ROW = 50;
 

@@ -19,6 +19,7 @@ import {
   WIDE_VIEWPORT,
 } from '../support/browser.ts';
 import { eventsOfStory, STORY_NAMES, simulatedEvents } from '../support/diagram-inputs.ts';
+import { sample } from '../support/seeds.ts';
 import { TraceBuilder, UIDS } from '../support/trace-builder.ts';
 
 /** The limit for a large page's load time relative to a tiny page's. Measured: less than 2. */
@@ -110,8 +111,11 @@ suite('A diagram in a browser', { skip }, () => {
 
   test('keeps every label inside its lane, and no labels overlap', async (t) => {
     const page = await openPage(t);
-    const clusters = [1, 2, 3, 4, 5, 6, 7, 8, 9].map((servers) => simulatedEvents(servers, 4));
-    for (const events of [...STORY_NAMES.map(eventsOfStory), ...clusters, withUnusualValues()]) {
+    const stories = sample(STORY_NAMES, 4).map(eventsOfStory);
+    const clusters = sample([1, 2, 3, 4, 5, 6, 7, 8, 9], 2).map((servers) =>
+      simulatedEvents(servers, 4),
+    );
+    for (const events of [...stories, ...clusters, withUnusualValues()]) {
       const diagram = buildDiagram(events);
       await loadHtml(t, page, renderDiagramPage(diagram));
       await assertTextLayout(page, diagram);

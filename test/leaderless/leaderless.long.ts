@@ -7,8 +7,9 @@ import { LEADERLESS_BUG_MIXINS } from '../../src/learn/simulation/broken/leaderl
 import { exploreLeaderless } from '../../src/learn/simulation/explorer/leaderless.ts';
 import { leaderlessScenarios } from '../../src/programs/explore/leaderless.ts';
 import { Cluster, forgedPreAccept } from '../support/leaderless-cluster.ts';
+import { sample } from '../support/seeds.ts';
 
-for (const [name, scenario] of leaderlessScenarios(1)) {
+for (const [name, scenario] of sample(leaderlessScenarios(1), 5)) {
   test(`exhaustive EPaxos exploration finds no violation: ${name}`, () => {
     const { isComplete, violation } = exploreLeaderless(scenario);
     assert.deepEqual([isComplete, violation], [true, null]);

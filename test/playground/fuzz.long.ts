@@ -12,6 +12,7 @@ import {
   openPlayground,
   pasteAndPlayStory,
 } from '../support/playground-page.ts';
+import { sample } from '../support/seeds.ts';
 
 const CLICKS = 150;
 /** Controls that are not clicked, because they restart the run, cover the page or autoplay. */
@@ -63,7 +64,7 @@ suite('Random clicks in the playground cause no error, and can be replayed', { s
     ['5', 'leases'],
     ['9', 'plain'],
   ] as const) {
-    for (let seed = 1; seed <= 2; seed += 1) {
+    for (const seed of sample([1, 2], 2)) {
       test(`with ${servers} servers in mode "${kind}" (seed ${seed})`, (t) =>
         fuzzAndReplay(t, servers, kind, seed));
     }

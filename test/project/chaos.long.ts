@@ -1,4 +1,4 @@
-/** Runs `npm run chaos` for 30 s per configuration, and tests its failure modes. */
+/** Runs `npm run chaos` for 15 s per configuration, and tests its failure modes. */
 import assert from 'node:assert/strict';
 import { appendFileSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,9 +15,9 @@ import {
 import { LONG_TEST_TIMEOUT_MS, run, startProgram } from '../support/processes.ts';
 import { FIRST_SEED } from '../support/seeds.ts';
 
-const SECONDS = '30';
+const SECONDS = '15';
 
-suite('A chaos run of 30 seconds', () => {
+suite('A chaos run of 15 seconds', () => {
   for (const flags of [
     [],
     ['--master'],

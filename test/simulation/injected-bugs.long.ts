@@ -7,10 +7,12 @@ import { MAX_SEEDS_PER_BUG } from '../../src/learn/simulation/broken/layers.ts';
 import { generateScheduleFor } from '../../src/learn/simulation/generate-schedule.ts';
 import { minimise } from '../../src/learn/simulation/minimise.ts';
 import { run } from '../../src/learn/simulation/run.ts';
+import { sample } from '../support/seeds.ts';
 
 const SECONDS = 60;
 /** Enough runs to try omitting each action once. Shrinking a schedule fully takes minutes. */
 const MAX_SHRINK_RUNS = 500;
+const BUGS_TO_SHRINK = sample(ALL_BUGS, 5);
 
 for (const bug of ALL_BUGS.filter((rule) => !COMPACTION_BUGS.includes(rule))) {
   const { name, breaks, invariants, servers, faults, leaderless, firstSeed = 1 } = bug;
@@ -24,7 +26,7 @@ for (const bug of ALL_BUGS.filter((rule) => !COMPACTION_BUGS.includes(rule))) {
       // Shrinking these takes too long: hardly any of the many clients can be omitted.
       if (leaderless === true || faults?.includes('crowds')) return;
       // Runs with heartbeats are long, and their traps cannot be omitted.
-      if (bug.heartbeats === true) return;
+      if (bug.heartbeats === true || !BUGS_TO_SHRINK.includes(bug)) return;
       const minimised = minimise(schedule, bug, violation.invariant, () => {}, MAX_SHRINK_RUNS);
       assert.ok(minimised.actions.length < schedule.actions.length);
       assert.equal(run(minimised, bug).violation?.invariant, violation.invariant);

@@ -8,7 +8,7 @@ import { run } from '../../src/learn/simulation/run.ts';
 import { seeds } from '../support/seeds.ts';
 
 const SECONDS = 60;
-const SEEDS_PER_KIND = 20;
+const SEEDS_PER_KIND = 10;
 const KINDS = [{}, { store: true }, { members: true }, { members: true, store: true }];
 const VARIANTS = [
   ...KINDS.flatMap((kind) => [false, true].map((leases) => ({ leases, ...kind }))),

@@ -19,6 +19,7 @@ import {
   MembershipCoverage,
 } from '../lab/members-situations.ts';
 import { assertReached, collectSituations } from '../support/run-seeds.ts';
+import { sample } from '../support/seeds.ts';
 
 /** Situations that are too rare to require, with or without leases. */
 const RARE: readonly Situation[] = [
@@ -58,7 +59,7 @@ const RARE_IN_STORES: StoreSituation = 'a snapshot download restarted';
 const reachedByStores = new Set<string>();
 
 for (const leases of [false, true]) {
-  for (const servers of [3, 5]) {
+  for (const servers of sample([3, 5], 2)) {
     test(`simulations reach every coverage point: ${servers} servers, leases: ${leases}`, () => {
       const reached = collectSituations(
         { leases },
@@ -71,7 +72,9 @@ for (const leases of [false, true]) {
       const required = [...SITUATIONS, ...(leases ? LEASE_SITUATIONS : [])];
       assertReached(required, new Set([...reached, ...rare]));
     });
+  }
 
+  for (const servers of [3, 5]) {
     test(`--store runs reach all coverage points: ${servers} servers, leases: ${leases}`, () => {
       const reached = new Set<string>([RARE_IN_STORES]);
       for (const seeds of [{ seeds: 40 }, { seeds: 15, faults: CROWDED }]) {

@@ -1,4 +1,7 @@
-/** The seeds of the long tests: fixed, so that a commit always gets the same verdict, or new. */
+/**
+ * The extent of the long tests. The gate has fixed seeds, so that a commit always gets the same
+ * verdict, and a time limit. With `NEW_SEEDS=1` the tests draw new seeds, and run every case.
+ */
 
 const hasNewSeeds = process.env['NEW_SEEDS'] === '1';
 
@@ -16,4 +19,9 @@ export const FIRST_SEED = hasNewSeeds
 export function seeds(count: number): number[] {
   const length = hasNewSeeds ? count * NEW_SEEDS_FACTOR : count;
   return Array.from({ length }, (_, index) => FIRST_SEED + index);
+}
+
+/** Returns every `step`-th of many similar cases, or all of them with `NEW_SEEDS=1`. */
+export function sample<T>(cases: Iterable<T>, step: number): T[] {
+  return [...cases].filter((_, index) => hasNewSeeds || index % step === 0);
 }
