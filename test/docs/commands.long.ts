@@ -165,7 +165,7 @@ interface Step {
 
 /** Returns the commands of a page that this test types. */
 function stepsOf(page: string): readonly Step[] {
-  // `broken-by-hand.test.ts` covers the "Break it" listings.
+  // `broken-by-hand.long.ts` covers the "Break it" listings.
   const listings = LISTINGS.filter(
     (listing) => listing.chapter === page && !BREAK_IT_LISTINGS.includes(listing),
   );

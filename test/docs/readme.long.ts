@@ -58,7 +58,7 @@ test('every line of server output shown in the book matches a line that servers 
       for (const line of run) knownLines.add(normalizeLine(line));
     }
   }
-  // Output after a deliberate source change is checked by `broken-by-hand.test.ts` instead.
+  // Output after a deliberate source change is checked by `broken-by-hand.long.ts` instead.
   const unchanged = LISTINGS.filter((listing) => !BREAK_IT_LISTINGS.includes(listing));
   const shown = unchanged.flatMap(({ text }) => text.split('\n'));
   const unknown = shown.filter((line) => {
