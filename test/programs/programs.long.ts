@@ -219,20 +219,19 @@ suite('A server exits with an error if', () => {
   });
 
   test('the state file cannot grow (and the server sends no unsaved proposal)', async (t) => {
-    const cluster = await prepareCluster(t);
-    await cluster.server('A').start(); // this writes its storage id, but no state
+    const cluster = await startCluster(t, { uids: ['A', 'B'] });
+    await cluster.propose('A', 'first'); // from now on, A starts without writing a file
+    await cluster.waitFor('agreement', () => cluster.agreesOn('first'));
     await cluster.server('A').interrupt();
-    await Promise.all([cluster.server('B').start(), cluster.server('C').start()]);
+    const states = cluster.states();
     const flags = ['--cluster', cluster.clusterFile, '--state-dir', cluster.stateDirectory];
     const program = startOnFullDisk(['A', ...flags]);
-    await cluster.server('B').waitForEvent('A has started', (event) => {
-      return event.event === 'receive' && event.from === 'A';
-    });
+    await program.waitForOutput(/from disk/);
     await cluster.propose('A', 'hello');
     const exit = await program.end();
     assertFails(exit, 1, /state file .*A\.json cannot be written: file too large \(EFBIG\)/);
     assert.doesNotMatch(exit.stdout, /prepare/);
-    assert.deepEqual(cluster.states(), [null, null, null]);
+    assert.deepEqual(cluster.states(), states);
   });
 });
 
