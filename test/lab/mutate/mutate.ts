@@ -24,7 +24,7 @@ const SURVIVORS_FILE = 'test/lab/mutate/survivors.txt';
 /** Named mutants for plausible mistakes that no mutation operator generates. */
 const HAND_WRITTEN_FILE = 'test/lab/mutate/hand-written.txt';
 /** The folders with the protocol for a single value. */
-const FOLDERS = ['src', 'src/client', 'src/time', 'src/trouble', 'src/wire'];
+const FOLDERS = ['src', 'src/checks', 'src/client', 'src/time', 'src/trouble', 'src/wire'];
 const MAX_CONCURRENCY = 64;
 const EXIT_CODES = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 

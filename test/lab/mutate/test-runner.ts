@@ -5,6 +5,7 @@
  */
 import { writeSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { mock } from 'node:test';
 
 export interface Job {
   /** A script that registers its tests. Its `require` finds this runner in place of `node:test`. */
@@ -24,7 +25,8 @@ type TestFunction = (context: object) => unknown;
 
 const requireBuiltIn = createRequire(import.meta.url);
 const STDOUT = 1;
-const CONTEXT = { diagnostic: () => {} };
+const cleanUps: (() => unknown)[] = [];
+const CONTEXT = { diagnostic: () => {}, mock, after: cleanUps.push.bind(cleanUps) };
 
 async function runJob({ script, order }: Job): Promise<JobResult> {
   const tests: { readonly name: string; readonly run: TestFunction }[] = [];
@@ -52,6 +54,9 @@ async function runJob({ script, order }: Job): Promise<JobResult> {
       await run(CONTEXT);
     } catch {
       return { failure: name, durationsMs };
+    } finally {
+      for (const cleanUp of cleanUps.splice(0)) await cleanUp();
+      mock.reset();
     }
     // CPU time, unlike elapsed time, does not depend on how busy the machine is.
     const { user, system } = process.cpuUsage(cpuBefore);
