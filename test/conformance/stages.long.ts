@@ -120,7 +120,7 @@ test("the starter server with the book's stage 1 code passes it but fails stage 
   const output = results.flatMap((result) => formatResult(result, NO_COLOURS, PROJECT)).join('\n');
   // The answer to the lower prepare or to the lower accept may arrive first.
   const normalize = (text: string) =>
-    text.replaceAll(/^ +(?:C .A |\| ).*\n/gm, '').replaceAll('\\', '/');
+    text.replaceAll(/^ +(?:C .[AB] +\w+ +9\.A |C .A |\| ).*\n/gm, '').replaceAll('\\', '/');
   assert.equal(normalize(output), normalize(listing('Stage 2 fails')));
 });
 
