@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
+import { START_OF_PROGRAM } from './package/library-sources.ts';
 
 const PROJECT = join(import.meta.dirname, '..', '..');
 /** Modules that programs load into other processes or threads. */
@@ -30,6 +31,21 @@ const IMPORT_META_PLUGIN: Plugin = {
         loader: 'ts',
         contents: `const $importMeta = ${JSON.stringify(importMeta)}; ${text}`,
       };
+    });
+  },
+};
+
+/**
+ * Keeps only the classes of `server.ts`. Code splitting may reorder modules, and so run that file
+ * before the simulator has told it not to start a server.
+ */
+const SERVER_CLASSES_PLUGIN: Plugin = {
+  name: 'server-classes',
+  setup({ onLoad }) {
+    onLoad({ filter: /server\.ts$/ }, ({ path }) => {
+      if (path !== join(PROJECT, 'server.ts')) return null;
+      const [contents = ''] = readFileSync(path, 'utf8').split(START_OF_PROGRAM);
+      return { loader: 'ts', contents };
     });
   },
 };
@@ -80,6 +96,7 @@ export async function transpile(tests: readonly string[] = []): Promise<string> 
     ...outputOptions,
     entryPoints: [...tests],
     packages: 'external',
+    plugins: [SERVER_CLASSES_PLUGIN, IMPORT_META_PLUGIN],
     splitting: true,
     sourcemap: 'linked',
     sourcesContent: false,
