@@ -48,6 +48,11 @@ export type ProtocolCheckResult = (IntermediateResult | FinalResult | ErrorResul
   readonly output?: readonly string[];
 };
 
+/** @deprecated Use `result.wrong`. */
+export function violationOf(result: CheckResult): string | null {
+  return result.wrong;
+}
+
 // The slots of the shared `Int32Array` in which the worker shows the watchdog what it is doing.
 
 /** Holds the index in `PROTOCOL_FUNCTIONS` of the running function, or `IDLE` or `LOADING`. */
