@@ -1,0 +1,135 @@
+/**
+ * The public types of `startNode` and `simulateMachine`. This file imports nothing, so that its
+ * declarations stand alone.
+ */
+
+/** A value that cannot be changed, at any depth. */
+export type Frozen<T> = T extends object ? { readonly [Key in keyof T]: Frozen<T[Key]> } : T;
+
+/** A state machine to replicate. Its states, commands and results must be JSON data. */
+export interface Machine<State, Command, Result> {
+  /** Tells machines apart. Neither `name` nor `initial` can change once a cluster has started. */
+  readonly name?: string | undefined;
+  /** Raise this number when you change what `apply` does. The default is 1. */
+  readonly version?: number | undefined;
+  readonly initial: State;
+  /**
+   * Returns the next state, and the result for the caller of `propose`. Every node calls it for
+   * every command, and again after a restart. So it must depend only on its arguments, and have no
+   * side effects. The arguments are frozen. If it throws, the state stays as it was.
+   *
+   * `version` is the machine's version when the command was proposed. A command of an earlier
+   * version must keep doing what it did then.
+   */
+  readonly apply: (
+    state: Frozen<NoInfer<State>>,
+    command: Command,
+    version: number,
+  ) => { readonly state: Frozen<NoInfer<State>>; readonly result: Result };
+}
+
+/** The options of `startNode`. */
+export interface NodeOptions<State, Command, Result> {
+  /** This node's name in `cluster`: a capital letter, optionally followed by a number. */
+  readonly uid: string;
+  /** The UDP address of every node, like `{ A: '127.0.0.1:4001', … }`. The same on all nodes. */
+  readonly cluster: Readonly<Record<string, string>>;
+  /** The directory for the node's files. It is created if necessary, and nodes may share it. */
+  readonly stateDirectory: string;
+  readonly machine: Machine<State, Command, Result>;
+  /** A secret of at least 16 bytes that all nodes share. Required except on loopback addresses. */
+  readonly key?: string | Uint8Array | undefined;
+  /** The address to bind, like `0.0.0.0:4001`, if it differs from the one in `cluster`. */
+  readonly listen?: string | undefined;
+  /** For one start after this node has lost its files: it catches up, and votes once it is safe. */
+  readonly rejoin?: boolean | undefined;
+  /** How long the master may be silent before it is replaced: 300 to 10,000. The default is 800. */
+  readonly leaseMs?: number | undefined;
+  /** Called once for each problem that needs a person. The default is `process.emitWarning`. */
+  readonly onWarning?: ((warning: NodeError) => void) | undefined;
+}
+
+/** The options of `read`. */
+export interface CallOptions {
+  /** How long to wait for a quorum of the nodes. The default is 10,000. */
+  readonly timeoutMs?: number | undefined;
+  /** An `AbortSignal` that ends the waiting. It cannot take back a command that was sent. */
+  readonly signal?:
+    | {
+        readonly aborted: boolean;
+        readonly reason?: unknown;
+        addEventListener(type: 'abort', listener: () => void): void;
+        removeEventListener(type: 'abort', listener: () => void): void;
+      }
+    | undefined;
+}
+
+/** The options of `propose`. */
+export interface ProposeOptions extends CallOptions {
+  /**
+   * The `requestId` of an `OUTCOME_UNKNOWN` error. Pass it with the same command, at any node: the
+   * command then takes effect once, however many of the attempts get through.
+   */
+  readonly requestId?: string | undefined;
+}
+
+/** A running node. Any node accepts any call, and calls may overlap. */
+export interface ReplicatedNode<State, Command, Result> {
+  /** Gets the command chosen and applied, once. Resolves with its result. */
+  propose(command: Command, options?: ProposeOptions): Promise<Frozen<Result>>;
+  /** Resolves with a state that includes every command that any node answered before this call. */
+  read(options?: CallOptions): Promise<Frozen<State>>;
+  /** Gives open calls two seconds to finish, and then frees the port, the files and the timers. */
+  close(): Promise<void>;
+  /** Resolves when the node has stopped: with null after `close`, or else with the reason. */
+  readonly stopped: Promise<NodeError | null>;
+}
+
+/** What went wrong, and with that, whether a command has taken effect. */
+export type NodeErrorCode =
+  /** An option is invalid. Nothing has changed. */
+  | 'INVALID_OPTIONS'
+  /** The command is not JSON data, or is too large. It was not sent. */
+  | 'INVALID_COMMAND'
+  /** `apply` threw, mutated its arguments, or returned something invalid. The state is as before. */
+  | 'APPLY_FAILED'
+  /** A read got no answer, or a command was never sent. It is safe to call again. */
+  | 'UNAVAILABLE'
+  /** The command may have taken effect, or may still do so. Retry with `requestId`. */
+  | 'OUTCOME_UNKNOWN'
+  /** The command has taken effect, but its result was too long to keep. */
+  | 'RESULT_LOST'
+  /** The node cannot use its address, or has trouble reaching its peers. */
+  | 'NETWORK'
+  /** The node cannot read or write its files. */
+  | 'STORAGE'
+  /** Peers remember votes that are not in this node's files. */
+  | 'STATE_LOST'
+  /** A peer or the node's files belong to another cluster, machine or version. */
+  | 'OTHER_MACHINE'
+  /** The saved commands no longer lead to the saved state. */
+  | 'APPLY_CHANGED'
+  /** Nodes have applied the same commands, and hold different states. */
+  | 'DIVERGED';
+
+/** The type of every error and warning of a node. */
+export class NodeError extends Error {
+  override readonly name = 'NodeError';
+  readonly code: NodeErrorCode;
+  /** With `OUTCOME_UNKNOWN`: the id with which to retry the command. */
+  declare readonly requestId?: string;
+  /** With `APPLY_CHANGED`, and if `DIVERGED` stops a node: the state that this node computed. */
+  declare readonly state?: unknown;
+
+  constructor(
+    code: NodeErrorCode,
+    message: string,
+    details: { cause?: unknown; requestId?: string; state?: unknown } = {},
+  ) {
+    super(message, details.cause === undefined ? {} : { cause: details.cause });
+    this.code = code;
+    if (details.requestId !== undefined) this.requestId = details.requestId;
+    // Not enumerable, so that printing the error does not print the whole state.
+    if ('state' in details) Object.defineProperty(this, 'state', { value: details.state });
+  }
+}
