@@ -91,7 +91,7 @@ export type NodeErrorCode =
   | 'INVALID_OPTIONS'
   /** The command is not JSON data, or is too large. It was not sent. */
   | 'INVALID_COMMAND'
-  /** `apply` threw, mutated its arguments, or returned something invalid. The state is as before. */
+  /** `apply` threw, mutated its arguments, or returned invalid data. The state is unchanged. */
   | 'APPLY_FAILED'
   /** A read got no answer, or a command was never sent. It is safe to call again. */
   | 'UNAVAILABLE'

@@ -1,0 +1,88 @@
+/**
+ * `DigestComparison`: finds out whether a user's `apply` is deterministic.
+ *
+ * `CatchUp` compares the digests of two servers that are in the same instance, and busy servers
+ * rarely are. So a node remembers its digest in recent instances. While its chain grows, it sends
+ * its digest to its peers twice a second, and each peer compares that with its own digest in the
+ * same instance. A node stops if so many peers differ that no quorum can agree with it.
+ */
+import type { Link } from '../../chain.ts';
+import type { Uid } from '../../composable-paxos.ts';
+import type { Timer } from '../../environment.ts';
+import type { PeerMessage, SyncRequest } from '../../messages.ts';
+import type { Constructor } from '../../replicated-value.ts';
+import { RecentMap } from '../../trace/recent.ts';
+import { NodeError } from './api.ts';
+import type { UserMachine } from './user-machine.ts';
+
+const SEND_INTERVAL_MS = 500;
+/** The number of remembered digests: enough for several seconds at full speed. */
+const REMEMBERED_INSTANCES = 10_000;
+
+/** Compares digests with peers. The `sync_request` message carries them. */
+export function DigestComparison<TBase extends Constructor<UserMachine>>(Base: TBase) {
+  return class DigestComparison extends Base {
+    readonly #ownDigests = new RecentMap<number, string>(REMEMBERED_INSTANCES);
+    /** For each peer, its oldest digest from an instance that this node has not reached. */
+    readonly #laterDigests = new Map<Uid, SyncRequest>();
+    readonly #differingPeers = new Set<Uid>();
+    #sendTimer: Timer | null = null;
+
+    override start(): void {
+      super.start();
+      this.#ownDigests.set(this.instanceNumber, this.digest);
+    }
+
+    override stop(): void {
+      this.#sendTimer?.cancel();
+      super.stop();
+    }
+
+    override receive(from: Uid, message: PeerMessage): void {
+      if (message.type === 'sync_request') {
+        if (message.instanceNumber <= this.instanceNumber) this.#compare(from, message);
+        else if (!this.#laterDigests.has(from)) this.#laterDigests.set(from, message);
+      }
+      super.receive(from, message);
+    }
+
+    protected override advanced(link: Link | null): void {
+      super.advanced(link);
+      this.#ownDigests.set(this.instanceNumber, this.digest);
+      for (const [peer, message] of this.#laterDigests) {
+        if (message.instanceNumber > this.instanceNumber) continue;
+        this.#laterDigests.delete(peer);
+        this.#compare(peer, message);
+      }
+      this.#sendTimer ??= this.environment.clock.after(SEND_INTERVAL_MS, () => {
+        this.#sendTimer = null;
+        this.#sendDigest();
+      });
+    }
+
+    #sendDigest(): void {
+      const { instanceNumber, digest } = this;
+      this.sendToPeers({ type: 'sync_request', instanceNumber, digest });
+    }
+
+    #compare(peer: Uid, { instanceNumber, digest }: SyncRequest): void {
+      const ownDigest = this.#ownDigests.get(instanceNumber);
+      if (ownDigest === undefined) return;
+      if (ownDigest === digest) return void this.#differingPeers.delete(peer);
+      if (this.#differingPeers.has(peer)) return;
+      this.#differingPeers.add(peer);
+      this.#sendDigest(); // the peer must find out too, even if this node stops
+      const peers = [...this.#differingPeers].sort().join(' and ');
+      const message = `the state of node ${this.uid} differs from that of ${peers}: ${CAUSES}`;
+      if (this.uids.length - this.#differingPeers.size < this.quorum) {
+        throw new NodeError('DIVERGED', message, { state: this.machineState });
+      }
+      this.warn(new NodeError('DIVERGED', message));
+    }
+
+    /** Called when a peer differs, but a quorum may still agree with this node. */
+    protected warn(_warning: NodeError): void {}
+  };
+}
+
+const CAUSES = 'machine.apply is not deterministic, or is not the same on all nodes';

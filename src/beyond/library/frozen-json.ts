@@ -1,0 +1,94 @@
+/**
+ * Frozen JSON data with a hash. A node that restores a state from a snapshot must get exactly what
+ * the other nodes hold in memory, so only data that survives `JSON.stringify` is accepted.
+ *
+ * Frozen objects are remembered. A new state usually shares most of its objects with the previous
+ * one, and only the new objects are checked, copied and hashed.
+ */
+import { FNV_OFFSET, mixNumber, mixText } from '../../digest.ts';
+
+/** Deeper data could overflow the stack on one node and not on another. This also ends cycles. */
+const MAX_DEPTH = 100;
+
+export interface FrozenJson {
+  readonly value: unknown;
+  /** A 32-bit hash. It depends on the order of keys, because `apply` can see that order. */
+  readonly hash: number;
+  /** The length of the JSON text, without escapes. */
+  readonly length: number;
+  /** The number of nested objects and arrays. */
+  readonly depth: number;
+}
+
+/** The name of a value, and the keys that lead to a part of it. */
+type Path = (string | number)[];
+
+const frozenObjects = new WeakMap<object, FrozenJson>();
+
+/**
+ * Returns a frozen copy. Like JSON, it omits properties that are `undefined`, and turns -0 into 0.
+ * Throws a `TypeError`, whose message starts with `name`, for anything else that JSON would change.
+ */
+export function freezeJson(value: unknown, name: string): FrozenJson {
+  return freeze(value, [name]);
+}
+
+/** Formats a hash as a digest: eight hexadecimal digits. */
+export function formatHash(hash: number): string {
+  return hash.toString(16).padStart(8, '0');
+}
+
+function freeze(value: unknown, path: Path): FrozenJson {
+  if (typeof value === 'string') return primitive(value, `"${value}"`);
+  if (value === null || typeof value === 'boolean' || Number.isFinite(value)) {
+    return primitive(value === 0 ? 0 : value, `${value}`);
+  }
+  if (typeof value !== 'object') {
+    const isPrintable = typeof value === 'number' || value === undefined;
+    throw notJson(path, isPrintable ? `${value}` : `a ${typeof value}`);
+  }
+  const frozen = frozenObjects.get(value) ?? (path.length > MAX_DEPTH ? null : copy(value, path));
+  if (frozen !== null && path.length - 1 + frozen.depth <= MAX_DEPTH) return frozen;
+  throw new TypeError(`${path[0]} has a cycle, or more than ${MAX_DEPTH} levels`);
+}
+
+function primitive(value: unknown, text: string): FrozenJson {
+  return { value, hash: mixText(FNV_OFFSET, text), length: text.length, depth: 0 };
+}
+
+function copy(source: object, path: Path): FrozenJson {
+  const isArray = Array.isArray(source);
+  if (!isArray && !isPlainObject(source)) {
+    throw notJson(path, `an instance of ${source.constructor?.name}`);
+  }
+  const entries: [string | number, unknown][] = [];
+  let hash = mixText(FNV_OFFSET, isArray ? '[]' : '{}');
+  let length = 1;
+  let depth = 0;
+  for (const key of isArray ? source.keys() : Object.keys(source)) {
+    const child: unknown = Reflect.get(source, key);
+    if (child === undefined && !isArray) continue;
+    path.push(key);
+    const frozen = freeze(child, path);
+    path.pop();
+    entries.push([key, frozen.value]);
+    const label = isArray ? '' : `"${key}":`;
+    hash = mixNumber(mixText(hash, label), frozen.hash);
+    length += label.length + frozen.length + 1;
+    depth = Math.max(depth, frozen.depth);
+  }
+  const value = isArray ? entries.map(([, child]) => child) : Object.fromEntries(entries);
+  const frozen = { value: Object.freeze(value), hash, length, depth: depth + 1 };
+  frozenObjects.set(value, frozen);
+  return frozen;
+}
+
+/** Does not compare with `Object.prototype`, because some test runners have several of those. */
+function isPlainObject(value: object): boolean {
+  const prototype = Object.getPrototypeOf(value);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
+}
+
+function notJson(path: Path, what: string): TypeError {
+  return new TypeError(`${path.join('.')} is ${what}, which JSON cannot hold`);
+}

@@ -1,0 +1,67 @@
+/** Validates a user's `Machine`, and turns its commands into values of the chain and back. */
+import { isRecord } from '../../checks/shapes.ts';
+import { isPositiveInteger, isValue, MAX_VALUE_BYTES } from '../../fields.ts';
+import { NodeError } from './api.ts';
+import { type FrozenJson, formatHash, freezeJson } from './frozen-json.ts';
+
+const MACHINE_FIELDS = ['name', 'version', 'initial', 'apply'];
+
+/** The value with which a node reads. It goes through the chain, and changes nothing. */
+export const READ = 'read';
+
+/** A machine that has been validated. */
+export interface MachineDefinition {
+  /** A digest of the name and the initial state. */
+  readonly id: string;
+  readonly version: number;
+  readonly initial: FrozenJson;
+  readonly apply: (state: unknown, command: unknown, version: number) => unknown;
+}
+
+/** Validates a machine, and freezes its initial state. Throws `INVALID_OPTIONS`. */
+export function defineMachine(machine: unknown): MachineDefinition {
+  const invalid = (why: string) => new NodeError('INVALID_OPTIONS', why);
+  if (!isRecord(machine) || typeof machine['apply'] !== 'function') {
+    throw invalid('machine must be like { initial: 0, apply: (state, command) => … }');
+  }
+  const unknownField = Object.keys(machine).find((field) => !MACHINE_FIELDS.includes(field));
+  if (unknownField !== undefined) {
+    throw invalid(`machine.${unknownField} is unknown: expected ${MACHINE_FIELDS.join(', ')}`);
+  }
+  const { name = '', version = 1 } = machine;
+  if (typeof name !== 'string') throw invalid('machine.name must be a string');
+  if (!isPositiveInteger(version)) throw invalid('machine.version must be an integer from 1 up');
+  try {
+    const initial = freezeJson(machine['initial'], 'machine.initial');
+    const id = formatHash(freezeJson([name, initial.value], 'machine.initial').hash);
+    return { id, version, initial, apply: machine['apply'].bind(machine) };
+  } catch (error) {
+    throw invalid(messageOf(error));
+  }
+}
+
+/**
+ * Encodes a command as the machine's version, a space and JSON: `1 {"seat":"12A"}`. The format is
+ * stored, and cannot change. Throws `INVALID_COMMAND`.
+ */
+export function encodeCommand(command: unknown, version: number): string {
+  try {
+    const line = `${version} ${JSON.stringify(freezeJson(command, 'command').value)}`;
+    if (isValue(line)) return line;
+    throw new RangeError(`the command is too large: the limit is ${MAX_VALUE_BYTES} bytes`);
+  } catch (error) {
+    throw new NodeError('INVALID_COMMAND', messageOf(error));
+  }
+}
+
+/** Splits an encoded command. Returns null for any other value, such as `READ`. */
+export function splitCommand(line: string): { version: number; json: string } | null {
+  const prefix = /^[1-9][0-9]* /.exec(line)?.[0];
+  return prefix === undefined ? null : { version: Number(prefix), json: line.slice(prefix.length) };
+}
+
+/** Describes anything that a user's code may have thrown. */
+export function messageOf(error: unknown): string {
+  if (isRecord(error) && typeof error['message'] === 'string') return error['message'];
+  return typeof error === 'object' ? 'it threw an object that is not an Error' : String(error);
+}
