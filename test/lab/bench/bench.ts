@@ -88,7 +88,7 @@ function readSettings(args: readonly string[]): Settings {
     .description('Measures latency and speed, in proportion to what this machine can do.')
     .option('--rounds <N>', 'number of interleaved rounds', '5')
     .option('--updates <N>', 'updates in each measurement (default: 200)')
-    .option('--seconds <N>', 'with --store: length of each measurement, without --updates', '2')
+    .option('--seconds <N>', 'with --store: length of each measurement, without --updates', '1')
     .option('--state-dir <DIR>', 'a directory on the disk to measure', DEFAULT_STATE_DIR)
     .option('--no-memory', `leave out the state on a memory file system, ${MEMORY_DIRECTORY}`)
     .option('--saves', 'measure only what a save costs, as a file and in a journal')
@@ -198,12 +198,13 @@ async function benchAllStores(settings: Settings, storeSettings: StoreSettings):
   const reports: StoreReport[] = [];
   if (storeSettings.etcd !== null) console.log(etcdVersion(storeSettings.etcd));
   const media = [['disk', settings.stateDirectory] as const, ['memory', MEMORY_DIRECTORY] as const];
+  const progress = (step: string) => console.log(`${process.uptime().toFixed(0)} s: ${step}`);
   for (const [medium, directory] of settings.hasMemory ? media : media.slice(0, 1)) {
-    const result = await benchStores(medium, directory, storeSettings);
-    console.log(`${formatStoreTable(result).join('\n')}\n`);
-    reports.push(result);
+    reports.push(await benchStores(medium, directory, storeSettings, progress));
   }
+  progress(`building a log of ${storeSettings.links} links`);
   for (const line of benchLongLog(storeSettings.links)) console.log(line);
+  for (const report of reports) console.log(`\n${formatStoreTable(report).join('\n')}\n`);
   writeResults(settings.outputFile, settings, reports);
 }
 

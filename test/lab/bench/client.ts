@@ -11,7 +11,7 @@ import { Failure } from '../../../src/shell/runtime/failure.ts';
 
 const RETRANSMIT_MS = 200;
 /** Clients give up only after this long without any reply, which allows for slow machines. */
-const MAX_SILENCE_MS = 60_000;
+export const MAX_SILENCE_MS = 60_000;
 const POLL_MS = 1_000;
 
 /** How long each request took, in milliseconds, and how long all took together. */

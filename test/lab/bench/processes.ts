@@ -4,14 +4,13 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Uid } from '../../../src/composable-paxos.ts';
-import type { Reply } from '../../../src/messages.ts';
 import { freePort, freePorts, LOOPBACK } from '../../../src/programs/common/free-port.ts';
 import { Failure } from '../../../src/shell/runtime/failure.ts';
 import { BenchClients } from './client.ts';
-import { startEtcd } from './etcd.ts';
+import { planEtcdCluster } from './etcd.ts';
 import { HttpClients } from './http-clients.ts';
+import { type Member, pollServers } from './members.ts';
 import type { Restart } from './store-report.ts';
 
 export type Kind = 'floor' | 'master' | 'plain' | 'append' | 'store' | 'leaderless';
@@ -33,8 +32,6 @@ const PROJECT = join(import.meta.dirname, '..', '..', '..');
 const UIDS: readonly Uid[] = ['A', 'B', 'C'];
 const EXIT_CODES = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 const SIGNALS = Object.keys(EXIT_CODES) as (keyof typeof EXIT_CODES)[];
-const ELECTION_TIMEOUT_MS = 120_000;
-const POLL_MS = 100;
 
 /** Whether processes can be pinned to CPU cores on this system. */
 export const CAN_PIN_TO_CORE =
@@ -57,10 +54,10 @@ export class BenchProcesses {
   readonly #clients = new Map<BenchClients, ChildProcess>();
   /** Cleanup functions for other resources. */
   readonly #cleanups: (() => void)[] = [];
-  /** For the clients of a store, the port at which it answers over HTTP. */
-  readonly #httpPorts = new Map<BenchClients, number>();
-  /** A store server that is not the master, for the restart measurement. */
-  #follower: BenchServer | null = null;
+  /** The servers of each cluster, with the leader first, by the leader's clients. */
+  readonly #clusters = new Map<BenchClients, readonly BenchServer[]>();
+  /** The servers of the store that was started last, with the master first. */
+  #store: readonly BenchServer[] = [];
 
   readonly #onSignal = (signal: keyof typeof EXIT_CODES) => {
     this.end().finally(() => process.exit(EXIT_CODES[signal]));
@@ -78,12 +75,12 @@ export class BenchProcesses {
   /** Starts three servers with these extra flags, and returns the leader's clients. */
   async startCluster(kind: Kind, extraFlags: readonly string[] = []): Promise<BenchClients> {
     const servers = await this.startServers(kind, extraFlags);
-    const clients = servers.map((server) => server.clients);
-    const leader = await findLeader(clients, kind === 'store' ? 'set first 1' : 'first');
-    if (kind !== 'store') return leader;
-    this.#httpPorts.set(leader, servers[clients.indexOf(leader)]?.httpPort ?? 0);
-    this.#follower = servers.find((server) => server.clients !== leader) ?? null;
-    return leader;
+    const value = kind === 'store' ? 'set first 1' : 'first';
+    const leader = await pollServers(servers, ({ clients }) => getsChosen(clients, value));
+    const cluster = [leader, ...servers.filter((server) => server !== leader)];
+    this.#clusters.set(leader.clients, cluster);
+    if (kind === 'store') this.#store = cluster;
+    return leader.clients;
   }
 
   /** Starts three servers with these extra flags, and connects clients to each. */
@@ -91,10 +88,9 @@ export class BenchProcesses {
     kind: Kind,
     extraFlags: readonly string[] = [],
   ): Promise<readonly BenchServer[]> {
-    const directory = join(this.#directory, kind);
+    const directory = mkdtempSync(join(this.#directory, `${kind}-`));
     const clusterFile = join(directory, 'cluster.json');
     const stateDirectory = join(directory, 'state');
-    mkdirSync(directory);
     const ports = await freePorts(UIDS.length);
     const httpPorts = await freePorts(UIDS.length);
     const addresses = UIDS.map((uid, index) => [uid, `${LOOPBACK}:${ports[index]}`]);
@@ -121,26 +117,46 @@ export class BenchProcesses {
 
   /** Returns the resident memory of the store's master, in MB. */
   megabytesOfStore(): number {
-    const [store] = this.#httpPorts.keys();
-    const pid = store === undefined ? undefined : this.#clients.get(store)?.pid;
+    const pid = this.#store[0]?.child.pid;
     const { stdout } = spawnSync('ps', ['-o', 'rss=', '-p', `${pid}`]);
     return (Number(stdout) * 1_024) / 1_000_000;
   }
 
   /** Creates HTTP clients for the same server as the UDP clients `store`. */
   httpOf(store: BenchClients): HttpClients {
-    const clients = new HttpClients(this.#httpPorts.get(store) ?? 0);
+    const server = [...this.#clusters.values()].flat().find(({ clients }) => clients === store);
+    const clients = new HttpClients(server?.httpPort ?? 0);
     this.#cleanups.push(() => clients.close());
     return clients;
   }
 
+  /** Returns the members of a cluster that `startCluster` started, with its first leader first. */
+  membersOf(leader: BenchClients): Member[] {
+    return (this.#clusters.get(leader) ?? []).map(({ child, clients }) => {
+      const http = this.httpOf(clients);
+      return {
+        child,
+        put: (key, body) => http.ask({ method: 'PUT', path: `/kv/${key}`, body }),
+        get: (key) => http.ask({ method: 'GET', path: `/kv/${key}` }),
+        isLeader: async () => {
+          const status = await clients.answerTo((requestId) => ({ type: 'status', requestId }));
+          return status.type === 'status_report' && status.leaseLeftMs > 0;
+        },
+      };
+    });
+  }
+
+  /** Starts a process that has exited again, with the same arguments. */
+  respawn(child: ChildProcess): ChildProcess {
+    return this.#spawnProgram(child.spawnfile, child.spawnargs.slice(1));
+  }
+
   /** Kills a follower of the store, restarts it, and measures the time until it answers. */
   async restartStore(): Promise<Restart> {
-    if (this.#follower === null)
-      throw new Error('cannot restart a store: no store cluster was started');
-    const { child, args, port } = this.#follower;
-    child.kill('SIGKILL');
-    await waitForExit(child);
+    const [, follower] = this.#store;
+    if (follower === undefined) throw new Error('cannot restart a store: no store was started');
+    const { child, args, port } = follower;
+    await killProcess(child);
     const startMs = performance.now();
     const clients = await this.#connect(this.#spawn(...args), port);
     const tookMs = performance.now() - startMs;
@@ -149,11 +165,12 @@ export class BenchProcesses {
     return { instanceNumber, tookMs };
   }
 
-  async startEtcd(program: string): Promise<HttpClients> {
-    const directory = join(this.#directory, 'etcd');
-    const etcd = await startEtcd(program, directory, (child) => this.#children.push(child));
-    this.#cleanups.push(() => etcd.close());
-    return etcd;
+  async startEtcd(program: string): Promise<Member[]> {
+    const plans = await planEtcdCluster(mkdtempSync(join(this.#directory, 'etcd-')));
+    return plans.map(({ args, client }) => {
+      this.#cleanups.push(() => client.close());
+      return Object.assign(client, { child: this.#spawnProgram(program, args) });
+    });
   }
 
   async startEcho(): Promise<BenchClients> {
@@ -180,8 +197,7 @@ export class BenchProcesses {
   async end(): Promise<void> {
     for (const clients of this.#clients.keys()) clients.close();
     for (const close of this.#cleanups) close();
-    for (const child of this.#children) child.kill('SIGKILL');
-    await Promise.all(this.#children.map(waitForExit));
+    await Promise.all(this.#children.map(killProcess));
     for (const signal of SIGNALS) process.off(signal, this.#onSignal);
     rmSync(this.#directory, { recursive: true, force: true });
   }
@@ -201,12 +217,16 @@ export class BenchProcesses {
   }
 
   #spawn(...args: readonly string[]): ChildProcess {
+    return this.#spawnProgram(process.execPath, ['--import', 'tsx', ...args]);
+  }
+
+  /** Shows the standard error of Node programs only, because etcd logs its routine work there. */
+  #spawnProgram(program: string, args: readonly string[]): ChildProcess {
     const { PAXOS_KEY: _key, ...env } = process.env;
-    const child = spawn(process.execPath, ['--import', 'tsx', ...args], {
-      cwd: PROJECT,
-      env,
-      stdio: ['ignore', 'ignore', 'inherit'],
-    });
+    const child =
+      program === process.execPath
+        ? spawn(program, args, { cwd: PROJECT, env, stdio: ['ignore', 'ignore', 'inherit'] })
+        : spawn(program, args, { stdio: 'ignore' });
     this.#children.push(child);
     return child;
   }
@@ -222,29 +242,14 @@ function pinToCore(core: number, pid: number | undefined): void {
   spawnSync('taskset', ['-acp', `${core}`, `${pid}`]);
 }
 
-async function waitForExit(child: ChildProcess): Promise<void> {
+/** Sends SIGKILL, and waits until the process has exited. */
+export async function killProcess(child: ChildProcess): Promise<void> {
+  child.kill('SIGKILL');
   if (child.exitCode === null && child.signalCode === null) await once(child, 'exit');
 }
 
-/**
- * Finds the server that gets a first value chosen: among servers with a master, only the master
- * does.
- */
-async function findLeader(servers: readonly BenchClients[], value: string): Promise<BenchClients> {
-  for (let waitedMs = 0; waitedMs < ELECTION_TIMEOUT_MS; waitedMs += POLL_MS) {
-    for (const server of servers) {
-      const reply = await server.answerTo((requestId) => ({
-        type: 'request',
-        requestId,
-        value,
-      }));
-      if (isChosen(reply)) return server;
-    }
-    await sleep(POLL_MS);
-  }
-  throw new Failure('no master was elected');
-}
-
-function isChosen(reply: Reply): boolean {
-  return reply.type === 'chosen' || reply.type === 'answered';
+/** Proposes a value. Among servers with a master, only the master gets it chosen. */
+async function getsChosen(server: BenchClients, value: string): Promise<boolean> {
+  const { type } = await server.answerTo((requestId) => ({ type: 'request', requestId, value }));
+  return type === 'chosen' || type === 'answered';
 }

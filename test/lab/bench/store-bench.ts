@@ -4,12 +4,14 @@
  * turn at each concurrency level, so that background load slows them alike.
  */
 import { resolve } from 'node:path';
-import type { Measurement } from './client.ts';
-import { etcdGet, etcdPut } from './etcd.ts';
+import { Failure } from '../../../src/shell/runtime/failure.ts';
+import { cpuMicrosOf } from './cpu-time.ts';
+import { measureFailovers } from './failover.ts';
 import { BenchProcesses } from './processes.ts';
 import type { StorageMedium } from './report.ts';
 import {
   buildStoreReport,
+  type Failover,
   type LevelMeasurement,
   type MemorySamples,
   STORE_CONCURRENCY_LEVELS,
@@ -17,12 +19,12 @@ import {
   type StoreRound,
   type StoreSubject,
 } from './store-report.ts';
+import { startEtcd, startFloor, startStore, type Workload } from './subjects.ts';
 
-/** The number of keys. Each holds a value of the same length. */
-const KEYS = 1_000;
-const VALUE = 'x'.repeat(64);
-/** The number of updates or reads in the first slice. */
-const FIRST_SLICE_REQUESTS = 500;
+/** Code that runs for the first time is slow, so each subject first runs unmeasured this long. */
+const WARM_UP_MS = 10_000;
+/** The number of requests in the first slice. */
+const FIRST_SLICE_REQUESTS = 200;
 /** At the end this many clients fill the store, in this many steps. */
 const FILLING_CLIENTS = 256;
 const FILLING_STEPS = 3;
@@ -40,122 +42,141 @@ export interface StoreSettings {
   readonly links: number;
 }
 
-/** Makes `count` requests from `clients` concurrent clients. */
-type Measure = (clients: number, count: number) => Promise<Measurement>;
-type Subjects = ReadonlyMap<StoreSubject, Measure>;
-/** Like `Measure`, but chooses the number of requests itself. */
-type MeasureSlice = (clients: number) => Promise<Measurement>;
+/** Measures one subject for a short time, with this many concurrent clients. */
+type MeasureSlice = (clients: number) => Promise<LevelMeasurement>;
+type Slices = readonly (readonly [StoreSubject, MeasureSlice])[];
+type Progress = (step: string) => void;
 
+/** Runs the benchmark, and calls `progress` before each step. */
 export async function benchStores(
   medium: StorageMedium,
   directory: string,
   settings: StoreSettings,
+  progress: Progress = () => {},
 ): Promise<StoreReport> {
+  const { etcd } = settings;
+  const report = await withProcesses(directory, async (processes) => {
+    // Heartbeats are how etcd keeps its leader too.
+    const strategy = etcd === null ? '--master' : '--heartbeats';
+    progress(`starting the clusters; the store runs with ${strategy}`);
+    const workloads = new Map([
+      ...(await startFloor(processes)),
+      ...(await startStore(processes, [strategy])),
+      ...(etcd === null ? [] : await startEtcd(processes, etcd)),
+    ]);
+    const rounds = await measureRounds(workloads, settings, progress);
+    progress(`making ${settings.fill} more updates, and restarting a server`);
+    const memoryUsage = await fillStore(processes, workloads.get('store'), settings.fill);
+    const restart = await processes.restartStore();
+    return buildStoreReport(medium, resolve(directory), rounds, restart, memoryUsage);
+  });
+  if (etcd === null) return report;
+  const kills = 2 * settings.rounds - 1;
+  return { ...report, failovers: await compareFailovers(directory, etcd, kills, progress) };
+}
+
+async function withProcesses<T>(
+  directory: string,
+  use: (processes: BenchProcesses) => Promise<T>,
+): Promise<T> {
   const processes = new BenchProcesses(directory);
   try {
-    const subjects = await startSubjects(processes, settings);
-    // All keys must be there before they are read.
-    for (const subject of ['store', 'etcd'] as const) await subjects.get(subject)?.(50, KEYS);
-    const slices = new Map(
-      [...subjects].map(([name, measure]) => [name, withAdaptiveCount(measure, settings)]),
-    );
-    // Code that runs for the first time is slow, so the first round does not count.
-    const rounds: StoreRound[] = [];
-    for (let round = 0; round <= settings.rounds; round += 1) {
-      const order = round % 2 === 0 ? [...slices] : [...slices].reverse();
-      rounds.push(await measureRound(order));
-    }
-    const memoryUsage = await fillStore(processes, subjects, settings.fill);
-    const restart = await processes.restartStore();
-    return buildStoreReport(medium, resolve(directory), rounds.slice(1), restart, memoryUsage);
+    return await use(processes);
   } finally {
     await processes.end();
   }
 }
 
+async function measureRounds(
+  workloads: ReadonlyMap<StoreSubject, Workload>,
+  settings: StoreSettings,
+  progress: Progress,
+): Promise<StoreRound[]> {
+  const slices: Slices = [...workloads].map(([subject, workload]) => {
+    return [subject, withAdaptiveCount(workload, settings)];
+  });
+  for (const slice of slices) {
+    progress(`warming up: ${slice[0]}`);
+    // A run with a fixed number of updates is meant to be short.
+    const endMs = performance.now() + (settings.updates === null ? WARM_UP_MS : 0);
+    do await measureRound([slice], () => performance.now() > endMs);
+    while (performance.now() < endMs);
+  }
+  const rounds: StoreRound[] = [];
+  for (let round = 1; round <= settings.rounds; round += 1) {
+    progress(`round ${round} of ${settings.rounds}`);
+    rounds.push(await measureRound(round % 2 === 0 ? slices : slices.toReversed()));
+    for (const [subject, workload] of workloads) {
+      if (await workload.hasSameLeader()) continue;
+      throw new Failure(`"${subject}" changed its leader: repeat the run on an idle machine`);
+    }
+  }
+  return rounds;
+}
+
+async function measureRound(slices: Slices, isOver = () => false): Promise<StoreRound> {
+  const round = new Map<StoreSubject, [number, LevelMeasurement][]>();
+  for (const concurrency of STORE_CONCURRENCY_LEVELS) {
+    for (const [subject, measure] of slices) {
+      if (isOver()) return round;
+      const measurement = await measure(concurrency);
+      round.set(subject, [...(round.get(subject) ?? []), [concurrency, measurement]]);
+    }
+  }
+  return round;
+}
+
 /** Sizes each slice from the previous one's throughput, so that it lasts about `seconds`. */
-function withAdaptiveCount(measure: Measure, { updates, seconds }: StoreSettings): MeasureSlice {
+function withAdaptiveCount(workload: Workload, { updates, seconds }: StoreSettings): MeasureSlice {
   const counts = new Map<number, number>();
+  const pids = [process.pid, ...workload.servers.map(({ pid }) => pid)];
   return async (clients) => {
     const count = Math.max(clients, updates ?? counts.get(clients) ?? FIRST_SLICE_REQUESTS);
-    const measurement = await measure(clients, count);
-    const { eachMs, allMs } = measurement;
-    counts.set(clients, Math.round((1_000 * seconds * eachMs.length) / allMs));
-    return measurement;
+    if (updates === null) await workload.measure(clients, clients); // opens the connections
+    const microsBefore = pids.map(cpuMicrosOf);
+    const { eachMs, allMs } = await workload.measure(clients, count);
+    const [client = 0, leader = 0, ...followers] = pids.map(
+      (pid, index) => (cpuMicrosOf(pid) - (microsBefore[index] ?? 0)) / eachMs.length,
+    );
+    const follower = followers.reduce((sum, micros) => sum + micros, 0) / followers.length;
+    const perSecond = (1_000 * eachMs.length) / allMs;
+    counts.set(clients, Math.round(seconds * perSecond));
+    return { eachMs, perSecond, cpuMicros: { client, leader, follower } };
   };
 }
 
 /** Makes many small updates, and measures the memory of the master after each step. */
 async function fillStore(
   processes: BenchProcesses,
-  subjects: Subjects,
+  store: Workload | undefined,
   updates: number,
 ): Promise<MemorySamples> {
   const megabytes: number[] = [];
   for (let step = 0; step < FILLING_STEPS; step += 1) {
-    await subjects.get('store')?.(FILLING_CLIENTS, Math.ceil(updates / FILLING_STEPS));
+    await store?.measure(FILLING_CLIENTS, Math.ceil(updates / FILLING_STEPS));
     megabytes.push(processes.megabytesOfStore());
   }
   return { updates, megabytes };
 }
 
-async function startSubjects(
-  processes: BenchProcesses,
-  settings: StoreSettings,
-): Promise<Subjects> {
-  const floor = await processes.startCluster('append');
-  const store = await processes.startCluster('store');
-  let requestCount = 0;
-  const nextKey = () => {
-    requestCount += 1;
-    return `key-${requestCount % KEYS}`;
-  };
-  const subjects = new Map<StoreSubject, Measure>();
-  for (const [subject, clients] of [
-    ['floor', floor],
-    ['store', store],
-  ] as const) {
-    subjects.set(subject, (concurrency, count) =>
-      clients.measure(concurrency, count, (requestId) => {
-        return { type: 'request', requestId, value: `set ${nextKey()} ${VALUE}` };
-      }),
-    );
+/** Measures the failover of each kind of cluster, in a new cluster that runs alone. */
+async function compareFailovers(
+  directory: string,
+  etcd: string,
+  kills: number,
+  progress: Progress,
+): Promise<Failover[]> {
+  const failovers: Failover[] = [];
+  for (const subject of ['--heartbeats', 'etcd'] as const) {
+    progress(`killing the leader ${kills} times: ${subject}`);
+    const eachMs = await withProcesses(directory, async (processes) => {
+      const members =
+        subject === 'etcd'
+          ? await processes.startEtcd(etcd)
+          : processes.membersOf(await processes.startCluster('store', [subject]));
+      return measureFailovers(processes, members, { kills, periodMs: 500 });
+    });
+    failovers.push({ subject, eachMs });
   }
-  subjects.set('read', (concurrency, count) =>
-    store.measure(concurrency, count, (requestId) => {
-      return { type: 'query', requestId, query: `get ${nextKey()}`, isLocal: false };
-    }),
-  );
-  const http = processes.httpOf(store);
-  subjects.set('store http', (concurrency, count) =>
-    http.measure(concurrency, count, () => ({
-      method: 'PUT',
-      path: `/kv/${nextKey()}`,
-      body: VALUE,
-    })),
-  );
-  subjects.set('read http', (concurrency, count) =>
-    http.measure(concurrency, count, () => ({ method: 'GET', path: `/kv/${nextKey()}` })),
-  );
-  if (settings.etcd === null) return subjects;
-  const etcd = await processes.startEtcd(settings.etcd);
-  subjects.set('etcd', (concurrency, count) =>
-    etcd.measure(concurrency, count, () => etcdPut(nextKey(), VALUE)),
-  );
-  subjects.set('etcd read', (concurrency, count) =>
-    etcd.measure(concurrency, count, () => etcdGet(nextKey())),
-  );
-  return subjects;
-}
-
-async function measureRound(slices: readonly [StoreSubject, MeasureSlice][]): Promise<StoreRound> {
-  const round = new Map<StoreSubject, [number, LevelMeasurement][]>();
-  for (const concurrency of STORE_CONCURRENCY_LEVELS) {
-    for (const [subject, measure] of slices) {
-      const { eachMs, allMs } = await measure(concurrency);
-      const figures = { eachMs, perSecond: (1_000 * eachMs.length) / allMs };
-      round.set(subject, [...(round.get(subject) ?? []), [concurrency, figures]]);
-    }
-  }
-  return round;
+  return failovers;
 }
