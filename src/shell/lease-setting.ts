@@ -1,7 +1,7 @@
-/** The flag `--lease`: sets the window of `HeartbeatLeases`, and says when it is too short. */
+/** Sets the window of `HeartbeatLeases`, and says when it is too short. */
 import { type HeartbeatLeases, HOLDER_SHARE, MAX_WINDOW_MS } from '../heartbeat-strategy.ts';
 import type { Constructor, ReplicatedValue } from '../replicated-value.ts';
-import { UsageError } from './runtime/failure.ts';
+import type { ServerWarning } from './base-server.ts';
 
 /** A lease *keeps* lapsing if it does so this often within `LAPSE_MEMORY_MS`. */
 const LAPSES_BEFORE_ADVICE = 3;
@@ -10,10 +10,6 @@ const LAPSE_MEMORY_MS = 300_000;
 const ADVICE_MARGIN = 1.5;
 const ADVICE_STEP_MS = 500;
 
-const NO_LAYER_MESSAGE =
-  '--heartbeats needs the layer HeartbeatLeases, which this server does not have: compose it in ' +
-  'place of MasterLeases, as HeartbeatReplica in the current server.ts does, or use --master';
-
 interface Lapse {
   readonly atMs: number;
   readonly neededMs: number;
@@ -21,15 +17,13 @@ interface Lapse {
 
 /**
  * Returns a subclass whose heartbeats state `leaseMs`, or the class's own window if that is null.
- * It calls `advise` whenever its lease keeps lapsing. Throws a `UsageError` if `Replica` does not
- * send heartbeats.
+ * It calls `warn` whenever its lease keeps lapsing. `Replica` must have `HeartbeatLeases`.
  */
 export function withLeaseSetting(
   Replica: Constructor<ReplicatedValue>,
   leaseMs: number | null,
-  advise: (lines: readonly string[]) => void,
+  warn: (warning: ServerWarning) => void,
 ): Constructor<ReplicatedValue> {
-  if (!('mayGrant' in Replica.prototype)) throw new UsageError(NO_LAYER_MESSAGE);
   return class LeaseSetting extends (Replica as Constructor<HeartbeatLeases>) {
     #lapses: Lapse[] = [];
 
@@ -48,16 +42,13 @@ export function withLeaseSetting(
       this.#lapses = [...recent, { atMs, neededMs }];
       if (this.#lapses.length < LAPSES_BEFORE_ADVICE) return;
       const longestMs = Math.max(...this.#lapses.map((lapse) => lapse.neededMs));
-      advise(adviceForLapses(this.windowMs, longestMs));
+      warn(warningForLapses(this.windowMs, longestMs));
     }
   };
 }
 
-function adviceForLapses(windowMs: number, neededMs: number): string[] {
+function warningForLapses(windowMs: number, neededMs: number): ServerWarning {
   const steps = Math.ceil((ADVICE_MARGIN * neededMs) / HOLDER_SHARE / ADVICE_STEP_MS);
   const advisedMs = Math.min(steps * ADVICE_STEP_MS, MAX_WINDOW_MS);
-  return [
-    `The lease of ${windowMs} ms keeps lapsing: a renewal took up to ${Math.ceil(neededMs)} ms.`,
-    `For slow disks or distant servers, restart each server with --lease ${advisedMs}.`,
-  ];
+  return { kind: 'lease lapses', windowMs, renewalMs: Math.ceil(neededMs), advisedMs };
 }

@@ -5,6 +5,8 @@ import { buildDiagram, findFirstViolations } from '../../src/learn/diagram/diagr
 import { HeartbeatReplica, MasterReplica } from '../../src/learn/simulation/replicas.ts';
 import { withLeaseSetting } from '../../src/shell/lease-setting.ts';
 import { readPlainOptions } from '../../src/shell/plain-options.ts';
+import { PlainServer } from '../../src/shell/plain-server.ts';
+import { adviceForWarning } from '../../src/shell/startup-errors.ts';
 import { withoutHeartbeats } from '../../src/trace/heartbeats.ts';
 import { validateClusterName } from '../../src/wire/datagrams.ts';
 import { HeartbeatCluster } from '../support/heartbeat-cluster.ts';
@@ -55,10 +57,13 @@ test('a server that restarts as the master dies honours the lease for ten second
   assert.equal(cluster.masters.length, 2);
 });
 
-test('a lease that keeps lapsing is reported with a --lease that ends the lapses', () => {
+test('a lease that keeps lapsing is reported with a --lease that ends the lapses', async () => {
+  const options = await readPlainOptions(['A', '--heartbeats']);
   const adviceWith = (leaseMs: number | null) => {
     const advice: string[] = [];
-    const Replica = withLeaseSetting(HeartbeatReplica, leaseMs, (lines) => advice.push(...lines));
+    const Replica = withLeaseSetting(HeartbeatReplica, leaseMs, (warning) => {
+      advice.push(...adviceForWarning(warning, options));
+    });
     const cluster = new HeartbeatCluster(3, 1, Replica);
     for (const uid of cluster.world.uids) cluster.world.machine(uid).saveMs = 1_000;
     const keepWriting = () => cluster.write('A', keepWriting);
@@ -72,8 +77,9 @@ test('a lease that keeps lapsing is reported with a --lease that ends the lapses
   assert.equal(adviceWith(Number(advisedMs)), '');
 });
 
-test('--heartbeats refuses a replica class that has no heartbeats', () => {
-  assert.throws(() => withLeaseSetting(MasterReplica, null, () => {}), /needs the layer Heartbeat/);
+test('--heartbeats refuses a replica class that has no heartbeats', async () => {
+  const server = new PlainServer(await readPlainOptions(['A', '--heartbeats']));
+  await assert.rejects(server.run(MasterReplica), /needs the layer Heartbeat/);
 });
 
 test('--heartbeats implies --master, and --lease needs it and a valid window', async () => {

@@ -200,7 +200,7 @@ suite('A journal file', () => {
     assert.throws(() => new JsonStateFile(directory, 'A').load(), { message: STATE_IS_MISSING });
     open(directory).saveAsLost(['A']);
     assert.deepEqual(open(directory).load(), stateAfterDiskLoss('A', ['A']));
-    const expected = /A\.journal exists, and --rejoin is only for .*omit --rejoin$/;
+    const expected = { message: /A\.journal exists$/, settingProblem: 'state not lost' };
     assert.throws(() => open(directory).saveAsLost(['A']), expected);
     assert.throws(() => new JsonStateFile(directory, 'A').saveAsLost(['A']), expected);
   });

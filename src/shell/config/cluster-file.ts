@@ -29,6 +29,7 @@ export function readClusterFile(path: string): Cluster {
     return withOrigin(parseCluster(parseJson(text)), origin);
   } catch (error) {
     const line = error instanceof EntryError ? `line ${lineOfKey(text, error.key)}: ` : '';
-    throw new UsageError(`${origin} cannot be used: ${line}${describeError(error)}`);
+    const why = `${origin} cannot be used: ${line}${describeError(error)}`;
+    throw new UsageError(why, { cause: error });
   }
 }

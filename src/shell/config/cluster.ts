@@ -9,7 +9,7 @@ import { DEFAULT_CLUSTER } from '../../../config.ts';
 import { isRecord, UID } from '../../checks/shapes.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { checkVersion } from '../../wire/version.ts';
-import { describeError, UsageError } from '../runtime/failure.ts';
+import { describeError, Failure, UsageError } from '../runtime/failure.ts';
 
 export interface Address {
   /** A host name, or an IP address in canonical form. */
@@ -38,7 +38,8 @@ export function loadDefaultCluster(): Cluster {
   try {
     return withOrigin(parseCluster(DEFAULT_CLUSTER), 'config.ts');
   } catch (error) {
-    throw new UsageError(`the cluster in config.ts cannot be used: ${describeError(error)}`);
+    const why = `the cluster in config.ts cannot be used: ${describeError(error)}`;
+    throw new UsageError(why, { cause: error });
   }
 }
 
@@ -56,8 +57,8 @@ export function withOrigin(cluster: Cluster, origin: string): Cluster {
 export class EntryError extends Error {
   readonly key: string;
 
-  constructor(key: string, message: string) {
-    super(message);
+  constructor(key: string, message: string, options?: ErrorOptions) {
+    super(message, options);
     this.key = key;
   }
 }
@@ -85,7 +86,7 @@ export function parseCluster(config: unknown): Cluster {
     try {
       cluster.set(...parseEntry(key, text, cluster));
     } catch (error) {
-      throw new EntryError(key, describeError(error));
+      throw new EntryError(key, describeError(error), { cause: error });
     }
   }
   return new Map([...cluster].sort(([a], [b]) => (a < b ? -1 : 1)));
@@ -103,8 +104,7 @@ function parseEntry(key: string, text: unknown, parsedSoFar: Cluster): readonly 
   const formatted = formatAddress(address);
   if (isWildcardAddress(address)) {
     const why = `the address of ${uid} must be one that the others can send to, not ${formatted}`;
-    const advice = `write this machine's address here, and start ${uid} with --listen ${formatted}`;
-    throw new Error(`${why}; ${advice}`);
+    throw new Failure(why, { settingProblem: 'wildcard address' });
   }
   const [owner] =
     [...parsedSoFar].find(([, otherAddress]) => formatAddress(otherAddress) === formatted) ?? [];

@@ -41,6 +41,11 @@ export function createEnvelope(key: KeyObject | null, name = randomHex()): Envel
   return key === null ? NO_AUTHENTICATION : new HmacEnvelope(key, name);
 }
 
+/** Whether a datagram comes from a sender that has a key. Does not verify it. */
+export function isSealed(datagram: Uint8Array): boolean {
+  return MAGIC.equals(datagram.subarray(0, MAGIC.length));
+}
+
 // The layout of a datagram: magic, kind, sender's session, receiver's session, counter, length of
 // the names, names of sender and receiver, body, seal.
 const MAGIC = Buffer.from('PXS1');
@@ -61,7 +66,7 @@ const DATA = 0;
 const HANDSHAKE = 1;
 const UNKNOWN_SESSION = '00'.repeat(SESSION_BYTES);
 
-const WRONG_KEY_REASON = 'it is not sealed with our key';
+export const WRONG_KEY_REASON = 'it is not sealed with our key';
 const MAX_REMEMBERED_SENDERS = 10_000;
 /** The maximum number of first-contact bodies kept for resending after the handshake. */
 export const MAX_PENDING_BODIES = 16;

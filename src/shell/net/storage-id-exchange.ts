@@ -70,6 +70,7 @@ export class StorageIdExchange implements PeerCheck {
   readonly #unanswered = new Set<Uid>();
   /** Ends the wait for replies in `queryPeers`; null if the server is not waiting. */
   #finishWaiting: ((error: WrongStorageError | null) => void) | null = null;
+  #nextQuery: NodeJS.Timeout | undefined;
 
   constructor(options: ExchangeOptions) {
     this.#options = options;
@@ -96,6 +97,12 @@ export class StorageIdExchange implements PeerCheck {
     // again.
     if (error !== null) throw error;
     this.#finishWaiting = null;
+  }
+
+  /** Stops querying the peers, and ends the wait in `queryPeers`. */
+  close(): void {
+    clearTimeout(this.#nextQuery);
+    this.#finishWaiting?.(null);
   }
 
   messageSuffix(): string {
@@ -130,7 +137,7 @@ export class StorageIdExchange implements PeerCheck {
     for (const peer of this.#unanswered) send(peer, Uint8Array.of(QUERY));
     if (intervalMs > MAX_QUERY_INTERVAL_MS) return;
     const next = () => this.#query(this.#finishWaiting === null ? 2 * intervalMs : intervalMs);
-    setTimeout(next, intervalMs).unref();
+    this.#nextQuery = setTimeout(next, intervalMs).unref();
   }
 
   #receiveReply(from: Uid, datagram: Uint8Array): void {

@@ -8,7 +8,6 @@
  */
 
 import type { KeyObject } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { isLease, type Link } from '../../chain.ts';
 import type { KnownServers } from '../../checks/shapes.ts';
 import type {} from '../../client/messages.ts'; // declares the reply `refused`
@@ -38,7 +37,7 @@ import { EXTENSION_REQUEST_REFUSALS } from '../config/extensions.ts';
 import { describeError, Failure, UsageError } from '../runtime/failure.ts';
 import type { Turns } from '../runtime/turns.ts';
 import { type Lookup, type LookupReport, systemLookup } from './address-book.ts';
-import { createEnvelope } from './hmac-envelope.ts';
+import { createEnvelope, isSealed, WRONG_KEY_REASON } from './hmac-envelope.ts';
 import { isStorageIdQuery, type PeerCheck } from './storage-id-exchange.ts';
 import { familyOf, type OnSendError } from './udp-socket.ts';
 import { type Arrival, type TransportListener, UdpTransport } from './udp-transport.ts';
@@ -94,6 +93,8 @@ const STARTUP_LOOKUP_TIMEOUT_MS = 1_000;
 export class UdpMessenger implements Messenger {
   /** Called when a message comes from a server with other flags or another list of servers. */
   onOtherCluster: (source: string) => void = () => {};
+  /** Called when a datagram from a peer's address has another key, or only one side has a key. */
+  onOtherKey: (peer: Uid) => void = () => {};
   protected readonly transport: UdpTransport;
   readonly #uid: Uid;
   /** The address of each server, as listed in the cluster file. */
@@ -140,7 +141,7 @@ export class UdpMessenger implements Messenger {
    * Binds the port of server `uid`, which also prevents a second server with that uid from starting
    * on this machine. Peers whose names do not resolve yet are retried in the background. Throws a
    * `Failure` with advice if binding fails, and a `UsageError` if other machines could reach the
-   * server although there is neither a key nor `--trust-network`.
+   * server although it neither has a key nor trusts the network.
    */
   static async open(
     uid: Uid,
@@ -158,19 +159,16 @@ export class UdpMessenger implements Messenger {
     const messenger = new this(uid, cluster, listenAddresses, turns, options);
     const { transport } = messenger;
     await transport.openSockets();
-    const bindError =
-      listenAddresses[0] === undefined
-        ? `server ${uid} has no address to listen on: its host resolves to none; pass --listen`
-        : transport.whyUnreachable(listenAddresses[0]);
+    const bindError = transport.whyUnreachable(listenAddresses[0]);
     if (bindError !== null) {
       messenger.close();
       throw new Failure(bindError);
     }
     // Slower lookups finish in the background while the server runs.
-    await Promise.race([
-      transport.addressBook.open(),
-      sleep(STARTUP_LOOKUP_TIMEOUT_MS, null, { ref: false }),
-    ]);
+    await new Promise<void>((resolve) => {
+      const timeout = setTimeout(resolve, STARTUP_LOOKUP_TIMEOUT_MS);
+      void transport.addressBook.open().then(() => resolve(clearTimeout(timeout)));
+    });
     await transport.openSockets();
     return messenger;
   }
@@ -302,7 +300,12 @@ export class UdpMessenger implements Messenger {
     }
     const arrival = this.transport.open(bytes, source);
     if (arrival === null) return; // a handshake, or an incomplete message
-    if ('rejected' in arrival) return this.#reject(arrival.source, arrival.rejected);
+    if ('rejected' in arrival) {
+      const { source, rejected } = arrival;
+      const isPeer = this.transport.addressBook.has(source);
+      if (isPeer && rejected === WRONG_KEY_REASON) this.onOtherKey(source);
+      return this.#reject(source, rejected);
+    }
     const { peer, body } = arrival;
     if (peer !== null && this.#peerCheck?.receiveControl(peer, body)) return;
     // Only a starting server asks for storage ids. If it were one of our peers, the line above
@@ -324,6 +327,7 @@ export class UdpMessenger implements Messenger {
       const { rejected, asked } = decoded;
       if (rejected.startsWith(UNKNOWN_TYPE) && this.#rejectIfMisconfigured(arrival, asked)) return;
       if (decoded.isOtherCluster) this.onOtherCluster(source);
+      if (peer !== null && isSealed(body)) this.onOtherKey(peer);
       if (peer === null && asked !== undefined) this.#refuseAsRetryable(client, asked, rejected);
       return this.#reject(source, rejected);
     }
@@ -395,13 +399,16 @@ function isLegacyPortCheck(bytes: Uint8Array): boolean {
 function checkProtection(address: Address, { key, trustsNetwork }: Protection): void {
   if (key !== null || trustsNetwork || isLoopback(address)) return;
   const where = formatAddress(address);
-  const advice = 'give all servers and clients a key with --key-file, or pass --trust-network';
   const risk = `any program that reaches ${where} could change the value that the cluster stores`;
-  throw new UsageError(`${risk}: ${advice}`);
+  throw new UsageError(risk, { settingProblem: 'no key' });
 }
 
 /** Resolves a server's listen address to at most one IP address of each family. */
-async function resolveOwnAddresses(uid: Uid, address: Address, lookup: Lookup): Promise<Address[]> {
+async function resolveOwnAddresses(
+  uid: Uid,
+  address: Address,
+  lookup: Lookup,
+): Promise<[Address, ...Address[]]> {
   const { host } = address;
   try {
     const hosts = (await lookup(host)).map(canonicalHost);
@@ -409,11 +416,11 @@ async function resolveOwnAddresses(uid: Uid, address: Address, lookup: Lookup): 
     const onePerFamily = hosts.filter(
       (candidate, index) => families.indexOf(familyOf(candidate)) === index,
     );
-    return onePerFamily.map((candidate) => ({ ...address, host: candidate }));
+    const [first, ...others] = onePerFamily.map((candidate) => ({ ...address, host: candidate }));
+    if (first === undefined) throw new Error('it has no address');
+    return [first, ...others];
   } catch (error) {
-    const advice = 'fix that, or give the address to bind to with --listen';
-    throw new Failure(
-      `the host ${host} of server ${uid} cannot be resolved: ${describeError(error)}; ${advice}`,
-    );
+    const why = `the host ${host} of server ${uid} cannot be resolved: ${describeError(error)}`;
+    throw new Failure(why, { cause: error, settingProblem: 'own host unresolved' });
   }
 }

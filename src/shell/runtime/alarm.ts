@@ -13,9 +13,12 @@ import type { Timer } from '../../environment.ts';
 export class Alarm implements Timer {
   readonly #dueAtMs: number;
   readonly #callback: () => void;
+  readonly #pending: Set<Alarm> | undefined;
   #timeout: NodeJS.Timeout;
 
-  constructor(delayMs: number, callback: () => void) {
+  /** The alarm is a member of `pending` until it fires or is cancelled. */
+  constructor(delayMs: number, callback: () => void, pending?: Set<Alarm>) {
+    this.#pending = pending?.add(this);
     this.#dueAtMs = performance.now() + delayMs;
     this.#callback = callback;
     this.#timeout = this.#sleep(delayMs);
@@ -29,13 +32,18 @@ export class Alarm implements Timer {
 
   cancel(): void {
     clearTimeout(this.#timeout);
+    this.#pending?.delete(this);
   }
 
   #sleep(delayMs: number): NodeJS.Timeout {
     return setTimeout(() => {
       const remainingMs = this.#dueAtMs - performance.now();
-      if (remainingMs > 0) this.#timeout = this.#sleep(remainingMs);
-      else this.#callback();
+      if (remainingMs > 0) {
+        this.#timeout = this.#sleep(remainingMs);
+        return;
+      }
+      this.#pending?.delete(this);
+      this.#callback();
     }, Math.ceil(delayMs));
   }
 }

@@ -8,9 +8,36 @@ import { printable } from '../../trace/printable.ts';
 /** The documentation page on recovering from a lost disk, machine or quorum. */
 export const RECOVERY_GUIDE = 'src/docs/operations.adoc';
 
+/**
+ * A problem whose remedy is a setting. The code that finds it cannot name that setting, which is a
+ * flag for a program and an option for a library.
+ */
+export type SettingProblem =
+  | 'wildcard address'
+  | 'own host unresolved'
+  | 'no key'
+  | 'unusable directory'
+  | 'state not lost';
+
+const FLAG_ADVICE: Readonly<Record<SettingProblem, string>> = {
+  'wildcard address': "write this machine's address here, and give the wildcard with --listen",
+  'own host unresolved': 'fix that, or give the address to bind to with --listen',
+  'no key': 'give all servers and clients a key with --key-file, or pass --trust-network',
+  'unusable directory':
+    "if this server's state is in that directory, fix the error; " +
+    'only a new server may use another --state-dir',
+  'state not lost': '--rejoin is only for a server that has lost its state: omit --rejoin',
+};
+
 /** An expected error, whose message is enough for the user without a stack trace. */
 export class Failure extends Error {
   readonly exitCode: number = 1;
+  readonly settingProblem: SettingProblem | null;
+
+  constructor(message?: string, options?: ErrorOptions & { settingProblem?: SettingProblem }) {
+    super(message, options);
+    this.settingProblem = options?.settingProblem ?? null;
+  }
 }
 
 /** A failure with lines of advice, which are printed below its message. */
@@ -41,9 +68,17 @@ export function errorCodeOf(error: unknown): string | null {
   return error instanceof Error ? ((error as NodeJS.ErrnoException).code ?? null) : null;
 }
 
+/** Returns the `SettingProblem` of an error or of one of its causes, or null if there is none. */
+export function settingProblemOf(error: unknown): SettingProblem | null {
+  if (!(error instanceof Error)) return null;
+  return (error instanceof Failure ? error.settingProblem : null) ?? settingProblemOf(error.cause);
+}
+
 /** Prints an error on stderr, in one line and with any advice below, and returns the exit code. */
 export function printFatalError(error: unknown): number {
-  console.error(`error: ${printable(describeError(error))}`);
+  const problem = settingProblemOf(error);
+  const remedy = problem === null ? '' : `; ${FLAG_ADVICE[problem]}`;
+  console.error(`error: ${printable(describeError(error))}${remedy}`);
   for (const line of adviceOf(error)) console.error(printable(line));
   return error instanceof Failure ? error.exitCode : 1;
 }

@@ -37,6 +37,7 @@ export class Turns {
     { now: () => performance.now(), wallNow: () => Date.now() },
     performance.timeOrigin,
   );
+  readonly #pendingAlarms = new Set<Alarm>();
   #turnNumber = 0;
   #hasEnded = false;
   #isHalted = false;
@@ -69,7 +70,7 @@ export class Turns {
       const immediate = setImmediate(() => this.run(handler));
       return { cancel: () => clearImmediate(immediate) };
     }
-    return new Alarm(delayMs, () => this.run(handler));
+    return this.#startAlarm(delayMs, handler);
   }
 
   /** Whether anything consumes trace events. If not, callers need not compute them. */
@@ -88,7 +89,7 @@ export class Turns {
   traceThrottled(problem: DatagramProblem): void {
     const { event } = problem;
     const after = (delayMs: number, handler: () => void) =>
-      new Alarm(delayMs, () => this.run(handler)).unref();
+      this.#startAlarm(delayMs, handler).unref();
     const trace = (report: DatagramProblem) => this.trace(report);
     const throttle =
       this.#throttles.get(event) ?? new Throttle(MAX_REPORTS_PER_SECOND, after, trace);
@@ -114,9 +115,19 @@ export class Turns {
     this.#onFailure(error);
   }
 
-  /** Stops running turns and tracing events, permanently. */
+  /**
+   * Stops running turns and tracing events, permanently. Cancels all timers, because a replica that
+   * has failed cannot cancel its own.
+   */
   end(): void {
     this.#hasEnded = true;
+    for (const alarm of this.#pendingAlarms) alarm.cancel();
+  }
+
+  #startAlarm(delayMs: number, handler: () => void): Alarm {
+    const alarm = new Alarm(delayMs, () => this.run(handler), this.#pendingAlarms);
+    if (this.#hasEnded) alarm.cancel();
+    return alarm;
   }
 
   #endTurn(): void {

@@ -92,6 +92,10 @@ export class JsonStateFile implements StateFile {
     this.save(stateAfterDiskLoss(this.#uid, members));
   }
 
+  close(): void {
+    this.#directory.close();
+  }
+
   /** Whether the file exists and is not a stub. */
   get exists(): boolean {
     return this.#directory.has(this.path) && !this.#isStub();

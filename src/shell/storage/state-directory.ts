@@ -70,11 +70,12 @@ export interface StateFile extends Storage {
    */
   settle(): void;
   /**
-   * Saves an initial state which records that the previous state was lost. The flag `--rejoin` uses
-   * it to restart a server that has lost its disk. Throws a `Failure`, and changes nothing, if a
-   * state exists.
+   * Saves an initial state which records that the previous state was lost, so that a server that
+   * has lost its disk can rejoin. Throws a `Failure`, and changes nothing, if a state exists.
    */
   saveAsLost(members: readonly Uid[]): void;
+  /** Closes the file descriptors, without writing anything. A later `save` throws. */
+  close?(): void;
 }
 
 /**
@@ -125,6 +126,7 @@ export class StateDirectory {
   /** The directory's file descriptor. It stays open because many saves fsync it. */
   readonly #directory: number;
   #hasMarkerFile = false;
+  #isClosed = false;
 
   /**
    * Opens the state directory of server `uid`, creating it if necessary, without changing its
@@ -140,11 +142,21 @@ export class StateDirectory {
       this.#createDirectory(resolve(path));
       this.#directory = fs.openSync(path, O_RDONLY | O_DIRECTORY);
     } catch (error) {
-      const why = describeError(error);
-      const advice =
-        "if this server's state is in that directory, fix the error; " +
-        'only a new server may use another --state-dir';
-      throw new Failure(`the state directory ${path} cannot be used: ${why}: ${advice}`);
+      const why = `the state directory ${path} cannot be used: ${describeError(error)}`;
+      throw new Failure(why, { cause: error, settingProblem: 'unusable directory' });
+    }
+  }
+
+  /** Closes the directory, and these open files in it. A second call does nothing. */
+  close(...files: readonly (number | null)[]): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    for (const file of [...files, this.#directory]) {
+      try {
+        if (file !== null) this.#fs.closeSync(file);
+      } catch {
+        // The descriptor is free in any case, and all data that the server relies on was fsynced.
+      }
     }
   }
 
@@ -160,8 +172,7 @@ export class StateDirectory {
   checkNoStateFile(...paths: readonly string[]): void {
     const path = paths.find((candidate) => this.has(candidate));
     if (path === undefined) return;
-    const why = '--rejoin is only for a server that has lost its state';
-    throw new Failure(`the state file ${path} exists, and ${why}: omit --rejoin`);
+    throw new Failure(`the state file ${path} exists`, { settingProblem: 'state not lost' });
   }
 
   /** Throws an `Error` if the marker file exists. Call it when the state file is missing. */
@@ -188,6 +199,7 @@ export class StateDirectory {
 
   /** Creates the empty file `path.tmp`, and returns its file descriptor. */
   createTemporary(path: string): number {
+    this.#checkOpen();
     const temporaryPath = `${path}.tmp`;
     const flags = O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW;
     const create = () => this.#fs.openSync(temporaryPath, flags, FILE_MODE);
@@ -204,6 +216,7 @@ export class StateDirectory {
 
   /** Opens an existing file for writing, without truncating it. */
   openToWrite(path: string): number {
+    this.#checkOpen();
     return this.#fs.openSync(path, O_WRONLY | O_NOFOLLOW);
   }
 
@@ -239,6 +252,11 @@ export class StateDirectory {
     this.#hasMarkerFile = true;
   }
 
+  /** Throws after `close`, because another server may own the files by then. */
+  #checkOpen(): void {
+    if (this.#isClosed) throw new Error(`the state directory ${this.path} is closed`);
+  }
+
   /** Writes the bytes to a new file, fsyncs it and closes it. */
   #writeAndClose(file: number, bytes: Uint8Array): void {
     try {
@@ -261,8 +279,11 @@ export class StateDirectory {
       created = dirname(created)
     ) {
       const parent = this.#fs.openSync(dirname(created), O_RDONLY | O_DIRECTORY);
-      this.sync(parent);
-      this.#fs.closeSync(parent);
+      try {
+        this.sync(parent);
+      } finally {
+        this.#fs.closeSync(parent);
+      }
     }
   }
 }
@@ -281,7 +302,8 @@ export function withFileErrors<Result>(
   } catch (error) {
     if (errorCodeOf(error) === null) throw error;
     const why = `cannot be ${action}: ${describeError(error)}`;
-    throw new Failure(`the state file ${path} ${why}; fix that, then restart the server`);
+    const advice = 'fix that, then restart the server';
+    throw new Failure(`the state file ${path} ${why}; ${advice}`, { cause: error });
   }
 }
 

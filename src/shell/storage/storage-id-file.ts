@@ -75,6 +75,10 @@ export class StorageIdFile implements IdStorage {
     withFileErrors(this.path, 'removed', () => fs.rmSync(this.path, { force: true }));
   }
 
+  close(): void {
+    this.#directory.close();
+  }
+
   /** Migrates a marker of release 1.1 or 1.2, which lists the peers that have saved a state. */
   readLegacyPeers(): readonly Uid[] {
     const notes = this.#readMarker().matchAll(/^([A-Z][0-9]*) has voted$/gm);

@@ -57,7 +57,7 @@ export declare class OldServerHooks {
 export function withOldHooks(Base: Constructor<object>): unknown {
   const { prototype } = class extends Base {};
   for (const [oldName, name] of Object.entries(RENAMED)) {
-    const hook = Object.getOwnPropertyDescriptor(Base.prototype, name) as PropertyDescriptor;
+    const hook = findMember(Base.prototype, name) as PropertyDescriptor;
     Object.defineProperty(prototype, oldName, hook);
     const implementationIn = (server: object): (() => unknown) => {
       const member = findMember(server, oldName) ?? hook;

@@ -1,0 +1,323 @@
+/**
+ * Runs one replica on real I/O: binds its port, loads its state, starts it, and releases everything
+ * when it stops.
+ *
+ * This class leaves the process alone: it prints nothing, handles no signal and never exits, so
+ * several instances can share a process. It reports facts, and a subclass tells them to its user.
+ */
+import { FatalStateError } from '../checks/cluster-check.ts';
+import type { Uid } from '../composable-paxos.ts';
+import type { Environment, Messenger } from '../environment.ts';
+import type { ReplicaEvent } from '../replica-events.ts';
+import type { ReplicatedValue } from '../replicated-value.ts';
+import { StorageIdCheck } from '../trouble/storage-ids.ts';
+import { type Address, addressOf, type Cluster, isLoopback } from './config/cluster.ts';
+import { StorageIdExchange } from './net/storage-id-exchange.ts';
+import { type NetworkFaults, type Protection, UdpMessenger } from './net/udp-messenger.ts';
+import { type Sink, Turns } from './runtime/turns.ts';
+import { JsonStateFile } from './storage/json-state-file.ts';
+import type { StateFile } from './storage/state-directory.ts';
+import { StorageIdFile } from './storage/storage-id-file.ts';
+import { SystemEnvironment } from './system-environment.ts';
+
+/** Maximum time for a graceful shutdown. */
+const SHUTDOWN_TIMEOUT_MS = 2_000;
+
+export type ReplicaClass = new (
+  uid: Uid,
+  uids: readonly Uid[],
+  environment: Environment,
+) => ReplicatedValue;
+
+export interface BaseOptions {
+  readonly uid: Uid;
+  readonly cluster: Cluster;
+  /** The address to bind; null for the server's address in `cluster`. */
+  readonly listen: Address | null;
+  readonly stateDirectory: string;
+  /** Whether the server has lost its state, and must catch up before it votes again. */
+  readonly rejoins: boolean;
+  readonly protection: Protection;
+  readonly faults: NetworkFaults;
+}
+
+/** The cluster that a server belongs to, as known before its replica starts. */
+export interface ClusterMembers {
+  /** The initial voters of the cluster. The list of their names identifies the cluster. */
+  readonly founders: readonly Uid[];
+  /** The addresses of all members, including this server. */
+  readonly cluster: Cluster;
+  /** Whether the cluster has just admitted this server, as a new member that cannot vote yet. */
+  readonly isLetIn?: boolean;
+}
+
+/** A problem that needs a person, but does not stop the server. */
+export type ServerWarning =
+  /** `source` is a uid or an address. */
+  | { readonly kind: 'other cluster'; readonly source: string }
+  | { readonly kind: 'other key'; readonly peer: Uid }
+  /** `peer` and this server have recorded different storage ids for server `uid`. */
+  | { readonly kind: 'storage ids differ'; readonly peer: Uid; readonly uid: Uid }
+  /** A renewal took up to `renewalMs`. A lease of `advisedMs` would have lasted. */
+  | {
+      readonly kind: 'lease lapses';
+      readonly windowMs: number;
+      readonly renewalMs: number;
+      readonly advisedMs: number;
+    }
+  /** Too few other servers still have their state. */
+  | { readonly kind: 'rejoin stuck' }
+  /** The server knows from which instance on it may vote again. */
+  | { readonly kind: 'rejoin waiting' };
+
+export abstract class BaseServer<Options extends BaseOptions> {
+  protected options: Options;
+  /** The open sockets and files. */
+  readonly #resources: { close?(): void }[] = [];
+  readonly #reportedWarnings = new Set<ServerWarning['kind']>();
+  #failure: { readonly error: unknown } | null = null;
+
+  constructor(options: Options) {
+    this.options = options;
+  }
+
+  /** Creates the `Turns` for `startReplica`. If one of them fails, the server stops at once. */
+  protected createTurns(sinks: readonly Sink[]): Turns {
+    return new Turns(this.options.uid, sinks, (error) => {
+      this.#failure = { error };
+      this.#release();
+      this.onTurnFailed(error);
+    });
+  }
+
+  /**
+   * Starts an instance of `Replica`, and resolves once it is running. If it rejects, nothing is
+   * left open. The port is bound first and acts as a lock: only the server that has it may touch
+   * the state file.
+   */
+  protected async startReplica(Replica: ReplicaClass, turns: Turns): Promise<ReplicatedValue> {
+    try {
+      const messenger = this.#own(await this.openMessenger(turns));
+      await this.onPortBound(turns);
+      const file = this.#own(this.stateFile);
+      const members = await this.findMembers(file, this.boundAddress);
+      const replica = await this.#createReplica(Replica, members, turns, messenger, file);
+      const idFile = this.#prepareStorage(file, members);
+      await this.#checkStorageIds(replica, messenger, idFile, members);
+      this.#throwIfFailed();
+      this.onReplicaReady(replica, turns, file);
+      this.#connect(messenger, replica);
+      turns.run(() => this.#startFromSavedState(replica, file));
+      this.#throwIfFailed();
+      this.onReplicaStarted(replica, file);
+      return replica;
+    } catch (error) {
+      turns.end();
+      this.#release();
+      throw error;
+    }
+  }
+
+  /**
+   * Lets the replica finish its work and hand back its lease, within a time limit. Then stops it,
+   * releases everything, and calls `done`. If a turn fails first, `done` is not called.
+   */
+  protected retireReplica(replica: ReplicatedValue, turns: Turns, done: () => void): void {
+    const stop = () => {
+      turns.run(() => replica.stop());
+      if (this.#resources.length === 0) return; // the server has stopped or failed already
+      turns.end();
+      this.#release();
+      done();
+    };
+    turns.after(SHUTDOWN_TIMEOUT_MS, () => setImmediate(stop));
+    turns.run(() => replica.retire(() => setImmediate(stop)));
+  }
+
+  /** Passes a warning to `onServerWarning`, unless one of its kind was passed before. */
+  protected warnOnce(warning: ServerWarning): void {
+    if (this.#reportedWarnings.has(warning.kind)) return;
+    this.#reportedWarnings.add(warning.kind);
+    // Wait for the end of the turn, so that advice follows the trace line about the problem.
+    queueMicrotask(() => this.onServerWarning(warning));
+  }
+
+  /** The address that the server binds. */
+  protected get boundAddress(): Address {
+    const { listen, cluster, uid } = this.options;
+    return listen ?? addressOf(cluster, uid);
+  }
+
+  // Hooks for subclasses, in the order in which they are called.
+
+  /** Binds the UDP port, and returns the messenger. */
+  protected async openMessenger(turns: Turns): Promise<UdpMessenger> {
+    const { uid, cluster } = this.options;
+    const isLoopbackOnly = isUnauthenticatedLoopbackCluster(this.options);
+    return UdpMessenger.open(uid, cluster, turns, { ...this.options, isLoopbackOnly });
+  }
+
+  /** Called once the UDP port is bound. */
+  protected async onPortBound(_turns: Turns): Promise<void> {}
+
+  /** Opens the state file. */
+  protected get stateFile(): StateFile {
+    return new JsonStateFile(this.options.stateDirectory, this.options.uid);
+  }
+
+  /** Finds the members of the cluster. */
+  protected async findMembers(_file: StateFile, _listenAddress: Address): Promise<ClusterMembers> {
+    const { cluster } = this.options;
+    return { founders: [...cluster.keys()], cluster };
+  }
+
+  /** Adds the layers that the options need. */
+  protected async wrapReplica(Replica: ReplicaClass): Promise<ReplicaClass> {
+    return Replica;
+  }
+
+  /** Wraps the messenger before the replica gets it. */
+  protected wrapMessenger(messenger: Messenger): Messenger {
+    return messenger;
+  }
+
+  /** Called when only the replica's `start` is left to do. */
+  protected onReplicaReady(_replica: ReplicatedValue, _turns: Turns, _file: StateFile): void {}
+
+  /** Called as soon as the replica runs. */
+  protected onReplicaStarted(_replica: ReplicatedValue, _file: StateFile): void {}
+
+  /** Called with each event of the replica, in its turn, whether or not there are sinks. */
+  protected onReplicaEvent(event: ReplicaEvent): void {
+    if (event.event !== 'rejoin') return;
+    if (event.what === 'stuck') this.warnOnce({ kind: 'rejoin stuck' });
+    if (event.what === 'waiting') this.warnOnce({ kind: 'rejoin waiting' });
+  }
+
+  // Hooks for problems. Only a subclass knows how its user can fix them.
+
+  /** Returns the error to throw if the storage ids in `path` are unusable, or a peer's differ. */
+  protected abstract explainStorageIdError(error: unknown, path: string): unknown;
+  /** Returns the error to throw if the replica refuses its saved state. */
+  protected abstract explainStateError(error: unknown, file: StateFile): unknown;
+  protected abstract onServerWarning(warning: ServerWarning): void;
+  /**
+   * Called at most once, when a turn has thrown and everything is released. If the server is still
+   * starting, `startReplica` then rejects.
+   */
+  protected abstract onTurnFailed(error: unknown): void;
+
+  // The steps of `startReplica`.
+
+  async #createReplica(
+    Replica: ReplicaClass,
+    { founders, cluster }: ClusterMembers,
+    turns: Turns,
+    messenger: Messenger,
+    file: StateFile,
+  ): Promise<ReplicatedValue> {
+    const Wrapped = await this.wrapReplica(Replica);
+    const environment = new SystemEnvironment(turns, this.wrapMessenger(messenger), file, cluster);
+    environment.onEvent = (event) => this.onReplicaEvent(event);
+    return new Wrapped(this.options.uid, founders, environment);
+  }
+
+  /** Opens the file of storage ids. A rejoin marks the state as lost and removes the ids. */
+  #prepareStorage(file: StateFile, { founders }: ClusterMembers): StorageIdFile {
+    const idFile = this.#own(new StorageIdFile(this.options.stateDirectory, this.options.uid));
+    if (this.options.rejoins) {
+      file.saveAsLost(founders);
+      idFile.remove();
+    }
+    return idFile;
+  }
+
+  /**
+   * Makes the messenger check storage ids. A server without a saved state first asks its peers
+   * whether they remember it, unless it is a newly admitted member. If a peer does, the server has
+   * lost its disk, and this method throws.
+   */
+  async #checkStorageIds(
+    replica: ReplicatedValue,
+    messenger: UdpMessenger,
+    storage: StorageIdFile,
+    { cluster, isLetIn }: ClusterMembers,
+  ): Promise<void> {
+    const peers = [...cluster.keys()].filter((uid) => uid !== this.options.uid);
+    try {
+      const check = new StorageIdCheck(replica, storage, Math.random);
+      allowForLegacyPeers(check, storage, isLetIn);
+      const exchange = new StorageIdExchange({
+        check,
+        storage,
+        send: (to, datagram) => messenger.sendDatagram(to, datagram),
+        onDisagreement: (peer, uid) => this.warnOnce({ kind: 'storage ids differ', peer, uid }),
+      });
+      messenger.checkPeersWith(this.#own(exchange));
+      await exchange.queryPeers(isLetIn ? [] : peers);
+      if (this.#failure === null) check.discardStaleId();
+    } catch (error) {
+      throw this.explainStorageIdError(error, storage.path);
+    }
+  }
+
+  /** Routes incoming messages to the replica. */
+  #connect(messenger: UdpMessenger, replica: ReplicatedValue): void {
+    messenger.onOtherCluster = (source) => this.warnOnce({ kind: 'other cluster', source });
+    messenger.onOtherKey = (peer) => this.warnOnce({ kind: 'other key', peer });
+    messenger.deliverTo(replica);
+  }
+
+  #startFromSavedState(replica: ReplicatedValue, file: StateFile): void {
+    try {
+      replica.start();
+      file.settle(); // the state is valid, so a migration to another file format can finish
+    } catch (error) {
+      throw isStateError(error) ? this.explainStateError(error, file) : error;
+    }
+  }
+
+  #throwIfFailed(): void {
+    if (this.#failure !== null) throw this.#failure.error;
+  }
+
+  /** Registers a resource for `#release`. Throws if the server has failed while it was opened. */
+  #own<Resource extends { close?(): void }>(resource: Resource): Resource {
+    this.#resources.push(resource);
+    this.#throwIfFailed();
+    return resource;
+  }
+
+  /** Closes the resources. The port comes last, because it is the lock on the files. */
+  #release(): void {
+    for (const resource of this.#resources.splice(0).reverse()) resource.close?.();
+  }
+}
+
+/** Tells the check what was recorded of legacy peers, and what they may have recorded. */
+function allowForLegacyPeers(check: StorageIdCheck, storage: StorageIdFile, isLetIn = false): void {
+  for (const uid of storage.readLegacyPeers()) check.addLegacyPeer(uid, true);
+  // Such a peer may record that a new member has a state, but not its id. It must accept the id
+  // after its upgrade, instead of concluding that this server has lost its disk.
+  if (isLetIn) check.markAsPredatingId();
+}
+
+/**
+ * Whether an error is caused by the saved state. State validation throws a plain `Error` or a
+ * `FatalStateError`. Any other error comes from a layer, perhaps one that the user wrote.
+ */
+function isStateError(error: unknown): boolean {
+  const isPlainError = error instanceof Error && error.constructor === Error;
+  return isPlainError || error instanceof FatalStateError;
+}
+
+/**
+ * Returns true if all servers have loopback addresses of the same IP family, and this server has
+ * neither an authentication key nor a separate address to bind.
+ */
+function isUnauthenticatedLoopbackCluster({ cluster, listen, protection }: BaseOptions): boolean {
+  const addresses = [...cluster.values()];
+  const families = new Set(addresses.map(({ host }) => host.includes(':')));
+  const isLoopbackOnly = addresses.every(isLoopback) && families.size === 1;
+  return isLoopbackOnly && listen === null && protection.key === null;
+}
