@@ -1,0 +1,150 @@
+/**
+ * Turns the errors and warnings of a server into `NodeError`s, with advice in terms of the options
+ * of `startNode`. `shell/startup-errors.ts` does the same for the command line.
+ */
+import { FatalStateError, OtherClusterError } from '../../checks/cluster-check.ts';
+import { quorumOf } from '../../composable-paxos.ts';
+import type { BaseOptions, ServerWarning } from '../../shell/base-server.ts';
+import {
+  describeError,
+  Failure,
+  type SettingProblem,
+  settingProblemOf,
+} from '../../shell/runtime/failure.ts';
+import type { StateFile } from '../../shell/storage/state-directory.ts';
+import { STATE_IS_MISSING } from '../../state.ts';
+import { WrongStorageError } from '../../trouble/storage-ids.ts';
+import { NEWER_VERSION_MESSAGE } from '../../wire/version.ts';
+import { NodeError, type NodeErrorCode } from '../library/api.ts';
+
+const OPTION_ADVICE: Readonly<Record<SettingProblem, readonly [NodeErrorCode, string]>> = {
+  'wildcard address': [
+    'INVALID_OPTIONS',
+    "write the machine's address in the option cluster, and the wildcard in the option listen",
+  ],
+  'own host unresolved': ['NETWORK', 'fix that, or give the address to bind in the option listen'],
+  'no key': ['INVALID_OPTIONS', 'give all nodes the same secret in the option key'],
+  'unusable directory': [
+    'STORAGE',
+    "if this node's files are there, fix the error; only a new node may use another stateDirectory",
+  ],
+  'state not lost': [
+    'INVALID_OPTIONS',
+    'the option rejoin is only for one start after a node has lost its files: omit it',
+  ],
+};
+
+/**
+ * Returns `error` as a `NodeError`. If a setting is the remedy, that decides the code and the
+ * advice. Otherwise the code is `defaultCode`.
+ */
+export function explainError(defaultCode: NodeErrorCode, error: unknown): NodeError {
+  if (error instanceof NodeError) return error;
+  const problem = settingProblemOf(error);
+  if (problem === null) return new NodeError(defaultCode, describeError(error), { cause: error });
+  const [code, advice] = OPTION_ADVICE[problem];
+  return new NodeError(code, `${describeError(error)}; ${advice}`, { cause: error });
+}
+
+/** Explains an error that stops a node after it has bound its port. */
+export function explainFailure(error: unknown, options: BaseOptions): NodeError {
+  if (error instanceof WrongStorageError) return explainWrongStorage(error, options);
+  // With the port bound, only files cause a `Failure`.
+  if (error instanceof Failure || error instanceof NodeError) return explainError('STORAGE', error);
+  const why = `node ${options.uid} stops: ${describeError(error)}`;
+  if (!(error instanceof FatalStateError))
+    return new NodeError('UNAVAILABLE', why, { cause: error });
+  return new NodeError('DIVERGED', `${why}, or apply is not deterministic`, { cause: error });
+}
+
+/** Explains why a node cannot start from its state file. */
+export function explainState(error: unknown, file: StateFile, options: BaseOptions): NodeError {
+  const why = describeError(error);
+  const explain = (code: NodeErrorCode, ...advice: string[]) => {
+    const message = [`the state file ${file.path} cannot be used: ${why}`, ...advice].join('. ');
+    return new NodeError(code, message, { cause: error });
+  };
+  if (why.includes(NEWER_VERSION_MESSAGE)) return explain('STORAGE');
+  const otherDirectory = 'To begin a new cluster, give all nodes a new stateDirectory';
+  if (error instanceof OtherClusterError) {
+    const keepData = `To keep the data, list exactly ${error.members} in the option cluster`;
+    return explain('OTHER_MACHINE', keepData, otherDirectory);
+  }
+  if (error instanceof FatalStateError) return explain('OTHER_MACHINE', otherDirectory);
+  if (why === STATE_IS_MISSING) {
+    const keepData = 'To keep the data, move the file back, but never an older copy of it';
+    return explain('STATE_LOST', keepData, adviceToRejoin(options));
+  }
+  const keepData = 'To keep the data, undo any change that you have made to the file';
+  return explain('STORAGE', keepData, adviceToRejoin(options));
+}
+
+/** Explains why a node cannot start with its file of storage ids, at `path`. */
+export function explainStorageIds(error: unknown, path: string, options: BaseOptions): NodeError {
+  if (error instanceof WrongStorageError || error instanceof Failure) {
+    return explainFailure(error, options);
+  }
+  const why = `the file of storage ids ${path} cannot be used: ${describeError(error)}`;
+  const advice = 'Undo any change that you have made to the file, or move it away: it has a copy';
+  const message = why.includes(NEWER_VERSION_MESSAGE) ? why : `${why}. ${advice}`;
+  return new NodeError('STORAGE', message, { cause: error });
+}
+
+function explainWrongStorage(error: WrongStorageError, options: BaseOptions): NodeError {
+  const { uid, stateDirectory } = options;
+  const message = [
+    `${error.peer} remembers votes of node ${uid} that the files in ${stateDirectory} do not show`,
+    `To keep the data, start ${uid} with the stateDirectory that has all its files (${uid}.*)`,
+    adviceToRejoin(options),
+  ];
+  return new NodeError('STATE_LOST', message.join('. '), { cause: error });
+}
+
+function adviceToRejoin({ uid, cluster }: BaseOptions): string {
+  const { size } = cluster;
+  if (quorumOf(size) === size) return `A cluster of ${size} cannot replace a lost state`;
+  return (
+    `If the state is lost, move any files ${uid}.* out of the directory, keep the other nodes ` +
+    `running, and start ${uid} once with rejoin: true`
+  );
+}
+
+/** Explains a problem that does not stop the node. Returns null if nobody needs to act. */
+export function explainWarning(warning: ServerWarning, { uid }: BaseOptions): NodeError | null {
+  switch (warning.kind) {
+    case 'other cluster':
+      return new NodeError(
+        'OTHER_MACHINE',
+        `node ${uid} ignores ${warning.source}, which has another cluster, or a machine with ` +
+          'another name, initial state or version: give all nodes the same cluster and machine',
+      );
+    case 'other key':
+      return new NodeError(
+        'NETWORK',
+        `the nodes ${uid} and ${warning.peer} ignore each other, because they do not have the ` +
+          'same key: give all nodes the same secret in the option key',
+      );
+    case 'storage ids differ':
+      return new NodeError(
+        'STORAGE',
+        `the nodes ${uid} and ${warning.peer} ignore each other, because ${warning.uid} has ` +
+          'voted with two different states. They may have chosen different commands: stop all ' +
+          'nodes, and decide whose files to keep',
+      );
+    case 'lease lapses':
+      return new NodeError(
+        'NETWORK',
+        `the lease of ${warning.windowMs} ms keeps lapsing, because a renewal took up to ` +
+          `${warning.renewalMs} ms: for slow disks, distant nodes or a busy event loop, start ` +
+          `each node with leaseMs: ${warning.advisedMs}`,
+      );
+    case 'rejoin stuck':
+      return new NodeError(
+        'STATE_LOST',
+        `node ${uid} cannot rejoin, because too few other nodes still have their state: start ` +
+          'every node that has its files from those files, without the option rejoin',
+      );
+    case 'rejoin waiting':
+      return null;
+  }
+}
