@@ -8,21 +8,19 @@ import { type BenchProcesses, killProcess } from './processes.ts';
 const ATTEMPT_INTERVAL_MS = 25;
 /** The time that a restarted server gets to settle before the next kill. */
 const SETTLE_MS = 1_000;
+/** Each kill waits a random part of this time, which spans whole heartbeat intervals. */
+const MAX_EXTRA_WAIT_MS = 500;
 
-/**
- * Kills the leader `kills` times, restarts it each time, and returns the failover times in ms.
- * Each kill comes at a random point of `periodMs`, the interval at which the leader renews its
- * term.
- */
+/** Kills the leader `kills` times, restarts it each time, and returns the failover times in ms. */
 export async function measureFailovers(
   processes: BenchProcesses,
   members: readonly Member[],
-  { kills, periodMs }: { kills: number; periodMs: number },
+  kills: number,
 ): Promise<number[]> {
   const eachMs: number[] = [];
   while (eachMs.length < kills) {
     for (const member of members) await pollServers([member], confirmsWrite);
-    await sleep(SETTLE_MS + Math.random() * periodMs);
+    await sleep(SETTLE_MS + Math.random() * MAX_EXTRA_WAIT_MS);
     const leader = await findLeader(members);
     const killedAtMs = performance.now();
     await killProcess(leader.child);

@@ -108,6 +108,7 @@ class Connection {
     if (type === FRAME.data) {
       this.#windowBytes -= payload.length;
       this.#calls.get(streamId)?.chunks.push(payload);
+      if (flags & FLAG.endStream) this.#finish(streamId, 'grpc-status is missing');
     } else if (type === FRAME.headers && flags & FLAG.endStream) {
       const status = readGrpcStatus(payload);
       this.#finish(streamId, status === '0' ? null : `grpc-status is ${status}`);

@@ -95,12 +95,10 @@ async function measureRounds(
   const slices: Slices = [...workloads].map(([subject, workload]) => {
     return [subject, withAdaptiveCount(workload, settings)];
   });
-  for (const slice of slices) {
-    progress(`warming up: ${slice[0]}`);
-    // A run with a fixed number of updates is meant to be short.
-    const endMs = performance.now() + (settings.updates === null ? WARM_UP_MS : 0);
-    do await measureRound([slice], () => performance.now() > endMs);
-    while (performance.now() < endMs);
+  // A run with a fixed number of updates is meant to be short.
+  for (const [subject, measure] of settings.updates === null ? slices : []) {
+    progress(`warming up: ${subject}`);
+    await warmUp(measure, STORE_CONCURRENCY_LEVELS);
   }
   const rounds: StoreRound[] = [];
   for (let round = 1; round <= settings.rounds; round += 1) {
@@ -114,11 +112,17 @@ async function measureRounds(
   return rounds;
 }
 
-async function measureRound(slices: Slices, isOver = () => false): Promise<StoreRound> {
+async function warmUp(measure: MeasureSlice, levels: readonly number[]): Promise<void> {
+  const endMs = performance.now() + WARM_UP_MS;
+  for (let slice = 0; performance.now() < endMs; slice += 1) {
+    await measure(levels[slice % levels.length] ?? 1);
+  }
+}
+
+async function measureRound(slices: Slices): Promise<StoreRound> {
   const round = new Map<StoreSubject, [number, LevelMeasurement][]>();
   for (const concurrency of STORE_CONCURRENCY_LEVELS) {
     for (const [subject, measure] of slices) {
-      if (isOver()) return round;
       const measurement = await measure(concurrency);
       round.set(subject, [...(round.get(subject) ?? []), [concurrency, measurement]]);
     }
@@ -174,7 +178,7 @@ async function compareFailovers(
         subject === 'etcd'
           ? await processes.startEtcd(etcd)
           : processes.membersOf(await processes.startCluster('store', [subject]));
-      return measureFailovers(processes, members, { kills, periodMs: 500 });
+      return measureFailovers(processes, members, kills);
     });
     failovers.push({ subject, eachMs });
   }
