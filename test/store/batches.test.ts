@@ -84,6 +84,16 @@ class TestServer extends ReplicaHarness {
     return this;
   }
 
+  /** Runs one round of the event loop: the timers that are due, but not those that they set. */
+  runRound(): this {
+    for (const timer of [...this.timers].filter(({ atMs }) => atMs <= this.nowMs)) {
+      this.timers.delete(timer);
+      timer.act?.();
+      timer.act = null;
+    }
+    return this;
+  }
+
   get answers(): readonly string[] {
     return this.replies.map((reply) => formatReply(reply));
   }
@@ -250,6 +260,53 @@ test('a master waits one tick after a value is chosen, to batch newly arrived re
   server.submit('add n 4').deliverAccepted();
   server.replica.stop();
   assert.equal(server.timers.size, 0);
+});
+
+suite('A master whose batch has been chosen', () => {
+  function startMaster(): TestServer {
+    const server = new TestServer(MasterStoreReplica);
+    server.wait(1_000);
+    server.deliverPromise();
+    server.deliverAccepted().submit('add n 1', 'add n 2', 'add n 3').deliverAccepted().wait(0);
+    assert.equal(server.deliverAccepted().replica.waitingCount, 0);
+    return server;
+  }
+
+  /** Submits one command in each round, and returns the size of the first proposal. */
+  function trickle(server: TestServer, roundMs: number): number {
+    const { instanceNumber } = server.replica;
+    while (server.lastSent('accept').instanceNumber < instanceNumber) {
+      server.submit('add n 1').nowMs += roundMs;
+      server.runRound();
+    }
+    return unbatchLink(server.lastSent('accept').proposalValue).length;
+  }
+
+  test('collects requests until a round of the event loop brings none, without waiting', () => {
+    const server = startMaster();
+    const proposedCommands = () => commandsIn(server.lastSent('accept').proposalValue);
+    server.submit('add n 4').runRound().submit('add n 5').runRound();
+    assert.deepEqual(proposedCommands(), ['add n 2', 'add n 3']);
+    server.runRound();
+    assert.deepEqual(proposedCommands(), ['add n 4', 'add n 5']);
+  });
+
+  test('stops collecting when the batch is full', () => {
+    const server = startMaster();
+    assert.equal(trickle(server, 0), MAX_BATCH_LINKS);
+    assert.equal(server.replica.waitingCount, MAX_BATCH_LINKS);
+  });
+
+  test('stops collecting after 5 ms, although requests keep coming', () => {
+    assert.equal(trickle(startMaster(), 1), 5);
+  });
+
+  test('proposes at once again after a single request was chosen', () => {
+    const server = startMaster();
+    server.submit('add n 4').wait(0);
+    server.deliverAccepted().submit('add n 5');
+    assert.deepEqual(commandsIn(server.lastSent('accept').proposalValue), ['add n 5']);
+  });
 });
 
 suite('A queued client request', () => {
