@@ -2,7 +2,9 @@
  * Tests how the HTTP server handles malformed, slow, oversized, ambiguous and pipelined requests.
  */
 import assert from 'node:assert/strict';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
 import { suite, test } from 'node:test';
 import { type HttpFixture, startHttpFixture } from '../support/http-server.ts';
 
@@ -277,6 +279,33 @@ suite('pipelined HTTP requests', () => {
     const updates = json.links.map(({ link }: { link: { update: string } }) => link.update);
     assert.equal(updates.join(), values.map((value) => `set a ${value}`).join());
   });
+});
+
+test('requests of several connections are handled in order, after all are read', async (t) => {
+  const server = await startHttpFixture(t);
+  const countHandled = () => server.events.filter(({ event }) => event === 'receive').length;
+  const parsedKeys: string[] = [];
+  let handledWhileReading: number | undefined;
+  const onParsed = (message: unknown) => {
+    parsedKeys.push(`${(message as { request: IncomingMessage }).request.url?.at(-1)}`);
+    setImmediate(() => {
+      handledWhileReading ??= countHandled();
+    });
+  };
+  const connections = [server.connect(), server.connect()] as const;
+  await server.waitForMetrics(/^paxos_http_connections 3$/m);
+  const handledBefore = countHandled();
+  subscribe('http.server.request.start', onParsed);
+  t.after(() => unsubscribe('http.server.request.start', onParsed));
+  // A PUT takes more steps than a DELETE, because it has a body.
+  connections[0].socket.write(put('a', '1', 'connection: close\r\n'));
+  connections[1].socket.write(`DELETE /kv/b HTTP/1.1\r\n${HOST}connection: close\r\n\r\n`);
+  await Promise.all(connections.map(({ closed }) => closed));
+  const queuedKeys = server.events.flatMap((event) =>
+    event.event === 'update' && event.what === 'queued' ? [event.value.split(' ')[1]] : [],
+  );
+  assert.deepEqual(queuedKeys, parsedKeys);
+  assert.equal(handledWhileReading, handledBefore);
 });
 
 test('the HTTP server supports Expect: 100-continue', async (t) => {
