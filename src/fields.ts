@@ -164,8 +164,10 @@ export function validateStateFields(
 }
 
 const encoder = new TextEncoder();
+const BEYOND_ASCII = /[\u0080-\uffff]/;
 
 /** Returns the size of the data on the wire: the bytes of its JSON text in UTF-8. */
 export function encodedBytes(data: unknown): number {
-  return encoder.encode(JSON.stringify(data)).length;
+  const text = JSON.stringify(data) ?? '';
+  return BEYOND_ASCII.test(text) ? encoder.encode(text).length : text.length;
 }
