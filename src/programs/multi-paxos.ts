@@ -3,6 +3,8 @@
  * The executable that the package installs. `multi-paxos server A` does what
  * `node --import tsx server.ts A` does in a checkout. Likewise, `multi-paxos demo` corresponds to
  * `npm run demo`. Programs store their files in the current directory.
+ *
+ * In an installed package the programs run as compiled JavaScript, and in a checkout through tsx.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,6 +12,7 @@ import { pathToFileURL } from 'node:url';
 import { closestName } from '../shell/config/typos.ts';
 import { printFatalError, UsageError } from '../shell/runtime/failure.ts';
 import { readPackageVersion, shellQuote } from '../shell/runtime/invocation.ts';
+import { canRunCompiled, compiledPath } from './common/compiled.ts';
 
 /** The package root: two levels up from this file, and also from its compiled copy. */
 const PROJECT_ROOT = join(import.meta.dirname, '..', '..');
@@ -33,8 +36,9 @@ const file = programFiles.get(name);
 if (file !== undefined) {
   const path = join(PROJECT_ROOT, file);
   process.argv = [process.execPath, path, ...args];
-  (await import('tsx/esm/api')).register();
-  await import(pathToFileURL(path).href);
+  const isCompiled = canRunCompiled();
+  if (!isCompiled) (await import('tsx/esm/api')).register();
+  await import(pathToFileURL(isCompiled ? compiledPath(file) : path).href);
 } else if (['--help', '-h', 'help'].includes(name)) {
   console.log(`Usage: multi-paxos PROGRAM [arguments], where PROGRAM is one of
   ${[...programFiles.keys()].join(', ')}

@@ -9,6 +9,7 @@ import {
   copyFileSync,
   existsSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   writeFileSync,
@@ -23,6 +24,7 @@ import { PROJECT } from '../support/project.ts';
 const TSC = join(PROJECT, 'node_modules', '.bin', 'tsc');
 const TSX = join(PROJECT, 'node_modules', '.bin', 'tsx');
 const PACKAGE_NAME = 'multi-paxos-example';
+const COMMAND = './node_modules/.bin/multi-paxos';
 /** TypeScript compiler options that consuming projects might use. */
 const SETTINGS = {
   'default compiler options': {},
@@ -44,6 +46,14 @@ async function runAndExpectFailure(command: string, ...args: readonly string[]):
     () => assert.fail(`${command} succeeded, but was expected to fail`),
     ({ stdout, stderr }) => `${stdout}${stderr}`,
   );
+}
+
+/** Lists the modules of all Node processes that had `directory` as their `NODE_V8_COVERAGE`. */
+function listLoadedModules(directory: string): string[] {
+  return readdirSync(directory).flatMap((name) => {
+    const { result } = JSON.parse(readFileSync(join(directory, name), 'utf8'));
+    return result.map(({ url }: { url: string }) => url);
+  });
 }
 
 /** Generates a program that prints the listed names that each module fails to export. */
@@ -194,8 +204,7 @@ suite('The installed npm package', () => {
   test('provides a multi-paxos command, which keeps state in the current directory', async (t) => {
     const [port] = await freePorts(1);
     writeFileSync(join(appDirectory, 'one.json'), JSON.stringify({ A: `${LOOPBACK}:${port}` }));
-    const command = join(appDirectory, 'node_modules', '.bin', 'multi-paxos');
-    const server = spawn(command, ['server', 'A', '--cluster', 'one.json'], { cwd: appDirectory });
+    const server = spawn(COMMAND, ['server', 'A', '--cluster', 'one.json'], { cwd: appDirectory });
     t.after(() => server.kill('SIGKILL'));
     const [output] = await once(server.stdout, 'data');
     assert.match(`${output}`, /^server A listens on .* and keeps .*paxos-app-.*state\/A\.json\n/);
@@ -219,5 +228,44 @@ suite('The installed npm package', () => {
       await runAndExpectFailure('npx', 'multi-paxos', 'x'),
       /^error: there is no program "x"/,
     );
+  });
+
+  test('runs a server, and the servers that a program starts, without TypeScript', async (t) => {
+    const [port, httpPort] = await freePorts(2);
+    writeFileSync(join(appDirectory, 'store.json'), JSON.stringify({ A: `${LOOPBACK}:${port}` }));
+    const coverage = join(appDirectory, 'coverage');
+    const options = { cwd: appDirectory, env: { ...process.env, NODE_V8_COVERAGE: coverage } };
+    const flags = `--cluster store.json --state-dir stores --store --http ${httpPort}`.split(' ');
+    const server = spawn(COMMAND, ['server', 'A', ...flags], options);
+    t.after(() => server.kill('SIGKILL'));
+    await once(server.stdout, 'data');
+    const client = ['client', 'A', 'set a b', '--wait', '--cluster', 'store.json'];
+    await promisify(execFile)(COMMAND, client, options);
+    const response = await fetch(`http://${LOOPBACK}:${httpPort}/openapi.json`);
+    assert.match(await response.text(), /"openapi"/);
+    server.kill('SIGINT');
+    await once(server, 'close');
+    const cluster = promisify(execFile)(COMMAND, ['cluster', '--servers', '1'], options);
+    cluster.child.stdin?.end('set A hello\n');
+    assert.match((await cluster).stdout, /"hello" is CHOSEN/);
+
+    const modules = listLoadedModules(coverage);
+    assert.deepEqual(
+      modules.filter((url) => /\.ts$|\/(?:tsx|esbuild)\//.test(url)),
+      [],
+    );
+    assert.equal(modules.filter((url) => url.endsWith('/dist/command/server.js')).length, 2);
+  });
+
+  test("checks a user's TypeScript with multi-paxos invent", async () => {
+    assert.match(await runAndExpectFailure(COMMAND, 'invent', '--once'), /Which of your four/);
+  });
+
+  test('obeys an edited config.ts', async (t) => {
+    const file = join(appDirectory, 'node_modules', PACKAGE_NAME, 'config.ts');
+    const original = readFileSync(file, 'utf8');
+    t.after(() => writeFileSync(file, original));
+    writeFileSync(file, original.replace('C:', 'Z:'));
+    assert.match(await runAndExpectFailure(COMMAND, 'client', 'Q', 'hello'), /A, B, Z/);
   });
 });

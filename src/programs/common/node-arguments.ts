@@ -1,8 +1,11 @@
 /** Builds the command line for running one of this project's programs as a child process. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { compiledPath } from './compiled.ts';
 
 const PROJECT_ROOT = join(import.meta.dirname, '..', '..', '..');
+/** Whether the installed command runs this program as JavaScript. Its children then do the same. */
+const IS_COMPILED = import.meta.filename.endsWith('.js');
 
 /** Returns the `node` arguments that run `file` with the `preloads` modules preloaded. */
 export function nodeArguments(file: string, ...preloads: readonly string[]): readonly string[] {
@@ -10,8 +13,8 @@ export function nodeArguments(file: string, ...preloads: readonly string[]): rea
     '--import',
     pathToFileURL(scriptPath(preload)).href,
   ]);
-  if (process.env['PAXOS_BUNDLES'] !== undefined) return [...flags, scriptPath(file)];
-  return ['--import', 'tsx', ...flags, file];
+  const script = scriptPath(file);
+  return script.endsWith('.ts') ? ['--import', 'tsx', ...flags, file] : [...flags, script];
 }
 
 /**
@@ -20,6 +23,7 @@ export function nodeArguments(file: string, ...preloads: readonly string[]): rea
  * environment variable `PAXOS_BUNDLES` names.
  */
 export function scriptPath(file: string): string {
+  if (IS_COMPILED) return compiledPath(file);
   const bundles = process.env['PAXOS_BUNDLES'];
   if (bundles === undefined) return join(PROJECT_ROOT, file);
   return join(bundles, file.replace(/\.ts$/, '.mjs'));

@@ -1,0 +1,40 @@
+/**
+ * Compiles the programs that the installed `multi-paxos` command runs. They do not share the
+ * library's JavaScript, in which each renamed method has a slow wrapper for its old name.
+ */
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join, posix, relative, sep } from 'node:path';
+import {
+  COMPILED_DIRECTORY,
+  compiledPath,
+  EDITABLE_FILES,
+} from '../../../src/programs/common/compiled.ts';
+import { PROJECT } from '../../support/project.ts';
+import { compile } from './tsc.ts';
+
+/** Writes `dist/command/`. */
+export function compileCommand(): void {
+  const tsconfig = join(import.meta.dirname, 'tsconfig.command.json');
+  for (const source of compile(tsconfig, COMPILED_DIRECTORY)) pointToSource(source);
+  for (const file of EDITABLE_FILES) {
+    copyFileSync(join(PROJECT, file), join(COMPILED_DIRECTORY, file));
+  }
+}
+
+/**
+ * Makes `import.meta.url` and `import.meta.dirname` of a compiled module refer to its source, so
+ * that the module finds the package's pages, stories and sources where it does in a checkout.
+ */
+function pointToSource(source: string): void {
+  const file = compiledPath(source);
+  const code = readFileSync(file, 'utf8');
+  const path = relative(dirname(file), join(PROJECT, source)).replaceAll(sep, '/');
+  const pointing = code
+    .replaceAll('import.meta.url', `new URL('${path}', import.meta.url).href`)
+    .replaceAll(
+      'import.meta.dirname',
+      () => `$join(import.meta.dirname, '${posix.dirname(path)}')`,
+    );
+  if (pointing === code) return;
+  writeFileSync(file, `${pointing}import { join as $join } from 'node:path';\n`);
+}

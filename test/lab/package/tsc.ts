@@ -1,0 +1,20 @@
+/** Runs the TypeScript compiler for the package's build. */
+import { spawnSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
+import { join, sep } from 'node:path';
+import { PROJECT } from '../../support/project.ts';
+
+export const TSC = join(PROJECT, 'node_modules', 'typescript', 'bin', 'tsc');
+
+/**
+ * Compiles the project of a `tsconfig` file into `directory`. Returns the source path of each
+ * JavaScript file there, relative to the project's `rootDir`. Throws if the compiler fails.
+ */
+export function compile(tsconfig: string, directory: string): string[] {
+  const args = [TSC, '--project', tsconfig, '--outDir', directory];
+  const { status } = spawnSync(process.execPath, args, { stdio: 'inherit' });
+  if (status !== 0) throw new Error(`tsc cannot compile ${tsconfig}: see its errors above`);
+  return readdirSync(directory, { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.js'))
+    .map((name) => name.replace(/\.js$/, '.ts').replaceAll(sep, '/'));
+}
