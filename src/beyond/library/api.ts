@@ -110,7 +110,9 @@ export type NodeErrorCode =
   /** The saved commands no longer lead to the saved state. */
   | 'APPLY_CHANGED'
   /** Nodes have applied the same commands, and hold different states. */
-  | 'DIVERGED';
+  | 'DIVERGED'
+  /** A bug in this package has stopped the node. See `cause`. */
+  | 'INTERNAL';
 
 /** The type of every error and warning of a node. */
 export class NodeError extends Error {

@@ -1,0 +1,140 @@
+/** Tests the calls of a node. `machine-changes.test.ts` covers machines that differ or change. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Machine } from '../../src/exports/index.ts';
+import { assertFails, COUNTER, PATIENT, prepareNodes } from '../support/nodes.ts';
+import { client, prepareCluster } from '../support/processes.ts';
+
+test('overlapping commands at three nodes each take effect once, and survive a restart', async (t) => {
+  const { startThree } = await prepareNodes(t);
+  const nodes = await startThree(COUNTER);
+  const calls = nodes.flatMap((node) => Array.from({ length: 50 }, () => node.propose(1, PATIENT)));
+  const sums = (await Promise.all(calls)).toSorted((a, b) => a - b);
+  assert.deepEqual(
+    sums,
+    Array.from({ length: 150 }, (_, index) => index + 1),
+  );
+  for (const node of nodes) assert.equal(await node.read(PATIENT), 150);
+  await Promise.all(nodes.map((node) => node.close()));
+  assert.deepEqual(await Promise.all(nodes.map((node) => node.stopped)), [null, null, null]);
+  const [, , restarted] = await startThree(COUNTER);
+  assert.equal(await restarted.read(PATIENT), 150);
+});
+
+test('every node gets its commands through while the others stay busy', async (t) => {
+  const nodes = await (await prepareNodes(t)).startThree(COUNTER);
+  const counts = [0, 0, 0];
+  const callers = nodes.map(async (node, index) => {
+    for (; Math.min(...counts) < 20; counts[index] = (counts[index] ?? 0) + 1) {
+      await node.propose(1, PATIENT);
+    }
+  });
+  await Promise.all(callers);
+  const [a = 0, b = 0, c = 0] = counts;
+  assert.equal(await nodes[0].read(PATIENT), a + b + c);
+});
+
+test('a command that timed out or was aborted takes effect once, retried at any node', async (t) => {
+  const { start } = await prepareNodes(t);
+  const machine: Machine<string, string, string> = {
+    initial: '',
+    apply: (text, more) => ({ state: text + more, result: more.repeat(1_000) }),
+  };
+  const a = await start('A', machine);
+  const timedOut = await assertFails(
+    a.propose('x', { timeoutMs: 20 }),
+    'OUTCOME_UNKNOWN',
+    /quorum/,
+  );
+  const controller = new AbortController();
+  const call = a.propose('y', { ...PATIENT, signal: controller.signal });
+  await assertFails(a.read({ timeoutMs: 1 }), 'UNAVAILABLE');
+  controller.abort('enough');
+  const aborted = await assertFails(call, 'OUTCOME_UNKNOWN', /aborted/);
+  assert.equal(aborted.cause, 'enough');
+  await assertFails(a.propose('z', { signal: controller.signal }), 'UNAVAILABLE', /not sent/);
+
+  const b = await start('B', machine);
+  for (const node of [b, a]) {
+    const retry = (command: string, requestId?: string) =>
+      node.propose(command, { ...PATIENT, requestId });
+    assert.equal(await retry('x', timedOut.requestId), 'x'.repeat(1_000));
+    assert.equal(await retry('y', aborted.requestId), 'y'.repeat(1_000));
+  }
+  assert.equal(await a.read(PATIENT), 'xy');
+});
+
+test('an apply that fails leaves the state as it was, and the node running', async (t) => {
+  const soldOut = new RangeError('sold out');
+  const behaviours: Record<string, (state: { seats: number[] }) => unknown> = {
+    throws: () => {
+      throw soldOut;
+    },
+    mutates: (state) => state.seats.push(1),
+    async: async () => Promise.reject(soldOut),
+    bare: (state) => state,
+    date: (state) => ({ state: { ...state, seats: [1] }, result: new Date(0) }),
+    huge: () => ({ state: Array(17).fill(Array(1_000).fill('x'.repeat(1_000))), result: 1 }),
+    nothing: (state) => ({ state }),
+  };
+  const apply = (state: never, name: string) => behaviours[name]?.(state) as never;
+  const node = await (await prepareNodes(t, 'A')).start('A', {
+    initial: { seats: [] },
+    apply,
+  } as never);
+  const fails = (name: string, message: RegExp) =>
+    assertFails(node.propose(name, PATIENT), 'APPLY_FAILED', message);
+  assert.equal((await fails('throws', /sold out/)).cause, soldOut);
+  await fails('mutates', /not extensible/);
+  await fails('async', /must not be async/);
+  await fails('bare', /must return \{ state, result \}/);
+  await fails('date', /result is an instance of Date/);
+  await fails('huge', /would exceed/);
+  assert.equal(await node.propose('nothing', PATIENT), undefined);
+  assert.deepEqual(await node.read(PATIENT), { seats: [] });
+});
+
+test('an invalid command or option is refused, and changes nothing', async (t) => {
+  const { start } = await prepareNodes(t, 'A');
+  for (const [machine, message] of [
+    [undefined, /machine must be like/],
+    [{ ...COUNTER, initial: new Set() }, /machine\.initial is an instance of Set/],
+    [{ ...COUNTER, version: 1.5 }, /machine\.version/],
+    [{ ...COUNTER, verison: 2 }, /machine\.verison is unknown/],
+  ] as const) {
+    await assertFails(start('A', machine as never), 'INVALID_OPTIONS', message);
+  }
+  const node = await start('A', COUNTER);
+  await assertFails(node.propose(Number.NaN), 'INVALID_COMMAND', /command is NaN/);
+  await assertFails(node.propose('x'.repeat(40_000) as never), 'INVALID_COMMAND', /too large/);
+  for (const options of [{ timeoutMs: 0 }, { requestId: 'mine' }, { timeout: 5 }, { signal: 1 }]) {
+    const name = new RegExp(Object.keys(options).join());
+    await assertFails(node.propose(1, options as never), 'INVALID_OPTIONS', name);
+  }
+  assert.equal(await node.read(PATIENT), 0);
+});
+
+test('close lets open calls finish, and refuses later ones', async (t) => {
+  const node = await (await prepareNodes(t, 'A')).start('A', COUNTER);
+  await node.read(PATIENT);
+  const open = node.propose(1, PATIENT).catch(({ code }) => code);
+  const closing = node.close();
+  await assertFails(node.propose(1), 'UNAVAILABLE', /closed/);
+  await closing;
+  // A stalled machine may use up the time that `close` allows.
+  assert.ok([1, 'OUTCOME_UNKNOWN'].includes(await open), 'the open call has ended otherwise');
+  await assertFails(node.read(), 'UNAVAILABLE', /closed/);
+});
+
+test('a node takes no command from the command-line client', async (t) => {
+  const cluster = await prepareCluster(t, { uids: ['A'] });
+  const { start } = await prepareNodes(t, '');
+  const node = await start('A', COUNTER, {
+    cluster: { A: `127.0.0.1:${cluster.server('A').port}` },
+  });
+  await client(cluster, 'A', '1 5');
+  const { code, stderr } = await client(cluster, 'A', '1 5', '--wait');
+  assert.notEqual(code, 0);
+  assert.match(stderr, /only from its own program/);
+  assert.equal(await node.read(PATIENT), 0);
+});

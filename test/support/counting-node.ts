@@ -1,0 +1,39 @@
+/**
+ * A node that takes numbers from a counter until it is killed, and prints each answer with the
+ * times of its call. Arguments: its name, the cluster as JSON, the state directory.
+ */
+import { writeSync } from 'node:fs';
+import { startNode } from '../../src/exports/index.ts';
+
+const [uid = '', cluster = '', stateDirectory = ''] = process.argv.slice(2);
+let applyCount = 0;
+const node = await startNode({
+  uid,
+  cluster: JSON.parse(cluster),
+  stateDirectory,
+  onWarning: () => {},
+  machine: {
+    // `runs` counts the commands of each process, so that a repeated command shows.
+    initial: { sum: 0, runs: {} as Record<string, number> },
+    apply: ({ sum, runs }, run: string) => {
+      applyCount += 1;
+      const count = (runs[run] ?? 0) + 1;
+      const state = { sum: sum + 1, runs: { ...runs, [run]: count } };
+      return { state, result: { sum: state.sum, count } };
+    },
+  },
+});
+
+const run = `${uid}${process.pid}`;
+const options = { timeoutMs: Number.POSITIVE_INFINITY };
+/** Reads a clock that all processes of a machine share. */
+const now = () => Number(process.hrtime.bigint() / 1_000n);
+const print = (answer: object) => writeSync(1, `${JSON.stringify(answer)}\n`);
+for (let sent = 1; ; sent += 1) {
+  const start = now();
+  const { sum, count } = await node.propose(run, options);
+  print({ type: 'write', sum, start, end: now(), isOnce: count === sent, applyCount });
+  if (sent % 4 !== 0) continue;
+  const readStart = now();
+  print({ type: 'read', sum: (await node.read(options)).sum, start: readStart, end: now() });
+}

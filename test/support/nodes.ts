@@ -1,0 +1,56 @@
+/** Starts nodes of the library in the test's own process, over loopback UDP. */
+import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
+import {
+  type Machine,
+  NodeError,
+  type NodeErrorCode,
+  type NodeOptions,
+  type ReplicatedNode,
+  startNode,
+} from '../../src/exports/index.ts';
+import { freePort, TEST_TIMEOUT_MS, temporaryDirectory } from './processes.ts';
+
+/** The options of a call that must succeed, however slow the machine is. */
+export const PATIENT = { timeoutMs: TEST_TIMEOUT_MS };
+
+export const COUNTER: Machine<number, number, number> = {
+  initial: 0,
+  apply: (sum, by) => ({ state: sum + by, result: sum + by }),
+};
+
+/** Reserves the addresses of a cluster, and returns a function that starts one of its nodes. */
+export async function prepareNodes(t: TestContext, uids = 'ABC') {
+  const cluster: Record<string, string> = {};
+  for (const uid of uids) cluster[uid] = `127.0.0.1:${await freePort()}`;
+  const started: { close(): Promise<void> }[] = [];
+  t.after(async () => {
+    for (const node of started) await node.close();
+  });
+  const stateDirectory = temporaryDirectory(t);
+  const start = async <State, Command, Result>(
+    uid: string,
+    machine: Machine<State, Command, Result>,
+    options: Partial<NodeOptions<State, Command, Result>> = {},
+  ): Promise<ReplicatedNode<State, Command, Result>> => {
+    const defaults = { uid, cluster, stateDirectory, machine, onWarning: () => {} };
+    const node = await startNode({ ...defaults, ...options });
+    started.push(node);
+    return node;
+  };
+  const startThree = <State, Command, Result>(machine: Machine<State, Command, Result>) =>
+    Promise.all([start('A', machine), start('B', machine), start('C', machine)]);
+  return { cluster, stateDirectory, start, startThree };
+}
+
+/** Asserts that a promise rejects with this code and a matching message. Returns the error. */
+export async function assertFails(promise: Promise<unknown>, code: NodeErrorCode, message = /./) {
+  const error = await promise.then(
+    (value) => assert.fail(`expected ${code}, got ${JSON.stringify(value)}`),
+    (reason: unknown) => reason,
+  );
+  assert.ok(error instanceof NodeError, `expected a NodeError, got ${error}`);
+  assert.equal(error.code, code, error.message);
+  assert.match(error.message, message);
+  return error;
+}
