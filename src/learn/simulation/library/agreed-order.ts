@@ -1,0 +1,72 @@
+/**
+ * `AgreedOrder`: the reference model of a cluster of nodes. It applies the chosen requests to one
+ * copy of the user's machine, each at most once, and judges what the nodes tell their callers.
+ */
+
+import { freezeJson } from '../../../beyond/library/frozen-json.ts';
+import { parseAnswer } from '../../../beyond/library/json-machine.ts';
+import { splitCommand } from '../../../beyond/library/machine-definition.ts';
+import { unbatchLink } from '../../../beyond/store/links.ts';
+import type { AnsweredReply } from '../../../beyond/store/messages.ts';
+import { MAX_ANSWER_LENGTH } from '../../../beyond/store/state-machine.ts';
+import type { EventOf } from '../../../beyond/trace/events.ts';
+import { isUpdate, parseRequestId, type RequestId } from '../../../chain.ts';
+import { hashOf, type MachineCheck } from './machine-check.ts';
+
+export class AgreedOrder {
+  readonly #machine: MachineCheck;
+  /** The state before each instance, from instance 1 on. */
+  readonly #states: unknown[];
+  /** The result of each request that has taken effect. */
+  readonly #results = new Map<RequestId, unknown>();
+  /** The number of each caller's latest request that has taken effect. */
+  readonly #latestNumbers = new Map<string, number>();
+  commandCount = 0;
+
+  constructor(machine: MachineCheck, initial: unknown) {
+    this.#machine = machine;
+    this.#states = [initial];
+  }
+
+  /** The first instance in which nothing is chosen yet. */
+  get openInstance(): number {
+    return this.#states.length;
+  }
+
+  onChosen({ instanceNumber, value }: EventOf<'chosen'>): void {
+    if (instanceNumber !== this.openInstance) return;
+    let state = this.#states.at(-1);
+    for (const link of unbatchLink(value).filter(isUpdate)) {
+      if (!('request' in link)) continue;
+      const { client, number } = parseRequestId(link.request);
+      if (number <= (this.#latestNumbers.get(client) ?? 0)) continue;
+      this.#latestNumbers.set(client, number);
+      this.#results.set(link.request, undefined);
+      const json = splitCommand(link.update)?.json;
+      if (json === undefined) continue;
+      const output = this.#machine.apply(state, freezeJson(JSON.parse(json), 'command').value);
+      state = output.state;
+      this.#results.set(link.request, output.result);
+      this.commandCount += 1;
+    }
+    this.#states.push(state);
+  }
+
+  /** Returns what is wrong with a node's answer, or null. */
+  checkAnswer({ requestId, answer }: AnsweredReply): string | null {
+    if (!this.#results.has(requestId)) return 'the request has not taken effect';
+    const expected = this.#results.get(requestId);
+    const applied = parseAnswer(answer);
+    const isCorrect =
+      applied === null
+        ? JSON.stringify(expected ?? null).length > MAX_ANSWER_LENGTH
+        : 'result' in applied && hashOf(applied.result) === hashOf(expected);
+    return isCorrect ? null : `the answer ${answer} is not the result in the agreed order`;
+  }
+
+  /** Returns what is wrong with the state of a node in this instance, or null. */
+  checkState(state: unknown, instanceNumber: number): string | null {
+    if (hashOf(state) === hashOf(this.#states[instanceNumber - 1])) return null;
+    return `the state in instance ${instanceNumber} is not that of the agreed order`;
+  }
+}
