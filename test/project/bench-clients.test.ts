@@ -94,7 +94,11 @@ test('EtcdClient rejects every outcome except grpc-status 0, and then still work
   for (const [fail, message] of failures) {
     handle = fail;
     await assert.rejects(
-      measureClosedLoop(1, 1, () => etcd.put('k', 'v')),
+      measureClosedLoop(
+        1,
+        (sent) => sent < 1,
+        () => etcd.put('k', 'v'),
+      ),
       message,
     );
     handle = (stream) => respond(stream, '0');

@@ -105,10 +105,11 @@ test('the store benchmark reports latency, throughput, memory and restart time',
     /^memory of the master while it made 300 more updates: [0-9]+, [0-9]+, [0-9]+ MB$/m,
     /^a store killed at instance [0-9]+ has answered [0-9]+ ms after /m,
     /^one update after +1000 links +[0-9.]+ µs of the processor, /m,
+    /^\| `propose` at all three +\| [0-9,]+ \(.+\) +\| [0-9.]+ +\| 33, 33, 34$/m,
   ]) {
     assert.match(stdout, line);
   }
-  const { subjects } = report() as StoreReport;
+  const { subjects, nodes = [] } = report() as StoreReport;
   for (const subject of ['floor', 'store', 'store http', 'read', 'read http'] as const) {
     const figures = subjects[subject] ?? [];
     const clientCounts = figures.map(({ crowd }) => crowd);
@@ -118,6 +119,8 @@ test('the store benchmark reports latency, throughput, memory and restart time',
     }
   }
   assert.equal(subjects.etcd, undefined);
+  const nodesWithCallers = nodes.map(({ shares }) => shares.filter((share) => share > 0).length);
+  assert.deepEqual(nodesWithCallers, [0, 1, 1, 3]);
 });
 
 test('the benchmark rejects incompatible flags', async () => {

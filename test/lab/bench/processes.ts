@@ -13,12 +13,13 @@ import { HttpClients } from './http-clients.ts';
 import { type Member, pollServers } from './members.ts';
 import type { Restart } from './store-report.ts';
 
-export type Kind = 'floor' | 'master' | 'plain' | 'append' | 'store' | 'leaderless';
+export type Kind = 'floor' | 'master' | 'plain' | 'append' | 'store' | 'leaderless' | 'node';
 export const KINDS: readonly Kind[] = ['floor', 'master', 'plain'];
-/** The baseline kinds, and the script that each runs instead of `server.ts`. */
-const BASELINE_SCRIPTS: Partial<Readonly<Record<Kind, string>>> = {
+/** The kinds that run a script of their own instead of `server.ts`. */
+const OWN_SCRIPTS: Partial<Readonly<Record<Kind, string>>> = {
   floor: 'test/lab/bench/floor.ts',
   append: 'test/lab/bench/append-floor.ts',
+  node: 'test/lab/bench/node-process.ts',
 };
 
 /** The flags of the kinds that run `server.ts`. */
@@ -96,16 +97,16 @@ export class BenchProcesses {
     const addresses = UIDS.map((uid, index) => [uid, `${LOOPBACK}:${ports[index]}`]);
     writeFileSync(clusterFile, JSON.stringify(Object.fromEntries(addresses)));
 
-    const baselineScript = BASELINE_SCRIPTS[kind];
+    const ownScript = OWN_SCRIPTS[kind];
     const servers = UIDS.map((uid, index) => {
       const port = ports[index] ?? 0;
       const httpPort = httpPorts[index] ?? 0;
       const http = kind === 'store' ? ['--http', `${httpPort}`] : [];
       const flags = [...serverFlags(kind, clusterFile, stateDirectory), ...http, ...extraFlags];
       const args =
-        baselineScript === undefined
+        ownScript === undefined
           ? ['server.ts', uid, ...flags]
-          : [baselineScript, uid, clusterFile, stateDirectory];
+          : [ownScript, uid, clusterFile, stateDirectory];
       return { child: this.#spawn(...args), args, port, httpPort };
     });
     return Promise.all(
@@ -138,10 +139,7 @@ export class BenchProcesses {
         child,
         put: (key, body) => http.ask({ method: 'PUT', path: `/kv/${key}`, body }),
         get: (key) => http.ask({ method: 'GET', path: `/kv/${key}` }),
-        isLeader: async () => {
-          const status = await clients.answerTo((requestId) => ({ type: 'status', requestId }));
-          return status.type === 'status_report' && status.leaseLeftMs > 0;
-        },
+        isLeader: () => isMaster(clients),
       };
     });
   }
@@ -225,7 +223,7 @@ export class BenchProcesses {
     const { PAXOS_KEY: _key, ...env } = process.env;
     const child =
       program === process.execPath
-        ? spawn(program, args, { cwd: PROJECT, env, stdio: ['ignore', 'ignore', 'inherit'] })
+        ? spawn(program, args, { cwd: PROJECT, env, stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
         : spawn(program, args, { stdio: 'ignore' });
     this.#children.push(child);
     return child;
@@ -246,6 +244,11 @@ function pinToCore(core: number, pid: number | undefined): void {
 export async function killProcess(child: ChildProcess): Promise<void> {
   child.kill('SIGKILL');
   if (child.exitCode === null && child.signalCode === null) await once(child, 'exit');
+}
+
+export async function isMaster(server: BenchClients): Promise<boolean> {
+  const status = await server.answerTo((requestId) => ({ type: 'status', requestId }));
+  return status.type === 'status_report' && status.leaseLeftMs > 0;
 }
 
 /** Proposes a value. Among servers with a master, only the master gets it chosen. */

@@ -7,6 +7,7 @@ import { resolve } from 'node:path';
 import { Failure } from '../../../src/shell/runtime/failure.ts';
 import { cpuMicrosOf } from './cpu-time.ts';
 import { measureFailovers } from './failover.ts';
+import { measureNodes } from './nodes.ts';
 import { BenchProcesses } from './processes.ts';
 import type { StorageMedium } from './report.ts';
 import {
@@ -14,10 +15,14 @@ import {
   type Failover,
   type LevelMeasurement,
   type MemorySamples,
+  NODE_CALLERS,
+  NODE_SUBJECTS,
+  type NodeFigures,
   STORE_CONCURRENCY_LEVELS,
   type StoreReport,
   type StoreRound,
   type StoreSubject,
+  summarizeNodes,
 } from './store-report.ts';
 import { startEtcd, startFloor, startStore, type Workload } from './subjects.ts';
 
@@ -64,11 +69,21 @@ export async function benchStores(
       ...(await startStore(processes, [strategy])),
       ...(etcd === null ? [] : await startEtcd(processes, etcd)),
     ]);
-    const rounds = await measureRounds(workloads, settings, progress);
+    const slices = new Map(
+      [...workloads].map(([subject, workload]) => [subject, slicesOf(workload, settings)]),
+    );
+    const rounds = await measureRounds([...slices], STORE_CONCURRENCY_LEVELS, settings, progress);
+    const storeSlices = [...slices].filter(([subject]) => subject === 'store');
+    const nodes = await compareNodes(directory, storeSlices, settings, progress);
+    // Every figure is meant to be measured at a leader.
+    for (const [subject, workload] of etcd === null ? [] : workloads) {
+      if (await workload.hasSameLeader()) continue;
+      throw new Failure(`"${subject}" changed its leader: repeat the run on an idle machine`);
+    }
     progress(`making ${settings.fill} more updates, and restarting a server`);
     const memoryUsage = await fillStore(processes, workloads.get('store'), settings.fill);
     const restart = await processes.restartStore();
-    return buildStoreReport(medium, resolve(directory), rounds, restart, memoryUsage);
+    return { ...buildStoreReport(medium, resolve(directory), rounds, restart, memoryUsage), nodes };
   });
   if (etcd === null) return report;
   const kills = 2 * settings.rounds - 1;
@@ -87,27 +102,22 @@ async function withProcesses<T>(
   }
 }
 
+/** Warms up each subject, and then measures all of them in each round. */
 async function measureRounds(
-  workloads: ReadonlyMap<StoreSubject, Workload>,
+  slices: Slices,
+  levels: readonly number[],
   settings: StoreSettings,
   progress: Progress,
 ): Promise<StoreRound[]> {
-  const slices: Slices = [...workloads].map(([subject, workload]) => {
-    return [subject, withAdaptiveCount(workload, settings)];
-  });
   // A run with a fixed number of updates is meant to be short.
   for (const [subject, measure] of settings.updates === null ? slices : []) {
     progress(`warming up: ${subject}`);
-    await warmUp(measure, STORE_CONCURRENCY_LEVELS);
+    await warmUp(measure, levels);
   }
   const rounds: StoreRound[] = [];
   for (let round = 1; round <= settings.rounds; round += 1) {
     progress(`round ${round} of ${settings.rounds}`);
-    rounds.push(await measureRound(round % 2 === 0 ? slices : slices.toReversed()));
-    for (const [subject, workload] of workloads) {
-      if (await workload.hasSameLeader()) continue;
-      throw new Failure(`"${subject}" changed its leader: repeat the run on an idle machine`);
-    }
+    rounds.push(await measureRound(round % 2 === 0 ? slices : slices.toReversed(), levels));
   }
   return rounds;
 }
@@ -119,9 +129,9 @@ async function warmUp(measure: MeasureSlice, levels: readonly number[]): Promise
   }
 }
 
-async function measureRound(slices: Slices): Promise<StoreRound> {
+async function measureRound(slices: Slices, levels: readonly number[]): Promise<StoreRound> {
   const round = new Map<StoreSubject, [number, LevelMeasurement][]>();
-  for (const concurrency of STORE_CONCURRENCY_LEVELS) {
+  for (const concurrency of levels) {
     for (const [subject, measure] of slices) {
       const measurement = await measure(concurrency);
       round.set(subject, [...(round.get(subject) ?? []), [concurrency, measurement]]);
@@ -130,8 +140,26 @@ async function measureRound(slices: Slices): Promise<StoreRound> {
   return round;
 }
 
+/** Starts three nodes, and measures them in turn with the store. */
+function compareNodes(
+  directory: string,
+  store: Slices,
+  settings: StoreSettings,
+  progress: Progress,
+): Promise<NodeFigures[]> {
+  return withProcesses(directory, async (processes) => {
+    const nodes = await processes.startServers('node');
+    const durationMs = settings.updates === null ? 1_000 * settings.seconds : 0;
+    const slices: Slices = NODE_SUBJECTS.map((subject) => {
+      return [subject, (callers) => measureNodes(nodes, subject, { callers, durationMs })];
+    });
+    const rounds = await measureRounds([...store, ...slices], [NODE_CALLERS], settings, progress);
+    return summarizeNodes(rounds);
+  });
+}
+
 /** Sizes each slice from the previous one's throughput, so that it lasts about `seconds`. */
-function withAdaptiveCount(workload: Workload, { updates, seconds }: StoreSettings): MeasureSlice {
+function slicesOf(workload: Workload, { updates, seconds }: StoreSettings): MeasureSlice {
   const counts = new Map<number, number>();
   const pids = [process.pid, ...workload.servers.map(({ pid }) => pid)];
   return async (clients) => {

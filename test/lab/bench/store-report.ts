@@ -1,4 +1,4 @@
-/** The results of the store benchmark: statistics of the measurements, and their table. */
+/** The results of the store benchmark: statistics of the measurements, and their tables. */
 import { median, quantile, type StorageMedium } from './report.ts';
 
 /** The subjects, in the order of the table. */
@@ -11,10 +11,15 @@ export const STORE_SUBJECTS = [
   'read http',
   'etcd read',
 ] as const;
-export type StoreSubject = (typeof STORE_SUBJECTS)[number];
+/** The subjects that call `startNode`. They are compared with `store`, in rounds of their own. */
+export const NODE_SUBJECTS = ['node master', 'node follower', 'node spread'] as const;
+export type NodeSubject = (typeof NODE_SUBJECTS)[number];
+export type StoreSubject = (typeof STORE_SUBJECTS)[number] | NodeSubject;
 
 /** The numbers of clients that send requests at the same time. */
 export const STORE_CONCURRENCY_LEVELS: readonly number[] = [1, 16, 64, 256];
+/** The same, for the rounds of `NODE_SUBJECTS`. */
+export const NODE_CALLERS = 100;
 
 /** The processor time that one request costs each process, in µs; NaN if it is unknown. */
 interface CpuMicros {
@@ -30,6 +35,8 @@ export interface LevelMeasurement {
   readonly eachMs: readonly number[];
   readonly perSecond: number;
   readonly cpuMicros?: CpuMicros;
+  /** The fraction of the requests that each node with callers made, the master's first. */
+  readonly shares?: readonly number[];
 }
 
 export type StoreRound = ReadonlyMap<
@@ -66,6 +73,14 @@ export interface StoreFigures {
   readonly cpuMicros?: CpuMicros;
 }
 
+/** Medians of the rounds of `NODE_SUBJECTS`. */
+export interface NodeFigures extends StoreFigures {
+  readonly subject: StoreSubject;
+  /** The throughput, relative to that of the store over UDP. */
+  readonly ratio: number;
+  readonly shares: readonly number[];
+}
+
 interface StoreRatio {
   readonly name: string;
   readonly ratio: number;
@@ -81,6 +96,7 @@ export interface StoreReport {
   readonly ratios: readonly StoreRatio[];
   readonly restart: Restart;
   readonly filled: MemorySamples;
+  readonly nodes?: readonly NodeFigures[];
   /** Measured only in a comparison with etcd. */
   readonly failovers?: readonly Failover[];
 }
@@ -105,6 +121,20 @@ export function buildStoreReport(
     ]),
   );
   return { place, directory, subjects, ratios: computeRatios(rounds), restart, filled };
+}
+
+export function summarizeNodes(rounds: readonly StoreRound[]): NodeFigures[] {
+  return (['store', ...NODE_SUBJECTS] as const).map((subject) => {
+    const measurements = rounds.map((round) => findMeasurement(round, subject, NODE_CALLERS));
+    return {
+      subject,
+      ...summarize(measurements, NODE_CALLERS),
+      ratio: throughputRatio(rounds, subject, 'store', NODE_CALLERS),
+      shares: (measurements[0]?.shares ?? []).map((_, node) =>
+        median(measurements.map(({ shares }) => shares?.[node] ?? 0)),
+      ),
+    };
+  });
 }
 
 function findMeasurement(
@@ -154,13 +184,7 @@ function computeRatios(rounds: readonly StoreRound[]): StoreRatio[] {
       ),
     );
   const throughputVsEtcd = (subject: StoreSubject, concurrency: number) =>
-    median(
-      rounds.map(
-        (round) =>
-          findMeasurement(round, subject, concurrency).perSecond /
-          findMeasurement(round, 'etcd', concurrency).perSecond,
-      ),
-    );
+    throughputRatio(rounds, subject, 'etcd', concurrency);
   const atMost = (name: string, ratio: number, max: number) => {
     return { name, ratio, wanted: `at most ${max}`, isReached: ratio <= max };
   };
@@ -180,6 +204,21 @@ function computeRatios(rounds: readonly StoreRound[]): StoreRatio[] {
   ];
 }
 
+function throughputRatio(
+  rounds: readonly StoreRound[],
+  subject: StoreSubject,
+  baseline: StoreSubject,
+  concurrency: number,
+): number {
+  return median(
+    rounds.map(
+      (round) =>
+        findMeasurement(round, subject, concurrency).perSecond /
+        findMeasurement(round, baseline, concurrency).perSecond,
+    ),
+  );
+}
+
 const SUBJECT_LABELS: Readonly<Record<StoreSubject, string>> = {
   floor: 'Floor',
   store: 'Write, UDP',
@@ -188,13 +227,25 @@ const SUBJECT_LABELS: Readonly<Record<StoreSubject, string>> = {
   read: 'Read, UDP',
   'read http': 'Read, HTTP',
   'etcd read': 'Read, etcd',
+  'node master': '`propose` at the master',
+  'node follower': '`propose` at a follower',
+  'node spread': '`propose` at all three',
 };
 /** The concurrency level at which the processor time is shown. The JSON report has all levels. */
 const CPU_LEVEL = 64;
 
 /** Formats a report as lines of text. The rows of its tables are valid AsciiDoc. */
 export function formatStoreTable(report: StoreReport): string[] {
-  const { place, directory, subjects, ratios, restart, filled, failovers = [] } = report;
+  const {
+    place,
+    directory,
+    subjects,
+    ratios,
+    restart,
+    filled,
+    nodes = [],
+    failovers = [],
+  } = report;
   const rowsOf = (formatCells: (figures: readonly StoreFigures[]) => string[]) =>
     STORE_SUBJECTS.flatMap((subject) => {
       const figures = subjects[subject];
@@ -213,6 +264,11 @@ export function formatStoreTable(report: StoreReport): string[] {
       `CPU time per request in µs, with ${CPU_LEVEL} clients`,
       ['Subject', 'Client', 'Leader', 'Each follower'],
       rowsOf((figures) => formatCpu(figures.find(({ crowd }) => crowd === CPU_LEVEL))),
+    ),
+    ...formatTable(
+      `startNode and the store, with ${NODE_CALLERS} callers`,
+      ['Subject', 'Per second (p50 / p99 in ms)', 'Ratio', 'Shares in %, master first'],
+      nodes.map(formatNode),
     ),
     ...formatTable(
       'Seconds from the kill of the leader to a confirmed write',
@@ -246,6 +302,12 @@ function formatCpu(figures: StoreFigures | undefined): string[] {
   return Object.values(figures?.cpuMicros ?? {}).map((micros) =>
     Number.isNaN(micros) ? '-' : micros.toFixed(0),
   );
+}
+
+function formatNode(figures: NodeFigures): string[] {
+  const { subject, ratio, shares } = figures;
+  const percentages = shares.length > 1 ? shares.map((share) => Math.round(100 * share)) : [];
+  return [SUBJECT_LABELS[subject], formatSpeed(figures), ratio.toFixed(2), percentages.join(', ')];
 }
 
 function formatFailover({ subject, eachMs }: Failover): string[] {

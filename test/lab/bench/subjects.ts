@@ -7,8 +7,8 @@ import type { BenchProcesses } from './processes.ts';
 import type { StoreSubject } from './store-report.ts';
 
 /** Every subject cycles through this many keys, and writes the same value. */
-export const KEYS = 1_000;
-export const VALUE = 'x'.repeat(64);
+const KEYS = 1_000;
+const VALUE = 'x'.repeat(64);
 
 /** Requests of one kind, to one cluster. */
 export interface Workload {
@@ -22,13 +22,17 @@ export interface Workload {
 
 let requestCount = 0;
 
-export function nextKey(): string {
+function nextKey(): string {
   requestCount += 1;
   return `key-${requestCount % KEYS}`;
 }
 
+export function nextSetCommand(): string {
+  return `set ${nextKey()} ${VALUE}`;
+}
+
 const buildSet: RequestBuilder = (requestId) => {
-  return { type: 'request', requestId, value: `set ${nextKey()} ${VALUE}` };
+  return { type: 'request', requestId, value: nextSetCommand() };
 };
 const buildGet: RequestBuilder = (requestId) => {
   return { type: 'query', requestId, query: `get ${nextKey()}`, isLocal: false };
@@ -76,7 +80,7 @@ async function workloadsAtLeader(
   const leader = await findLeader(members);
   const followers = members.filter((member) => member !== leader);
   const workloadOf = (request: () => Promise<unknown>): Workload => ({
-    measure: (clients, count) => measureClosedLoop(clients, count, request),
+    measure: (clients, count) => measureClosedLoop(clients, (sent) => sent < count, request),
     servers: [leader, ...followers].map(({ child }) => child),
     hasSameLeader: async () => (await findLeader(members)) === leader,
   });
