@@ -17,6 +17,8 @@ export class AgreedOrder {
   readonly #machine: MachineCheck;
   /** The state before each instance, from instance 1 on. */
   readonly #states: unknown[];
+  /** The value of each request that a caller has sent. */
+  readonly sentValues = new Map<RequestId, string>();
   /** The result of each request that has taken effect. */
   readonly #results = new Map<RequestId, unknown>();
   /** The number of each caller's latest request that has taken effect. */
@@ -33,23 +35,28 @@ export class AgreedOrder {
     return this.#states.length;
   }
 
-  onChosen({ instanceNumber, value }: EventOf<'chosen'>): void {
-    if (instanceNumber !== this.openInstance) return;
+  /** Applies a link, if it is the next one. Returns what is wrong with it, or null. */
+  applyChosen({ instanceNumber, value }: EventOf<'chosen'>): string | null {
+    if (instanceNumber !== this.openInstance) return null;
     let state = this.#states.at(-1);
     for (const link of unbatchLink(value).filter(isUpdate)) {
-      if (!('request' in link)) continue;
+      const json = splitCommand(link.update)?.json;
+      if (!('request' in link) || this.sentValues.get(link.request) !== link.update) {
+        if (json === undefined) continue; // a probe
+        return `the command ${json} was chosen, but not with the id that its caller gave it`;
+      }
       const { client, number } = parseRequestId(link.request);
       if (number <= (this.#latestNumbers.get(client) ?? 0)) continue;
       this.#latestNumbers.set(client, number);
       this.#results.set(link.request, undefined);
-      const json = splitCommand(link.update)?.json;
-      if (json === undefined) continue;
+      if (json === undefined) continue; // a read
       const output = this.#machine.apply(state, freezeJson(JSON.parse(json), 'command').value);
       state = output.state;
       this.#results.set(link.request, output.result);
       this.commandCount += 1;
     }
     this.#states.push(state);
+    return null;
   }
 
   /** Returns what is wrong with a node's answer, or null. */

@@ -71,7 +71,10 @@ export class Caller {
   }
 
   #send(uid: Uid, message: ClientMessage): void {
-    if (message.type === 'request') this.#requestId = message.requestId;
+    if (message.type === 'request') {
+      this.#requestId = message.requestId;
+      this.#context.order.sentValues.set(message.requestId, message.value);
+    }
     this.#inTurnOf(uid, (replica) => replica.receiveFromClient(this.#name, message));
   }
 

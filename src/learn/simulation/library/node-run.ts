@@ -79,7 +79,8 @@ export function runNodes(
   };
   const observe = (event: TraceEvent, world: World) => {
     if (callers.size === 0) startCallers(world);
-    if (event.event === 'chosen') order.onChosen(event);
+    const wrongLink = event.event === 'chosen' ? order.applyChosen(event) : null;
+    if (wrongLink !== null) report(wrongLink);
     if (event.event === 'reply') callers.get(event.to)?.receive(event);
     if (event.event === 'start') counts.restarts += 1;
     if (event.event === 'snapshot' && event.what === 'installed') counts.installedSnapshots += 1;
