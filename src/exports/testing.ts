@@ -38,9 +38,10 @@ export interface SimulationReport {
  * `Error` with the run's `seed` if the invariant fails, or if `apply` throws, mutates or is not
  * deterministic. Throws `INVALID_OPTIONS` for an invalid machine or option.
  */
-export function simulateMachine<State, Command, Result>(
+export function simulateMachine<State, const Command, Result>(
   machine: Machine<State, Command, Result>,
-  options: SimulationOptions<NoInfer<State>, NoInfer<Command>>,
+  // `const` keeps `{ type: 'book' }` from widening to a string. It also makes arrays read-only.
+  options: SimulationOptions<NoInfer<State>, Command | Frozen<Command>>,
 ): SimulationReport {
   const definition = defineMachine(machine);
   const { runs, firstSeed, functions } = parseOptions(options);

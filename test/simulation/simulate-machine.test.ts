@@ -27,6 +27,20 @@ test('simulateMachine checks the initial state, and keeps what the invariant thr
   assert.throws(() => simulate(returning(Number), { invariant }), { message, cause, seed: 1 });
 });
 
+test('simulateMachine takes the type of its commands from apply', () => {
+  type Command = { type: 'book'; seats: number[] } | { type: 'clear' };
+  const machine = { initial: 0, apply: (n: number, _: Command) => ({ state: n, result: n }) };
+  const invariant = () => false; // ends each simulation at once
+  assert.throws(() =>
+    simulateMachine(machine, {
+      command: (below) => (below(2) ? { type: 'book', seats: [below(9)] } : { type: 'clear' }),
+      invariant,
+    }),
+  );
+  // @ts-expect-error the machine has no such command
+  assert.throws(() => simulateMachine(machine, { command: () => ({ type: 'pay' }), invariant }));
+});
+
 const IMPURE_RESULTS: Readonly<Record<string, () => unknown>> = {
   'Date.now()': () => Math.floor(Date.now() / DAY_MS),
   'new Date()': () => new Date().getUTCFullYear() > 2200,
