@@ -1,4 +1,4 @@
-/** Tests the benchmark's own clients against Node's servers. An error must never count as a write. */
+/** Tests the benchmark's own clients against Node's servers. No error may count as a write. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
@@ -65,7 +65,7 @@ test('readField skips other fields, and returns no bytes for an absent one', () 
   assert.deepEqual(readField(message, 4), fromHex(''));
 });
 
-test('EtcdClient sends a put as a gRPC call, and reads responses beyond its first window', async (t) => {
+test('EtcdClient encodes a put, and reads responses beyond its first window', async (t) => {
   const calls: unknown[] = [];
   const response = Buffer.alloc(60_000, 'r');
   const etcd = await fakeEtcd(t, (stream, request, path) => {
@@ -130,7 +130,7 @@ test('HttpClients reuse a connection, wait for the whole body, and reject errors
   assert.ok(sockets.size < 4, 'each request had a connection of its own');
 });
 
-test('writeToAny outlasts attempts that fail or hang, and ends at the first confirmation', async () => {
+test('writeToAny ignores attempts that fail or hang, and ends at a confirmation', async () => {
   const outcomes = [() => Promise.reject(new Error('no leader')), () => new Promise(() => {})];
   let confirmations = 0;
   const put = () => outcomes.shift()?.() ?? Promise.resolve(confirmations++);

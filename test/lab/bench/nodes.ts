@@ -1,4 +1,4 @@
-/** The `startNode` subjects of the store benchmark: callers in three `node-process.ts` processes. */
+/** The `startNode` subjects of the store benchmark, whose callers run in `node-process.ts`. */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { Failure } from '../../../src/shell/runtime/failure.ts';

@@ -18,7 +18,7 @@ function encodeVarint(value: number): number[] {
   return value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...encodeVarint(value >>> 7)];
 }
 
-/** Returns the bytes of a field, still encoded if it is a number. They are empty if it is absent. */
+/** Returns the bytes of a field, or none if it is absent. A number stays encoded. */
 export function readField(message: Buffer, fieldNumber: number): Buffer {
   let offset = 0;
   const readVarint = (): number => {
