@@ -56,6 +56,7 @@ export type ServerWarning =
   /** `source` is a uid or an address. */
   | { readonly kind: 'other cluster'; readonly source: string }
   | { readonly kind: 'other key'; readonly peer: Uid }
+  | { readonly kind: 'lookup failed'; readonly why: string }
   /** `peer` and this server have recorded different storage ids for server `uid`. */
   | { readonly kind: 'storage ids differ'; readonly peer: Uid; readonly uid: Uid }
   /** A renewal took up to `renewalMs`. A lease of `advisedMs` would have lasted. */
@@ -265,6 +266,7 @@ export abstract class BaseServer<Options extends BaseOptions> {
   #connect(messenger: UdpMessenger, replica: ReplicatedValue): void {
     messenger.onOtherCluster = (source) => this.warnOnce({ kind: 'other cluster', source });
     messenger.onOtherKey = (peer) => this.warnOnce({ kind: 'other key', peer });
+    messenger.onLookupFailed = (why) => this.warnOnce({ kind: 'lookup failed', why });
     messenger.deliverTo(replica);
   }
 

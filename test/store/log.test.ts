@@ -632,7 +632,7 @@ suite('The saved state of a store', () => {
     store.replica.stop();
     assert.throws(() => startC(PlainReplica, store.saved), FatalStateError);
     const { kept: _, ...plain } = store.saved as ServerState;
-    assert.throws(() => startC(SmallStoreReplica, plain), /without --store/);
+    assert.throws(() => startC(SmallStoreReplica, plain), /it has no log/);
     assert.equal(
       startC(SmallStoreReplica, stateAfterDiskLoss('C', UIDS)).replica.instanceNumber,
       1,

@@ -52,8 +52,7 @@ export function explainFailure(error: unknown, options: BaseOptions): NodeError 
   // With the port bound, only files cause a `Failure`.
   if (error instanceof Failure || error instanceof NodeError) return explainError('STORAGE', error);
   const why = `node ${options.uid} stops: ${describeError(error)}`;
-  if (!(error instanceof FatalStateError))
-    return new NodeError('UNAVAILABLE', why, { cause: error });
+  if (!(error instanceof FatalStateError)) return new NodeError('INTERNAL', why, { cause: error });
   return new NodeError('DIVERGED', `${why}, or apply is not deterministic`, { cause: error });
 }
 
@@ -71,6 +70,10 @@ export function explainState(error: unknown, file: StateFile, options: BaseOptio
     return explain('OTHER_MACHINE', keepData, otherDirectory);
   }
   if (error instanceof FatalStateError) return explain('OTHER_MACHINE', otherDirectory);
+  if (file.isIntact) {
+    const writer = 'Its checksum is valid, so another node, kind of server or version wrote it';
+    return explain('OTHER_MACHINE', writer, otherDirectory);
+  }
   if (why === STATE_IS_MISSING) {
     const keepData = 'To keep the data, move the file back, but never an older copy of it';
     return explain('STATE_LOST', keepData, adviceToRejoin(options));
@@ -123,6 +126,11 @@ export function explainWarning(warning: ServerWarning, { uid }: BaseOptions): No
         'NETWORK',
         `the nodes ${uid} and ${warning.peer} ignore each other, because they do not have the ` +
           'same key: give all nodes the same secret in the option key',
+      );
+    case 'lookup failed':
+      return new NodeError(
+        'NETWORK',
+        `${warning.why}. Node ${uid} keeps trying; check the address in the option cluster`,
       );
     case 'storage ids differ':
       return new NodeError(

@@ -136,7 +136,10 @@ export class NodeServer extends BaseServer<ParsedNodeOptions> {
   protected override onTurnFailed(error: unknown): void {
     if (this.#replica === null) return; // `start` rejects with the error
     this.#replica = null;
-    this.#finishClosing();
-    this.#owner.onFailure(explainFailure(error, this.options));
+    // The owner may have started this turn, so let its call return first.
+    queueMicrotask(() => {
+      this.#owner.onFailure(explainFailure(error, this.options));
+      this.#finishClosing();
+    });
   }
 }

@@ -378,8 +378,7 @@ export type Log = InstanceType<ReturnType<typeof Log<Constructor<ReplicatedValue
 // The caller puts the name of the state file before these two messages, so "it" is that file.
 const INVALID_LOG_MESSAGE =
   'its log is malformed, or does not end right before the saved instance number';
-const NOT_A_STORE_MESSAGE =
-  'it was written without --store, so it has no key-value store: omit that flag';
+const NOT_A_STORE_MESSAGE = 'it has no log, so a server of another kind wrote it';
 
 export const WRONG_INSTANCE_MESSAGE =
   'the snapshot is corrupt: the instance number in its header is not the expected one';

@@ -95,6 +95,8 @@ export class UdpMessenger implements Messenger {
   onOtherCluster: (source: string) => void = () => {};
   /** Called when a datagram from a peer's address has another key, or only one side has a key. */
   onOtherKey: (peer: Uid) => void = () => {};
+  /** Called when the lookup of a peer's host fails. It is retried. */
+  onLookupFailed: (why: string) => void = () => {};
   protected readonly transport: UdpTransport;
   readonly #uid: Uid;
   /** The address of each server, as listed in the cluster file. */
@@ -261,6 +263,7 @@ export class UdpMessenger implements Messenger {
     if (this.#receiver === null) return;
     const retryNote = againMs === null ? '' : `; it is looked up again in ${againMs / 1_000} s`;
     this.#turns.trace({ event: 'address', peer, address, why: `${why}${retryNote}` });
+    if (address === null) this.onLookupFailed(why);
   }
 
   /** Records the sender of a server-to-server message. `peer` is null if it is unknown. */

@@ -48,20 +48,29 @@ export function isStub(parsed: object): boolean {
   return 'see' in parsed;
 }
 
-/** The flags without which a server cannot use a state that was saved with them. */
+/** The flags that a server must have if, and only if, its state was saved with them. */
 export interface ExtensionFlags {
+  readonly isStore?: boolean;
   readonly isLeaderless?: boolean;
   readonly hasMembers?: boolean;
 }
 
-/** Returns which flag this state needs and the server lacks, or null if there is none. */
+/** Returns which flag the server must add or omit for this state, or null if there is none. */
 export function describeMissingFlag(
-  { kept, membership }: Record<string, unknown>,
+  { kept, membership, instanceNumber }: Record<string, unknown>,
   options: ExtensionFlags,
 ): string | null {
   const isLeaderlessState = isRecord(kept) && isRecord(kept['instances']);
   if (isLeaderlessState && !options.isLeaderless) {
     return 'a leaderless server wrote the file: start this server with --leaderless';
+  }
+  if (
+    options.isStore &&
+    !options.isLeaderless &&
+    kept === undefined &&
+    Number(instanceNumber) > 1
+  ) {
+    return 'it was written without --store, so it has no key-value store: omit that flag';
   }
   if (options.hasMembers || membership === undefined) return null;
   return 'the file records a membership change: start this server with --members';
