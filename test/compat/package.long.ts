@@ -8,6 +8,7 @@ import { once } from 'node:events';
 import {
   copyFileSync,
   existsSync,
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -46,6 +47,15 @@ async function runAndExpectFailure(command: string, ...args: readonly string[]):
     () => assert.fail(`${command} succeeded, but was expected to fail`),
     ({ stdout, stderr }) => `${stdout}${stderr}`,
   );
+}
+
+/** Creates a folder with `main.ts` and the settings of `tsc --init`. Returns its path. */
+async function initProject(name: string, program: string): Promise<string> {
+  const project = join(appDirectory, name);
+  mkdirSync(project);
+  writeFileSync(join(project, 'main.ts'), program);
+  await promisify(execFile)(TSC, ['--init'], { cwd: project });
+  return project;
 }
 
 /** Lists the modules of all Node processes that had `directory` as their `NODE_V8_COVERAGE`. */
@@ -119,6 +129,34 @@ export class SmallStore extends StoreReplica {
 }
 `;
 
+/** A program that exports a replica class, with all exported layers and one of its own. */
+const EXPORTED_REPLICA_PROGRAM = `
+import type { Link } from '${PACKAGE_NAME}/chain';
+import { ClientAnswers } from '${PACKAGE_NAME}/client-answers';
+import { MasterLeases } from '${PACKAGE_NAME}/master-strategy';
+import { Rejoin } from '${PACKAGE_NAME}/rejoin-strategy';
+import { type Constructor, ReplicatedValue } from '${PACKAGE_NAME}/replicated-value';
+import { BackoffResolution } from '${PACKAGE_NAME}/resolution-strategy';
+import { CatchUp } from '${PACKAGE_NAME}/sync-strategy';
+import { UpdateQueue } from '${PACKAGE_NAME}/update-queue';
+
+export function Logging<TBase extends Constructor<ReplicatedValue>>(Base: TBase): TBase {
+  return class Logging extends Base {
+    protected override advanced(link: Link | null): void {
+      super.advanced(link);
+    }
+  };
+}
+export const Active = BackoffResolution(CatchUp(ReplicatedValue));
+export class Replica extends Logging(ClientAnswers(Rejoin(MasterLeases(UpdateQueue(Active))))) {
+  protected override get activeLeaseHolder(): string | null {
+    return super.activeLeaseHolder;
+  }
+}
+// @ts-expect-error: the queue is missing
+MasterLeases(Active);
+`;
+
 suite('The installed npm package', () => {
   before(async () => {
     appDirectory = mkdtempSync(join(tmpdir(), 'paxos-app-'));
@@ -157,6 +195,11 @@ suite('The installed npm package', () => {
       );
     });
   }
+
+  test('lets a project made by tsc --init export a replica class', async () => {
+    const project = await initProject('replica', EXPORTED_REPLICA_PROGRAM);
+    assert.equal(await run(TSC, '--project', project), '');
+  });
 
   test('can be imported by another program to run three replicas', async () => {
     copyFileSync(join(PROJECT, 'test/support/three-replicas.ts'), join(appDirectory, 'three.ts'));
