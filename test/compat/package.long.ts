@@ -16,7 +16,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { after, before, suite, test } from 'node:test';
 import { promisify } from 'node:util';
 import { freePorts, LOOPBACK } from '../../src/programs/common/free-port.ts';
@@ -157,6 +158,24 @@ export class Replica extends Logging(ClientAnswers(Rejoin(MasterLeases(UpdateQue
 MasterLeases(Active);
 `;
 
+/** A program that uses both entry points for state machines. */
+const SIMULATION_PROGRAM = `
+import { type Machine, NodeError } from '${PACKAGE_NAME}';
+import { simulateMachine } from '${PACKAGE_NAME}/testing';
+
+export const counter: Machine<number, number, number> = {
+  initial: 0,
+  apply: (n, by) => ({ state: n + by, result: n + by }),
+};
+console.log(simulateMachine(counter, { command: (below) => below(5), runs: 1 }).runs);
+try {
+  // @ts-expect-error: a command is a number
+  simulateMachine(counter, { command: () => 'one', runs: 0 });
+} catch (error) {
+  console.log(error instanceof NodeError && error.code);
+}
+`;
+
 suite('The installed npm package', () => {
   before(async () => {
     appDirectory = mkdtempSync(join(tmpdir(), 'paxos-app-'));
@@ -199,6 +218,46 @@ suite('The installed npm package', () => {
   test('lets a project made by tsc --init export a replica class', async () => {
     const project = await initProject('replica', EXPORTED_REPLICA_PROGRAM);
     assert.equal(await run(TSC, '--project', project), '');
+  });
+
+  test('declares startNode and simulateMachine without sources or types of Node', async () => {
+    const project = await initProject('machine', SIMULATION_PROGRAM);
+    const flags = ['--listFiles', '--skipLibCheck', 'false'];
+    const files = (await run(TSC, '--project', project, ...flags)).trim().split('\n');
+    assert.deepEqual(
+      files.filter((file) => !file.endsWith('.d.ts')).map((file) => basename(file)),
+      ['main.ts'],
+    );
+    assert.equal(await run(process.execPath, 'machine/main.js'), '1\nINVALID_OPTIONS\n');
+    const program = `import('${PACKAGE_NAME}').then(({ startNode }) =>
+      console.log(startNode === require('${PACKAGE_NAME}').startNode))`;
+    assert.equal(await run(process.execPath, '--eval', program), 'true\n');
+  });
+
+  test("runs the tutorial's example, in which a booking survives kill -9", async (t) => {
+    const ports = [...(await freePorts(3))];
+    const example = readFileSync(join(PROJECT, 'test/examples/last-seat.ts'), 'utf8');
+    const program = example.replaceAll(/127\.0\.0\.1:\d+/g, () => `${LOOPBACK}:${ports.pop()}`);
+    const project = await initProject('seat', program);
+    const nodeTypes = ['--types', 'node', '--typeRoots', join(PROJECT, 'node_modules', '@types')];
+    assert.equal(await run(TSC, '--project', project, ...nodeTypes), '');
+    const book = async (uid: string, customer: string) => {
+      const node = spawn(process.execPath, ['main.js', uid, customer], {
+        cwd: project,
+        stdio: ['ignore', 'pipe', 'inherit'],
+      });
+      t.after(() => node.kill('SIGKILL'));
+      for await (const line of createInterface(node.stdout)) {
+        if (line.endsWith('has the seat')) return { node, customer, line };
+      }
+      return assert.fail(`node ${uid} has exited without an answer`);
+    };
+    const [plum, pear] = await Promise.all([book('A', 'plum'), book('B', 'pear')]);
+    const [winner, loser] = plum.line.startsWith('sorry') ? [pear, plum] : [plum, pear];
+    assert.equal(winner.line, `${winner.customer} has the seat`);
+    assert.equal(loser.line, `sorry, ${loser.customer}: ${winner.line}`);
+    winner.node.kill('SIGKILL');
+    assert.equal((await book('C', 'fig')).line, `sorry, fig: ${winner.line}`);
   });
 
   test('can be imported by another program to run three replicas', async () => {
@@ -297,7 +356,7 @@ suite('The installed npm package', () => {
       modules.filter((url) => /\.ts$|\/(?:tsx|esbuild)\//.test(url)),
       [],
     );
-    assert.equal(modules.filter((url) => url.endsWith('/dist/command/server.js')).length, 2);
+    assert.equal(modules.filter((url) => url.endsWith('/dist/compiled/server.js')).length, 2);
   });
 
   test("checks a user's TypeScript with multi-paxos invent", async () => {

@@ -1,6 +1,7 @@
 /**
- * Compiles the programs that the installed `multi-paxos` command runs. They do not share the
- * library's JavaScript, in which each renamed method has a slow wrapper for its old name.
+ * Compiles the programs of the `multi-paxos` command, `startNode` and `simulateMachine`. They do
+ * not share the JavaScript of the other entry points, in which each renamed method has a slow
+ * wrapper for its old name.
  */
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix, relative, sep } from 'node:path';
@@ -12,9 +13,9 @@ import {
 import { PROJECT } from '../../support/project.ts';
 import { compile } from './tsc.ts';
 
-/** Writes `dist/command/`. */
-export function compileCommand(): void {
-  const tsconfig = join(import.meta.dirname, 'tsconfig.command.json');
+/** Writes `dist/compiled/`. */
+export function compileSources(): void {
+  const tsconfig = join(import.meta.dirname, 'tsconfig.compiled.json');
   for (const source of compile(tsconfig, COMPILED_DIRECTORY)) pointToSource(source);
   for (const file of EDITABLE_FILES) {
     copyFileSync(join(PROJECT, file), join(COMPILED_DIRECTORY, file));
