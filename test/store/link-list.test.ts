@@ -48,6 +48,30 @@ test('LinkList tracks its size in bytes, and counts the newest links within a by
   assert.ok(new LinkList(2, list.savedForm).bytes >= list.bytes);
 });
 
+test('LinkList ends a block at its byte limit, and handles blocks of different lengths', () => {
+  const model = [1, 2, 3, 4, 5, 6, 7, 8].map((number) =>
+    [2, 3, 7].includes(number) ? { ...link(number), update: 'x'.repeat(500) } : link(number),
+  );
+  const original = new LinkList(3, undefined, 500);
+  for (const entry of model) original.push(entry);
+  const { savedForm } = original;
+  assert.deepEqual(
+    savedForm.blocks.map(({ length }) => length),
+    [2, 1, 3, 1],
+  );
+  const list = new LinkList(3, savedForm, 500);
+  assert.equal(list.savedForm.blocks, savedForm.blocks);
+  assert.equal(list.bytes, original.bytes);
+  for (let from = 0; from <= 9; from += 1) {
+    for (let count = 0; count <= 9; count += 1) {
+      assert.deepEqual(list.slice(from, count), model.slice(from, from + count));
+    }
+  }
+  assert.equal(list.countNewestWithinBytes(1_000), 5);
+  list.dropOldest(5);
+  assert.deepEqual(list.slice(0, 100), model.slice(3));
+});
+
 test('a saved LinkList is immutable, and later saves share its full blocks', () => {
   const list = new LinkList(3);
   for (let number = 1; number <= 7; number += 1) list.push(link(number));
