@@ -45,6 +45,8 @@ const COMMANDS: Record<string, (n: number) => string> = {
   'ASCII values under non-Latin-1 keys': (n) => `set €${n} ${TEXT}`,
   'short values parsed from long commands': (n) =>
     `set the-key-of-number-${n} ${PADDING} a-rather-short-value`,
+  'values of 1 to 14 characters parsed from long commands': (n) =>
+    `set k${n} ${PADDING.repeat(14)} ${'x'.repeat(1 + (n % 14))}`,
   'keys that outlive their long values': (n) =>
     `all "set the-key-of-number-${n} 1${PADDING}" "set long ${TEXT}"`,
   'locks parsed from long commands': (n) =>

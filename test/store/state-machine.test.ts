@@ -32,7 +32,9 @@ test('a command line is split into words, and quoted words are read as JSON stri
     ['set color "a\nb"', null],
     ['set color "\\ud800"', null],
   ];
-  for (const [line, words] of lines) assert.deepEqual(splitWords(line), words, line);
+  for (const [line, words] of lines) {
+    assert.deepEqual([splitWords(line), splitWords(line)], [words, words], line);
+  }
 });
 
 test('a word that was quoted for a command is parsed back unchanged', () => {
