@@ -470,6 +470,23 @@ suite('Writing a snapshot', () => {
     assert.equal(reader.replica.instanceNumber, 9);
   });
 
+  test('does not make the journal write a large link again when later links follow', () => {
+    const journal = new Journal();
+    const server = startC(StoreReplica);
+    const text = 'x'.repeat(5_000);
+    let written = '';
+    server.onSave = (state) => {
+      written += Buffer.from(journal.save({ ...state, currentValue: null }).line ?? []);
+    };
+    for (let number = 1; number <= 30; number += 1) {
+      const chosen = number === 2 ? link(number, `set k ${text}`) : link(number);
+      const fields = { instanceNumber: number + 1, first: number, links: [chosen] };
+      server.replica.receive('A', { type: 'links', ...fields });
+      server.wait(100);
+    }
+    assert.equal(written.split(text).length - 1, 1);
+  });
+
   test('saves the snapshot in small pieces, so that no journal record is large', () => {
     const journal = new Journal();
     const lines: number[] = [];

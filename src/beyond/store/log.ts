@@ -59,6 +59,8 @@ export const KEEP_LINKS = 10_000;
  * should be short: when one becomes full, the journal writes all its links again.
  */
 const BLOCK_COUNT = 400;
+/** A block is also full when it has this share of `keepBytes`: by default, two dozen writes. */
+const BLOCK_SHARE_OF_BYTES = 1 / 1_000;
 
 /** Compaction starts when the log is this many times as large as what compaction keeps. */
 const COMPACTION_FACTOR = 2;
@@ -224,7 +226,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     protected override restore(saved: unknown): void {
       if (saved === undefined) {
         if (this.instanceNumber > 1) throw new FatalStateError(NOT_A_STORE_MESSAGE);
-        this.#links = new LinkList(this.#blockLength);
+        this.#links = this.#createLinkList();
         const head = { instanceNumber: 1, chain: EMPTY_CHAIN, digest: this.digest };
         const writer = new SnapshotWriter(
           { head, pieces: this.captureStatePieces() },
@@ -241,7 +243,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       if (instanceNumber !== snapshot.instanceNumber) throw new Error(WRONG_INSTANCE_MESSAGE);
       state.use();
       this.#snapshot = snapshot;
-      this.#links = new LinkList(this.#blockLength, { blocks, links });
+      this.#links = this.#createLinkList({ blocks, links });
       for (const link of [...blocks, links].flat().slice(instanceNumber - first)) {
         chain = applyLink(chain, link, instanceNumber);
         this.apply(link, instanceNumber);
@@ -264,7 +266,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       this.#partialSnapshot = null;
       state.use();
       this.#snapshot = snapshot;
-      this.#links = new LinkList(this.#blockLength);
+      this.#links = this.#createLinkList();
       this.jump(snapshot.instanceNumber, chain);
     }
 
@@ -340,8 +342,9 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       this.#links.dropOldest(this.#links.length - Math.max(recentLinks, linksAfterSnapshot));
     }
 
-    get #blockLength(): number {
-      return Math.ceil(this.keepLinks / BLOCK_COUNT);
+    #createLinkList(saved?: LinkBlocks): LinkList {
+      const maxBlockLength = Math.ceil(this.keepLinks / BLOCK_COUNT);
+      return new LinkList(maxBlockLength, saved, this.keepBytes * BLOCK_SHARE_OF_BYTES);
     }
 
     /** Validates a saved log. Throws if it is malformed or does not end at the open instance. */
