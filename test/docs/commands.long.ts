@@ -27,6 +27,10 @@ const NOT_RUN: Readonly<Record<string, string>> = {
   'npm run bench -- --store --against etcd': 'it needs etcd',
   'npm run explore -- --leaderless': 'it takes minutes; leaderless-explorer.test.ts does less',
   'npm run explore -- --deviations 2 --master': 'it takes minutes; deviations.long.ts does less',
+  // `package.long.ts` runs these on free ports.
+  'node --import tsx test/examples/last-seat.ts A plum': 'it runs until it is stopped',
+  'node --import tsx test/examples/last-seat.ts B pear': 'it runs until it is stopped',
+  'node --import tsx test/examples/last-seat.ts C fig': 'it runs until it is stopped',
   // `containers.long.ts` covers these without a container engine.
   'docker compose up --build --detach': 'it needs a container engine',
   'docker compose exec a node --import tsx client.ts A hello --wait --cluster /cluster.json':

@@ -27,7 +27,7 @@ function nextWarning() {
   return { warning, onWarning };
 }
 
-test('an edited apply cannot rewrite a command, even one answered just before a crash', async (t) => {
+test('an edited apply cannot rewrite a command answered just before a crash', async (t) => {
   const { start, stateDirectory } = await prepareNodes(t, 'A');
   const node = await start('A', COUNTER);
   const crashed = { stateDirectory: temporaryDirectory(t) };

@@ -5,7 +5,7 @@ import type { Machine } from '../../src/exports/index.ts';
 import { assertFails, COUNTER, PATIENT, prepareNodes } from '../support/nodes.ts';
 import { client, prepareCluster } from '../support/processes.ts';
 
-test('overlapping commands at three nodes each take effect once, and survive a restart', async (t) => {
+test('overlapping commands at three nodes take effect once, and are durable', async (t) => {
   const { startThree } = await prepareNodes(t);
   const nodes = await startThree(COUNTER);
   const calls = nodes.flatMap((node) => Array.from({ length: 50 }, () => node.propose(1, PATIENT)));
@@ -34,7 +34,7 @@ test('every node gets its commands through while the others stay busy', async (t
   assert.equal(await nodes[0].read(PATIENT), a + b + c);
 });
 
-test('a command that timed out or was aborted takes effect once, retried at any node', async (t) => {
+test('a retry after a time-out or an abort takes effect once, at any node', async (t) => {
   const { start } = await prepareNodes(t);
   const machine: Machine<string, string, string> = {
     initial: '',

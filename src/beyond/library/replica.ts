@@ -57,8 +57,11 @@ export function embeddedReplica(
 
     /** Waits at most one window to hand the lease back: by then it has run out anyway. */
     override retire(done: () => void): void {
-      this.environment.clock.after(this.windowMs, done);
-      super.retire(done);
+      const timer = this.environment.clock.after(this.windowMs, done);
+      super.retire(() => {
+        timer.cancel();
+        done();
+      });
     }
   };
 }
