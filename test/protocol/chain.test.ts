@@ -30,6 +30,11 @@ test('a request has no effect if a later request of the same client is already c
   assert.equal(applyRequest(chain, 2, requestId(1, 2, 3)).currentValue, 'value 2');
 });
 
+test('request ids without dashes, as a program may make up, belong to different clients', () => {
+  const chain = applyRequest(EMPTY_CHAIN, 1, 'r1');
+  assert.equal(applyRequest(chain, 2, 'r2').currentValue, 'value 2');
+});
+
 test("a duplicate request has no effect even after its client's entry is evicted", () => {
   let chain = EMPTY_CHAIN;
   for (let instance = 1; instance <= MAX_REMEMBERED_CLIENTS + 1; instance += 1) {
