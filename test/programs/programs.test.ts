@@ -7,7 +7,14 @@ import { text } from 'node:stream/consumers';
 import { suite, test } from 'node:test';
 import { MAX_VALUE_BYTES } from '../../src/fields.ts';
 import { NEEDS_SIGNALS, skipOnWindows } from '../support/platform.ts';
-import { client, run, sendBytes, startCluster } from '../support/processes.ts';
+import {
+  client,
+  prepareCluster,
+  run,
+  sendBytes,
+  startCluster,
+  startProgram,
+} from '../support/processes.ts';
 
 suite('The client', () => {
   test('sends a value and exits without waiting, and the servers then choose it', async (t) => {
@@ -54,6 +61,16 @@ suite('A server', () => {
     await cluster.waitFor('the server to report it', () => {
       return /reject .*this server is not a store/.test(cluster.server('A').program.stdout);
     });
+  });
+
+  test('shuts down gracefully on a signal right after its first line', NEEDS_SIGNALS, async (t) => {
+    const { clusterFile, stateDirectory } = await prepareCluster(t, { uids: ['A'] });
+    const args = ['A', '--cluster', clusterFile, '--state-dir', stateDirectory];
+    const program = startProgram(t, 'server.ts', args);
+    await program.waitForOutput(/listens on/);
+    program.signal('SIGTERM');
+    const { code, signal } = await program.end();
+    assert.deepEqual([code, signal], [0, null]);
   });
 
   test('remembers its state after a kill', async (t) => {
