@@ -44,7 +44,7 @@ export class ShellSession {
     const tcp = [await freeTcpPort(), await freeTcpPort(), await freeTcpPort()];
     const session = new ShellSession(directory, await freePorts(UDP_PORTS), tcp);
     t.after(() => session.stopAll());
-    for (const name of ['node_modules', 'src', 'test']) {
+    for (const name of ['node_modules', 'src', 'test', 'tsconfig.json']) {
       symlinkSync(join(PROJECT, name), join(directory, name));
     }
     for (const program of ['server.ts', 'client.ts']) {
