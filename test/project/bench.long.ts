@@ -7,7 +7,8 @@ import { MasterStoreReplica } from '../../src/beyond/store/replicas.ts';
 import { BASE_SETTING, measureSimulated } from '../lab/bench/leaderless.ts';
 import { CONCURRENCY_LEVELS, type Report, SUBJECTS } from '../lab/bench/report.ts';
 import { STORE_CONCURRENCY_LEVELS, type StoreReport } from '../lab/bench/store-report.ts';
-import { run, temporaryDirectory } from '../support/processes.ts';
+import { NEEDS_SIGNALS } from '../support/platform.ts';
+import { run, startProgram, temporaryDirectory } from '../support/processes.ts';
 
 const BENCH = 'test/lab/bench/bench.ts';
 
@@ -121,6 +122,16 @@ test('the store benchmark reports latency, throughput, memory and restart time',
   assert.equal(subjects.etcd, undefined);
   const nodesWithCallers = nodes.map(({ shares }) => shares.filter((share) => share > 0).length);
   assert.deepEqual(nodesWithCallers, [0, 1, 1, 3]);
+});
+
+test('the store benchmark removes all its clusters on Ctrl-C', NEEDS_SIGNALS, async (t) => {
+  const directory = temporaryDirectory(t);
+  const flags = ['--store', '--no-memory', '--rounds', '1', '--updates', '1'];
+  const program = startProgram(t, BENCH, [...flags, '--state-dir', directory]);
+  await program.waitForOutput(/round 1.*round 1/s); // the nodes now run beside the store
+  program.signal('SIGINT');
+  const { code, stderr } = await program.end();
+  assert.deepEqual([code, stderr, readdirSync(directory)], [130, '', []]);
 });
 
 test('the benchmark rejects incompatible flags', async () => {

@@ -60,17 +60,19 @@ export class BenchProcesses {
   /** The servers of the store that was started last, with the master first. */
   #store: readonly BenchServer[] = [];
 
-  readonly #onSignal = (signal: keyof typeof EXIT_CODES) => {
-    this.end().finally(() => process.exit(EXIT_CODES[signal]));
+  readonly #onSignal = (signal: keyof typeof EXIT_CODES) => process.exit(EXIT_CODES[signal]);
+  /** Synchronous, so that every instance cleans up, and no measurement goes on meanwhile. */
+  readonly #onExit = () => {
+    for (const child of this.#children) child.kill('SIGKILL');
+    rmSync(this.#directory, { recursive: true, force: true, maxRetries: 3 });
   };
 
-  /**
-   * Creates a temporary directory in `parentDirectory`. On a signal, kills the processes and exits.
-   */
+  /** Creates a temporary directory in `parentDirectory`. On a signal, cleans up and exits. */
   constructor(parentDirectory: string) {
     mkdirSync(parentDirectory, { recursive: true });
     this.#directory = mkdtempSync(join(parentDirectory, 'bench-'));
     for (const signal of SIGNALS) process.once(signal, this.#onSignal);
+    process.once('exit', this.#onExit);
   }
 
   /** Starts three servers with these extra flags, and returns the leader's clients. */
@@ -197,6 +199,7 @@ export class BenchProcesses {
     for (const close of this.#cleanups) close();
     await Promise.all(this.#children.map(killProcess));
     for (const signal of SIGNALS) process.off(signal, this.#onSignal);
+    process.off('exit', this.#onExit);
     rmSync(this.#directory, { recursive: true, force: true });
   }
 
