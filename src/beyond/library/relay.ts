@@ -19,6 +19,14 @@ import type { ClientMessage } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
 import type { Store } from '../store/store.ts';
 
+/**
+ * The limit on the size of the requests that a node has in flight. A larger burst would overflow
+ * the master's receive buffer, and the retries would crowd out the votes and heartbeats.
+ */
+const MAX_OPEN_LENGTH = 256_000;
+/** What a request counts for apart from its value: a datagram takes this much of a buffer. */
+const DATAGRAM_LENGTH = 1_000;
+
 /** A request that has not been answered yet. */
 interface OpenRequest {
   readonly client: ClientAddress;
@@ -31,7 +39,11 @@ interface OpenRequest {
  */
 export function Relay<TBase extends Constructor<Store & HeartbeatLeases>>(Base: TBase) {
   return class Relay extends Base {
+    /** The requests in flight. */
     readonly #open = new Map<RequestId, OpenRequest>();
+    #openLength = 0;
+    /** The requests that wait for room in `#open`, oldest first. */
+    readonly #held = new Map<RequestId, OpenRequest>();
     /** The open instance at the time of the latest save. */
     #savedInstance = 0;
     #answerTimer: Timer | null = null;
@@ -51,11 +63,35 @@ export function Relay<TBase extends Constructor<Store & HeartbeatLeases>>(Base: 
 
     /** Stops forwarding a request. It may take effect nevertheless. */
     abandon(request: RequestId): void {
-      this.#open.delete(request);
+      this.#held.delete(request);
+      this.#close(request);
+      if (this.#held.size > 0) this.#answerSoon();
     }
 
     #receiveRequest(client: ClientAddress, { requestId, value }: RequestMessage): void {
-      this.#open.set(requestId, { client, value });
+      if (this.#open.has(requestId)) return this.#forwardOrAnswer(requestId, value);
+      this.#held.set(requestId, { client, value });
+      this.#openHeldRequests();
+    }
+
+    #openHeldRequests(): void {
+      for (const [requestId, request] of this.#held) {
+        if (this.#openLength >= MAX_OPEN_LENGTH) return;
+        this.#held.delete(requestId);
+        this.#open.set(requestId, request);
+        this.#openLength += DATAGRAM_LENGTH + request.value.length;
+        this.#forwardOrAnswer(requestId, request.value);
+      }
+    }
+
+    #close(requestId: RequestId): void {
+      const request = this.#open.get(requestId);
+      if (request === undefined) return;
+      this.#open.delete(requestId);
+      this.#openLength -= DATAGRAM_LENGTH + request.value.length;
+    }
+
+    #forwardOrAnswer(requestId: RequestId, value: string): void {
       if (this.requestStatus(requestId) === 'new') this.#forward(requestId, value);
       else this.#answerSoon();
     }
@@ -91,13 +127,14 @@ export function Relay<TBase extends Constructor<Store & HeartbeatLeases>>(Base: 
       this.#answerTimer ??= this.environment.clock.after(0, () => {
         this.#answerTimer = null;
         for (const [requestId, { client }] of this.#open) this.#answerIfSettled(client, requestId);
+        this.#openHeldRequests();
       });
     }
 
     #answerIfSettled(client: ClientAddress, requestId: RequestId): void {
       const status = this.requestStatus(requestId);
       if (status === 'new') return;
-      this.#open.delete(requestId);
+      this.#close(requestId);
       if (typeof status !== 'number') {
         const why = 'the nodes no longer remember this request';
         return this.refuseClient(client, requestId, { why, master: null, isFinal: true });
