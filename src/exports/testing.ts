@@ -1,6 +1,6 @@
 /** The entry point `multi-paxos-example/testing`: tests a state machine in the simulator. */
 import { type Frozen, type Machine, NodeError } from '../beyond/library/api.ts';
-import { defineMachine } from '../beyond/library/machine-definition.ts';
+import { checkOptionNames, defineMachine } from '../beyond/library/machine-definition.ts';
 import { isRecord } from '../checks/shapes.ts';
 import { isPositiveInteger } from '../fields.ts';
 import {
@@ -62,10 +62,7 @@ export function simulateMachine<State, const Command, Result>(
 function parseOptions(options: unknown) {
   const invalid = (why: string) => new NodeError('INVALID_OPTIONS', why);
   if (!isRecord(options)) throw invalid('options must be like { command: (below) => … }');
-  const unknownName = Object.keys(options).find((name) => !OPTION_NAMES.includes(name));
-  if (unknownName !== undefined) {
-    throw invalid(`the option ${unknownName} is unknown: expected ${OPTION_NAMES.join(', ')}`);
-  }
+  checkOptionNames(options, OPTION_NAMES);
   const { command, invariant = () => true, runs = DEFAULT_RUNS, seed = 1 } = options;
   if (typeof command !== 'function') throw invalid('command must be a function');
   if (typeof invariant !== 'function') throw invalid('invariant must be a function');

@@ -25,7 +25,7 @@ test('a failed save stops a node, and after a restart a retry takes effect once'
   const failure = await node.stopped;
   assert.equal(failure?.code, 'STORAGE');
   assert.equal(cause, failure);
-  await assertFails(node.propose(100), 'UNAVAILABLE', /cannot be written/);
+  await assertFails(node.propose(100), 'STOPPED', /cannot be written/);
 
   const restarted = await start('A', COUNTER);
   assert.equal(await restarted.propose(10, { ...PATIENT, requestId }), 11);

@@ -90,7 +90,7 @@ test('on a busy cluster, a node that differs stops, and can rejoin without loss'
   assert.equal((await c.stopped)?.code, 'DIVERGED');
   assert.equal((await c.stopped)?.state, 0);
   assert.match((await warning).message, /differs from that of C/);
-  await assertFails(c.read(), 'UNAVAILABLE', /differs from that of A and B/);
+  await assertFails(c.read(), 'STOPPED', /differs from that of A and B/);
 
   rmSync(join(stateDirectory, 'C.journal'));
   const rejoined = await start('C', COUNTER, { rejoin: true });

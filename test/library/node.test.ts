@@ -64,6 +64,17 @@ test('a retry after a time-out or an abort takes effect once, at any node', asyn
   assert.equal(await a.read(PATIENT), 'xy');
 });
 
+test('a retry gets OUTCOME_UNKNOWN only if another retry can help', async (t) => {
+  const node = await (await prepareNodes(t, 'A')).start('A', COUNTER);
+  const retry = (number: number) =>
+    node.propose(1, { ...PATIENT, requestId: `0123456789abcdef-1-${number}` });
+  assert.deepEqual(await Promise.all([retry(1), retry(1)]), [1, 1]);
+  assert.equal(await retry(2), 2); // replaces the first request in the client table
+  await assertFails(retry(1), 'REQUEST_EXPIRED', /no longer remember/);
+  await node.close();
+  await assertFails(retry(2), 'STOPPED', /closed/);
+});
+
 test('an apply that fails leaves the state as it was, and the node running', async (t) => {
   const soldOut = new RangeError('sold out');
   const behaviours: Record<string, (state: { seats: number[] }) => unknown> = {
@@ -100,14 +111,15 @@ test('an invalid command or option is refused, and changes nothing', async (t) =
     [undefined, /machine must be like/],
     [{ ...COUNTER, initial: new Set() }, /machine\.initial is an instance of Set/],
     [{ ...COUNTER, version: 1.5 }, /machine\.version/],
-    [{ ...COUNTER, verison: 2 }, /machine\.verison is unknown/],
+    [{ ...COUNTER, verison: 2 }, /machine\.verison" is unknown/],
   ] as const) {
     await assertFails(start('A', machine as never), 'INVALID_OPTIONS', message);
   }
   const node = await start('A', COUNTER);
   await assertFails(node.propose(Number.NaN), 'INVALID_COMMAND', /command is NaN/);
   await assertFails(node.propose('x'.repeat(40_000) as never), 'INVALID_COMMAND', /too large/);
-  for (const options of [{ timeoutMs: 0 }, { requestId: 'mine' }, { timeout: 5 }, { signal: 1 }]) {
+  const signal = { addEventListener() {} };
+  for (const options of [{ timeoutMs: 0 }, { requestId: 'mine' }, { timeout: 5 }, { signal }]) {
     const name = new RegExp(Object.keys(options).join());
     await assertFails(node.propose(1, options as never), 'INVALID_OPTIONS', name);
   }
@@ -119,11 +131,11 @@ test('close lets open calls finish, and refuses later ones', async (t) => {
   await node.read(PATIENT);
   const open = node.propose(1, PATIENT).catch(({ code }) => code);
   const closing = node.close();
-  await assertFails(node.propose(1), 'UNAVAILABLE', /closed/);
+  await assertFails(node.propose(1), 'STOPPED', /closed/);
   await closing;
   // A stalled machine may use up the time that `close` allows.
   assert.ok([1, 'OUTCOME_UNKNOWN'].includes(await open), 'the open call has ended otherwise');
-  await assertFails(node.read(), 'UNAVAILABLE', /closed/);
+  await assertFails(node.read(), 'STOPPED', /closed/);
 });
 
 test('a node takes no command from the command-line client', async (t) => {

@@ -126,7 +126,7 @@ function saveJournal(directory: string, fields: object): string {
 
 suite('NodeServer refuses, without creating its directory,', () => {
   const cases: readonly (readonly [string, object, RegExp])[] = [
-    ['an unknown option', { stateDir: 'x' }, /no option "stateDir": .*stateDirectory/],
+    ['an unknown option', { stateDir: 'x' }, /"stateDir" is unknown: .*stateDirectory/],
     ['a uid outside the cluster', { uid: 'B' }, /uid must be one of .*\(A\), not 'B'/],
     ['a missing cluster', { cluster: undefined }, /option cluster must be an object/],
     ['an address without a port', { cluster: { A: LOOPBACK } }, /address of A must be like/],

@@ -97,6 +97,10 @@ export type NodeErrorCode =
   | 'UNAVAILABLE'
   /** The command may have taken effect, or may still do so. Retry with `requestId`. */
   | 'OUTCOME_UNKNOWN'
+  /** The nodes no longer remember whether the command has taken effect. No retry can tell. */
+  | 'REQUEST_EXPIRED'
+  /** The node was closed or had failed before the call. An earlier attempt may still take effect. */
+  | 'STOPPED'
   /** The command has taken effect, but its result was too long to keep. */
   | 'RESULT_LOST'
   /** The node cannot use its address, or has trouble reaching its peers. */

@@ -1,4 +1,5 @@
 /** Validates a user's `Machine`, and turns its commands into values of the chain and back. */
+import { excerpt } from '../../checks/mismatch.ts';
 import { isRecord } from '../../checks/shapes.ts';
 import { isPositiveInteger, isValue, MAX_VALUE_BYTES } from '../../fields.ts';
 import { NodeError } from './api.ts';
@@ -24,10 +25,7 @@ export function defineMachine(machine: unknown): MachineDefinition {
   if (!isRecord(machine) || typeof machine['apply'] !== 'function') {
     throw invalid('machine must be like { initial: 0, apply: (state, command) => … }');
   }
-  const unknownField = Object.keys(machine).find((field) => !MACHINE_FIELDS.includes(field));
-  if (unknownField !== undefined) {
-    throw invalid(`machine.${unknownField} is unknown: expected ${MACHINE_FIELDS.join(', ')}`);
-  }
+  checkOptionNames(machine, MACHINE_FIELDS, 'machine.');
   const { name = '', version = 1 } = machine;
   if (typeof name !== 'string') throw invalid('machine.name must be a string');
   if (!isPositiveInteger(version)) throw invalid('machine.version must be an integer from 1 up');
@@ -38,6 +36,14 @@ export function defineMachine(machine: unknown): MachineDefinition {
   } catch (error) {
     throw invalid(messageOf(error));
   }
+}
+
+/** Throws `INVALID_OPTIONS` if an option is not among `names`. The message puts `path` before it. */
+export function checkOptionNames(options: object, names: readonly string[], path = ''): void {
+  const unknown = Object.keys(options).find((name) => !names.includes(name));
+  if (unknown === undefined) return;
+  const why = `the option ${excerpt(path + unknown)} is unknown: expected ${names.join(', ')}`;
+  throw new NodeError('INVALID_OPTIONS', why);
 }
 
 /**
@@ -63,5 +69,6 @@ export function splitCommand(line: string): { version: number; json: string } | 
 /** Describes anything that a user's code may have thrown. */
 export function messageOf(error: unknown): string {
   if (isRecord(error) && typeof error['message'] === 'string') return error['message'];
-  return typeof error === 'object' ? 'it threw an object that is not an Error' : String(error);
+  const isObject = typeof error === 'object' && error !== null;
+  return isObject ? 'it threw an object that is not an Error' : `it threw ${String(error)}`;
 }

@@ -16,6 +16,7 @@ import {
 } from '../../shell/config/cluster.ts';
 import { createSharedKey } from '../../shell/net/envelope.ts';
 import type { NodeError, NodeOptions } from '../library/api.ts';
+import { checkOptionNames } from '../library/machine-definition.ts';
 import { explainError } from './node-errors.ts';
 
 export type OptionsWithoutMachine = Omit<NodeOptions<unknown, unknown, unknown>, 'machine'>;
@@ -45,7 +46,7 @@ const MAX_QUOTED_LENGTH = 60;
 export function parseNodeOptions(options: unknown): ParsedNodeOptions {
   try {
     if (!isRecord(options)) throw invalid('the options', 'an object', options);
-    checkNames(options);
+    checkOptionNames(options, OPTION_NAMES);
     const cluster = parseClusterOption(options['cluster']);
     return {
       uid: parseUid(options['uid'], cluster),
@@ -66,13 +67,6 @@ export function parseNodeOptions(options: unknown): ParsedNodeOptions {
 function invalid(subject: string, expected: string, value: unknown): Error {
   const quoted = inspect(value, { depth: -1 }).slice(0, MAX_QUOTED_LENGTH);
   return new Error(`${subject} must be ${expected}, not ${quoted}`);
-}
-
-function checkNames(options: object): void {
-  const unknown = Object.keys(options).find((name) => !OPTION_NAMES.includes(name));
-  if (unknown === undefined) return;
-  const name = JSON.stringify(unknown.slice(0, MAX_QUOTED_LENGTH));
-  throw new Error(`there is no option ${name}: the options are ${OPTION_NAMES.join(', ')}`);
 }
 
 function parseClusterOption(cluster: unknown): Cluster {

@@ -21,6 +21,7 @@ import {
 } from '../library/api.ts';
 import { type Applied, parseAnswer } from '../library/json-machine.ts';
 import {
+  checkOptionNames,
   defineMachine,
   encodeCommand,
   type MachineDefinition,
@@ -81,6 +82,7 @@ class EmbeddedNode {
       () => this.#replica.instanceNumber,
       (_to, message) => this.#sendToReplica(message),
     );
+    this.#clients.allowsDuplicates = true;
     this.stopped = new Promise((resolve) => {
       this.#onStopped = resolve;
     });
@@ -95,6 +97,10 @@ class EmbeddedNode {
     checkCallOptions(options, ['timeoutMs', 'signal', 'requestId']);
     const value = encodeCommand(command, this.#machine.version);
     const { result, applied } = await this.#call(value, options);
+    if (result.outcome === 'refused') {
+      const message = `${result.lastWord}: read the state to see whether the command took effect`;
+      throw new NodeError('REQUEST_EXPIRED', message);
+    }
     if (result.outcome !== 'answered') {
       const { why, cause } = this.#explain(result.lastWord, options);
       // Whatever became of a retry, the first attempt may still take effect.
@@ -138,9 +144,10 @@ class EmbeddedNode {
     value: string,
     { timeoutMs = DEFAULT_TIMEOUT_MS, signal, requestId }: ProposeOptions,
   ): Promise<{ result: PoolResult; applied: Applied | null }> {
-    if (this.#closing !== null) {
-      const result = { outcome: 'not asked', lastWord: NO_ANSWER, requestId: null } as const;
-      return { result, applied: null };
+    // With a code that invites a retry, a caller's loop would never yield to the event loop.
+    if (this.#closing !== null || this.#failure !== null) {
+      const { why, cause } = this.#explain(NO_ANSWER, {});
+      throw new NodeError('STOPPED', `the node takes no more calls: ${why}`, { cause });
     }
     const request = { type: 'request', value, ...(requestId ? { requestId } : {}) } as const;
     const limitMs = Math.min(timeoutMs, MAX_TIMEOUT_MS);
@@ -148,7 +155,7 @@ class EmbeddedNode {
     this.#openCalls.add(call);
     const result = await call;
     this.#openCalls.delete(call);
-    // A refusal can also mean that another call is busy with the same request.
+    // Another call may be busy with the same request.
     if (result.requestId !== null && !this.#clients.isInFlight(result.requestId)) {
       this.#sentRequests.delete(result.requestId);
       this.#replica.abandon(result.requestId);
@@ -196,18 +203,20 @@ class EmbeddedNode {
 function checkCallOptions(options: unknown, names: readonly string[]): void {
   const invalid = (why: string) => new NodeError('INVALID_OPTIONS', why);
   if (!isRecord(options)) throw invalid('the options of a call must be an object');
-  const unknownName = Object.keys(options).find((name) => !names.includes(name));
-  if (unknownName !== undefined) {
-    throw invalid(`there is no option ${unknownName}: the options are ${names.join(', ')}`);
-  }
+  checkOptionNames(options, names);
   const { timeoutMs = DEFAULT_TIMEOUT_MS, signal, requestId } = options;
   if (typeof timeoutMs !== 'number' || !(timeoutMs > 0)) {
     throw invalid('the option timeoutMs must be a number above 0');
   }
-  if (signal !== undefined && !(isRecord(signal) && 'addEventListener' in signal)) {
+  if (signal !== undefined && !isSignal(signal)) {
     throw invalid('the option signal must be an AbortSignal');
   }
   if (requestId !== undefined && !isRequestId(requestId)) {
     throw invalid('the option requestId must come from an error with the code OUTCOME_UNKNOWN');
   }
+}
+
+function isSignal(signal: unknown): boolean {
+  const methods = ['addEventListener', 'removeEventListener'];
+  return isRecord(signal) && methods.every((name) => typeof signal[name] === 'function');
 }
