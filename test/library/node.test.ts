@@ -52,7 +52,10 @@ test('a retry after a time-out or an abort takes effect once, at any node', asyn
   controller.abort('enough');
   const aborted = await assertFails(call, 'OUTCOME_UNKNOWN', /aborted/);
   assert.equal(aborted.cause, 'enough');
+  let hasYielded = false;
+  setImmediate(() => (hasYielded = true));
   await assertFails(a.propose('z', { signal: controller.signal }), 'UNAVAILABLE', /not sent/);
+  assert.ok(hasYielded, 'a retry loop with an aborted signal would block the event loop');
 
   const b = await start('B', machine);
   for (const node of [b, a]) {
@@ -96,7 +99,7 @@ test('an apply that fails leaves the state as it was, and the node running', asy
   const fails = (name: string, message: RegExp) =>
     assertFails(node.propose(name, PATIENT), 'APPLY_FAILED', message);
   assert.equal((await fails('throws', /sold out/)).cause, soldOut);
-  await fails('mutates', /not extensible/);
+  await fails('mutates', /not extensible.*frozen/);
   await fails('async', /must not be async/);
   await fails('bare', /must return \{ state, result \}/);
   await fails('date', /result is an instance of Date/);

@@ -99,7 +99,7 @@ export type NodeErrorCode =
   | 'OUTCOME_UNKNOWN'
   /** The nodes no longer remember whether the command has taken effect. No retry can tell. */
   | 'REQUEST_EXPIRED'
-  /** The node was closed or had failed before the call. An earlier attempt may still take effect. */
+  /** The node is closed or has failed, and sent nothing. An earlier attempt may take effect. */
   | 'STOPPED'
   /** The command has taken effect, but its result was too long to keep. */
   | 'RESULT_LOST'

@@ -38,7 +38,7 @@ export function defineMachine(machine: unknown): MachineDefinition {
   }
 }
 
-/** Throws `INVALID_OPTIONS` if an option is not among `names`. The message puts `path` before it. */
+/** Throws `INVALID_OPTIONS` if an option is not among `names`. `path` prefixes its name. */
 export function checkOptionNames(options: object, names: readonly string[], path = ''): void {
   const unknown = Object.keys(options).find((name) => !names.includes(name));
   if (unknown === undefined) return;

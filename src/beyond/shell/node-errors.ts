@@ -119,7 +119,8 @@ export function explainWarning(warning: ServerWarning, { uid }: BaseOptions): No
       return new NodeError(
         'OTHER_MACHINE',
         `node ${uid} ignores ${warning.source}, which has another cluster, or a machine with ` +
-          'another name, initial state or version: give all nodes the same cluster and machine',
+          'another name, initial state or version: give all nodes the same cluster and machine. ' +
+          'This warning is expected while you upgrade the nodes to a new machine.version',
       );
     case 'other key':
       return new NodeError(

@@ -4,6 +4,7 @@
  * request into a result or a `NodeError`.
  */
 import '../register-all.ts';
+import { setImmediate } from 'node:timers/promises';
 import type { RequestId } from '../../chain.ts';
 import { isRecord } from '../../checks/shapes.ts';
 import { NO_ANSWER } from '../../client/session.ts';
@@ -37,6 +38,8 @@ const DEFAULT_TIMEOUT_MS = 10_000;
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 /** How long `close` waits for open calls. */
 const CLOSE_TIMEOUT_MS = 2_000;
+/** Explains the `TypeError` that a change to a frozen object throws. */
+const FROZEN_HINT = 'Note that its arguments are frozen: it must return a changed copy';
 
 /**
  * Starts one node of a cluster that replicates `options.machine`. Resolves once the node runs,
@@ -116,8 +119,10 @@ class EmbeddedNode {
       throw new NodeError('RESULT_LOST', message);
     }
     if ('result' in applied) return applied.result;
-    const message = `machine.apply failed, so the state is unchanged: ${messageOf(applied.error)}`;
-    throw new NodeError('APPLY_FAILED', message, { cause: applied.error });
+    const { error } = applied;
+    const message = `machine.apply failed, so the state is unchanged: ${messageOf(error)}`;
+    const hint = error instanceof TypeError ? `. ${FROZEN_HINT}` : '';
+    throw new NodeError('APPLY_FAILED', message + hint, { cause: error });
   }
 
   async read(options: CallOptions = {}): Promise<unknown> {
@@ -144,7 +149,8 @@ class EmbeddedNode {
     value: string,
     { timeoutMs = DEFAULT_TIMEOUT_MS, signal, requestId }: ProposeOptions,
   ): Promise<{ result: PoolResult; applied: Applied | null }> {
-    // With a code that invites a retry, a caller's loop would never yield to the event loop.
+    if (signal?.aborted) await setImmediate(); // a retry loop must not block the event loop
+    // A code that invites a retry would keep a caller's loop going forever.
     if (this.#closing !== null || this.#failure !== null) {
       const { why, cause } = this.#explain(NO_ANSWER, {});
       throw new NodeError('STOPPED', `the node takes no more calls: ${why}`, { cause });
