@@ -65,6 +65,11 @@ test('a retry after a time-out or an abort takes effect once, at any node', asyn
     assert.equal(await retry('y', aborted.requestId), 'y'.repeat(1_000));
   }
   assert.equal(await a.read(PATIENT), 'xy');
+
+  // A result of five million characters displaces the earlier ones.
+  for (const command of ['z'.repeat(5_000), 'z']) await a.propose(command, PATIENT);
+  const late = a.propose('x', { ...PATIENT, requestId: timedOut.requestId });
+  await assertFails(late, 'RESULT_LOST');
 });
 
 test('a retry gets OUTCOME_UNKNOWN only if another retry can help', async (t) => {
