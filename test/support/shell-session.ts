@@ -95,7 +95,7 @@ export class ShellSession {
       await command.waitUntil(hasExpectedOutput);
       if (uid === undefined) command.signal('SIGINT');
     }
-    const isRefused = /^error: /m.test(documented);
+    const isRefused = /^[Ee]rror: /m.test(documented);
     const keepsRunning = uid !== undefined && !isRefused && !command.hasEnded;
     const code = keepsRunning ? 0 : await command.exitCode;
     const transcript = `$ ${line}\n${command.text}`;
