@@ -10,6 +10,7 @@ import type { Uid } from '../composable-paxos.ts';
 import type { Environment, Messenger } from '../environment.ts';
 import type { ReplicaEvent } from '../replica-events.ts';
 import type { ReplicatedValue } from '../replicated-value.ts';
+import type {} from '../trouble/rejoin-strategy.ts'; // declares the event `rejoin`
 import { StorageIdCheck } from '../trouble/storage-ids.ts';
 import { type Address, addressOf, type Cluster, isLoopback } from './config/cluster.ts';
 import { StorageIdExchange } from './net/storage-id-exchange.ts';
