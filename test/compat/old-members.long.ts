@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { suite, test } from 'node:test';
 import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
+import { readServerOptions } from '../../src/beyond/shell/server-options.ts';
 import { aliasMembers } from '../../src/exports/legacy/alias-members.ts';
 import '../../src/exports/legacy/hook-aliases.ts';
 import { RENAMED_REPLICA_MEMBERS } from '../../src/exports/legacy/old-replica-members.ts';
@@ -15,6 +16,7 @@ import {
   SituationCounter,
 } from '../../src/learn/simulation/situations.ts';
 import { STORE_SITUATIONS } from '../../src/learn/simulation/store-situations.ts';
+import { adviceToReplaceLostState, LOST_STATE_REMEDIES } from '../../src/shell/recovery-advice.ts';
 import { writeForwarders } from '../lab/package/forwarders.ts';
 import { readRenamedMembers, withOldMemberTypes } from '../lab/package/member-aliases.ts';
 import { PROJECT } from '../support/project.ts';
@@ -177,6 +179,12 @@ test('a class imported by its old path still has the old names of its methods', 
   const args = ['--import', 'tsx', '--input-type=module', '--eval', program];
   const output = execFileSync(process.execPath, args, { cwd: PROJECT, encoding: 'utf8' });
   assert.equal(output, 'running\n');
+});
+
+test('a program of version 1.4 can still add a remedy for a lost state', (t) => {
+  LOST_STATE_REMEDIES.push(({ uid }) => [`Ask the owner of ${uid}.`]);
+  t.after(() => LOST_STATE_REMEDIES.pop());
+  assert.deepEqual(adviceToReplaceLostState(readServerOptions(['B'])), ['Ask the owner of B.']);
 });
 
 test('every renamed member has a deprecated type declaration under its old name', () => {

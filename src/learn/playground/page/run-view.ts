@@ -31,8 +31,8 @@ const MAX_CAPTION_COLUMNS = 40;
 /** The CSS class of highlighted elements. */
 const HIGHLIGHT_CLASS = 'lit';
 
-function serverNames({ cluster }: ExpertState): readonly string[] {
-  return cluster?.uids ?? [];
+function serverNames({ stage }: ExpertState): readonly string[] {
+  return stage?.uids ?? [];
 }
 
 /** Renders the checkboxes that filter the diagram. */
@@ -60,14 +60,14 @@ export function optionsView(app: ExpertState): Node[] {
 
 /** Renders the diagram for an available width of `availableWidthPx`. */
 export function diagramView(app: ExpertState, availableWidthPx: number): Node[] {
-  const { stage: cluster, violations, wasMasterAfterEvent } = app.session;
+  const { stage, violations, wasMasterAfterEvent } = app.session;
   const eventCount = app.session.events.length;
-  if (cluster === null || eventCount === 0) return [];
+  if (stage === null || eventCount === 0) return [];
   const events = app.session.events.slice(-MAX_EVENTS);
   const visibleViolations = violations.filter(
     ({ event }) => event !== null && events.includes(event),
   );
-  const { uids } = cluster;
+  const { uids } = stage;
   const options = {
     uids,
     traced: uids, // the simulator has the trace of every server
