@@ -236,12 +236,9 @@ suite('The playground in a browser', { skip }, () => {
       .filter((element) => !element.matches(':disabled, .server, .chip'))
       .map((element) => element.dataset.key)`)) as string[];
     const texts = names.filter((name) => TEXT_FIELDS.includes(name));
-    const others = names.slice();
-    assert.ok(others.length > 30 && texts.length === TEXT_FIELDS.length);
-    for (const name of others) {
-      await page.click(key('copy'));
-      const before = await page.inputValue('dialog textarea');
-      await page.click(key('close'));
+    assert.ok(names.length > 30 && texts.length === TEXT_FIELDS.length);
+    const before = await copyStoryFromPage(page);
+    for (const name of names) {
       await page.focus(key(name));
       const position = await page.innerText('output');
       await page.keyboard.press('t');

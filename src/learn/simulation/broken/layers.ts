@@ -308,6 +308,7 @@ const REPLICA_BUGS = defineBugs(BASIC_CLUSTER, {
   'reigns-while-handing-back': {
     description: 'a server stays master while it releases its lease',
     invariants: [INVARIANT.oneMaster, INVARIANT.correctReplies],
+    firstSeed: 240, // earlier seeds do not expose the bug
     leases: true,
     faults: [FAULT.masterTransfers, FAULT.messageLoss, FAULT.partitions, FAULT.highLatency],
     replicaClass: class ReignsWhileHandingBack extends MasterReplica {

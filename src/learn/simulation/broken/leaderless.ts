@@ -48,7 +48,7 @@ class ForgetfulConflictIndex extends ConflictIndex {
 }
 
 /** A deliberate bug of leaderless servers, for both the simulator and the model checker. */
-export interface LeaderlessBug extends Pick<Bug, 'name' | 'breaks' | 'invariants'> {
+export interface LeaderlessBug extends Pick<Bug, 'name' | 'breaks' | 'invariants' | 'firstSeed'> {
   /** Adds the bug to a replica class. */
   readonly breaking: BugMixin;
   /** The faults that the simulator injects; by default, random ones. */
@@ -197,6 +197,7 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
     name: 'believes-any-number',
     breaks: 'without a leader, a proposal number is trusted, however high it is',
     invariants: [INVARIANT.liveness],
+    firstSeed: 97, // earlier seeds do not expose the bug
     faults: [FAULT.forgedMessages],
     breaking: withInstances(
       (Base) =>

@@ -78,6 +78,7 @@ export const LOCK_BUGS = defineBugs(['store'], {
   'token-not-checked': {
     description: 'a command with a stale fencing token takes effect',
     invariants: [INVARIANT.correctReplies],
+    firstSeed: 16, // earlier seeds do not expose the bug
     replicaClass: withRewrittenCommands(withoutToken),
   },
   'snapshot-without-locks': {
