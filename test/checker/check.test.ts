@@ -305,7 +305,10 @@ suite('Traces and histories written by other releases:', () => {
       false,
     );
     assert.equal(violation?.invariant, 5);
-    assert.match(violation.why, /^the disk says promised nothing, and it said 2\.C before$/);
+    assert.match(
+      violation.why,
+      /^the server had saved the promise 2\.C, but now remembers nothing$/,
+    );
   });
 
   test('a server may append to a trace of the preview release', (t) => {

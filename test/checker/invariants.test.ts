@@ -206,10 +206,10 @@ suite('Checking accepted and chosen values:', () => {
 
 suite('Checking promises and saves:', () => {
   const promised = () => started().promise('A', id(3, 'B'));
-  testViolation(5, 'saving a lower promised id than before', /promised 2\.C.*3\.B/, () =>
+  testViolation(5, 'saving a lower promised id than before', /promise 3\.B.*remembers 2\.C/, () =>
     promised().save('A', { promisedId: id(2, 'C') }),
   );
-  testViolation(5, 'a promise forgotten in a crash', /promised nothing.*3\.B/, () =>
+  testViolation(5, 'a promise forgotten in a crash', /promise 3\.B.*remembers nothing/, () =>
     promised().crash('A').start('A', [], { promisedId: null }),
   );
   testViolation(5, 'an accepted value forgotten in a crash', /from 3\.B to nothing/, () => {

@@ -53,7 +53,7 @@ test('formatVerdict lets a story run on before it says whether a server stays be
   };
   assert.match(
     verdictOn('cut C\nsubmit A x\ndeliver all') ?? '',
-    /^✗ C has not learned "x" when the story ends, and learns it only \d+\.\d s later\.$/,
+    /^✗ C has not learned "x" when the story ends, and needs another \d+\.\d s for that\.$/,
   );
   assert.match(
     verdictOn('cut C\nsubmit A x\ndeliver all\ncrash A\ncrash B') ?? '',

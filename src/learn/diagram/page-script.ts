@@ -290,7 +290,7 @@ export class DiagramPage {
       const row = this.data.rows[index];
       if (row === undefined) return;
       if (choice === 'number') text.textContent = `${row.number + this.rowsBefore}`;
-      else if (!choice.startsWith('time of day')) text.textContent = row.short ?? '';
+      else if (choice !== 'clock') text.textContent = row.short ?? '';
       else text.textContent = row.words === '' ? '' : row.clock;
     }
   }

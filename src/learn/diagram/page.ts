@@ -225,12 +225,11 @@ function escapeLines(text: string): string {
 
 /** Renders the selector for the left column. A simulated run offers no time of day. */
 export function renderColumnSelector({ startMs }: Pick<Diagram, 'startMs'>): string {
-  const choices = [
-    'time since the first event',
-    ...(formatTimeOfDay(startMs) === '' ? [] : ['time of day (UTC)']),
+  const options = [
+    '<option value="elapsed">time since the first event</option>',
+    formatTimeOfDay(startMs) === '' ? '' : '<option value="clock">time of day (UTC)</option>',
+    '<option value="number">number</option>',
   ];
-  // The page's script recognises a choice by its label. `number` is the row number.
-  const options = [...choices, 'number'].map((label) => `<option>${label}</option>`);
   return `<p><label>label rows with <select id="column">${options.join('')}</select></label></p>`;
 }
 

@@ -65,7 +65,8 @@ function checkDisk({ uid, previousDisk, disk }: Server): string | null {
   if (disk.instanceNumber !== previousDisk.instanceNumber) return null;
   if (compareIds(promisedId, previousDisk.promisedId) < 0) {
     const previous = formatOptionalId(previousDisk.promisedId);
-    return `the disk says promised ${formatOptionalId(promisedId)}, and it said ${previous} before`;
+    const current = formatOptionalId(promisedId);
+    return `the server had saved the promise ${previous}, but now remembers ${current}`;
   }
   if (compareIds(acceptedId, previousDisk.acceptedId) < 0) {
     const previous = formatOptionalId(previousDisk.acceptedId);

@@ -177,7 +177,7 @@ function chipView(scene: Scene, message: SceneMessage, isBrief: boolean, handler
     h('span.to', `${formatMessageRoute(message)} `),
     `${type} `,
     id === '' ? null : h('b', `${id} `),
-    isBrief ? null : `${instance} ${carries}`.trim(),
+    isBrief ? null : `${instance} ${carries === instance ? '' : carries}`.trim(),
   );
 }
 

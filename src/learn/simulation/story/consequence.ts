@@ -122,8 +122,7 @@ function findViolation(steps: readonly StoryStepResult[]): Consequence | null {
   const reason = why
     .replaceAll(LINK_ID, '')
     .replace(REQUEST, 'a client’s request')
-    .replace(/^the server\b/, event?.server ?? '$&')
-    .replace(/^the disk\b/, event === null ? '$&' : `$& of ${event.server}`);
+    .replace(/^the server\b/, event?.server ?? '$&');
   const meaning = MEANINGS[invariant];
   const text = meaning === undefined ? reason : `${meaning}: ${reason}`;
   const sentence = `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
@@ -186,6 +185,6 @@ function findWrongState(outputs: Outputs, rerun: StoryResult['rerun']): Conseque
   const future =
     afterMs === null
       ? `nor after ${RUN_ON_MINUTES} more minutes on a perfect network${meanwhile}`
-      : `and ${isOne ? 'learns' : 'learn'} it only ${(afterMs / 1_000).toFixed(1)} s later`;
+      : `and ${isOne ? 'needs' : 'need'} another ${(afterMs / 1_000).toFixed(1)} s for that`;
   return { sentence: `${seen} when the story ends, ${future}.`, at: first.at };
 }

@@ -100,6 +100,10 @@ const REWORDED: readonly (readonly [old: string | RegExp, current: string])[] = 
   ['we are not master', 'I am not master'],
   ['promise to no other server for', 'please promise only to me for'],
   [/(grant +#\d+ +)granted/g, '$1yes: I promise only to you for that long'],
+  [
+    /the disk says promised (\S+), and it said (\S+) before/g,
+    'the server had saved the promise $2, but now remembers $1',
+  ],
   ['no: not in this instance', 'no: I have promised here, or have no vote'],
 
   // Version 1.4 and earlier: part II.
