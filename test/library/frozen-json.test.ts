@@ -51,3 +51,12 @@ test('freezeJson limits the depth, also of a value that grows by one level at a 
   for (let depth = 1; depth <= 100; depth += 1) value = freezeJson([value], 'state').value;
   assert.throws(() => freezeJson([value], 'state'), /more than 100 levels/);
 });
+
+test('freezeJson keeps a key that is read-only in Object.prototype', () => {
+  Object.defineProperty(Object.prototype, 'valueOf', { writable: false });
+  try {
+    assert.equal(JSON.stringify(freezeJson({ valueOf: 1 }, 'state').value), '{"valueOf":1}');
+  } finally {
+    Object.defineProperty(Object.prototype, 'valueOf', { writable: true });
+  }
+});

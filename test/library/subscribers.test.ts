@@ -89,3 +89,12 @@ test('Subscribers reports the first error of each listener, and keeps calling it
   }
   assert.deepEqual({ told, errors }, { told: [1, 1, 2, 2], errors: [1, 1] });
 });
+
+test('Subscribers pauses several blocking listeners for as long as all have taken', () => {
+  const { subscribers, clock, fire } = prepare();
+  for (const ms of [20, 30]) subscribers.add(() => (clock.nowMs += ms));
+  subscribers.publish([1]);
+  fire();
+  subscribers.publish([2]);
+  assert.deepEqual(fire(), [50, 50]);
+});

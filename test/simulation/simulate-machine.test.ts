@@ -149,3 +149,14 @@ test('simulateMachine rejects invalid options, and functions that are async', ()
     assert.throws(() => simulate(returning(Number), options), expected);
   }
 });
+
+test('simulateMachine does not take two equal commands for one object', () => {
+  const machine = {
+    initial: [] as object[],
+    apply: (jobs: readonly object[], job: object) => ({
+      state: [...jobs.slice(-1), job],
+      result: jobs.filter((other) => other !== jobs[0]).length,
+    }),
+  };
+  assert.ok(simulateMachine(machine, { command: () => ({}), runs: 1 }).commands > 2);
+});

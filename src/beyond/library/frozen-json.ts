@@ -92,9 +92,8 @@ function copyObject(source: object, path: Path): FrozenJson {
     const original = source[key];
     if (original === undefined) continue;
     const child = freezeChild(original, path, key);
-    // An assignment to `__proto__` would change the prototype instead.
-    if (key === '__proto__')
-      Object.defineProperty(value, key, { value: child.value, enumerable: true });
+    // An assignment fails for `__proto__`, and for the names of a frozen prototype.
+    if (key in value) Object.defineProperty(value, key, { value: child.value, enumerable: true });
     else value[key] = child.value;
     const label = `"${key}":`;
     hash = mixNumber(mixText(hash, label), child.hash);

@@ -9,8 +9,8 @@ import { isRecord } from '../../../checks/shapes.ts';
 export class DirectCalls {
   /** The state that the latest direct call has returned. */
   state: unknown;
-  /** The commands as the user's function has made them, by their JSON. */
-  readonly #commands = new Map<string, unknown>();
+  /** The unapplied commands as the user's function has made them, by their JSON. */
+  readonly #commands = new Map<string, unknown[]>();
 
   constructor(initial: unknown) {
     this.state = initial;
@@ -18,12 +18,13 @@ export class DirectCalls {
 
   /** Remembers a valid command. */
   addCommand(command: unknown): void {
-    this.#commands.set(JSON.stringify(command), command);
+    const json = JSON.stringify(command);
+    this.#commands.set(json, [...(this.#commands.get(json) ?? []), command]);
   }
 
   /** Returns the arguments of the direct call that corresponds to a node's call. */
   argumentsFor(state: unknown, command: unknown): [state: unknown, command: unknown] {
-    const original = this.#commands.get(JSON.stringify(command));
+    const original = this.#commands.get(JSON.stringify(command))?.shift();
     // The user's function may have reused and changed an object, which the state may hold too.
     return [
       isEquivalent(this.state, state) ? this.state : state,

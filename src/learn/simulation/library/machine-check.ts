@@ -289,7 +289,7 @@ function quote(value: unknown): string {
 }
 
 const OUTER_VARIABLE_ADVICE =
-  'It depends on more than the JSON of its arguments, such as an outer variable. ' +
+  'It depends on more than the JSON of its arguments, such as a random id or an outer variable. ' +
   'Keep that in the state, or put it in the command.';
 
 const DIFFERS = 'machine.apply behaves otherwise on a node than when it is called directly';
