@@ -6,30 +6,42 @@ import { setImmediate as nextIteration } from 'node:timers/promises';
 
 /** The size of that batch, in libuv. An iteration that reads fewer has emptied the socket. */
 const BATCH_DATAGRAMS = 32;
-/** The longest wait, so that a steady stream of datagrams cannot stall the writes. */
-const MAX_READ_MS = 500;
+/**
+ * More datagrams than the socket's receive buffer holds. A write waits for no more than these, so
+ * that a steady stream cannot stall it.
+ */
+const MAX_UNREAD = 16_384;
 
 export class UnreadDatagrams {
   readonly #countReceived: () => number;
   #count = 0;
-  #reading: Promise<void> | null = null;
+  readonly #waiting: { readonly untilCount: number; readonly resume: () => void }[] = [];
 
   /** `countReceived` returns how many datagrams the server has read so far. */
   constructor(countReceived: () => number) {
     this.#countReceived = countReceived;
   }
 
-  /** Waits until the socket is empty; null if it is. Callers continue in their order. */
+  /**
+   * Waits for the datagrams now in the socket; null if it is empty. Callers resume in order. Call
+   * it from an immediate, so that Node reads the socket before the next one.
+   */
   read(): Promise<void> | null {
-    if (this.#reading === null && this.#hasReadFullBatch()) this.#reading = this.#readAll();
-    return this.#reading;
+    if (this.#waiting.length === 0) {
+      if (!this.#hasReadFullBatch()) return null;
+      void this.#resumeCallers();
+    }
+    const untilCount = this.#countReceived() + MAX_UNREAD;
+    return new Promise((resume) => this.#waiting.push({ untilCount, resume }));
   }
 
-  async #readAll(): Promise<void> {
-    const deadlineMs = performance.now() + MAX_READ_MS;
-    do await nextIteration();
-    while (this.#hasReadFullBatch() && performance.now() < deadlineMs);
-    this.#reading = null;
+  async #resumeCallers(): Promise<void> {
+    do {
+      await nextIteration();
+      const isEmpty = !this.#hasReadFullBatch();
+      const due = this.#waiting.filter(({ untilCount }) => isEmpty || untilCount <= this.#count);
+      for (const { resume } of this.#waiting.splice(0, due.length)) resume();
+    } while (this.#waiting.length > 0);
   }
 
   /** Whether a full batch was read since the last call. */
