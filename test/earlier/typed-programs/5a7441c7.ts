@@ -127,3 +127,15 @@ export function severalGenericResults<T>(item: T) {
     n > 0 ? { state, result: item } : { state, result: 'none' };
   return startNode({ ...place, machine: { initial: 0, apply } });
 }
+
+export async function severalGenericResultsCompared<T>(item: T) {
+  const node = await severalGenericResults(item);
+  return [await node.propose(1)].includes('none');
+}
+
+export async function genericApplyWithSeveralResults<
+  F extends () => { state: number; result: string } | { state: number; result: number },
+>(apply: F) {
+  const node = await startNode({ ...place, machine: { initial: 0, apply } });
+  return [await node.propose(1)].concat('none', 2);
+}

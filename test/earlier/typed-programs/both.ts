@@ -289,3 +289,23 @@ export async function constrainedState<S extends { count: number }>(initial: S) 
   const results = [await node.propose(1)];
   results.push(2);
 }
+
+export async function genericStep<O extends { state: number; result: string }>(
+  apply: (state: number, command: number) => O,
+) {
+  const node = await startNode({ ...place, machine: { initial: 0, apply } });
+  return [await node.propose(1)].includes('done');
+}
+
+export async function genericApply<F extends Machine<number, number, string>['apply']>(apply: F) {
+  const node = await startNode({ ...place, machine: { initial: 0, apply } });
+  return [await node.propose(1)].includes('done');
+}
+
+export async function genericFieldsBesideTheResult<X>(fields: X) {
+  const node = await startNode({
+    ...place,
+    machine: { initial: 0, apply: (state, n: number) => ({ ...fields, state, result: n }) },
+  });
+  return [await node.propose(1)].includes(2);
+}
