@@ -3,7 +3,8 @@
  * keeps one socket for each IP family in use, authenticates datagrams with an `Envelope`, fragments
  * long messages, and identifies the sender of each received datagram.
  *
- * The code that runs for each message between servers names no closure: see `Alarm` for the cost.
+ * Code that runs for each message between servers avoids `const name = () => …`. Under `tsx`, that
+ * makes a slow call to set the function's name.
  */
 import type { Socket } from 'node:dgram';
 import type { Uid } from '../../composable-paxos.ts';

@@ -146,8 +146,7 @@ export function parseStateFile(bytes: Uint8Array): { state: object; isIntact: bo
   if (!isRecord(stored)) throw new Error('it does not hold a JSON object');
   const { checksum, version, ...state } = stored;
   checkVersion(version);
-  // The state is serialised again, so whitespace in the file does not affect the checksum.
-  const isIntact = checksum === checksumOf(JSON.stringify(state));
+  const isIntact = checksum === checksumOf(state);
   if (checksum === undefined || isIntact) return { state, isIntact };
   throw new Error('its checksum is wrong: the content changed after it was saved');
 }
@@ -156,13 +155,12 @@ export function parseStateFile(bytes: Uint8Array): { state: object; isIntact: bo
  * Encodes an object as one line of JSON that begins with its checksum. `parseStateFile` reads it.
  */
 export function withChecksum(state: object): Buffer {
-  const json = JSON.stringify(state);
-  const rest = json === '{}' ? '}' : `,${json.slice(1)}`;
-  return Buffer.from(`{"checksum":"${checksumOf(json)}"${rest}\n`);
+  return Buffer.from(`${JSON.stringify({ checksum: checksumOf(state), ...state })}\n`);
 }
 
-function checksumOf(json: string): string {
-  const digest = createHash('sha256').update(json).digest('hex');
+/** Hashes the re-serialised state, so whitespace in the file does not affect the checksum. */
+function checksumOf(state: object): string {
+  const digest = createHash('sha256').update(JSON.stringify(state)).digest('hex');
   return digest.slice(0, CHECKSUM_DIGITS);
 }
 
