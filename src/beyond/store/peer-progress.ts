@@ -34,11 +34,12 @@ export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>
     readonly #reports = new Map<Uid, ProgressReport>();
 
     override receive(from: Uid, message: PeerMessage): void {
-      noteSender(this, from, this.environment.clock);
       switch (message.type) {
         case 'level_request':
+          noteSender(this, from, this.environment.clock);
           return this.#receiveProgressRequest(from, message);
         case 'level':
+          noteSender(this, from, this.environment.clock);
           return this.#receiveProgressReply(from, message);
         default:
           return super.receive(from, message);

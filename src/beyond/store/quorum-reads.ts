@@ -109,11 +109,12 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
     }
 
     override receive(from: Uid, message: PeerMessage): void {
-      noteSender(this, from, this.environment.clock);
       switch (message.type) {
         case 'extent_request':
+          noteSender(this, from, this.environment.clock);
           return this.receiveQuorumReadPoll(from, message);
         case 'extent':
+          noteSender(this, from, this.environment.clock);
           return this.receiveQuorumReadReport(from, message);
         default:
           return super.receive(from, message);

@@ -32,6 +32,8 @@ export class OwnFile {
   readonly #fs: Reader;
   #expected: { readonly bytes: Uint8Array; readonly at: number } | 'no file' | 'anything' =
     'anything';
+  /** The buffer that checks read into. A journal is checked twice in each save, so it is reused. */
+  #found = Buffer.alloc(0);
 
   constructor(path: string, fs: Reader) {
     this.path = path;
@@ -71,7 +73,8 @@ export class OwnFile {
     if (this.#expected === 'anything' || this.#fs.readSync === undefined) return;
     if (this.#expected === 'no file') throw new FilesTakenError(this.path);
     const { bytes, at } = this.#expected;
-    const found = Buffer.allocUnsafe(bytes.length);
+    if (this.#found.length !== bytes.length) this.#found = Buffer.allocUnsafe(bytes.length);
+    const found = this.#found;
     for (let length = 0; length < found.length; ) {
       const count = this.#fs.readSync(file, found, length, found.length - length, at + length);
       if (count === 0) throw new FilesTakenError(this.path);
