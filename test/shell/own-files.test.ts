@@ -149,6 +149,19 @@ test('a reset at any step of a save keeps the new state', NEEDS_UNLINK, (t) => {
   }
 });
 
+test("a save after a reset leaves the new server's temporary file alone", NEEDS_UNLINK, (t) => {
+  const directory = temporaryDirectory(t);
+  const old = openJson(t, directory);
+  old.save(1);
+  fs.rmSync(directory, { recursive: true });
+  const fsyncSync = (file: number) => {
+    assert.throws(() => old.save(2), FilesTakenError);
+    fs.fsyncSync(file);
+  };
+  openJson(t, directory, { ...fs, fsyncSync }).save(7);
+  assert.equal(readStateOnDisk(directory, 'A')?.currentValue, '7');
+});
+
 /** What a file system reports in the n-th call of `stat` or `fstat`, after some saves. */
 const UNUSUAL_STATS: Readonly<Record<string, (call: number, saves: number) => object>> = {
   'no inodes and no link counts': () => ({ ino: 0, nlink: 0 }),
