@@ -3,6 +3,13 @@ import { performance } from 'node:perf_hooks';
 import type { Timer } from '../../environment.ts';
 
 /**
+ * Node has one list of timers for each delay. It drops the list when the last timer is cancelled,
+ * and a server would rebuild several lists for each write. After `unref`, Node keeps the list until
+ * it is due. Alarms use that up to this delay, which bounds the number of empty lists.
+ */
+const KEEP_LIST_UP_TO_MS = 10_000;
+
+/**
  * A timer that calls `callback` after `delayMs`, and never earlier. Node's timers can fire a
  * fraction of a millisecond early. A timer for the end of a lease would then find the lease still
  * valid.
@@ -11,6 +18,7 @@ import type { Timer } from '../../environment.ts';
  * under `tsx` each named closure makes a slow call to set its `name`.
  */
 export class Alarm implements Timer {
+  readonly #delayMs: number;
   readonly #dueAtMs: number;
   readonly #callback: () => void;
   readonly #pending: Set<Alarm> | undefined;
@@ -19,6 +27,7 @@ export class Alarm implements Timer {
   /** The alarm is a member of `pending` until it fires or is cancelled. */
   constructor(delayMs: number, callback: () => void, pending?: Set<Alarm>) {
     this.#pending = pending?.add(this);
+    this.#delayMs = delayMs;
     this.#dueAtMs = performance.now() + delayMs;
     this.#callback = callback;
     this.#timeout = this.#sleep(delayMs);
@@ -31,6 +40,7 @@ export class Alarm implements Timer {
   }
 
   cancel(): void {
+    if (this.#delayMs <= KEEP_LIST_UP_TO_MS) this.#timeout.unref();
     clearTimeout(this.#timeout);
     this.#pending?.delete(this);
   }
