@@ -139,3 +139,9 @@ export async function genericApplyWithSeveralResults<
   const node = await startNode({ ...place, machine: { initial: 0, apply } });
   return [await node.propose(1)].concat('none', 2);
 }
+
+export async function genericFunctionWithItsOwnCommand(): Promise<number> {
+  const apply = <T>(all: readonly T[], n: number) => ({ state: all.slice(n), result: all.length });
+  const node = await startNode({ ...place, machine: { initial: [] as string[], apply } });
+  return node.propose(1);
+}

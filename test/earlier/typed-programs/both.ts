@@ -309,3 +309,14 @@ export async function genericFieldsBesideTheResult<X>(fields: X) {
   });
   return [await node.propose(1)].includes(2);
 }
+
+export function genericFunctionAsApply(): Promise<ReplicatedNode<string[], string, number>> {
+  const apply = <T>(all: readonly T[], one: T) => ({ state: [...all, one], result: all.length });
+  return startNode({ ...place, machine: { initial: [] as string[], apply } });
+}
+
+export function genericFactory<T>(
+  create: <Item>() => Machine<Item[], Item, Item | null>,
+): Promise<ReplicatedNode<T[], T, T | null>> {
+  return startNode({ ...place, machine: create() });
+}
