@@ -12,7 +12,7 @@ const KEEP_LIST_UP_TO_MS = 10_000;
 /**
  * A timer that calls `callback` after `delayMs`, and never earlier. Node's timers can fire a
  * fraction of a millisecond early. A timer for the end of a lease would then find the lease still
- * valid.
+ * valid. Alarms that are overdue together may fire in any order.
  *
  * This is a class rather than a closure for speed: a server sets several timers per message, and
  * under `tsx` each named closure makes a slow call to set its `name`.
