@@ -34,3 +34,12 @@ export function genericWrappedApply() {
   }
   return { logged };
 }
+
+export function genericInlineWrapper<S, C, R>(
+  machine: Machine<S, C, R>,
+): Promise<ReplicatedNode<S, C, R>> {
+  return startNode({
+    ...place,
+    machine: { ...machine, apply: (state, one, version) => machine.apply(state, one, version) },
+  });
+}

@@ -143,5 +143,7 @@ export async function genericApplyWithSeveralResults<
 export async function genericFunctionWithItsOwnCommand(): Promise<number> {
   const apply = <T>(all: readonly T[], n: number) => ({ state: all.slice(n), result: all.length });
   const node = await startNode({ ...place, machine: { initial: [] as string[], apply } });
+  // @ts-expect-error the command is a number
+  node.propose('1');
   return node.propose(1);
 }

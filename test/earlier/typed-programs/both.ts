@@ -320,3 +320,13 @@ export function genericFactory<T>(
 ): Promise<ReplicatedNode<T[], T, T | null>> {
   return startNode({ ...place, machine: create() });
 }
+
+export function commandWithoutAType() {
+  return startNode({
+    ...place,
+    machine: {
+      initial: { a: 0, b: 0 },
+      apply: (state, key) => ({ state, result: key === 'a' || key === 'b' ? state[key] : 0 }),
+    },
+  });
+}
