@@ -330,3 +330,17 @@ export function commandWithoutAType() {
     },
   });
 }
+
+export function restParameters(
+  machine: Machine<number, unknown, string>,
+): Promise<ReplicatedNode<number, unknown, string>> {
+  return startNode({ ...place, machine: { ...machine, apply: (...all) => machine.apply(...all) } });
+}
+
+export function genericMachineOfTheParameter<S, C, R>(
+  all: Parameters<typeof startNode<S, C, R>>[0],
+  state: Frozen<S>,
+  command: C,
+) {
+  all.machine.apply(state, command, 1);
+}
