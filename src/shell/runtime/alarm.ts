@@ -5,7 +5,7 @@ import type { Timer } from '../../environment.ts';
 /**
  * Node has one list of timers for each delay. It drops the list when the last timer is cancelled,
  * and a server would rebuild several lists for each write. After `unref`, Node keeps the list until
- * it is due. Alarms use that up to this delay, which bounds the number of empty lists.
+ * it is due. So `cancel` calls `unref` first, but only up to this delay, to bound the empty lists.
  */
 const KEEP_LIST_UP_TO_MS = 10_000;
 

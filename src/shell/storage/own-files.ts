@@ -32,7 +32,7 @@ export class OwnFile {
   readonly #fs: Reader;
   #expected: { readonly bytes: Uint8Array; readonly at: number } | 'no file' | 'anything' =
     'anything';
-  /** The buffer that checks read into. A journal is checked twice in each save, so it is reused. */
+  /** The read buffer of `checkContents`. It is reused: each save of a journal reads twice. */
   #found = Buffer.alloc(0);
 
   constructor(path: string, fs: Reader) {
