@@ -13,8 +13,9 @@ import { offlineEnvironment } from '../../src/beyond/store/rescue.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { adviceOf } from '../../src/shell/runtime/failure.ts';
-import { explainUnusableState } from '../../src/shell/startup-errors.ts';
+import { adviceAfterStop, explainUnusableState } from '../../src/shell/startup-errors.ts';
 import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
+import { FilesTakenError } from '../../src/shell/storage/own-files.ts';
 import { stateAfterDiskLoss } from '../../src/state.ts';
 import { NEEDS_SPECIAL_FILES, NEEDS_SYMLINKS } from '../support/platform.ts';
 import { temporaryDirectory } from '../support/processes.ts';
@@ -257,3 +258,16 @@ suite('The error of a server that cannot start from its saved state', () => {
     assert.match(start(directory, ['--store']), /^its state file .*A\.json cannot be used/);
   });
 });
+
+for (const name of ['A.json', 'A.journal']) {
+  test(`after a stop, the advice does not take an unreadable ${name} for a removed one`, (t) => {
+    const directory = temporaryDirectory(t);
+    const path = join(directory, name);
+    const options = readServerOptions(['A', '--state-dir', directory]);
+    const advise = () => adviceAfterStop(new FilesTakenError(path), options).join('\n');
+    assert.match(advise(), /move the files back/);
+    writeFileSync(path, 'unreadable');
+    assert.match(advise(), /no older copy.*start the server again/s);
+    assert.doesNotMatch(advise(), /\brm /);
+  });
+}
