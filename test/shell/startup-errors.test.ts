@@ -269,5 +269,7 @@ for (const name of ['A.json', 'A.journal']) {
     writeFileSync(path, 'unreadable');
     assert.match(advise(), /no older copy.*start the server again/s);
     assert.doesNotMatch(advise(), /\brm /);
+    const inPlaceOfDirectory = { ...options, stateDirectory: path };
+    assert.match(adviceAfterStop(new FilesTakenError(path), inPlaceOfDirectory).join(), /back, or/);
   });
 }
