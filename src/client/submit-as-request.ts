@@ -24,7 +24,9 @@ export function SubmitAsRequest<TBase extends Constructor<Queue>>(Base: TBase) {
       if (this.#submitting === null) return;
       const { why } = this.#submitting;
       this.#submitting = null;
-      this.dropped({ update: value, id: this.newLinkId(), request }, why, true);
+      // The lease may have run out since the caller checked it. A retry can then succeed.
+      const isFinal = this.reasonToRefuse() === null;
+      this.dropped({ update: value, id: this.newLinkId(), request }, why, isFinal);
     }
 
     protected override enqueue(link: ClientLink): void {

@@ -129,6 +129,28 @@ test("a follower logs the master's refusal of a value, and forwards the next one
   assert.deepEqual([refused?.value, refused?.why], ['HELLO', 'no need to shout']);
 });
 
+test('a forwarded value is chosen although the lease lapses while the master takes it', () => {
+  let lapses = 0;
+  // A simulated clock stands still during a turn. A real one can pass the end of the lease.
+  class LapsingOnce extends MasterLeases(UpdateQueue(BackoffResolution(CatchUp(ReplicatedValue)))) {
+    #lapsedAtMs: number | null = null;
+
+    override submit(value: string): void {
+      this.#lapsedAtMs ??= this.environment.clock.now();
+      if (!this.isMaster) lapses += 1;
+      super.submit(value);
+    }
+
+    override get isMaster(): boolean {
+      return super.isMaster && this.environment.clock.now() !== this.#lapsedAtMs;
+    }
+  }
+  const { fire, wait, chosen } = startCluster(ClientAnswers(LapsingOnce));
+  fire('x');
+  wait(2 * FORWARD_RETRY_MS);
+  assert.deepEqual([lapses, chosen()], [1, ['x']]);
+});
+
 test('a server stops forwarding to a master that ignores `forward`, and reports it', () => {
   class OlderReplica extends MasterReplica {
     override receive(from: Uid, message: PeerMessage): void {
