@@ -60,11 +60,12 @@ suite('npm run cluster', { concurrency: true }, () => {
   test('isolates a server on the command "cut", and reconnects it on "heal"', async (t) => {
     const directory = temporaryDirectory(t);
     const cluster = startCluster(t, '--directory', directory);
-    cluster.type('cut A\nset B hello\nread A local\nheal\nset A there\nquit\n');
+    // The client leaves a slow server. Without C, whichever server answers needs A's vote.
+    cluster.type('cut A\nset B hello\nread A local\nheal\nstop C\nset A there\nquit\n');
     const output = await waitForOutput(cluster);
-    assert.match(output, /^-- hello: chosen in instance 1, answered by B$/m);
+    assert.match(output, /^-- hello: chosen in instance 1, answered by [BC]$/m);
     assert.match(output, /^-- there is no value yet at A, in instance 1; it may be stale$/m);
-    assert.match(output, /^-- there: chosen in instance \d, answered by A$/m);
+    assert.match(output, /^-- there: chosen in instance \d, answered by [AB]$/m);
     readAndCheckTraces(directory);
   });
 

@@ -23,7 +23,13 @@ function commandsAfter(text: string, heading: RegExp): string[][] {
     below.findIndex((line) => !line.startsWith('    ')),
   );
   assert.notEqual(commands.length, 0, text);
-  return commands.map((line) => line.trim().split(' '));
+  return commands.map(wordsOf);
+}
+
+/** Splits a command at the spaces outside quotes, and removes the quotes. */
+function wordsOf(command: string): string[] {
+  const words = command.matchAll(/(['"])(.*?)\1|\S+/g);
+  return Array.from(words, ([word, , quoted]) => quoted ?? word);
 }
 
 /** Runs these commands in order. Returns the server that they have started. */
@@ -39,7 +45,7 @@ async function runCommands(t: TestContext, commands: readonly string[][]) {
     } else if (name === 'mv') {
       renameSync(words[0] ?? '', words[1] ?? '');
     } else if (name === 'echo') {
-      writeFileSync(words[2] ?? '', words[0]?.replaceAll("'", '') ?? '');
+      writeFileSync(words[2] ?? '', words[0] ?? '');
     } else if (file === 'client.ts') {
       const exit = await run(file, ...args);
       assert.equal(exit.code, 0, exit.stderr);
