@@ -28,7 +28,9 @@ const COMPILE_ERROR = /^(.*):([0-9]+):[0-9]+: ERROR: (.*)/m;
  */
 function findErrorLine(error: unknown, path: string, activity: number): number | null {
   const { message = '', stack = '' } = error instanceof Error ? error : {};
-  const afterPath = `${message}\n${stack}`.split(path)[1] ?? '';
+  // If the path is not ASCII, tsx's stack traces shorten endings like .mts to .ts.
+  const frames = stack.replaceAll(path.replace(/\.[cm]([jt]s)$/, '.$1'), () => path);
+  const afterPath = `${message}\n${frames}`.split(path)[1] ?? '';
   const [, line] = /^:([0-9]+)/.exec(afterPath) ?? [];
   if (line !== undefined) return Number(line);
   const running = PROTOCOL_FUNCTIONS[activity];

@@ -40,7 +40,7 @@ async function checkInWorker(t: TestContext, text: string): Promise<ProtocolChec
 /** Like `checkInWorker`, but in the current thread. */
 async function checkInThread(t: TestContext, text: string): Promise<ProtocolCheckResult[]> {
   const reports: ProtocolCheckResult[] = [];
-  const path = writeTempFile(t, text, 'mine.mts');
+  const path = writeTempFile(t, text, 'my règles.mts');
   await checkFile(path, new Int32Array(PROGRESS.length), (report) => reports.push(report));
   return reports;
 }
