@@ -10,6 +10,7 @@ import { delimiter, dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { freePorts } from '../../src/programs/common/free-port.ts';
 import { scriptPath } from '../../src/programs/common/node-arguments.ts';
+import { shellQuote } from '../../src/shell/runtime/invocation.ts';
 import { readBookFile } from './book.ts';
 import { freeTcpPort } from './http-cluster.ts';
 import { signalGroup, spawnGroup } from './process-group.ts';
@@ -60,9 +61,7 @@ export class ShellSession {
     // Point the npm scripts at the prebuilt JavaScript, which starts faster.
     const scripts = readBookFile('package.json').replaceAll(
       /--import tsx (src\/\S+\.ts)/g,
-      (_, file) => {
-        return scriptPath(file);
-      },
+      (_, file) => JSON.stringify(shellQuote(scriptPath(file))).slice(1, -1),
     );
     writeFileSync(join(directory, 'package.json'), scripts);
     return session;
