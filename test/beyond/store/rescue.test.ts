@@ -211,6 +211,11 @@ test('npm run rescue prints the keys, or writes the states of a new cluster', as
   const secondRun = await rescue(...targetArgs);
   assert.match(secondRun.stderr, /A2\.journal already exists: choose another --state-dir\n$/);
   assert.equal(secondRun.code, 1);
+
+  writeFileSync(join(directory, 'old', 'A.journal.conflict'), '');
+  const refused = await rescue('--export');
+  assert.deepEqual([refused.code, refused.stdout], [1, '']);
+  assert.match(refused.stderr, /A\.journal\.conflict/);
 });
 
 test('npm run rescue restores a backup of JSON files, and refuses a damaged one', async (t) => {
