@@ -8,7 +8,7 @@ import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { RELIABLE_NETWORK } from '../../src/learn/simulation/network.ts';
 import { SmallLeaderlessReplica } from '../../src/learn/simulation/replicas.ts';
 import { isAcceptorAhead, isStateAhead } from '../../src/shell/storage/state-order.ts';
-import type { ServerState } from '../../src/state.ts';
+import { type ServerState, stateAfterDiskLoss } from '../../src/state.ts';
 import { firstRequestOf, recordSaves } from '../support/saved-states.ts';
 
 function isAhead(a: ServerState, b: ServerState): boolean {
@@ -55,5 +55,15 @@ test('a vote conflicts with a higher promise that lacks it, and with another val
   const promise = { promisedId: { number: 2, uid: 'A' }, acceptedId: null, acceptedValue: null };
   for (const other of [promise, { ...vote, acceptedValue: { update: 'y', id: 'A-2-1' } }]) {
     assert.ok(isAcceptorAhead(vote, other) && isAcceptorAhead(other, vote));
+  }
+});
+
+test('the state of a server that has lost its disk conflicts with a backup from before', () => {
+  const backup = recordSaves(StoreReplica).write('A', 'set k 1', 100).at(-1) as ServerState;
+  const waiting = stateAfterDiskLoss('A', backup.members);
+  for (const lost of [waiting, { ...waiting, votesFrom: 9 }]) {
+    for (const before of [backup, { ...backup, votesFrom: 2 }]) {
+      assert.ok(isAhead(lost, before) && isAhead(before, lost));
+    }
   }
 });

@@ -11,9 +11,15 @@ import type { ServerState } from '../../state.ts';
  */
 export function isStateAhead(a: ServerState, b: ServerState): boolean {
   if (!isDeepStrictEqual(a.members.toSorted(), b.members.toSorted())) return true;
+  // After a lost disk, a server abstains where it may have voted. A backup would let it vote there.
+  if (firstVotingInstance(a) > firstVotingInstance(b)) return true;
   if (a.instanceNumber > b.instanceNumber) return true;
   if (a.instanceNumber < b.instanceNumber) return !mayContinue(b, a);
   return digestOf(a) !== digestOf(b) || isAcceptorAhead(a, b);
+}
+
+function firstVotingInstance({ votesFrom = 1 }: ServerState): number {
+  return votesFrom ?? Number.POSITIVE_INFINITY;
 }
 
 /**
