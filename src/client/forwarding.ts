@@ -193,11 +193,15 @@ export class Forwarder {
     this.#server.send(master, request, value);
   }
 
-  /** Moves all values into this server's own queue. */
+  /** Moves all values into this server's own queue, for as long as it is master. */
   #queueAll(): void {
-    this.#bytes = 0;
     this.#timer?.cancel();
-    for (const { value, arrival } of this.#values.splice(0)) {
+    for (let head = this.#values[0]; head !== undefined; head = this.#values[0]) {
+      // Queueing a value can save the state, and a slow save can outlast the lease.
+      if (!this.#server.isMaster()) return this.#scheduleSend(FORWARD_RETRY_MS);
+      const { value, arrival } = head;
+      this.#values.shift();
+      this.#bytes -= BYTES_PER_CHARACTER * value.length;
       this.#arrivalOrder.resubmit(arrival, () => this.#server.submit(value));
     }
     this.#finishShutdown();

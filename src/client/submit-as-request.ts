@@ -12,20 +12,24 @@ import { type ClientLink, isUpdate, type RequestId } from '../chain.ts';
 import type { Queue } from '../contracts.ts';
 import type { Constructor } from '../replicated-value.ts';
 
+/** A request that is passing through `submit`, and the refusal that it gets unless it is queued. */
+interface Submission {
+  readonly request: RequestId;
+  readonly why: string;
+  readonly isFinal: boolean;
+}
+
 export function SubmitAsRequest<TBase extends Constructor<Queue>>(Base: TBase) {
   return class SubmitAsRequest extends Base {
-    /** The request that is passing through `submit`, and why it is refused unless it is queued. */
-    #submitting: { readonly request: RequestId; readonly why: string } | null = null;
+    #submitting: Submission | null = null;
 
     /** Passes a value to `submit` of the inner layers. Calls `dropped` unless they queue it. */
     protected submitAsRequest(value: string, request: RequestId): void {
-      this.#submitting = { request, why: 'the master has not queued it' };
+      this.#submitting = { request, why: 'the master has not queued it', isFinal: true };
       super.submit(value);
       if (this.#submitting === null) return;
-      const { why } = this.#submitting;
+      const { why, isFinal } = this.#submitting;
       this.#submitting = null;
-      // The lease may have run out since the caller checked it. A retry can then succeed.
-      const isFinal = this.reasonToRefuse() === null;
       this.dropped({ update: value, id: this.newLinkId(), request }, why, isFinal);
     }
 
@@ -37,7 +41,10 @@ export function SubmitAsRequest<TBase extends Constructor<Queue>>(Base: TBase) {
     }
 
     protected override turnAway(value: string, why: string): void {
-      if (this.#submitting !== null) this.#submitting = { ...this.#submitting, why };
+      if (this.#submitting !== null) {
+        // The lease may have run out since the request was admitted. A retry can then succeed.
+        this.#submitting = { ...this.#submitting, why, isFinal: this.reasonToRefuse() === null };
+      }
       super.turnAway(value, why);
     }
   };

@@ -9,9 +9,14 @@ import { MAX_VALUE_AGE_MS } from '../../src/client/arrival-order.ts';
 import { FORWARD_RETRY_MS, Forwarder, MAX_FORWARD_ATTEMPTS } from '../../src/client/forwarding.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { Environment } from '../../src/environment.ts';
+import { DEFAULT_WINDOW_MS, HOLDER_SHARE } from '../../src/heartbeat-strategy.ts';
 import { createClientSession } from '../../src/learn/simulation/clients.ts';
 import type { Machine, ReplicaClass } from '../../src/learn/simulation/machine.ts';
-import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
+import {
+  HeartbeatReplica,
+  MasterReplica,
+  PlainReplica,
+} from '../../src/learn/simulation/replicas.ts';
 import { World } from '../../src/learn/simulation/world.ts';
 import { MasterLeases } from '../../src/master-strategy.ts';
 import type { PeerMessage } from '../../src/messages.ts';
@@ -25,6 +30,7 @@ import { ReplicaHarness } from '../support/replica-harness.ts';
 const UIDS = ['A', 'B', 'C'];
 /** Long enough for a dead master's lease to end, and for an election. */
 const FAILOVER_MS = 25_000;
+const LeaseLayers = MasterLeases(UpdateQueue(BackoffResolution(CatchUp(ReplicatedValue))));
 
 /** Starts the servers, and runs them until one is master. */
 function startCluster(replicaClass: ReplicaClass = MasterReplica, seed = 1, uids = UIDS) {
@@ -131,8 +137,8 @@ test("a follower logs the master's refusal of a value, and forwards the next one
 
 test('a forwarded value is chosen although the lease lapses while the master takes it', () => {
   let lapses = 0;
-  // A simulated clock stands still during a turn. A real one can pass the end of the lease.
-  class LapsingOnce extends MasterLeases(UpdateQueue(BackoffResolution(CatchUp(ReplicatedValue)))) {
+  // Within a turn, a simulated clock advances only during a save. A real one advances anywhere.
+  class LapsingOnce extends LeaseLayers {
     #lapsedAtMs: number | null = null;
 
     override submit(value: string): void {
@@ -149,6 +155,44 @@ test('a forwarded value is chosen although the lease lapses while the master tak
   fire('x');
   wait(2 * FORWARD_RETRY_MS);
   assert.deepEqual([lapses, chosen()], [1, ['x']]);
+});
+
+test('a forwarded value is chosen once if a layer delays it, and refuses others meanwhile', () => {
+  class Delaying extends LeaseLayers {
+    #isDelaying = false;
+
+    override submit(value: string): void {
+      this.#isDelaying = true;
+      this.environment.clock.after(10, () => {
+        this.#isDelaying = false;
+        super.submit(value);
+      });
+    }
+
+    protected override reasonToRefuse() {
+      return this.#isDelaying ? { why: 'busy', master: null } : super.reasonToRefuse();
+    }
+  }
+  const { fire, wait, chosen } = startCluster(ClientAnswers(Delaying));
+  fire('x');
+  wait(2 * FORWARD_RETRY_MS);
+  assert.deepEqual(chosen(), ['x']);
+});
+
+test('a new master keeps the values that it held if one slow save outlasts its lease', () => {
+  class SlowOnce extends HeartbeatReplica {
+    protected override submitHeld(value: string): void {
+      master.saveMs = value === 'x' ? HOLDER_SHARE * DEFAULT_WINDOW_MS : 0;
+      super.submitHeld(value);
+      master.saveMs = 0;
+    }
+  }
+  const { master, wait, chosen } = startCluster(SlowOnce, 1, ['A']);
+  master.crash('now', true);
+  master.start();
+  for (const value of ['x', 'y', 'z']) master.runTurn(() => master.replica?.submit(value));
+  wait(FAILOVER_MS);
+  assert.deepEqual(chosen(), ['x', 'y', 'z']);
 });
 
 test('a server stops forwarding to a master that ignores `forward`, and reports it', () => {
@@ -384,7 +428,7 @@ for (const [Replica, outcome, expected] of [
 
 test('`submit` of an inner layer sees a forwarded value once, and may change or refuse it', () => {
   const seen: string[] = [];
-  class Checked extends MasterLeases(UpdateQueue(BackoffResolution(CatchUp(ReplicatedValue)))) {
+  class Checked extends LeaseLayers {
     override submit(value: string): void {
       seen.push(value);
       if (value === 'bad') this.turnAway(value, 'it is bad');

@@ -60,7 +60,7 @@ suite('npm run cluster', { concurrency: true }, () => {
   test('isolates a server on the command "cut", and reconnects it on "heal"', async (t) => {
     const directory = temporaryDirectory(t);
     const cluster = startCluster(t, '--directory', directory);
-    // The client leaves a slow server. Without C, whichever server answers needs A's vote.
+    // The client may fail over from a slow server. With C stopped, every quorum includes A.
     cluster.type('cut A\nset B hello\nread A local\nheal\nstop C\nset A there\nquit\n');
     const output = await waitForOutput(cluster);
     assert.match(output, /^-- hello: chosen in instance 1, answered by [BC]$/m);
