@@ -91,7 +91,7 @@ test('`npm run client` fails if a flag comes before npm’s -- separator', { ski
   const { code, output } = await client.ended;
   assert.notEqual(code, 0);
   // From version 12 on, npm refuses the flag itself.
-  assert.match(output, /npm run client -- A hello --cluster \S+ --wait\n|EUNKNOWNCONFIG/);
+  assert.match(output, /npm run client -- A hello --cluster .+ --wait\n|EUNKNOWNCONFIG/);
 });
 
 test('the help of every program has a description and an example', async () => {

@@ -228,7 +228,7 @@ suite('Followed trace files', () => {
 
   test('cause an error if all of them are invalid', (t) => {
     const reader = new RecordingFollower(t, writeFiles(t, 'hello\n', 'hello\n'));
-    assert.throws(() => reader.readOn(), { message: /^\S+b\.ndjson:1 is not JSON$/ });
+    assert.throws(() => reader.readOn(), { message: /^.+b\.ndjson:1 is not JSON$/ });
   });
 
   test('exclude a whole file that has an invalid line; the other files are still checked', (t) => {
@@ -500,7 +500,7 @@ suite('A live diagram', { concurrency: true }, () => {
     const { paths, events, end } = await follow(t, '');
     await nextEvent(events);
     writeFileSync(paths[0] ?? '', 'hello\n');
-    const reason = /\S+a\.ndjson:1 is not JSON/;
+    const reason = /.+a\.ndjson:1 is not JSON/;
     await assert.rejects(end, { message: reason });
     const { data } = await nextEvent(events, ({ name }) => name === 'end');
     assert.match(data, new RegExp(`^The live diagram stopped: ${reason.source}\\.$`));

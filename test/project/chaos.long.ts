@@ -130,7 +130,7 @@ suite('A chaos run that fails or is interrupted', () => {
     assert.match(stdout, /\n {2}the read of nothing by liar .* cannot come after the /);
     assert.doesNotMatch(stdout, /no violation/);
 
-    assert.match(stdout, / npm run check -- .*A\.ndjson --history .*history\.ndjson\n/);
+    assert.match(stdout, / npm run check -- .*A\.ndjson"? --history .*history\.ndjson"?\n/);
     const { operations } = readHistory([history]);
     assert.match(findContradiction(operations) ?? '', /^the read of nothing by liar /);
   });

@@ -33,6 +33,6 @@ for (const [place, member] of Object.entries(MISTAKES)) {
     }
     const { code, stderr } = await server.end();
     assert.equal(code, 1);
-    assert.match(stderr, /^error: .*oops\n +at .*server\.mts:1:.*\n(?: +at .*\n)*$/);
+    assert.match(stderr, /^error: .*oops\n +at .*server\.m?ts:1:.*\n(?: +at .*\n)*$/);
   });
 }

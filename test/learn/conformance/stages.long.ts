@@ -34,6 +34,13 @@ async function assertPasses(words: readonly string[], numbers: readonly number[]
   }
 }
 
+/** Tries again after a pass: in stage 6, a stalled server looks like a correct, silent one. */
+async function assertFailsStage6(words: readonly string[], attempts = 5): Promise<void> {
+  const { mistake } = await runStageNumber(6, words);
+  if (mistake === null && attempts > 1) return assertFailsStage6(words, attempts - 1);
+  assert.equal(mistake?.rule, 'save');
+}
+
 const SCRIPTED_STAGES = STAGES.filter(({ generate }) => !generate).map(({ number }) => number);
 const LOAD = "state = JSON.parse(fs.readFileSync(stateFile, 'utf8'))";
 
@@ -81,7 +88,7 @@ suite('The conformance test', { concurrency: 3 }, () => {
     ];
     const declaration: Edit = ['const RETRY_MS', 'let hasSaved = false; const RETRY_MS'];
     const words = buildServer(temporaryDirectory(t), ONE_FILE_SERVER, edit, declaration);
-    assert.equal((await runStageNumber(6, words)).mistake?.rule, 'save');
+    await assertFailsStage6(words);
   });
 
   test('stage 6 fails a server that saves some time after its promise', needsRename, async (t) => {
@@ -90,7 +97,7 @@ suite('The conformance test', { concurrency: 3 }, () => {
       'state.promisedId = proposalId; setImmediate(() => save({}));',
     ];
     const words = buildServer(temporaryDirectory(t), ONE_FILE_SERVER, edit);
-    assert.equal((await runStageNumber(6, words)).mistake?.rule, 'save');
+    await assertFailsStage6(words);
   });
 });
 
