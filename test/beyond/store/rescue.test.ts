@@ -215,7 +215,7 @@ test('npm run rescue prints the keys, or writes the states of a new cluster', as
   writeFileSync(join(directory, 'old', 'A.journal.conflict'), '');
   const refused = await rescue('--export');
   assert.deepEqual([refused.code, refused.stdout], [1, '']);
-  assert.match(refused.stderr, /A\.journal\.conflict/);
+  assert.match(refused.stderr, /A\.journal\.conflict\. Copy each .* all other surviving servers/);
 });
 
 test('npm run rescue restores a backup of JSON files, and refuses a damaged one', async (t) => {
