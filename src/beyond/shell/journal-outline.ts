@@ -1,23 +1,29 @@
 /**
- * Reads just enough of a journal to compare it with a server's own state. A full store has no room
- * in its heap for a second log and snapshot, and after a crash the restart would trust the file.
+ * The *outline* of a journal is its state without most of the log and the snapshots. That is enough
+ * to tell whether a changed journal is ahead of the server's own state.
+ *
+ * A full store has no room in its heap for a second whole state. It would crash before it had
+ * repaired an older copy, and the restart would trust that copy.
  */
 import { isRecord } from '../../checks/shapes.ts';
 import type { ServerState } from '../../state.ts';
 import { applyJournalEntry, type JournalEntry, replayUpToGap } from '../store/journal.ts';
 import type { JournalSource, RecordChange } from '../store/journal-lines.ts';
 
-/** An EPaxos snapshot begins with the instances that it covers. They need far fewer parts. */
+/**
+ * How many parts of each snapshot an outline keeps. `isLeaderlessStateAhead` reads the set of
+ * instances at the start of an EPaxos snapshot, so this leaves ample room for that set.
+ */
 const MAX_SNAPSHOT_PARTS = 64;
 
-/** Returns the state without most of its log and snapshots. Never start a server from it. */
+/** Use the result only for comparisons: a server cannot start from it. */
 export function readOutline(source: JournalSource): ServerState {
   return replayUpToGap(source, applyToOutline).state as ServerState;
 }
 
 function applyToOutline(before: object | null, line: JournalEntry): object {
   const keptChange = line.change.in?.['kept'] as RecordChange | undefined;
-  delete keptChange?.in?.['blocks']; // the links of the log
+  delete keptChange?.in?.['blocks']; // the log's full blocks: see `LinkBlocks`
   const state = applyJournalEntry(before, line) as ServerState;
   for (const field of Object.values(state.kept ?? {})) {
     const parts = isRecord(field) ? field['parts'] : null;

@@ -1,13 +1,13 @@
 /** The outline of a journal is small, and is ordered like the whole state. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readOutline } from '../../src/beyond/shell/journal-outline.ts';
-import { isLeaderlessStateAhead } from '../../src/beyond/shell/leaderless-state-order.ts';
-import { Journal } from '../../src/beyond/store/journal.ts';
-import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
-import { SmallLeaderlessReplica } from '../../src/learn/simulation/replicas.ts';
-import { type ServerState, stateAfterDiskLoss } from '../../src/state.ts';
-import { recordSaves } from '../support/saved-states.ts';
+import { readOutline } from '../../../src/beyond/shell/journal-outline.ts';
+import { isLeaderlessStateAhead } from '../../../src/beyond/shell/leaderless-state-order.ts';
+import { Journal } from '../../../src/beyond/store/journal.ts';
+import type { ReplicaClass } from '../../../src/learn/simulation/machine.ts';
+import { SmallLeaderlessReplica } from '../../../src/learn/simulation/replicas.ts';
+import { type ServerState, stateAfterDiskLoss } from '../../../src/state.ts';
+import { recordSaves } from '../../support/saved-states.ts';
 
 function outlineAfter(...states: ServerState[]): ServerState {
   const journal = new Journal(Number.POSITIVE_INFINITY);
