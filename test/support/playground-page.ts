@@ -22,8 +22,8 @@ async function buildPageOnce(): Promise<void> {
 
 export interface PageOptions extends NonNullable<Parameters<typeof openPage>[1]> {
   readonly hash?: string;
-  /** Prepares the page before it is loaded. */
-  readonly prepare?: (page: Page) => void;
+  /** Prepares the page. Loading waits for a returned promise. */
+  readonly prepare?: (page: Page) => unknown;
 }
 
 /** Opens the page from a file, like a saved copy. Any error or console output fails the test. */
@@ -37,7 +37,7 @@ export async function openPlayground(
   page.on('pageerror', ({ message }) => errors.push(message));
   page.on('console', (message) => errors.push(message.text()));
   t.after(() => assert.deepEqual(errors, []));
-  prepare(page);
+  await prepare(page);
   await page.goto(`${pathToFileURL(PAGE_FILE)}${hash}`);
   await page.waitForSelector('.invariants, #lesson-text h2, #invent-verdict h3');
   // Expand all `<details>` elements, so that tests can reach their contents.

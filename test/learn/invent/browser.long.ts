@@ -90,7 +90,7 @@ suite('The "Invent it" tutorial in a browser', { skip }, () => {
   test('is skipped for a reader who completed lessons in an earlier release', async (t) => {
     const initScript =
       "localStorage.setItem('paxos-lessons-done', 'first-round a-quorum-is-enough')";
-    const prepare = (page: Page) => void page.addInitScript(initScript);
+    const prepare = (page: Page) => page.addInitScript(initScript);
     const { page } = await openPlayground(t, { ...REDUCED_MOTION, hash: '', prepare });
     await page.waitForSelector('#lesson-text h2');
     assert.match(await readHash(page), /^#lesson=two-at-once/);
