@@ -389,6 +389,7 @@ suite('The playground in a browser', { skip }, () => {
     await page.click(key('submit C'));
     assert.match(await page.innerText('.narration'), /left the story/);
     await page.click(key('back-to-story'));
+    await page.waitForSelector(key('back-to-story'), { state: 'detached' });
     assert.doesNotMatch(await page.innerText('.narration'), /left the story/);
     assert.equal(await count(page, '.branch'), 1);
     while (await page.isEnabled(key('next-paragraph'))) await page.keyboard.press('n');
@@ -406,6 +407,7 @@ suite('The playground in a browser', { skip }, () => {
     await page.selectOption(key('goals'), 'two-values');
     assert.equal(await count(page, '.branch'), 1);
     await page.click('.branch');
+    await page.waitForSelector('#stage .instance.chosen');
     assert.equal(await copyStoryFromPage(page), story);
     assert.equal(await page.inputValue(key('servers')), '3');
     assert.equal(await page.inputValue(key('goals')), '');
@@ -422,6 +424,7 @@ suite('The playground in a browser', { skip }, () => {
     await other.waitForSelector('#log .line >> nth=10');
     assert.equal(await copyStoryFromPage(other), story);
     await pasteAndPlayStory(other, '# Two.\n\ncluster A B\n\nstart A B\n');
+    await other.waitForSelector('dialog', { state: 'detached' });
     assert.equal(await count(other, '.server'), 2);
   });
 
