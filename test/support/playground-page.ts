@@ -22,7 +22,7 @@ async function buildPageOnce(): Promise<void> {
 
 export interface PageOptions extends NonNullable<Parameters<typeof openPage>[1]> {
   readonly hash?: string;
-  /** Prepares the page. Loading waits for a returned promise. */
+  /** Prepares the page before it is loaded. If it returns a promise, that is awaited first. */
   readonly prepare?: (page: Page) => unknown;
 }
 

@@ -16,11 +16,12 @@ import type { JournalSource, RecordChange } from '../store/journal-lines.ts';
  */
 const MAX_SNAPSHOT_PARTS = 64;
 
-/** Use the result only for comparisons: a server cannot start from it. */
+/** Reads a journal's outline. Use it only for comparisons: a server cannot start from it. */
 export function readOutline(source: JournalSource): ServerState {
   return replayUpToGap(source, applyToOutline).state as ServerState;
 }
 
+/** Applies one line and trims the result at once, so that the whole state never builds up. */
 function applyToOutline(before: object | null, line: JournalEntry): object {
   const keptChange = line.change.in?.['kept'] as RecordChange | undefined;
   delete keptChange?.in?.['blocks']; // the log's full blocks: see `LinkBlocks`
