@@ -54,6 +54,11 @@ export function count(page: Page, selector: string): Promise<number> {
   return page.locator(selector).count();
 }
 
+/** Waits for the replay that precedes an undo, or a command at an earlier moment of the run. */
+export function waitForReplay(page: Page): Promise<void> {
+  return page.locator('#notice', { hasText: 'replaying:' }).waitFor({ state: 'detached' });
+}
+
 /** Returns the current run as story text, from the page's copy dialog. */
 export async function copyStoryFromPage(page: Page): Promise<string> {
   await page.click(key('copy'));

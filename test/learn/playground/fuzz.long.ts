@@ -11,6 +11,7 @@ import {
   key,
   openPlayground,
   pasteAndPlayStory,
+  waitForReplay,
 } from '../../support/playground-page.ts';
 import { sample } from '../../support/seeds.ts';
 
@@ -28,6 +29,7 @@ async function clickRandomControl(page: Page, random: Random): Promise<void> {
   );
   const name = random.pick(names);
   await page.locator(key(name)).first().dispatchEvent('click');
+  await waitForReplay(page);
   assert.equal(await count(page, 'dialog'), 0);
 }
 

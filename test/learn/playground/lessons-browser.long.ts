@@ -121,7 +121,7 @@ suite('The lessons in a browser', { skip }, () => {
     await page.evaluate(
       `for (const _ of [1, 2, 3]) document.querySelector('${key('press')}').click()`,
     );
-    await page.waitForFunction(`location.hash !== '#lesson=a-master:5'`);
+    await page.waitForURL(({ hash }) => hash !== '#lesson=a-master:5');
     assert.equal(await readHeading(page), 'Half the messages');
   });
 
@@ -195,6 +195,7 @@ suite('The lessons in a browser', { skip }, () => {
       /^# story format 2\n[\s\S]*crash A[\s\S]*deliver C->B prepare/,
     );
     await page.click(key('lessons'));
+    await page.waitForSelector('body[data-mode=lessons]');
     assert.equal(await readHeading(page), 'A is dead. What becomes of its value?');
   });
 

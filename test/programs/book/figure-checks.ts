@@ -298,12 +298,15 @@ export function testFirstScreens(open: Open, fileUrl: UrlOf): void {
 
   test('"Invent it" starts on the first screen, and a phone shows all answers', async (t) => {
     const page = await open(t, fileUrl(`${TUTORIAL}/invent-it.html`));
-    const tour = page.frameLocator('iframe');
-    const next = tour.locator('#invent-steps .main');
+    const steps = page.frameLocator('iframe').locator('#invent-steps:has(.main:visible)');
     for (const viewport of [{ width: 1_440, height: 900 }, PHONE]) {
       await page.setViewportSize(viewport);
-      const button = await next.boundingBox();
-      assert.ok(button && button.y + button.height <= viewport.height, `at ${viewport.width} px`);
+      // A resize replaces the button, so find and measure it in one turn.
+      const bottom = await steps.evaluate(
+        (footer) => footer.querySelector('.main')?.getBoundingClientRect().bottom,
+      );
+      const frame = await page.locator('iframe').boundingBox();
+      assert.ok(frame && bottom && frame.y + bottom < viewport.height, `at ${viewport.width} px`);
     }
     const clipped = await page.frames()[1]?.evaluate(`(async () => {
       const bottomOf = (e) => e.getBoundingClientRect().bottom;
