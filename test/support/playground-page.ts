@@ -59,6 +59,21 @@ export function waitForReplay(page: Page): Promise<void> {
   return page.locator('#notice', { hasText: 'replaying:' }).waitFor({ state: 'detached' });
 }
 
+/**
+ * Records an element's texts, which may disappear before a test can read them. Returns a function
+ * that reads those shown since its last call, one on each line.
+ */
+export async function recordTexts(page: Page, selector: string): Promise<() => Promise<string>> {
+  const recording = await page.evaluateHandle((selector) => {
+    const texts: string[] = [];
+    new MutationObserver(() => {
+      texts.push(document.querySelector(selector)?.textContent ?? '');
+    }).observe(document.body, { subtree: true, childList: true, characterData: true });
+    return texts;
+  }, selector);
+  return () => recording.evaluate((texts) => texts.splice(0).join('\n'));
+}
+
 /** Returns the current run as story text, from the page's copy dialog. */
 export async function copyStoryFromPage(page: Page): Promise<string> {
   await page.click(key('copy'));

@@ -16,6 +16,7 @@ import {
   key,
   openPlayground,
   pasteAndPlayStory,
+  recordTexts,
 } from '../../support/playground-page.ts';
 import { projectUrl } from '../../support/project.ts';
 
@@ -448,21 +449,13 @@ suite('The playground in a browser', { skip }, () => {
 
   test('plays a very long story incrementally, and shows its progress', async (t) => {
     const { page } = await openPlayground(t);
-    // Record the progress messages, which may disappear before the test can read them.
-    await page.evaluate(() => {
-      const notices: string[] = [];
-      Reflect.set(globalThis, 'notices', notices);
-      new MutationObserver(() => {
-        notices.push(document.querySelector('dialog .notice')?.textContent ?? '');
-      }).observe(document.body, { subtree: true, childList: true, characterData: true });
-    });
+    const readNotices = await recordTexts(page, 'dialog .notice');
     await pasteAndPlayStory(
       page,
       `cluster A B C\n\nstart A B C\n\n${'submit A v\n\ndrop all\n\n'.repeat(1_500)}`,
     );
     await page.waitForSelector('dialog', { state: 'detached' });
-    const notices = await page.evaluate(() => Reflect.get(globalThis, 'notices') as string[]);
-    assert.ok(notices.some((notice) => notice.startsWith('playing: ')));
+    assert.match(await readNotices(), /^playing: /m);
     assert.ok((await count(page, '#log .line')) <= 300);
     assert.ok((await count(page, '#rows .row')) <= 300);
   });

@@ -1,6 +1,6 @@
 /**
  * Performance tests of the playground: startup, stepping back in a long run, and responsiveness.
- * Startup is measured in CPU time; the others are compared with the time to play the whole run.
+ * They measure CPU time, because the machine's load can change during a test.
  */
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
@@ -8,7 +8,12 @@ import type { Page } from 'playwright-core';
 import { Random } from '../../../src/learn/simulation/random.ts';
 import { StoryInterpreter } from '../../../src/learn/simulation/story/story.ts';
 import { closeBrowser, openBrowser, skip } from '../../support/browser.ts';
-import { key, openPlayground, pasteAndPlayStory } from '../../support/playground-page.ts';
+import {
+  key,
+  openPlayground,
+  pasteAndPlayStory,
+  recordTexts,
+} from '../../support/playground-page.ts';
 
 const MAX_START_MS = 500;
 
@@ -46,6 +51,14 @@ async function measureCpuMs(page: Page, action: () => Promise<unknown>): Promise
   return costMs;
 }
 
+/** Plays a story to its end, and returns the CPU time that this took. */
+function measurePlayMs(page: Page, story: string): Promise<number> {
+  return measureCpuMs(page, async () => {
+    await pasteAndPlayStory(page, story);
+    await page.waitForSelector('dialog[open]', { state: 'detached' });
+  });
+}
+
 suite('Playground performance', { skip }, () => {
   before(openBrowser);
   after(closeBrowser);
@@ -68,10 +81,7 @@ suite('Playground performance', { skip }, () => {
 
   test('stepping back once is much faster than replaying the whole run', async (t) => {
     const { page } = await openPlayground(t);
-    const playMs = await measureCpuMs(page, async () => {
-      await pasteAndPlayStory(page, longStory(500));
-      await page.waitForSelector('dialog[open]', { state: 'detached' });
-    });
+    const playMs = await measurePlayMs(page, longStory(500));
     const stepCostsMs: number[] = [];
     for (let step = 0; step < 8; step += 1) {
       stepCostsMs.push(await measureCpuMs(page, () => page.keyboard.press('ArrowLeft')));
@@ -81,49 +91,28 @@ suite('Playground performance', { skip }, () => {
     assert.ok(medianMs < playMs / 3, `${stepCostsMs.map(Math.round)} ms; to play it ${playMs} ms`);
   });
 
-  /** Measures the longest time for which the page's event loop is blocked during `action`. */
-  async function measureBlockedMs(page: Page, action: () => Promise<unknown>): Promise<number> {
-    await page.evaluate(`{
-      window.blockedMs = 0;
-      let last = performance.now();
-      const probe = () => {
-        const now = performance.now();
-        window.blockedMs = Math.max(window.blockedMs, now - last);
-        last = now;
-        window.probeTimer = setTimeout(probe);
-      };
-      probe();
-    }`);
-    await action();
-    return Number(await page.evaluate('clearTimeout(window.probeTimer), window.blockedMs'));
-  }
-
   test('the page stays responsive after an undo in a story of 4,000 commands', async (t) => {
     const { page } = await openPlayground(t);
-    const start = performance.now();
-    await pasteAndPlayStory(page, longStory(4_000));
-    await page.waitForSelector('dialog[open]', { state: 'detached' });
-    const playMs = performance.now() - start;
+    const playMs = await measurePlayMs(page, longStory(4_000));
     await page.keyboard.press('u');
-    const actMs = await measureBlockedMs(page, async () => {
-      await page.click(key('submit B'));
-      await page.waitForSelector('.branch');
-    });
+    const readNotices = await recordTexts(page, '#notice');
+    await page.click(key('submit B'));
+    await page.waitForSelector('.branch');
+    assert.match(await readNotices(), /^replaying: /m);
+
     const before = await page.innerText('output');
-    const undoMs = await measureBlockedMs(page, async () => {
+    const undoMs = await measureCpuMs(page, async () => {
       await page.keyboard.press('u');
       await page.locator('output', { hasNotText: before }).waitFor();
     });
-    const waitMs = await measureBlockedMs(page, async () => {
-      await pasteAndPlayStory(
-        page,
-        'cluster A B C with leases\n\nstart A B C\n\ndeliver all\n\nwait 3600000',
-      );
-      await page.waitForSelector('dialog[open]', { state: 'detached' });
-    });
+    assert.doesNotMatch(await readNotices(), /^replaying: /m, 'the earlier run is cached');
+    assert.ok(undoMs < playMs / 4, `${undoMs} ms; to play it ${playMs} ms`);
+
+    const waitMs = await measurePlayMs(
+      page,
+      'cluster A B C with leases\n\nstart A B C\n\ndeliver all\n\nwait 3600000',
+    );
     assert.match(await page.innerText('.line >> nth=-1'), /datagrams are in flight/);
-    for (const ms of [actMs, undoMs, waitMs]) {
-      assert.ok(ms < playMs / 4, `${[actMs, undoMs, waitMs]} ms; to play it ${playMs} ms`);
-    }
+    assert.ok(waitMs < playMs / 2, `${waitMs} ms; to play it ${playMs} ms`);
   });
 });

@@ -255,7 +255,8 @@ suite('The static site, opened from file://', { skip }, async () => {
 
   test('a link opens its lesson, which leads back to that link', async (t) => {
     const page = await open(t, fileUrl(SAMPLE_PAGE));
-    await page.getByRole('link', { name: 'Lesson 4' }).click();
+    // A click could miss: scrolling to the link loads the box above it, which moves the link.
+    await page.getByRole('link', { name: 'Lesson 4' }).press('Enter');
     await page.waitForURL(/playground\.html.*#lesson=orphan:0$/);
     await page.locator('[data-key=press]').click();
     await page.getByRole('link', { name: 'Back to the book' }).click();
