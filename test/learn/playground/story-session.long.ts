@@ -20,12 +20,13 @@ suite('A story session of 500 commands', () => {
           : `deliver ${flight.name}`,
       );
     }
-    /** Returns the fastest of five timings, since other tests run in parallel. */
+    /** Returns the least CPU time of five attempts, since other tests run in parallel. */
     const measureMs = (action: () => void) => {
       const times = Array.from({ length: 5 }, () => {
-        const startMs = performance.now();
+        const start = process.cpuUsage();
         action();
-        return performance.now() - startMs;
+        const { user, system } = process.cpuUsage(start);
+        return (user + system) / 1_000;
       });
       return Math.min(...times);
     };
