@@ -54,6 +54,11 @@ export function count(page: Page, selector: string): Promise<number> {
   return page.locator(selector).count();
 }
 
+/** Gives each time slice of a replay the same number of commands, whatever the machine's speed. */
+export async function fakeReplayClock(page: Page): Promise<void> {
+  await page.evaluate('{ let nowMs = 0; performance.now = () => (nowMs += 0.1); } null');
+}
+
 /** Waits for the replay that precedes an undo, or a command at an earlier moment of the run. */
 export function waitForReplay(page: Page): Promise<void> {
   return page.locator('#notice', { hasText: 'replaying:' }).waitFor({ state: 'detached' });

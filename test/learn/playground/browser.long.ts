@@ -11,6 +11,7 @@ import { closeBrowser, openBrowser, refuseHistoryChanges, skip } from '../../sup
 import {
   copyStoryFromPage,
   count,
+  fakeReplayClock,
   fillStoryDialog,
   findAccessibilityViolations,
   key,
@@ -449,6 +450,7 @@ suite('The playground in a browser', { skip }, () => {
 
   test('plays a very long story incrementally, and shows its progress', async (t) => {
     const { page } = await openPlayground(t);
+    await fakeReplayClock(page);
     const readNotices = await recordTexts(page, 'dialog .notice');
     await pasteAndPlayStory(
       page,

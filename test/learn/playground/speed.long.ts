@@ -9,6 +9,7 @@ import { Random } from '../../../src/learn/simulation/random.ts';
 import { StoryInterpreter } from '../../../src/learn/simulation/story/story.ts';
 import { closeBrowser, openBrowser, skip } from '../../support/browser.ts';
 import {
+  fakeReplayClock,
   key,
   openPlayground,
   pasteAndPlayStory,
@@ -93,6 +94,7 @@ suite('Playground performance', { skip }, () => {
 
   test('the page stays responsive after an undo in a story of 4,000 commands', async (t) => {
     const { page } = await openPlayground(t);
+    await fakeReplayClock(page);
     const playMs = await measurePlayMs(page, longStory(4_000));
     await page.keyboard.press('u');
     const readNotices = await recordTexts(page, '#notice');
@@ -108,11 +110,12 @@ suite('Playground performance', { skip }, () => {
     assert.doesNotMatch(await readNotices(), /^replaying: /m, 'the earlier run is cached');
     assert.ok(undoMs < playMs / 4, `${undoMs} ms; to play it ${playMs} ms`);
 
-    const waitMs = await measurePlayMs(
+    await pasteAndPlayStory(
       page,
       'cluster A B C with leases\n\nstart A B C\n\ndeliver all\n\nwait 3600000',
     );
-    assert.match(await page.innerText('.line >> nth=-1'), /datagrams are in flight/);
-    assert.ok(waitMs < playMs / 2, `${waitMs} ms; to play it ${playMs} ms`);
+    await page.waitForSelector('dialog[open]', { state: 'detached' });
+    // One command cannot be sliced, so the wait must end after a few thousand datagrams.
+    assert.match(await page.innerText('.line >> nth=-1'), /\(\d{1,4} datagrams are in flight/);
   });
 });
