@@ -59,7 +59,7 @@ export async function fakeReplayClock(page: Page): Promise<void> {
   await page.evaluate('{ let nowMs = 0; performance.now = () => (nowMs += 0.1); } null');
 }
 
-/** Waits for the replay that precedes an undo, or a command at an earlier moment of the run. */
+/** Waits until no replay is running. An undo can start one, and so can a command after it. */
 export function waitForReplay(page: Page): Promise<void> {
   return page.locator('#notice', { hasText: 'replaying:' }).waitFor({ state: 'detached' });
 }
@@ -71,9 +71,11 @@ export function waitForReplay(page: Page): Promise<void> {
 export async function recordTexts(page: Page, selector: string): Promise<() => Promise<string>> {
   const recording = await page.evaluateHandle((selector) => {
     const texts: string[] = [];
-    new MutationObserver(() => {
-      texts.push(document.querySelector(selector)?.textContent ?? '');
-    }).observe(document.body, { subtree: true, childList: true, characterData: true });
+    // Unlike a MutationObserver, a timer sees nothing while the page is frozen.
+    setInterval(() => {
+      const text = document.querySelector(selector)?.textContent;
+      if (text) texts.push(text);
+    });
     return texts;
   }, selector);
   return () => recording.evaluate((texts) => texts.splice(0).join('\n'));

@@ -115,7 +115,7 @@ suite('Playground performance', { skip }, () => {
       'cluster A B C with leases\n\nstart A B C\n\ndeliver all\n\nwait 3600000',
     );
     await page.waitForSelector('dialog[open]', { state: 'detached' });
-    // One command cannot be sliced, so the wait must end after a few thousand datagrams.
+    // The page is frozen during a command, so `wait` must stop after a few thousand datagrams.
     assert.match(await page.innerText('.line >> nth=-1'), /\(\d{1,4} datagrams are in flight/);
   });
 });

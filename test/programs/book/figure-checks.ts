@@ -301,7 +301,7 @@ export function testFirstScreens(open: Open, fileUrl: UrlOf): void {
     const steps = page.frameLocator('iframe').locator('#invent-steps:has(.main:visible)');
     for (const viewport of [{ width: 1_440, height: 900 }, PHONE]) {
       await page.setViewportSize(viewport);
-      // A resize replaces the button, so find and measure it in one turn.
+      // A resize replaces the button, so find and measure it in one call.
       const bottom = await steps.evaluate(
         (footer) => footer.querySelector('.main')?.getBoundingClientRect().bottom,
       );
