@@ -25,10 +25,10 @@ test('the version of the package is above that of every listed release', () => {
 });
 
 test('the listed releases are those whose files are in test/earlier/', () => {
-  const listed = Object.fromEntries(RELEASES.map(({ commit, name }) => [commit, name]));
-  assert.deepEqual(listed, RELEASE_NAMES);
+  const listed = RELEASES.map(({ commit, name }) => [commit, name]);
+  assert.deepEqual(listed, Object.entries(RELEASE_NAMES)); // `releasesSince` needs this order
   const folders = readdirSync(join(PROJECT, 'test/earlier')).filter((name) =>
     /^[\da-f]+$/.test(name),
   );
-  assert.deepEqual(folders.toSorted(), Object.keys(listed).toSorted());
+  assert.deepEqual(folders.toSorted(), Object.keys(RELEASE_NAMES).toSorted());
 });

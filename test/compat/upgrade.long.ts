@@ -1,6 +1,6 @@
 /** Tests rolling upgrades from earlier releases, for several kinds of cluster. */
 import { test } from 'node:test';
-import { releaseName } from '../support/release-names.ts';
+import { releaseName, releasesSince } from '../support/release-names.ts';
 import { upgradeUnderLoad } from '../support/rolling-upgrade.ts';
 
 const CLUSTER_KINDS: readonly (readonly [servers: string, ...flags: string[]])[] = [
@@ -28,18 +28,11 @@ const CLUSTER_KINDS_BY_RELEASE: readonly (readonly [release: string, ...flags: s
   ['dc47437d', '--leaderless'],
   ['1a6cdceb', '--store', '--heartbeats', '--members'],
   ['1a6cdceb', '--leaderless'],
-  ['5a7441c7'],
-  ['5a7441c7', '--store', '--heartbeats', '--members'],
-  ['5a7441c7', '--leaderless'],
-  ['e544426b'],
-  ['e544426b', '--store', '--heartbeats', '--members'],
-  ['e544426b', '--leaderless'],
-  ['cb40333c'],
-  ['cb40333c', '--store', '--heartbeats', '--members'],
-  ['cb40333c', '--leaderless'],
-  ['f4f8c9cb'],
-  ['f4f8c9cb', '--store', '--heartbeats', '--members'],
-  ['f4f8c9cb', '--leaderless'],
+  ...releasesSince('1.5').flatMap((release) => [
+    [release] as const,
+    [release, '--store', '--heartbeats', '--members'] as const,
+    [release, '--leaderless'] as const,
+  ]),
 ];
 
 for (const [release, ...flags] of CLUSTER_KINDS_BY_RELEASE) {

@@ -8,6 +8,7 @@ import { textOf } from '../../../src/programs/book/render/html.ts';
 import type { Redirects } from '../../../src/programs/book/site-data.ts';
 import { findAccessibilityViolations } from '../../support/playground-page.ts';
 import { PROJECT } from '../../support/project.ts';
+import { releasesSince } from '../../support/release-names.ts';
 
 export type Open = (t: TestContext, url: string, viewport?: Viewport) => Promise<Page>;
 type Viewport = { width: number; height: number };
@@ -16,11 +17,10 @@ export type UrlOf = (path: string) => string;
 
 const TUTORIAL = 'src/docs/tutorial';
 /** Every page of the sites that these releases build, and every anchor in their text. */
-const RELEASED_URLS = ['dc47437d', '5a7441c7', 'e544426b', 'cb40333c', 'f4f8c9cb'].flatMap(
-  (release) =>
-    readFileSync(join(PROJECT, 'test/earlier', release, 'book-urls.txt'), 'utf8')
-      .trim()
-      .split('\n'),
+const RELEASED_URLS = ['dc47437d', ...releasesSince('1.5')].flatMap((release) =>
+  readFileSync(join(PROJECT, 'test/earlier', release, 'book-urls.txt'), 'utf8')
+    .trim()
+    .split('\n'),
 );
 
 const DELETED_SOURCES = ['source.html#test/examples/numbers.ts'];
