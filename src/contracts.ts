@@ -27,8 +27,9 @@ import type { ReplicatedValue } from './replicated-value.ts';
  *
  *   - `pursue`     starts or schedules a round if `nextLink` has a link to propose, and the server
  *                  is neither busy nor catching up (`isCatchingUp`).
- *   - `drive`      calls `prepare`. Start every round through it. An outer layer may suppress the
- *                  round, or skip its first phase, so a round has begun only when `ask` is called.
+ *   - `drive`      calls `prepare`, or schedules another `drive`. Start every round through it. An
+ *                  outer layer may suppress the round, or skip its first phase, so a round has
+ *                  begun only when `ask` is called.
  *   - `ask`        repeats the same request with `sendToPeers` until the phase ends. Set the timer
  *                  before calling `super`, which may end the phase.
  *   - `preempted`  stops repeating, and schedules another round.
@@ -46,7 +47,7 @@ import type { ReplicatedValue } from './replicated-value.ts';
  *     only if it has accepted a value.
  */
 export declare class Resolution extends ReplicatedValue {
-  /** True while this server runs a round in the open instance, or waits to retry one. */
+  /** True while this server runs a round in the open instance, or waits to start one. */
   protected get isBusy(): boolean;
   /**
    * True if another server may have left a round unfinished. If so, an implementation must take

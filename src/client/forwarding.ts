@@ -19,7 +19,7 @@ import type { Refusal } from '../contracts.ts';
 import type { Environment, Timer } from '../environment.ts';
 import { REASON } from '../reasons.ts';
 import type { ReplicaEvents } from '../replica-events.ts';
-import { checkQueueMemory, MAX_WAITING } from '../update-queue.ts';
+import { checkQueueMemory, MAX_WAITING } from '../waiting-links.ts';
 import { type Arrival, ArrivalOrder, MAX_VALUE_AGE_MS } from './arrival-order.ts';
 
 /** Time between two attempts. A master drops a request that is not repeated for ten seconds. */

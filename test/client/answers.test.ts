@@ -14,7 +14,7 @@ import { HOLDER_WINDOW_MS, LEASE_WINDOW_MS, RENEW_AFTER_MS } from '../../src/mas
 import type { ClientMessage, PeerMessage, Reply } from '../../src/messages.ts';
 import { REASON } from '../../src/reasons.ts';
 import { stateAfterDiskLoss } from '../../src/state.ts';
-import { MAX_WAITING } from '../../src/update-queue.ts';
+import { MAX_WAITING } from '../../src/waiting-links.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const CLIENT = 'ffffffffffffffff';

@@ -23,7 +23,8 @@ import type { PeerMessage } from '../../src/messages.ts';
 import { ReplicatedValue } from '../../src/replicated-value.ts';
 import { BackoffResolution } from '../../src/resolution-strategy.ts';
 import { CatchUp } from '../../src/sync-strategy.ts';
-import { MAX_WAITING, UpdateQueue } from '../../src/update-queue.ts';
+import { UpdateQueue } from '../../src/update-queue.ts';
+import { MAX_WAITING } from '../../src/waiting-links.ts';
 import { NoShouting } from '../examples/no-shouting.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 

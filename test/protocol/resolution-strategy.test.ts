@@ -12,6 +12,7 @@ import { LEASE_WINDOW_MS } from '../../src/master-strategy.ts';
 import { ReplicatedValue } from '../../src/replicated-value.ts';
 import { BackoffResolution, RETRANSMIT_INTERVAL_MS } from '../../src/resolution-strategy.ts';
 import { UpdateQueue } from '../../src/update-queue.ts';
+import { Flexible } from '../examples/flexible.ts';
 import { BusyCluster } from '../support/busy-cluster.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 import {
@@ -283,15 +284,17 @@ test('a new value backs off once before it overtakes the higher bid of a rival',
 });
 
 // A datagram takes 10 ms. A single client's next value arrives just after the rivals' prepares.
-for (const [servers, clients, pauseMs] of [
-  [3, 4, 0],
-  [7, 4, 0],
-  [3, 1, 5],
-  [7, 1, 15],
+for (const [replicaClass, servers, clients, pauseMs] of [
+  [PlainReplica, 3, 4, 0],
+  [PlainReplica, 7, 4, 0],
+  [PlainReplica, 3, 1, 5],
+  [PlainReplica, 7, 1, 15],
+  [Flexible(PlainReplica), 3, 4, 0], // it substitutes its own proposer
 ] as const) {
-  test(`${servers} servers with ${clients} clients each win at least every 15th instance`, () => {
+  const subject = `${replicaClass.name}: ${servers} servers with ${clients} clients`;
+  test(`${subject} each win at least every 15th instance`, () => {
     const uids = [...'ABCDEFG'].slice(0, servers);
-    const cluster = new BusyCluster({ replicaClass: PlainReplica, uids, seed: 1 });
+    const cluster = new BusyCluster({ replicaClass, uids, seed: 1 });
     const { world } = cluster;
     world.network.conditions = { ...RELIABLE_NETWORK, minDelayMs: 10, maxDelayMs: 10 };
     cluster.start(...uids);

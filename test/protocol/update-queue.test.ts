@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { REQUEST_EXPIRY_MS } from '../../src/client/answers.ts';
 import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
-import { MAX_WAITING, MAX_WAITING_BYTES } from '../../src/update-queue.ts';
+import { MAX_WAITING, MAX_WAITING_BYTES } from '../../src/waiting-links.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
 /** Gives the tests access to what only layers may call. */

@@ -43,7 +43,7 @@ import type { ClientMessage, PeerMessage } from '../../messages.ts';
 import { REASON } from '../../reasons.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
 import type { CatchUp } from '../../sync-strategy.ts';
-import { MAX_WAITING } from '../../update-queue.ts';
+import { MAX_WAITING } from '../../waiting-links.ts';
 import type { QuorumReadPoll, QuorumReadReport } from './messages.ts';
 import { checkLongQuery } from './queries.ts';
 import type { Store } from './store.ts';

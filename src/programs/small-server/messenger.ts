@@ -9,7 +9,7 @@ import { printFatalError } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
 import { decodeDatagram, isClientMessage, isPeerMessage } from '../../wire/datagrams.ts';
 
-/** Real servers also send binary datagrams, which begin with a byte up to this one. */
+/** Real servers also send binary datagrams, which we skip. They begin with a byte up to this. */
 const MAX_CONTROL_BYTE = 6;
 
 export class SmallMessenger implements Messenger {
@@ -38,7 +38,7 @@ export class SmallMessenger implements Messenger {
 
   /** Handles one datagram. Only its source address says whether a peer or a client has sent it. */
   #receive(bytes: Buffer, source: RemoteInfo): void {
-    if ((bytes[0] ?? 0) <= MAX_CONTROL_BYTE) return;
+    if ((bytes[0] ?? 0) <= MAX_CONTROL_BYTE) return; // not JSON
     const replica = this.#replica;
     const peer = replica.peers.find((uid) => {
       const { host, port } = addressOf(this.#cluster, uid);

@@ -5,7 +5,7 @@ import { RecoveryWindow } from '../../../src/beyond/leaderless/recovery-window.t
 import { LeaderlessReplica } from '../../../src/beyond/leaderless/replicas.ts';
 import { REQUEST_EXPIRY_MS } from '../../../src/client/answers.ts';
 import type { PeerMessage } from '../../../src/messages.ts';
-import { MAX_WAITING } from '../../../src/update-queue.ts';
+import { MAX_WAITING } from '../../../src/waiting-links.ts';
 import { Cluster } from '../../support/leaderless-cluster.ts';
 import { ReplicaHarness } from '../../support/replica-harness.ts';
 

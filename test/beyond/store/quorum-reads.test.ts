@@ -8,7 +8,7 @@ import {
 } from '../../../src/learn/simulation/replicas.ts';
 import type { Reply } from '../../../src/messages.ts';
 import { stateAfterDiskLoss } from '../../../src/state.ts';
-import { MAX_WAITING } from '../../../src/update-queue.ts';
+import { MAX_WAITING } from '../../../src/waiting-links.ts';
 import { ReplicaHarness } from '../../support/replica-harness.ts';
 
 const FIVE_UIDS = ['A', 'B', 'C', 'D', 'E'];
