@@ -6,6 +6,7 @@ import { UNTOUCHED } from '../../src/composable-paxos.ts';
 import { MasterReplica } from '../../src/learn/simulation/replicas.ts';
 import { CLOCK_POLL_MS, HOLDER_WINDOW_MS, LEASE_WINDOW_MS } from '../../src/master-strategy.ts';
 import type { Accept, PeerMessage } from '../../src/messages.ts';
+import type { ServerState } from '../../src/state.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const UIDS = ['A', 'B', 'C'];
@@ -25,9 +26,9 @@ function promiseAtB(server: ReplicaHarness): void {
   server.replica.receive('B', { type: 'promise', instanceNumber, proposalId, ...nothingAccepted });
 }
 
-/** Returns server A just after it became master, in instance 2. */
-function startAsMaster(): ReplicaHarness {
-  const server = new ReplicaHarness(MasterReplica, UIDS);
+/** Returns server A just after it became master: in instance 2, unless it has a saved state. */
+function startAsMaster(saved: ServerState | null = null): ReplicaHarness {
+  const server = new ReplicaHarness(MasterReplica, UIDS, saved);
   server.replica.start();
   server.wait(0);
   promiseAtB(server);
@@ -68,6 +69,14 @@ test('a master stays master until the exact end of its lease window', () => {
   assert.equal(server.replica.master, null);
   server.nowMs += 1;
   assert.equal(server.replica.leaseLeftMs, 0);
+});
+
+test('a restarted master is elected again, even if `random` gives its lease the same id', () => {
+  const { chain } = startAsMaster().replica;
+  const state = { uid: 'A', members: UIDS, instanceNumber: 2, votesFrom: 1 };
+  const server = startAsMaster({ ...state, ...chain, ...UNTOUCHED });
+  assert.deepEqual(server.replica.chain.lease, chain.lease);
+  assert.equal(server.lastSent('prepare').instanceNumber, 2, 'it asks only once');
 });
 
 test('a master that is releasing its lease refuses writes and reads', () => {
