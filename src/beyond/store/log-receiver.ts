@@ -79,6 +79,8 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     #attemptsPerPeer = ATTEMPTS_PER_PEER;
     /** The peers whose download we have abandoned since the attempts last doubled. */
     readonly #abandonedSenders = new Set<Uid>();
+    /** The senders of the last two snapshots that we have installed in this catch-up. */
+    #snapshotSenders: readonly Uid[] = [];
 
     /**
      * Returns whether an instance is ahead of this server's. A snapshot of an earlier instance must
@@ -150,7 +152,10 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
         requestedUntil: Math.max(requestedUntil, until),
       };
       if (!hasGap) this.#applyLinks(message);
-      if (!this.isLaterInstance(instanceNumber)) this.#attemptsPerPeer = ATTEMPTS_PER_PEER;
+      if (!this.isLaterInstance(instanceNumber)) {
+        this.#attemptsPerPeer = ATTEMPTS_PER_PEER;
+        this.#snapshotSenders = [];
+      }
       this.#continueCatchUp(from);
     }
 
@@ -223,7 +228,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       // Our sender keeps the links that we lack. Other peers may have compacted meanwhile. If we
       // took each newer snapshot that they offer, we would never finish under load.
       const sender = this.#recentSender;
-      if (current === null && sender !== null && sender !== from) {
+      if (current === null && sender !== null && sender !== from && !this.#isOutrunBy(sender)) {
         if (this.#retryTimer === null) this.#requestLinks(sender);
         return;
       }
@@ -231,6 +236,11 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       const senderInstance = Math.max(this.#progress.senderInstance, instanceNumber);
       this.#progress = { ...this.#progress, senderInstance };
       this.traceSnapshot('reading', instanceNumber, from, null);
+    }
+
+    /** Whether we needed two snapshots in a row from this peer. Then another may be nearer. */
+    #isOutrunBy(peer: Uid): boolean {
+      return this.#snapshotSenders.filter((sender) => sender === peer).length === 2;
     }
 
     /** The peer from which we are catching up; null once it has been silent for all attempts. */
@@ -265,6 +275,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       // not write the text again.
       const snapshot = this.#download.prefixToSave ?? incoming.parsedPrefix;
       this.#download.discard();
+      this.#snapshotSenders = [...this.#snapshotSenders, from].slice(-2);
       this.install(snapshot, state, chain);
       this.traceSnapshot('installed', instanceNumber, from, this.stateDigest);
       this.#continueCatchUp(from);

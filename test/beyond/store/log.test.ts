@@ -109,6 +109,21 @@ suite('A lagging store server', () => {
     assert.equal(takesOffer(), true);
   });
 
+  test("takes another peer's snapshot once it has needed two in a row from its sender", () => {
+    const first = splitIntoChunks(downloadSnapshot(atInstance(9)), 1_000);
+    const second = splitIntoChunks(downloadSnapshot(withLaterSnapshot()), 1_000, 13);
+    const takesOfferAfter = (...messages: PeerMessage[]) => {
+      const server = startC();
+      for (const message of messages) server.replica.receive('A', message);
+      server.sent.length = 0;
+      server.replica.receive('B', partAt(0));
+      return server.sent.some(({ type }) => type === 'snapshot_request');
+    };
+    assert.equal(takesOfferAfter(...first), false);
+    assert.equal(takesOfferAfter(...first, ...second), true);
+    assert.equal(takesOfferAfter(...first, links(9, 9), ...second), false, 'it had caught up');
+  });
+
   test('waits longer for a part only after a late one, and until it has caught up', () => {
     const server = startC();
     const countAttempts = () => {
