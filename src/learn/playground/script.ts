@@ -20,7 +20,10 @@ import {
  * A paragraph or a command. Adjacent `#` lines form one paragraph, which ends at an empty line or a
  * lone `#`.
  */
-export type ScriptItem = Paragraph | { readonly kind: 'command'; readonly text: string };
+export type ScriptItem = (Paragraph | { readonly kind: 'command'; readonly text: string }) & {
+  /** On the first item: the servers do not bid. No story records that: see `shared-run.ts`. */
+  readonly isWithoutBids?: boolean;
+};
 
 /** The maximum number of commands in a story. */
 export const MAX_STORY_COMMANDS = 10_000;
@@ -84,6 +87,7 @@ export function parseNumberedScript(story: string): readonly NumberedItem[] {
 
 /** Returns the length of the common prefix of two scripts. */
 export function commonPrefixLength(a: readonly ScriptItem[], b: readonly ScriptItem[]): number {
+  if (a[0]?.isWithoutBids !== b[0]?.isWithoutBids) return 0;
   const differs = ({ kind, text }: ScriptItem, index: number) =>
     b[index]?.kind !== kind || b[index]?.text !== text;
   const index = a.findIndex(differs);

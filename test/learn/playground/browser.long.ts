@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, suite, test } from 'node:test';
 import type { Page } from 'playwright-core';
+import { compressText } from '../../../src/learn/playground/compression.ts';
 import { executeStory } from '../../../src/learn/simulation/story/story.ts';
 import { closeBrowser, openBrowser, refuseHistoryChanges, skip } from '../../support/browser.ts';
 import {
@@ -428,6 +429,18 @@ suite('The playground in a browser', { skip }, () => {
     await pasteAndPlayStory(other, '# Two.\n\ncluster A B\n\nstart A B\n');
     await other.waitForSelector('dialog', { state: 'detached' });
     assert.equal(await count(other, '.server'), 2);
+  });
+
+  test('names the move of a shared run that does not fit, in both views', async (t) => {
+    const story = await compressText('cluster A B C\n\nstart A B C\n\ndeliver A->B nack\n');
+    const { page } = await openPlayground(t);
+    for (const [keyword, notice] of [
+      ['story', '#notice'],
+      ['lie', '#lesson-text .notice'],
+    ]) {
+      await page.evaluate(`location.hash = '#${keyword}=${story}'`);
+      await page.waitForSelector(`${notice} >> text=/Step 3, "deliver A->B nack"/`);
+    }
   });
 
   test('reports an invalid URL or story, and keeps the current run', async (t) => {

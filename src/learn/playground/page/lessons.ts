@@ -11,6 +11,7 @@ import { firstDeliveredMessage } from '../lesson-commands.ts';
 import { lessonSlug } from '../lesson-follow-ups.ts';
 import type { Scene } from '../scene.ts';
 import { buildScene } from '../scene-of-run.ts';
+import type { ScriptItem } from '../script.ts';
 import type { NamedStory } from './expert-state.ts';
 import type { MessageAnimator } from './message-animator.ts';
 import { readAllCopies, readStorage, writeStorage } from './storage.ts';
@@ -111,11 +112,12 @@ export class LessonsState {
   }
 
   /** Opens a run that another user has shared, as a lesson. */
-  openSharedRun(story: string): void {
+  openSharedRun(story: string | readonly ScriptItem[], notice = ''): void {
     this.cancelAnimation();
     this.lesson = new Lesson(story);
     this.index = SHARED_RUN_INDEX;
-    this.goTo(0);
+    this.notice = notice;
+    this.#onChange();
   }
 
   /** Opens the lesson with this URL name. If there is none, opens lesson 1 and shows a notice. */

@@ -19,6 +19,8 @@ export interface Line {
   readonly violatedAt?: TraceEvent;
   /** True for the note that a command has found no message or server to act on. */
   readonly hasNoTarget?: boolean;
+  /** True if that missing target is a server. */
+  readonly isServerDown?: boolean;
   /** For a note of `show` on a running server that is not a store. */
   readonly state?: ShownState;
 }

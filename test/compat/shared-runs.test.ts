@@ -1,0 +1,76 @@
+/** Tests that a run which a release has shared as a URL shows what its author saw. */
+import assert from 'node:assert/strict';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { Lesson } from '../../src/learn/playground/lesson.ts';
+import { formatScript, parseScript } from '../../src/learn/playground/script.ts';
+import { decompressStory } from '../../src/learn/playground/share.ts';
+import { replaySharedRun } from '../../src/learn/playground/shared-run.ts';
+import { listDecisions } from '../support/decisions-of-run.ts';
+import { quickSample } from '../support/extent.ts';
+import { PROJECT } from '../support/project.ts';
+
+const LAST_WITHOUT_BIDS = 'f4f8c9cb';
+/** The index of a run of that release which goes differently with bids. */
+const CHANGED_BY_BIDS = 1;
+
+const fileOf = (commit: string) => join(PROJECT, 'test/earlier', commit, 'shared-runs.ndjson');
+const open = (story: string) => replaySharedRun(parseScript(story));
+
+function readRuns(commit: string) {
+  const lines = readFileSync(fileOf(commit), 'utf8').trim().split('\n');
+  return Promise.all(
+    lines.map(async (line) => {
+      const { fragment, decisions } = JSON.parse(line);
+      return { story: await decompressStory(fragment.replace('story=', '')), decisions };
+    }),
+  );
+}
+
+const readChangedRun = async () =>
+  (await readRuns(LAST_WITHOUT_BIDS))[CHANGED_BY_BIDS] ?? assert.fail();
+
+for (const commit of ['f4f8c9cb', '1c6ee8a5'].filter((commit) => existsSync(fileOf(commit)))) {
+  test(`the shared runs of ${commit} fit, and choose the same links`, async () => {
+    for (const [index, { story, decisions }] of quickSample(
+      (await readRuns(commit)).entries(),
+      7,
+    )) {
+      const { session, notice } = await open(story);
+      assert.deepEqual(listDecisions(session), decisions, `run ${index}`);
+      assert.doesNotMatch(notice, commit === LAST_WITHOUT_BIDS ? /Step \d/ : /./, `run ${index}`);
+    }
+  });
+}
+
+test('a run without bids says so, and survives undo, sharing and the lesson view', async () => {
+  const { story, decisions } = await readChangedRun();
+  const { session, notice } = await open(story);
+  assert.match(notice, /without bids/);
+  const lastMove = session.script.at(-1)?.text ?? '';
+  session.undo();
+  session.execute(lastMove); // replays all earlier moves
+  assert.deepEqual(listDecisions(session), decisions);
+  assert.equal(formatScript(session.executedItems()), story);
+  assert.deepEqual(listDecisions(new Lesson(session.script).session), decisions);
+});
+
+for (const [feature, edit] of Object.entries({
+  'a broken rule': 'break forgotten-promise',
+  'a move that never fitted': 'drop A->B nack',
+})) {
+  test(`a run with ${feature} is played without bids too`, async () => {
+    const { story, decisions } = await readChangedRun();
+    const { session } = await open(story.replace('start A B C', `${edit}\n\n$&`));
+    assert.deepEqual(listDecisions(session), decisions);
+  });
+}
+
+test('a shared run names its first move that fits no servers', async () => {
+  const start = 'cluster A B C\nstart A B\nsubmit C x\n';
+  assert.equal((await open(start)).notice, '', 'a value for a server that is down fits');
+  const { notice } = await open(`${start}deliver A->B nack\ndrop A->B nack`);
+  assert.match(notice, /^Step 4, "deliver A->B nack", matches no message/);
+  await assert.rejects(open(`${start}start D`), /Step 4 fails: /);
+});
