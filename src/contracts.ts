@@ -23,11 +23,11 @@ import type { ReplicatedValue } from './replicated-value.ts';
  * A replica that gets a value chosen in the open instance. It retries after a lost message or a
  * refusal, and finishes a round whose proposer has died.
  *
- * An implementation overrides nine methods of `ReplicatedValue`, and calls `super` in each:
+ * An implementation overrides at least these methods of the base class, and calls `super` in each:
  *
  *   - `pursue`     starts or schedules a round if `nextLink` has a link to propose, and the server
  *                  is neither busy nor catching up (`isCatchingUp`).
- *   - `drive`      calls `prepare`, or schedules another `drive`. Start every round through it. An
+ *   - `drive`      calls `prepare`, or first lets a rival finish. Start every round through it. An
  *                  outer layer may suppress the round, or skip its first phase, so a round has
  *                  begun only when `ask` is called.
  *   - `ask`        repeats the same request with `sendToPeers` until the phase ends. Set the timer

@@ -5,7 +5,7 @@
  * seconds on slow disks. No fixed timeout suits them all, so a server measures its own requests.
  */
 
-/** A round trip that seems to take longer than this is treated as a loss. */
+/** The highest estimate. An answer that takes longer suggests a loss, not a slow network. */
 const MAX_ROUND_TRIP_MS = 5_000;
 
 /** An estimate that grows at once and shrinks slowly. Its owner passes in the time. */

@@ -9,7 +9,7 @@ import { printFatalError } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
 import { decodeDatagram, isClientMessage, isPeerMessage } from '../../wire/datagrams.ts';
 
-/** Real servers also send binary datagrams, which we skip. They begin with a byte up to this. */
+/** We skip the binary datagrams of real servers, which begin with a byte up to this one. */
 const MAX_CONTROL_BYTE = 6;
 
 export class SmallMessenger implements Messenger {
