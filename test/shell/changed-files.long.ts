@@ -69,7 +69,7 @@ const TABLE: readonly Row[] = [
   ['from before a reset', copyIn('beforeReset'), '.conflict', [null, null, null, 'beforeReset']],
   // The restart can read these files again.
   ['unreadable, and the same', hide('own'), '.conflict', always('own')],
-  ['unreadable, and newer', hide('newer'), '.conflict', always('newer')],
+  ['unreadable, and newer', hide('newer'), '.conflict', [null, null, null, 'newer']],
   ['unreadable, and older', hide('older'), '.conflict', [null, null, null, 'older']],
   ['unreadable, and in conflict', hide('rival'), '.conflict', [null, null, null, 'rival']],
   ['unreadable, and of a fork', hide('fork'), '.conflict', [null, null, null, 'fork']],

@@ -5,7 +5,7 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { FileFormat } from '../../shell/storage/changed-files.ts';
 import { chunkReader } from '../../shell/storage/file-chunks.ts';
 import { type FileSystem, withOpenFile } from '../../shell/storage/state-directory.ts';
-import { continuesState, isStateAhead, lacksLastRequest } from '../../shell/storage/state-order.ts';
+import { continuesState, isStateAhead } from '../../shell/storage/state-order.ts';
 import type { ServerState } from '../../state.ts';
 import { Journal, type JournalPiece } from '../store/journal.ts';
 import { readOutline } from './journal-outline.ts';
@@ -23,7 +23,6 @@ export function journalFormat(uid: Uid, fs: FileSystem): FileFormat<ServerState>
       return state;
     },
     isAhead: (a, b) => isStateAhead(a, b) || isLeaderlessStateAhead(a, b),
-    mayLackWrite: lacksLastRequest,
     continues: (a, b) =>
       continuesState(withoutBlocks(a), withoutBlocks(b)) || continuesLeaderlessState(a, b),
     encode: (state) => (new Journal().save(state).piece as JournalPiece).bytes,

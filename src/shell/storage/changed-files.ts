@@ -21,8 +21,6 @@ export interface FileFormat<Contents> {
    * from before a reset of the cluster can be ahead too.
    */
   continues(a: Contents, b: Contents): boolean;
-  /** Tests whether `a` fails to show the last write that `b` may have confirmed to a client. */
-  mayLackWrite?(a: Contents, b: Contents): boolean;
   /** Encodes a whole file. */
   encode(contents: Contents): Uint8Array;
 }
@@ -83,8 +81,8 @@ export function explainRefusal(path: string, refusal: Refusal): Failure {
 }
 
 /**
- * Tests whether a file is shown to have everything that its `.conflict` file has. Throws a
- * `Failure` on an I/O error.
+ * Tests whether a file has the same contents as its `.conflict` file. Later contents prove nothing:
+ * they may belong to a fork that lacks a confirmed write. Throws a `Failure` on an I/O error.
  */
 export function isConflictResolved<Contents>({ path, format }: GuardedFile<Contents>): boolean {
   if (existsSync(`${path}.conflict-2`)) return false; // two servers have reported a conflict
@@ -99,7 +97,7 @@ export function isConflictResolved<Contents>({ path, format }: GuardedFile<Conte
   };
   try {
     const [found, own] = [read(path), read(`${path}.conflict`)];
-    if (format.isAhead(own, found) || format.mayLackWrite?.(found, own)) return false;
+    if (format.isAhead(own, found) || format.isAhead(found, own)) return false;
     return format.continues(found, own);
   } catch (error) {
     if (error instanceof Failure) throw error;

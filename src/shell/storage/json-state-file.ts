@@ -31,7 +31,7 @@ import {
   type StateFile,
   withFileErrors,
 } from './state-directory.ts';
-import { continuesState, isStateAhead, lacksLastRequest } from './state-order.ts';
+import { continuesState, isStateAhead } from './state-order.ts';
 
 const CHECKSUM_DIGITS = 16;
 
@@ -54,7 +54,6 @@ export class JsonStateFile implements StateFile {
     this.#ownFile = new OwnFile<Uint8Array>(this.path, fs, {
       read: (path) => this.#directory.read(path) ?? new Uint8Array(),
       isAhead: (a, b) => isStateAhead(this.#stateIn(a), this.#stateIn(b)),
-      mayLackWrite: (a, b) => lacksLastRequest(this.#stateIn(a), this.#stateIn(b)),
       continues: (a, b) => continuesState(this.#stateIn(a), this.#stateIn(b)),
       encode: (bytes) => bytes,
     });

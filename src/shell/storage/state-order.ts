@@ -46,15 +46,6 @@ export function continuesState(a: ServerState, b: ServerState): boolean {
   return a.uid === b.uid && (hasCommonClient || haveCommonRun(linkIdsOf(a), linkIdsOf(b)));
 }
 
-/**
- * Tests whether `a` does not remember the last request of `b`. A later request of the same client
- * proves nothing: the two histories may have forked before it.
- */
-export function lacksLastRequest(a: ServerState, b: ServerState): boolean {
-  const last = b.requests.at(-1);
-  return last !== undefined && !a.requests.some((request) => isDeepStrictEqual(request, last));
-}
-
 function linkIdsOf({ latestUpdateIds, lease, acceptedValue }: ServerState): LinkId[] {
   return Object.values(latestUpdateIds).concat(lease?.id ?? [], acceptedValue?.id ?? []);
 }
