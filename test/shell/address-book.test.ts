@@ -23,14 +23,14 @@ const C_ADDRESSES = ['10.0.0.3'];
 
 /**
  * Creates an address book with a fake clock and a fake DNS. Tests may change the DNS records in
- * `hosts`; an empty list means that the name is not found.
+ * `hosts`; an empty list means that the name is not found, and a promise delays the answer.
  */
 function openBook(
   cluster = NAMED_CLUSTER,
   bAddresses: readonly string[] = B_ADDRESSES,
   cAddresses: readonly string[] = C_ADDRESSES,
 ) {
-  const hosts: Record<string, readonly string[]> = {
+  const hosts: Record<string, readonly string[] | Promise<string[]>> = {
     'b.example': bAddresses,
     'c.example': cAddresses,
   };
@@ -40,7 +40,7 @@ function openBook(
   const reports: string[] = [];
   const lookup: Lookup = async (host) => {
     lookups.push([nowMs, host]);
-    const found = hosts[host] ?? [];
+    const found = (await hosts[host]) ?? [];
     if (found.length === 0) throw new Error('unknown host');
     return found;
   };
@@ -153,7 +153,7 @@ suite('AddressBook', () => {
     assert.deepEqual([book.ownerOf('10.0.0.2:1'), book.ownerOf('[fd00::2]:1')], ['B', 'B']);
   });
 
-  test('retries a failed lookup with exponential backoff, and reports each failure', async () => {
+  test('retries a failed lookup with exponential backoff, and reports the first failures', async () => {
     const { book, hosts, lookups, reports, advance, addresses } = openBook(
       NAMED_CLUSTER,
       B_ADDRESSES,
@@ -161,13 +161,13 @@ suite('AddressBook', () => {
     );
     await book.open();
     assert.deepEqual([addresses('B'), addresses('C')], [['10.0.0.2:1'], []]);
-    await advance(200_000);
+    await advance(25_000);
     const lookupSecondsOfC = lookups.flatMap(([atMs, host]) =>
       host === 'c.example' ? [atMs / 1_000] : [],
     );
-    assert.deepEqual(lookupSecondsOfC, [0, 1, 3, 7, 15, 31, 63, 123, 183]);
+    assert.deepEqual(lookupSecondsOfC, [0, 1, 3, 7, 12, 17, 22]);
     const failure = 'the host c.example of server C cannot be resolved: unknown host';
-    assert.deepEqual(reports.slice(1, 4), [
+    assert.deepEqual(reports.slice(1), [
       `${failure} (1000)`,
       `${failure} (2000)`,
       `${failure} (4000)`,
@@ -179,20 +179,61 @@ suite('AddressBook', () => {
     assert.equal(reports.at(-1), 'server C is at 10.0.0.3:2');
   });
 
-  test('resolves the host of a long-silent server again, and finds its new address', async () => {
+  test('finds the new address of a server, whether or not it sends messages', async () => {
     const { book, hosts, reports, advance, addresses } = openBook();
     await book.open();
     hosts['b.example'] = ['10.0.0.9'];
     hosts['c.example'] = ['10.0.0.8'];
-    for (let second = 0; second < 100; second += 1) {
-      book.recordMessageFrom('C');
-      await advance(1_000);
-    }
-    assert.deepEqual([addresses('B'), addresses('C')], [['10.0.0.9:1'], ['10.0.0.3:2']]);
-    assert.equal(reports.at(-1), 'server B is at 10.0.0.9:1, no longer at 10.0.0.2:1');
+    book.recordMessageFrom('C');
+    await advance(MAX_LOOKUP_BACKOFF_MS);
+    assert.deepEqual([addresses('B'), addresses('C')], [['10.0.0.9:1'], ['10.0.0.8:2']]);
+    assert.equal(reports.at(-2), 'server B is at 10.0.0.9:1, no longer at 10.0.0.2:1');
     assert.deepEqual([book.ownerOf('10.0.0.9:1'), book.ownerOf('10.0.0.2:1')], ['B', null]);
-    await advance(2 * SILENT_AFTER_MS);
-    assert.deepEqual(addresses('C'), ['10.0.0.8:2']);
+  });
+
+  test('ignores the changing order of several addresses until the server falls silent', async () => {
+    const both = ['10.0.0.2', '10.0.0.9'];
+    const { book, hosts, reports, advance, addresses } = openBook(NAMED_CLUSTER, both);
+    await book.open();
+    hosts['b.example'] = both.toReversed();
+    await advance(SILENT_AFTER_MS);
+    book.recordMessageFrom('B');
+    await advance(MAX_LOOKUP_BACKOFF_MS);
+    assert.equal(addresses('B')[0], '10.0.0.2:1');
+    await advance(SILENT_AFTER_MS);
+    assert.deepEqual([addresses('B')[0], reports.length], ['10.0.0.9:1', 2]);
+  });
+
+  test('prefers the address from which a server sends, only if its name has it', async () => {
+    const { book, addresses } = openBook(NAMED_CLUSTER, ['10.0.0.2', '10.0.0.9']);
+    await book.open();
+    for (const host of ['10.0.0.9', '10.0.0.7']) book.recordMessageFrom('B', { host, port: 1 });
+    assert.deepEqual(addresses('B'), ['10.0.0.9:1', '10.0.0.2:1']);
+  });
+
+  test('gives the address to a new member that has the host name of an old one', async () => {
+    const { book, advance } = openBook();
+    await book.open();
+    book.setAddress('B2', { host: 'b.example', port: 1 });
+    await advance(2 * MAX_LOOKUP_BACKOFF_MS);
+    assert.equal(book.ownerOf('10.0.0.2:1'), 'B2');
+  });
+
+  test('ignores a lookup of a server’s former host name that was still in flight', async () => {
+    const { book, reports } = openBook(parseCluster({ B: 'b.example:1' }));
+    const opened = book.open();
+    book.setAddress('B', { host: '10.0.0.9', port: 1 });
+    await opened;
+    assert.deepEqual(reports, []);
+  });
+
+  test('keeps an address while its lookup hangs, and starts no second lookup', async () => {
+    const { book, hosts, lookups, advance } = openBook(parseCluster({ B: 'b.example:1' }));
+    await book.open();
+    hosts['b.example'] = new Promise(() => {});
+    await advance(10 * MAX_LOOKUP_BACKOFF_MS);
+    book.refreshAll();
+    assert.deepEqual([book.ownerOf('10.0.0.2:1'), lookups.length], ['B', 2]);
   });
 
   test('looks up all host names again on refreshAll(), with a rate limit', async () => {
@@ -212,12 +253,19 @@ suite('AddressBook', () => {
     assert.equal(lookups.length, lookupCount + 2);
   });
 
-  test('keeps the last known address of a host name that no longer resolves', async () => {
+  test('keeps an address during a DNS outage, and reports each outage once', async () => {
     const { book, hosts, reports, advance, addresses } = openBook();
     await book.open();
-    hosts['b.example'] = [];
-    await advance(SILENT_AFTER_MS);
-    assert.deepEqual(addresses('B'), ['10.0.0.2:1']);
+    for (const outages of [1, 2]) {
+      for (const answer of [[], [], B_ADDRESSES, [], []]) {
+        hosts['b.example'] = answer;
+        await advance(4 * MAX_LOOKUP_BACKOFF_MS);
+        assert.deepEqual([addresses('B'), book.ownerOf('10.0.0.2:1')], [['10.0.0.2:1'], 'B']);
+      }
+      hosts['b.example'] = B_ADDRESSES;
+      await advance(20 * MAX_LOOKUP_BACKOFF_MS);
+      assert.equal(reports.length, 2 + outages);
+    }
     assert.match(reports.at(-1) ?? '', /^the host b\.example of server B cannot be resolved: /);
   });
 

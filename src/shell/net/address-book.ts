@@ -1,9 +1,7 @@
 /**
  * DNS resolution for the servers of a cluster. A host in the cluster file may be a name that does
- * not resolve yet, or whose address changes. So names are resolved again while the program runs. An
- * unresolved name is retried with exponential backoff. A resolved name is looked up again when its
- * server has been silent for a while, or when a server-to-server message arrives from an unknown
- * address.
+ * not resolve yet, or whose address changes. So every name is looked up at a steady interval, even
+ * while its server sends messages: they do not prove that ours reach it.
  */
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
@@ -42,39 +40,40 @@ export interface AddressBookOptions {
 }
 
 export const MIN_LOOKUP_BACKOFF_MS = 1_000;
-export const MAX_LOOKUP_BACKOFF_MS = 60_000;
+/** The interval between lookups of a name. Only a name that has never resolved starts below it. */
+export const MAX_LOOKUP_BACKOFF_MS = 5_000;
 /** A server counts as silent after this long without a message. A running one sends more often. */
 export const SILENT_AFTER_MS = 15_000;
 /** The minimum interval between lookups that a message from an unknown address triggers. */
 export const MIN_REFRESH_INTERVAL_MS = 5_000;
+/** Failed lookups that are less than this far apart count as one outage, which is reported once. */
+const OUTAGE_GAP_MS = 60_000;
 
-interface Entry {
+interface Entry extends Address {
   readonly uid: Uid;
-  readonly host: string;
-  readonly port: number;
   /** The IP addresses in use for this server, the preferred one first. */
   addresses: readonly Address[];
-  /** The result of the latest lookup, including addresses that belong to another server. */
-  resolved: readonly string[];
-  lastMessageAtMs: number;
+  /** The result of the latest lookup. Another server may take any address that is not in it. */
+  resolved: readonly Address[];
   backoffMs: number;
-  timer: Timer | null;
-  isBeingLookedUp: boolean;
+  /** A retired entry is never looked up again. */
+  status: 'idle' | 'resolving' | 'retired';
+  lastMessageAtMs?: number;
+  lastFailureAtMs?: number;
+  timer?: Timer;
 }
 
 export class AddressBook {
   readonly #entries = new Map<Uid, Entry>();
   readonly #options: AddressBookOptions;
-  readonly #lookup: Lookup;
   /** The server at each `host:port`. */
-  #owners: ReadonlyMap<string, Uid> = new Map();
+  readonly #owners = new Map<string, Uid>();
   #lastRefreshAtMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
 
   /** Creates an entry for each server. Their names are not resolved until `open` is called. */
   constructor(servers: Cluster, options: AddressBookOptions) {
     this.#options = options;
-    this.#lookup = options.lookup ?? systemLookup;
     for (const [uid, address] of servers) this.#entries.set(uid, createEntry(uid, address));
     this.#rebuildOwners();
   }
@@ -82,19 +81,22 @@ export class AddressBook {
   /** Sets a server's address, and takes that address away from any other server that had it. */
   setAddress(uid: Uid, address: Address): void {
     const known = this.#entries.get(uid);
-    if (known?.host === address.host && known.port === address.port) return;
-    known?.timer?.cancel();
+    if (known !== undefined && known.status !== 'retired' && contains([known], address)) return;
+    for (const other of this.#entries.values()) {
+      if (other !== known && !contains([other], address)) continue;
+      other.status = 'retired';
+      other.resolved = [];
+      other.timer?.cancel();
+    }
     const entry = createEntry(uid, address);
     this.#entries.set(uid, entry);
-    this.#removeFromOtherEntries(entry);
-    this.#rebuildOwners();
-    if (entry.addresses.length === 0) void this.#lookUp(entry);
+    this.#assign(entry, entry.addresses);
+    void this.#lookUp(entry);
   }
 
   /** Resolves all host names now, and keeps them up to date until `close`. Never throws. */
   async open(): Promise<void> {
-    const withHostNames = [...this.#entries.values()].filter(({ host }) => isIP(host) === 0);
-    await Promise.all(withHostNames.map((entry) => this.#lookUp(entry)));
+    await Promise.all([...this.#entries.values()].map((entry) => this.#lookUp(entry)));
   }
 
   /** Stops all further lookups. */
@@ -110,7 +112,7 @@ export class AddressBook {
 
   /** Whether a lookup of the server's host name is in flight. */
   isResolving(uid: Uid): boolean {
-    return this.#entries.get(uid)?.isBeingLookedUp === true;
+    return this.#entries.get(uid)?.status === 'resolving';
   }
 
   /** Returns a server's configured host and port, unresolved, or null for an unknown server. */
@@ -133,18 +135,15 @@ export class AddressBook {
     return this.#owners.get(address) ?? null;
   }
 
-  /** Records that a message from the server arrived, which confirms its address. */
-  recordMessageFrom(uid: Uid): void {
+  /** Records a message from a server. If `source` is one of its addresses, prefers that one. */
+  recordMessageFrom(uid: Uid, source?: Address): void {
     const entry = this.#entries.get(uid);
     if (entry === undefined) return;
     entry.lastMessageAtMs = this.#options.now();
-    entry.backoffMs = MIN_LOOKUP_BACKOFF_MS;
+    if (entry.addresses.length > 1) entry.addresses = moveToFront(entry.addresses, source);
   }
 
-  /**
-   * Resolves all host names again, subject to a rate limit. Call it when a server-to-server message
-   * arrives from an unknown address: the sender may have moved.
-   */
+  /** Resolves all host names early, subject to a rate limit. Call it if a server may have moved. */
   refreshAll(): void {
     const now = this.#options.now();
     if (now < this.#lastRefreshAtMs + MIN_REFRESH_INTERVAL_MS) return;
@@ -153,75 +152,70 @@ export class AddressBook {
   }
 
   async #lookUp(entry: Entry): Promise<void> {
-    if (entry.isBeingLookedUp) return;
-    entry.isBeingLookedUp = true;
-    try {
-      const hosts = await this.#lookup(entry.host);
-      if (!this.#isClosed) this.#applyLookup(entry, hosts);
-    } catch (error) {
-      if (!this.#isClosed) this.#reportFailure(entry, describeError(error));
-    }
-    entry.isBeingLookedUp = false;
-    if (!this.#isClosed) this.#scheduleLookup(entry);
-  }
-
-  #scheduleLookup(entry: Entry): void {
-    const isResolved = entry.addresses.length > 0;
-    const waitMs = nextLookupDelayMs(entry);
-    entry.backoffMs = Math.min(2 * entry.backoffMs, MAX_LOOKUP_BACKOFF_MS);
+    if (this.#isClosed || entry.status !== 'idle' || isIP(entry.host) !== 0) return;
+    const { lookup = systemLookup } = this.#options;
+    entry.status = 'resolving';
     entry.timer?.cancel();
-    entry.timer = this.#options.after(waitMs, () => {
-      const silentMs = this.#options.now() - entry.lastMessageAtMs;
-      if (isResolved && silentMs < SILENT_AFTER_MS) return this.#scheduleLookup(entry);
-      void this.#lookUp(entry);
-    });
+    // The lookup of a stopped server may hang, while another server already has its address.
+    entry.timer = this.#options.after(MAX_LOOKUP_BACKOFF_MS, () => (entry.resolved = []));
+    let found: Address[] = [];
+    let failure: string | null = null;
+    try {
+      const hosts = await lookup(entry.host);
+      found = hosts.map((host) => ({ host: canonicalHost(host), port: entry.port }));
+    } catch (error) {
+      failure = describeError(error);
+    }
+    if (this.#isClosed || entry.status !== 'resolving') return;
+    entry.status = 'idle';
+    entry.resolved = found;
+    const free = found.filter((address) => !this.#isTaken(address, entry.uid));
+    if (free.length > 0) entry.backoffMs = MAX_LOOKUP_BACKOFF_MS;
+    entry.timer.cancel();
+    entry.timer = this.#options.after(entry.backoffMs, () => void this.#lookUp(entry));
+    failure ??= `its only addresses (${found.map(formatAddress)}) belong to other servers`;
+    if (free.length > 0) this.#applyLookup(entry, free);
+    else this.#reportFailure(entry, failure);
   }
 
-  #applyLookup(entry: Entry, hosts: readonly string[]): void {
-    const { uid, port } = entry;
-    const found = hosts.map((candidate) => ({ host: canonicalHost(candidate), port }));
-    entry.resolved = found.map(formatAddress);
-    const unclaimed = found.filter((address) => !this.#isTaken(formatAddress(address), uid));
-    const [first] = unclaimed;
-    if (first === undefined) {
-      const where = entry.resolved.join(' ');
-      return this.#reportFailure(entry, `its only addresses (${where}) belong to other servers`);
-    }
-    const before = entry.addresses.map(formatAddress);
-    entry.addresses = unclaimed;
-    this.#removeFromOtherEntries(entry);
-    this.#rebuildOwners();
-    const isNew = !before.includes(formatAddress(first));
-    if (!isNew) return;
+  #applyLookup(entry: Entry, found: readonly Address[]): void {
+    const now = this.#options.now();
+    const { uid, addresses: before, lastMessageAtMs = now } = entry;
+    // A resolver may rotate its answers, so follow its order only if the server has fallen silent.
+    const isSilent = now - lastMessageAtMs >= SILENT_AFTER_MS;
+    this.#assign(entry, isSilent ? found : before.reduceRight(moveToFront, found));
+    const [first] = entry.addresses;
+    if (first === undefined || contains(before, first)) return;
     const address = formatAddress(first);
-    const previously = before.length === 0 ? '' : `, no longer at ${before.join(' ')}`;
+    const previously = before.length === 0 ? '' : `, no longer at ${before.map(formatAddress)}`;
     const why = `server ${uid} is at ${address}${previously}`;
     this.#options.tell({ peer: uid, address, why, againMs: null });
   }
 
-  /** Reports a failed lookup. The entry keeps its previous addresses. */
+  /** Reports the first failures of an outage. The entry keeps its addresses, which may work. */
   #reportFailure(entry: Entry, reason: string): void {
-    const { uid, host } = entry;
+    const { uid, host, backoffMs, lastFailureAtMs = Number.NEGATIVE_INFINITY } = entry;
+    entry.backoffMs = Math.min(2 * backoffMs, MAX_LOOKUP_BACKOFF_MS);
+    entry.lastFailureAtMs = this.#options.now();
+    const isSameOutage = entry.lastFailureAtMs - lastFailureAtMs < OUTAGE_GAP_MS;
+    if (isSameOutage && backoffMs === MAX_LOOKUP_BACKOFF_MS) return;
     const why = `the host ${host} of server ${uid} cannot be resolved: ${reason}`;
-    this.#options.tell({ peer: uid, address: null, why, againMs: nextLookupDelayMs(entry) });
+    this.#options.tell({ peer: uid, address: null, why, againMs: backoffMs });
   }
 
   /** Whether another server has this address, and that server's latest lookup confirms it. */
-  #isTaken(address: string, uid: Uid): boolean {
-    return [...this.#entries.values()].some((other) => {
-      const hasAddress = other.addresses.some((candidate) => formatAddress(candidate) === address);
-      return other.uid !== uid && hasAddress && other.resolved.includes(address);
-    });
+  #isTaken(address: Address, uid: Uid): boolean {
+    const owner = this.#entries.get(this.ownerOf(formatAddress(address)) ?? uid);
+    return owner !== undefined && owner.uid !== uid && contains(owner.resolved, address);
   }
 
-  #removeFromOtherEntries({ uid, addresses }: Entry): void {
-    const taken = addresses.map(formatAddress);
+  /** Gives these addresses to one server, and takes them away from all others. */
+  #assign(entry: Entry, addresses: readonly Address[]): void {
     for (const other of this.#entries.values()) {
-      if (other.uid === uid) continue;
-      other.addresses = other.addresses.filter(
-        (candidate) => !taken.includes(formatAddress(candidate)),
-      );
+      other.addresses = other.addresses.filter((address) => !contains(addresses, address));
     }
+    entry.addresses = addresses;
+    this.#rebuildOwners();
   }
 
   /**
@@ -230,42 +224,30 @@ export class AddressBook {
    * IP family.
    */
   #rebuildOwners(): void {
-    const owners = new Map<string, Uid>();
-    const entries = [...this.#entries.values()];
-    for (const { uid, addresses } of entries) {
+    this.#owners.clear();
+    for (const { uid, addresses } of this.#entries.values()) {
       for (const { host, port } of addresses.filter(isLoopback)) {
-        const other = familyOf(host) === 4 ? '::1' : '127.0.0.1';
-        owners.set(formatAddress({ host: other, port }), uid);
+        const alias = formatAddress({ host: familyOf(host) === 4 ? '::1' : '127.0.0.1', port });
+        if (!this.#owners.has(alias)) this.#owners.set(alias, uid);
       }
+      for (const address of addresses) this.#owners.set(formatAddress(address), uid);
     }
-    for (const { uid, addresses } of entries) {
-      for (const address of addresses) owners.set(formatAddress(address), uid);
-    }
-    this.#owners = owners;
   }
 }
 
 function createEntry(uid: Uid, { host, port }: Address): Entry {
   const addresses = isIP(host) === 0 ? [] : [{ host, port }];
-  return {
-    uid,
-    host,
-    port,
-    addresses,
-    resolved: addresses.map(formatAddress),
-    lastMessageAtMs: Number.NEGATIVE_INFINITY,
-    backoffMs: MIN_LOOKUP_BACKOFF_MS,
-    timer: null,
-    isBeingLookedUp: false,
-  };
+  const backoffMs = MIN_LOOKUP_BACKOFF_MS;
+  return { uid, host, port, addresses, resolved: addresses, backoffMs, status: 'idle' };
 }
 
-/**
- * Returns the delay until the next lookup. If the name is resolved, the delay is at least
- * `SILENT_AFTER_MS`, so that the server has time to send a message.
- */
-function nextLookupDelayMs({ addresses, backoffMs }: Entry): number {
-  return addresses.length > 0 ? Math.max(SILENT_AFTER_MS, backoffMs) : backoffMs;
+function contains(addresses: readonly Address[], { host, port }: Address): boolean {
+  return addresses.some((address) => address.host === host && address.port === port);
+}
+
+function moveToFront(addresses: readonly Address[], first?: Address): readonly Address[] {
+  if (first === undefined || !contains(addresses, first)) return addresses;
+  return [first, ...addresses.filter(({ host }) => host !== first.host)];
 }
 
 /** Resolves a host with the operating system's resolver. */

@@ -203,6 +203,7 @@ export class UdpTransport {
     const { body } = unsealed;
     const client = unsealed.from === null ? address : `${address}/${unsealed.from}`;
     const peer = addressBook.has(unsealed.from ?? '') ? unsealed.from : serverAtAddress;
+    if (peer !== null) addressBook.recordMessageFrom(peer, from);
     return this.#reassemble({ body, peer, client, source });
   }
 

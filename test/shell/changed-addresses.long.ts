@@ -1,0 +1,134 @@
+/** Writes resume after servers have restarted at other addresses. Runs on a fake clock. */
+import assert from 'node:assert/strict';
+import { suite, type TestContext, test } from 'node:test';
+import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
+import { AsyncClient } from '../../src/beyond/shell/client/async-client.ts';
+import { ClientNetwork } from '../../src/beyond/shell/client/client-network.ts';
+import type { OptionsWithoutMachine } from '../../src/beyond/shell/node-options.ts';
+import { NodeServer } from '../../src/beyond/shell/node-server.ts';
+import type { Uid } from '../../src/composable-paxos.ts';
+import { startNode } from '../../src/exports/index.ts';
+import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
+import type { Constructor, ReplicatedValue } from '../../src/replicated-value.ts';
+import { parseCluster } from '../../src/shell/config/cluster.ts';
+import { createEnvelope, createSharedKey } from '../../src/shell/net/hmac-envelope.ts';
+import { FakeNetwork } from '../support/fake-network.ts';
+import { COUNTER } from '../support/nodes.ts';
+import { temporaryDirectory } from '../support/processes.ts';
+
+const RESUME_WITHIN_MS = 30_000;
+const KEY = 'correct horse battery staple';
+const CLUSTER = { A: 'a:1234', B: 'b:1234', C: 'c:1234' };
+
+/** The last byte of each server's address; null for a server that stays down. */
+type Places = Readonly<Record<Uid, number | null>>;
+
+const AT_FIRST: Places = { A: 1, B: 2, C: 3 };
+const CHANGES: readonly (readonly [title: string, Places, lookup?: 'hangs'])[] = [
+  ['a new address', { B: null, C: 4 }],
+  ['a swap', { B: 3, C: 2 }],
+  ['a rotation of three', { A: 2, B: 3, C: 1 }],
+  ["a move to a stopped peer's address", { B: null, C: 2 }],
+  ["a move to a stopped peer's address, whose lookup hangs", { B: null, C: 2 }, 'hangs'],
+];
+
+interface Member {
+  write(): Promise<unknown>;
+  close(): Promise<void>;
+}
+type Start = (options: OptionsWithoutMachine, client: ClientNetwork) => Promise<Member>;
+
+const KINDS: Readonly<Record<string, Start>> = {
+  'Servers without a master': serverOf(PlainReplica),
+  'Servers with a master': serverOf(MasterReplica, /* mayMove */ true),
+  'Leaderless servers': serverOf(LeaderlessReplica),
+  Nodes: async (options) => {
+    const { propose, close } = await startNode({ ...options, machine: COUNTER });
+    return { write: () => propose(1, { timeoutMs: RESUME_WITHIN_MS }), close };
+  },
+};
+
+function serverOf(Replica: Constructor<ReplicatedValue>, mayMove = false): Start {
+  return async (options, client) => {
+    const server = new NodeServer(options, { onFailure: assert.ifError });
+    await server.start(Replica);
+    const write = async () => {
+      const { outcome } = await new AsyncClient(client).sendRequest(
+        { type: 'request', value: 'set k 1' },
+        { server: options.uid, timeoutMs: RESUME_WITHIN_MS, mayMove },
+      );
+      assert.equal(outcome, 'answered', `the write at ${options.uid}`);
+    };
+    return { write, close: () => server.close() };
+  };
+}
+
+/** Writes at each server before and after the change, and in a DNS outage, with the same client. */
+async function check(
+  t: TestContext,
+  { records }: FakeNetwork,
+  start: Start,
+  change: Places,
+  hasKey: boolean,
+) {
+  const options = {
+    cluster: CLUSTER,
+    stateDirectory: temporaryDirectory(t),
+    onWarning: () => {},
+    ...(hasKey && { key: KEY }),
+  };
+  const publish = (places: Places) => {
+    for (const [uid, place] of Object.entries(places)) {
+      if (place === null) records.delete(uid.toLowerCase());
+      else records.set(uid.toLowerCase(), `127.0.0.${place}`);
+    }
+  };
+  publish(AT_FIRST);
+  const envelope = createEnvelope(hasKey ? createSharedKey(Buffer.from(KEY)) : null);
+  const client = await ClientNetwork.open(parseCluster(CLUSTER), envelope, () => {});
+  const running = new Map<Uid, Member>();
+  const writeAtEach = () => Promise.all([...running.values()].map(({ write }) => write()));
+  try {
+    for (const places of [AT_FIRST, change]) {
+      for (const uid of Object.keys(places)) await running.get(uid)?.close();
+      publish(places);
+      for (const [uid, place] of Object.entries(places)) {
+        if (place === null) running.delete(uid);
+        else running.set(uid, await start({ ...options, uid }, client));
+      }
+      await writeAtEach();
+    }
+    await new Promise((resolve) => setTimeout(resolve, RESUME_WITHIN_MS));
+    records.clear();
+    await new Promise((resolve) => setTimeout(resolve, RESUME_WITHIN_MS));
+    await writeAtEach();
+  } finally {
+    client.close();
+    for (const { close } of running.values()) await close();
+  }
+}
+
+for (const [kind, start] of Object.entries(KINDS)) {
+  suite(kind, () => {
+    for (const [title, change, lookup] of CHANGES) {
+      for (const hasKey of [false, true]) {
+        test(`take writes after ${title}, ${hasKey ? 'with' : 'without'} a key`, async (t) => {
+          const network = new FakeNetwork(t);
+          network.hangsOnUnknownName = lookup === 'hangs';
+          await network.run(check(t, network, start, change, hasKey));
+        });
+      }
+    }
+  });
+}
+
+test('A client starts although the lookup of one server hangs', async (t) => {
+  const network = new FakeNetwork(t);
+  network.hangsOnUnknownName = true;
+  network.records.set('a', '127.0.0.1');
+  const opened = ClientNetwork.open(parseCluster(CLUSTER), createEnvelope(null), () => {});
+  const timeout = new Promise<void>((resolve) => setTimeout(resolve, RESUME_WITHIN_MS));
+  const client = await network.run(Promise.race([opened, timeout]));
+  assert.ok(client);
+  client.close();
+});
