@@ -68,7 +68,7 @@ export function explainRefusal(path: string, refusal: Refusal): Failure {
     return new Failure(
       `another program has written newer contents to ${path}, so the file is left alone. ` +
         `This server's own contents are in ${path}.older. Check that the server does not run ` +
-        'twice, and restart it. But if the file came from another cluster by mistake, a restart ' +
+        'twice, and restart it. But if the file came from rescue or another cluster, a restart ' +
         `would spread its data: copy both files to a safe place, and follow ${GUIDE}`,
     );
   }
@@ -127,7 +127,7 @@ export function describeResolvedConflict(path: string, renamedTo: string): strin
 export function describeRepair(path: string): string {
   return (
     `another program has changed ${path}. It held nothing newer, so this server has ` +
-    'overwritten it. Stop a server before you put files into its state directory'
+    'overwritten it. Do not put it back: the server would forget its votes'
   );
 }
 
