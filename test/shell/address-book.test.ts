@@ -275,7 +275,7 @@ suite('AddressBook', () => {
     await book.open();
     hosts['b.example'] = ['10.0.0.3'];
     hosts['c.example'] = ['10.0.0.2'];
-    await advance(4 * SILENT_AFTER_MS);
+    await advance(MAX_LOOKUP_BACKOFF_MS);
     assert.deepEqual([addresses('B'), addresses('C')], [['10.0.0.3:1'], ['10.0.0.2:1']]);
     assert.equal(book.ownerOf('10.0.0.2:1'), 'C');
   });

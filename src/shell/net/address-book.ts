@@ -158,27 +158,29 @@ export class AddressBook {
     entry.timer?.cancel();
     // The lookup of a stopped server may hang, while another server already has its address.
     entry.timer = this.#options.after(MAX_LOOKUP_BACKOFF_MS, () => (entry.resolved = []));
-    let found: Address[] = [];
+    let hosts: readonly string[] = [];
     let failure: string | null = null;
     try {
-      const hosts = await lookup(entry.host);
-      found = hosts.map((host) => ({ host: canonicalHost(host), port: entry.port }));
+      hosts = await lookup(entry.host);
     } catch (error) {
       failure = describeError(error);
     }
     if (this.#isClosed || entry.status !== 'resolving') return;
     entry.status = 'idle';
-    entry.resolved = found;
-    const free = found.filter((address) => !this.#isTaken(address, entry.uid));
-    if (free.length > 0) entry.backoffMs = MAX_LOOKUP_BACKOFF_MS;
+    entry.resolved = hosts.map((host) => ({ host: canonicalHost(host), port: entry.port }));
+    const isUsable = this.#freeAddressesOf(entry).length > 0;
+    if (isUsable) entry.backoffMs = MAX_LOOKUP_BACKOFF_MS;
     entry.timer.cancel();
     entry.timer = this.#options.after(entry.backoffMs, () => void this.#lookUp(entry));
-    failure ??= `its only addresses (${found.map(formatAddress)}) belong to other servers`;
-    if (free.length > 0) this.#applyLookup(entry, free);
-    else this.#reportFailure(entry, failure);
+    failure ??= `its only addresses (${entry.resolved.map(formatAddress)}) belong to other servers`;
+    if (!isUsable) this.#reportFailure(entry, failure);
+    // Another server may have waited for an address that this name has just given up.
+    for (const each of this.#entries.values()) this.#applyLookup(each);
   }
 
-  #applyLookup(entry: Entry, found: readonly Address[]): void {
+  #applyLookup(entry: Entry): void {
+    const found = this.#freeAddressesOf(entry);
+    if (found.length === 0) return;
     const now = this.#options.now();
     const { uid, addresses: before, lastMessageAtMs = now } = entry;
     // A resolver may rotate its answers, so follow its order only if the server has fallen silent.
@@ -203,10 +205,12 @@ export class AddressBook {
     this.#options.tell({ peer: uid, address: null, why, againMs: backoffMs });
   }
 
-  /** Whether another server has this address, and that server's latest lookup confirms it. */
-  #isTaken(address: Address, uid: Uid): boolean {
-    const owner = this.#entries.get(this.ownerOf(formatAddress(address)) ?? uid);
-    return owner !== undefined && owner.uid !== uid && contains(owner.resolved, address);
+  /** Returns the resolved addresses, except those that their owner's latest lookup confirms. */
+  #freeAddressesOf({ uid, resolved }: Entry): readonly Address[] {
+    return resolved.filter((address) => {
+      const owner = this.ownerOf(formatAddress(address)) ?? uid;
+      return owner === uid || !contains(this.#entries.get(owner)?.resolved ?? [], address);
+    });
   }
 
   /** Gives these addresses to one server, and takes them away from all others. */
