@@ -1,6 +1,6 @@
 /** Tests the contrast of the colours that a terminal really shows. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import chalk from 'chalk';
 import { createColourScheme } from '../../src/shell/output/colours.ts';
 import { contrast } from '../support/colour-vision.ts';
@@ -18,16 +18,20 @@ function colourIn(text: string, layer: number): string {
   return `#${Buffer.from(bytes).toString('hex')}`;
 }
 
+function useLevel(t: TestContext, level: typeof chalk.level): void {
+  const original = chalk.level;
+  t.after(() => {
+    chalk.level = original;
+  });
+  chalk.level = level;
+}
+
 for (const [level, count] of [
   [2, '256'],
   [3, '16 million'],
 ] as const) {
   test(`with ${count} colours, ids and tags are legible on light and dark terminals`, (t) => {
-    const original = chalk.level;
-    t.after(() => {
-      chalk.level = original;
-    });
-    chalk.level = level;
+    useLevel(t, level);
     const scheme = createColourScheme(UIDS);
     for (const uid of UIDS) {
       const id = colourIn(scheme.id(uid, 'x'), FOREGROUND);
@@ -39,3 +43,13 @@ for (const [level, count] of [
     }
   });
 }
+
+test('with 16 colours, each server has a colour of its own, and none is red', (t) => {
+  useLevel(t, 1);
+  const { id, tag } = createColourScheme(UIDS);
+  for (const paint of [id, tag]) {
+    const texts = UIDS.map((uid) => paint(uid, 'x'));
+    assert.equal(new Set(texts).size, UIDS.length);
+    assert.doesNotMatch(texts.join(), /\[(31|41|91|101)m/);
+  }
+});
