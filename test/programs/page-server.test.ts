@@ -19,6 +19,7 @@ import {
   isOwnHost,
   parseListenOptions,
   startHttpServer,
+  UNKNOWN_HOST_MESSAGE,
 } from '../../src/programs/common/page-server.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
@@ -126,4 +127,12 @@ suite('openBrowser', () => {
     assert.equal(commandOn({ env: { DISPLAY: ':0', BROWSER: 'none' } }), null);
     assert.equal(browserCommand('--help', LINUX), null);
   });
+});
+
+test('isOwnHost does not take {{host}} for a wildcard, and the advice says to replace it', () => {
+  const accepts = (VSCODE_PROXY_URI: string) =>
+    isOwnHost('app-80.ide.example', { port: 80 }, { VSCODE_PROXY_URI });
+  assert.ok(!accepts('https://app-{{port}}.{{host}}/'));
+  assert.ok(accepts('https://app-{{port}}.ide.example/'));
+  assert.ok(UNKNOWN_HOST_MESSAGE.includes('{{host}}'));
 });

@@ -24,7 +24,8 @@ const DEFAULT_PORT_ATTEMPTS = 10;
 /** The answer to a request that fails `isOwnHost`. */
 export const UNKNOWN_HOST_MESSAGE =
   'unknown Host header: open this page at localhost or an IP address. Behind a proxy, restart ' +
-  "the program with the proxy's URL in the environment variable VSCODE_PROXY_URI";
+  "the program with the proxy's URL in the environment variable VSCODE_PROXY_URI. If that URL " +
+  'contains {{host}}, replace it with the host name of your IDE; only {{port}} may stay';
 
 export interface ListenOptions {
   /** The TCP port, or 0 for any free port. */
