@@ -1,9 +1,10 @@
 /** Runs a server as a child process that can be restarted and does not outlive its parent. */
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { createLineReader, MAX_OUTPUT_BYTES } from './line-input.ts';
 import { nodeArguments } from './node-arguments.ts';
+import { reapAfterExit } from './reaper.ts';
 
 const PROJECT_ROOT = join(import.meta.dirname, '..', '..', '..');
 const EXIT_WITH_PARENT_MODULE = 'src/programs/common/exit-with-parent.ts';
@@ -43,12 +44,7 @@ export class ServerProcess {
 
   /** Starts the server with these extra flags, and waits for its first output or its exit. */
   async start(...flags: readonly string[]): Promise<void> {
-    const nodeArgs = nodeArguments('server.ts', EXIT_WITH_PARENT_MODULE);
-    const child = spawn(process.execPath, [...nodeArgs, ...this.#args, ...flags], {
-      cwd: PROJECT_ROOT,
-      env: this.#env,
-      stdio: ['pipe', 'pipe', 'pipe'],
-    });
+    const child = spawnProgram('server.ts', [...this.#args, ...flags], this.#env);
     this.#child = child;
     this.#isExitRequested = false;
     const firstOutput = once(child.stdout, 'data');
@@ -104,6 +100,18 @@ export class ServerProcess {
   resume(): void {
     this.#child?.kill('SIGCONT');
   }
+}
+
+/** Starts a program of this project, which stops when this process ends in any way. */
+export function spawnProgram(
+  file: string,
+  args: readonly string[],
+  env: NodeJS.ProcessEnv,
+): ChildProcessWithoutNullStreams {
+  const nodeArgs = nodeArguments(file, EXIT_WITH_PARENT_MODULE);
+  const child = spawn(process.execPath, [...nodeArgs, ...args], { cwd: PROJECT_ROOT, env });
+  reapAfterExit(child); // a paused or stuck child cannot stop itself
+  return child;
 }
 
 function hasExited(child: ChildProcess): boolean {

@@ -3,6 +3,7 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { UsageError } from '../../shell/runtime/failure.ts';
+import { reapAfterExit } from '../common/reaper.ts';
 import { explainSpawnError, findBatchFile, launchOf } from './launch.ts';
 import { killProcessTree } from './process-tree.ts';
 import type { Terminal } from './terminal.ts';
@@ -58,6 +59,7 @@ export class ServerUnderTest {
       detached: !IS_WINDOWS,
       windowsVerbatimArguments: launch.windowsVerbatimArguments,
     });
+    reapAfterExit(this.#child, 'group');
     this.#closed = new Promise((resolve) => this.#child.on('close', resolve));
     const collect = (stream: 'stdout' | 'stderr') => (text: string) => {
       this[stream] = (this[stream] + text).slice(-MAX_OUTPUT_CHARACTERS);

@@ -2,7 +2,7 @@
  * The demo's cluster: server processes on free local ports, with all their files in one temporary
  * directory. `destroy` kills the processes and removes the directory.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,12 +15,11 @@ import { Failure } from '../../shell/runtime/failure.ts';
 import { rewriteCommandsForNpx } from '../../shell/runtime/invocation.ts';
 import type { ServerState } from '../../state.ts';
 import { freePorts, LOOPBACK } from '../common/free-port.ts';
-import { nodeArguments } from '../common/node-arguments.ts';
 import { removeTree } from '../common/remove-tree.ts';
+import { spawnProgram } from '../common/server-process.ts';
 import { ConditionWaiter, TraceReader } from '../common/trace-reader.ts';
 import { colourEnvironment, demoOutput, narrate } from './narration.ts';
 
-const PROJECT_ROOT = join(import.meta.dirname, '..', '..', '..');
 const TIMEOUT_MS = 120_000;
 const STOPPED_MESSAGE = 'the demo has already stopped';
 
@@ -146,11 +145,8 @@ export class DemoCluster {
 
   #spawnProgram(file: string, ...args: readonly string[]): ChildProcess {
     if (this.#isStopped) throw new Failure(STOPPED_MESSAGE);
-    const child = spawn(process.execPath, [...nodeArguments(file), ...args], {
-      cwd: PROJECT_ROOT,
-      stdio: ['ignore', 'pipe', 'inherit'],
-      env: { ...process.env, ...colourEnvironment() },
-    });
+    const child = spawnProgram(file, args, { ...process.env, ...colourEnvironment() });
+    child.stderr.on('data', (bytes) => process.stderr.write(bytes));
     void demoOutput.pipeFrom(child.stdout);
     this.#processes.set(child, once(child, 'close'));
     child.once('close', () => {

@@ -6,6 +6,7 @@ import { cpus } from 'node:os';
 import { join } from 'node:path';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import { freePort, freePorts, LOOPBACK } from '../../../src/programs/common/free-port.ts';
+import { reapAfterExit } from '../../../src/programs/common/reaper.ts';
 import { removeTree } from '../../../src/programs/common/remove-tree.ts';
 import { Failure } from '../../../src/shell/runtime/failure.ts';
 import { BenchClients } from './client.ts';
@@ -229,6 +230,7 @@ export class BenchProcesses {
       program === process.execPath
         ? spawn(program, args, { cwd: PROJECT, env, stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
         : spawn(program, args, { stdio: 'ignore' });
+    reapAfterExit(child);
     this.#children.push(child);
     return child;
   }

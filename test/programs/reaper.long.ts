@@ -1,0 +1,62 @@
+/** Tests that no program leaves servers behind after `kill -9`. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { suite, test } from 'node:test';
+import { NEEDS_SH } from '../support/platform.ts';
+import { startProgram, TEST_TIMEOUT_MS, temporaryDirectory } from '../support/processes.ts';
+
+/** The arguments of each program that starts servers, given a temporary directory. */
+const PROGRAMS: Record<string, (directory: string) => string[]> = {
+  'src/programs/cluster/cluster.ts': () => [],
+  'src/programs/demo/demo.ts': () => [],
+  'src/programs/conform/conform.ts': () => [
+    'sh',
+    '-c',
+    '"$@"; exit',
+    'sh',
+    process.execPath,
+    'server.ts',
+  ],
+  'test/lab/bench/bench.ts': (directory) => ['--no-memory', '--state-dir', directory],
+  'test/lab/chaos/chaos.ts': () => [],
+};
+
+/**
+ * Returns a preload with which each server opens a connection that closes only when it ends. The
+ * server then hangs, so it cannot stop itself.
+ */
+function witnessPreload(port: number): string {
+  const code = `
+    import { connect } from 'node:net';
+    if (/^[ABC]$/.test(process.argv[2])) {
+      process.on('SIGTERM', () => {});
+      connect(${port}, '127.0.0.1');
+      await new Promise(() => setTimeout(process.exit, ${2 * TEST_TIMEOUT_MS}));
+    }`;
+  return `data:text/javascript,${encodeURIComponent(code)}`;
+}
+
+suite('After kill -9, even a stuck server ends', { ...NEEDS_SH, concurrency: true }, () => {
+  for (const [file, argumentsFor] of Object.entries(PROGRAMS)) {
+    test(`with ${file}`, async (t) => {
+      const witness = createServer((connection) => connection.unref()).listen(0, '127.0.0.1');
+      t.after(() => witness.close());
+      await once(witness, 'listening');
+      const preload = witnessPreload((witness.address() as AddressInfo).port);
+      const directory = temporaryDirectory(t);
+      const node = [
+        'env',
+        `TMPDIR=${directory}`,
+        `NODE_OPTIONS=--import=${preload}`,
+        process.execPath,
+      ];
+      const program = startProgram(t, file, argumentsFor(directory), { node, hasInput: true });
+      const signal = AbortSignal.timeout(TEST_TIMEOUT_MS);
+      const [connection] = await once(witness, 'connection', { signal });
+      program.signal('SIGKILL');
+      await once(connection, 'close', { signal });
+      assert.equal((await program.end()).signal, 'SIGKILL');
+    });
+  }
+});
