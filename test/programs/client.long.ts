@@ -49,7 +49,7 @@ test('A client that talks to a cluster with a master', async (t) => {
 
   await t.test('learns which server is master, and for how long', async () => {
     const ownMasterRow =
-      /master +itself, for [\d.]+ s more, since instance \d+, elected at least [\d.]+ s ago\n/;
+      /master +itself, for [\d.]+ s more, since instance \d+,\s+elected at least [\d.]+ s ago\n/;
     assertPrints(await client(master.uid, '--status'), ownMasterRow);
     assertPrints(await client(other, '--status'), masterRow);
   });

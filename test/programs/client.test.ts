@@ -13,6 +13,7 @@ import type { Reply } from '../../src/messages.ts';
 import {
   formatClientReply,
   formatReplyJson,
+  formatStatusReport,
   type ServerStatus,
 } from '../../src/programs/client/format.ts';
 import { readClientOptions } from '../../src/programs/client/options.ts';
@@ -337,3 +338,13 @@ async function watchUntil(pattern: RegExp, { clusterFile }: Cluster, ...uids: re
   program.onText(() => pattern.test(program.stdout) && program.signal('SIGINT'));
   assertPrints(await program.end(), pattern);
 }
+
+test('formatStatusReport wraps long rows at 80 columns, but never the value', () => {
+  const heardMs = Object.fromEntries([...'BCDEFGHI'].map((uid) => [uid, 400]));
+  const rejoin = { votesFrom: null, isStuck: true };
+  const text = formatStatusReport('A', { ...STATUS, heardMs, rejoin });
+  assert.doesNotMatch(text, /.{81}/);
+  assert.match(text, /F 0\.4 s ago,\n {12}G 0\.4 s ago/);
+  const value = 'one, '.repeat(30);
+  assert.ok(formatStatusReport('A', { ...STATUS, value }).includes(value));
+});

@@ -70,6 +70,14 @@ suite('npm run cluster', { concurrency: true }, () => {
     readAndCheckTraces(directory);
   });
 
+  test('fits each form of "status" into 80 columns', async (t) => {
+    const cluster = startCluster(t, '--servers', '2');
+    cluster.type(`set A ${'long'.repeat(30)}\nstatus\nstatus A\nquit\n`);
+    const [, status = ''] = (await waitForOutput(cluster)).split(/^-- long.*$/m);
+    assert.match(status, /B {2}(#|does)/);
+    assert.doesNotMatch(status, /^(?=--|[AB] ).{81}/m);
+  });
+
   test('can pause a server, which stays silent until resumed and can be stopped', async (t) => {
     const cluster = startCluster(t);
     cluster.type('pause B\nstatus B\nset A hello\nresume B\nset B there\npause B\nstop B\n');
@@ -117,7 +125,7 @@ suite('npm run cluster', { concurrency: true }, () => {
     const directory = temporaryDirectory(t);
     const cluster = startCluster(t, '--directory', directory);
     cluster.type('status\n');
-    await cluster.waitForOutput(/^-- C /m);
+    await cluster.waitForOutput(/^C {2}/m);
     cluster.signal('SIGKILL');
     const waiter = new ConditionWaiter();
     t.after(() => waiter.close());
@@ -224,12 +232,26 @@ suite('npm run cluster in a terminal', { skip, concurrency: true }, () => {
     assertNoFilesLeft(cluster);
   });
 
+  test('does not report the exit of its servers after an early Ctrl-C', async (t) => {
+    // A server that has not yet installed its signal handlers.
+    const code = `if (process.argv[2] === 'A') {
+      console.error('loading');
+      await new Promise(() => process.stdin.resume());
+    }`;
+    const preload = `NODE_OPTIONS=--import=data:text/javascript,${encodeURIComponent(code)}`;
+    const cluster = startInTerminal(t, CLUSTER, ['--servers', '1'], ['env', preload]);
+    await cluster.waitForOutput(/A: loading/);
+    cluster.type('\u0003');
+    await cluster.waitForOutput(/ended with 0/);
+    assert.doesNotMatch(cluster.stdout, /unexpected/);
+  });
+
   test('stops all its servers and exits when the terminal is closed', async (t) => {
     const directory = temporaryDirectory(t);
-    const cluster = startOnTerminal(t, '--directory', directory);
+    const cluster = startInTerminal(t, CLUSTER, ['--directory', directory]);
     await cluster.waitForOutput(/cluster> /);
     cluster.type('status\n');
-    await cluster.waitForOutput(/-- C /);
+    await cluster.waitForOutput(/C {2}(#|does)/);
     cluster.endInput();
     await cluster.waitForOutput(/ended with -1\r?\n/); // SIGHUP, but after a clean shutdown
     for (const uid of UIDS) assert.equal(readLastEvent(uid, directory)?.event, 'stop');
@@ -276,7 +298,7 @@ suite('Ctrl-Z at a prompt', { skip }, () => {
     job.type('set A hello\n');
     await job.waitForOutput(/-- hello: chosen/);
     job.type('status\n');
-    const [line] = await job.waitForOutput(/-- B .*\r/);
+    const [line] = await job.waitForOutput(/B {2}(#|does).*\r/);
     assert.match(line, /does not answer/);
   });
 

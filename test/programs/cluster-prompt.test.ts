@@ -155,7 +155,7 @@ suite('npm run cluster', { concurrency: true }, () => {
     cluster.type('fire A x\nset A "two  words"\nquit\n');
     const { code, stdout } = await cluster.exited;
     assert.equal(code, 0, stdout);
-    const promptLines = stdout.match(/^-- .*$/gm)?.filter((line) => !/^-- [A-C] {2}/.test(line));
+    const promptLines = stdout.match(/^-- .*$/gm);
     // The answering server depends on timing, since the client leaves slow servers.
     const normalized = promptLines?.map((line) =>
       line.replace(/instance \d+/, 'instance N').replace(/by [ABC]$/, 'by one'),
@@ -174,8 +174,8 @@ suite('npm run cluster', { concurrency: true }, () => {
       '-- server C has stopped',
       '-- two  words: chosen in instance N, answered by one',
     ]);
-    assert.match(stdout, /^-- A {2}#\d .*"there"$/m);
-    assert.match(stdout, /^-- C {2}does not answer$/m);
+    assert.match(stdout, /^A {2}#\d .*"there"$/m);
+    assert.match(stdout, /^C {2}does not answer$/m);
     assert.match(stdout, /^the diagram is at http:\/\/127\.0\.0\.1:\d+\/$/m);
     assert.ok(!stdout.includes('\u001b'));
     assertNoFilesLeft(cluster);

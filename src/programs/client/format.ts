@@ -13,9 +13,13 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { Reply } from '../../messages.ts';
 import { formatId } from '../../trace/line-content.ts';
 import { printable, shorten } from '../../trace/printable.ts';
+import { wrapColumns } from '../common/wrap-columns.ts';
 
 const VALUE_COLUMNS_IN_ERROR = 40;
 const VALUE_COLUMNS_IN_STATUS = 20;
+const REPORT_COLUMNS = 80;
+const REPORT_INDENT = ' '.repeat(12);
+const SPACE_AFTER_CLAUSE = /(?<=[,;]) /;
 
 /** The value of a key, and its version; both are null if there is no such key. */
 export interface KeyState {
@@ -128,8 +132,12 @@ function isLeaderless(log: LogReport | null): boolean {
   return log?.hasOneOrder === false;
 }
 
-/** Formats a server's status on several lines. */
-export function formatStatusReport(server: Uid, report: StatusReply): string {
+/** Formats a server's status on several lines. Only a long value can exceed `columns`. */
+export function formatStatusReport(
+  server: Uid,
+  report: StatusReply,
+  columns = REPORT_COLUMNS,
+): string {
   const { instanceNumber, value, waiting, uptimeMs } = report;
   const valueText = value === null ? 'none yet' : quote(value);
   const lines: (readonly [string, string])[] = [];
@@ -151,7 +159,11 @@ export function formatStatusReport(server: Uid, report: StatusReply): string {
     ['heard', formatLastContact(report) || 'there is no other server'],
     ['up', `for ${formatDuration(uptimeMs)}`],
   );
-  const rows = lines.map(([name, text]) => `  ${name.padEnd(9)} ${text}`);
+  const textColumns = columns - REPORT_INDENT.length;
+  const rows = lines.map(([name, text]) => {
+    const parts = name === 'value' ? [text] : wrapColumns(text, textColumns, SPACE_AFTER_CLAUSE);
+    return `  ${name}`.padEnd(REPORT_INDENT.length) + parts.join(`\n${REPORT_INDENT}`);
+  });
   return [`server ${server}`, ...rows].join('\n');
 }
 

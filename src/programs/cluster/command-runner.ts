@@ -8,7 +8,7 @@ import { addressOf } from '../../shell/config/cluster-file.ts';
 import { fireAndForget } from '../../shell/net/fire-and-forget.ts';
 import { NO_AUTHENTICATION } from '../../shell/net/hmac-envelope.ts';
 import { Failure } from '../../shell/runtime/failure.ts';
-import { printable } from '../../trace/printable.ts';
+import { printable, shorten } from '../../trace/printable.ts';
 import {
   formatClientReply,
   formatStatusLine,
@@ -27,7 +27,9 @@ import type { LocalCluster } from './local-cluster.ts';
 const TIMEOUT_MS = 20_000;
 /** Short, because a running server answers a status request immediately. */
 const STATUS_TIMEOUT_MS = 1_000;
-const STATUS_LINE_COLUMNS = 79;
+const STATUS_COLUMNS = 80;
+/** Sets the results of commands apart from the servers' lines. */
+const PREFIX = '-- ';
 
 export class ClusterCommandRunner {
   readonly #cluster: LocalCluster;
@@ -164,9 +166,17 @@ export class ClusterCommandRunner {
     });
     for (const [index, report] of (await Promise.all(requests)).entries()) {
       const uid = uids[index] ?? '';
-      if (uids.length > 1 || report === null)
-        this.#print(formatStatusLine([uid, report], STATUS_LINE_COLUMNS));
-      else for (const line of formatStatusReport(uid, report).split('\n')) this.#print(line);
+      if (uids.length > 1) {
+        // With the prefix, a row would have no room for the value.
+        this.#writeLine(printable(formatStatusLine([uid, report], STATUS_COLUMNS)));
+        continue;
+      }
+      const columns = STATUS_COLUMNS - PREFIX.length;
+      const text =
+        report === null
+          ? formatStatusLine([uid, report], columns)
+          : formatStatusReport(uid, report, columns);
+      for (const line of text.split('\n')) this.#print(shorten(line, columns));
     }
   }
 
@@ -195,6 +205,6 @@ export class ClusterCommandRunner {
   }
 
   #print(text: string): void {
-    this.#writeLine(printable(`-- ${text}`));
+    this.#writeLine(printable(PREFIX + text));
   }
 }

@@ -1,5 +1,5 @@
 /** Converts the subset of AsciiDoc that the exercises use to plain text. */
-import { columnsOf } from '../../trace/printable.ts';
+import { wrapColumns } from '../common/wrap-columns.ts';
 
 /** A line that opens or closes a block: `----`, `....`, `++++`, `====`, or a table's `|===`. */
 const FENCE = /^(?:-{4,}|\.{4,}|\+{4,}|={4,}|\|={3,})$/;
@@ -91,18 +91,4 @@ function stripMarkup(text: string): string {
     .replaceAll(BOLD, '$1')
     .replaceAll(ITALIC, '$1')
     .replaceAll(SUPERSCRIPT, '$1');
-}
-
-/** Wraps text at `columns`. A longer word is not split. */
-function wrapColumns(text: string, columns: number): string[] {
-  const lines: string[] = [];
-  let line = '';
-  for (const word of text.split(/\s+/)) {
-    const extendedLine = line === '' ? word : `${line} ${word}`;
-    const displayWidth = columnsOf(extendedLine);
-    const isTooWide = line !== '' && displayWidth > columns;
-    if (isTooWide) lines.push(line);
-    line = isTooWide ? word : extendedLine;
-  }
-  return [...lines, line];
 }
