@@ -99,6 +99,7 @@ async function runCluster(
   process.once('exit', () => cluster.closeNow());
   process.on('SIGCONT', () => cluster.restorePauses());
   const shutdown = abortOnSignal();
+  shutdown.signal.addEventListener('abort', () => cluster.expectExits());
   try {
     const diagram = await LiveDiagram.open(cluster.traceFiles, listenOptions, (line) =>
       writeLine(printable(line)),
