@@ -1,6 +1,5 @@
 /** Tests `npm run cluster` with partitions, persistent directories, signals and a real terminal. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
@@ -11,12 +10,12 @@ import { ConditionWaiter, TraceReader } from '../../src/programs/common/trace-re
 import {
   assertNoFilesLeft,
   type Program,
-  prepareCluster,
   run,
   startProgram,
   TEST_TIMEOUT_MS,
   temporaryDirectory,
 } from '../support/processes.ts';
+import { AS_JOB, NEEDS_TERMINAL, startInTerminal } from '../support/pseudo-terminal.ts';
 
 const CLUSTER = 'src/programs/cluster/cluster.ts';
 const UIDS = ['A', 'B', 'C'];
@@ -186,38 +185,9 @@ suite('npm run cluster', { concurrency: true }, () => {
   });
 });
 
-/**
- * A Python script that runs a command on a pseudo-terminal. It forwards its stdin to the terminal,
- * and closes the terminal at end of input.
- */
-const PTY_SCRIPT = `
-import os, pty, select, sys
-pid, terminal = pty.fork()
-if pid == 0: os.execvp(sys.argv[1], sys.argv[1:])
-while True:
-    ready, _, _ = select.select([0, terminal], [], [])
-    try:
-        if terminal in ready: os.write(1, os.read(terminal, 65536))
-    except OSError: break
-    if 0 not in ready: continue
-    data = os.read(0, 1000)
-    if not data: break
-    os.write(terminal, data)
-os.close(terminal)
-_, status = os.waitpid(pid, 0)
-print('ended with', os.waitstatus_to_exitcode(status), flush=True)
-`;
-const { status } = spawnSync('python3', ['-c', 'import pty, os; os.waitstatus_to_exitcode']);
-const skip = status === 0 ? false : 'there is no python3 to make terminals';
-
-function startOnTerminal(t: TestContext, ...args: readonly string[]): Program {
-  const node = ['python3', '-c', PTY_SCRIPT, process.execPath];
-  return startProgram(t, CLUSTER, args, { node, hasInput: true });
-}
-
-suite('npm run cluster in a terminal', { skip, concurrency: true }, () => {
+suite('npm run cluster in a terminal', { ...NEEDS_TERMINAL, concurrency: true }, () => {
   test('offers tab completion while a request is pending, and exits on Ctrl-C', async (t) => {
-    const cluster = startOnTerminal(t);
+    const cluster = startInTerminal(t, CLUSTER);
     await cluster.waitForOutput(/cluster> /);
     cluster.type('cut A\nset A hello\n');
     await cluster.waitForOutput(/A .*←cl .*request/);
@@ -258,14 +228,6 @@ suite('npm run cluster in a terminal', { skip, concurrency: true }, () => {
   });
 });
 
-/** A shell with job control. Like npm, the inner `sh` waits for the program. */
-const JOB_SCRIPT = `set -m; sh -c '"$@"; exit' sh "$@"; echo suspended; fg; echo suspended; fg`;
-
-function startAsJob(t: TestContext, file: string, ...args: readonly string[]): Program {
-  const node = ['python3', '-c', PTY_SCRIPT, 'sh', '-c', JOB_SCRIPT, 'sh', process.execPath];
-  return startProgram(t, file, args, { node, hasInput: true });
-}
-
 async function suspendAndResumeTwice(job: Program): Promise<void> {
   for (const count of [1, 2]) {
     job.type('\u001a');
@@ -273,26 +235,11 @@ async function suspendAndResumeTwice(job: Program): Promise<void> {
   }
 }
 
-suite('Ctrl-Z at a prompt', { skip }, () => {
-  for (const file of ['client.ts', 'src/programs/story/story.ts']) {
-    test(`of ${file} returns to the shell, and fg keeps the typed text`, async (t) => {
-      const { clusterFile } = await prepareCluster(t);
-      const args = file === 'client.ts' ? ['A', '--cluster', clusterFile] : [];
-      const job = startAsJob(t, file, ...args);
-      await job.waitForOutput(/\w> /);
-      job.type('he');
-      await suspendAndResumeTwice(job);
-      job.type('lp\n');
-      await job.waitForOutput(/Each line is a value|undoes the last command/);
-    });
-  }
-
+suite('Ctrl-Z at a prompt', NEEDS_TERMINAL, () => {
   test('of the cluster, followed by fg, leaves only the paused server suspended', async (t) => {
-    const job = startAsJob(t, CLUSTER);
+    const job = startInTerminal(t, CLUSTER, [], AS_JOB);
     await job.waitForOutput(/cluster> /);
-    job.type('pause B\npause C\nkill C\n');
-    await job.waitForOutput(/C was killed/);
-    job.type('start C\n');
+    job.type('pause B\npause C\nkill C\nstart C\n');
     await job.waitForOutput(/C was killed.*server C listens/s);
     await suspendAndResumeTwice(job);
     job.type('set A hello\n');
@@ -303,7 +250,7 @@ suite('Ctrl-Z at a prompt', { skip }, () => {
   });
 
   test('does nothing if no shell controls the job', async (t) => {
-    const cluster = startOnTerminal(t, '--servers', '1');
+    const cluster = startInTerminal(t, CLUSTER, ['--servers', '1']);
     await cluster.waitForOutput(/cluster> /);
     cluster.type('\u001ahe');
     await cluster.waitForOutput(/cluster> he/);

@@ -1,13 +1,13 @@
 /** Tests servers on real terminals and pipes that are not read, or that are closed. */
 
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { suite, type TestContext, test } from 'node:test';
 import { encodeDatagram } from '../../src/beyond/datagrams.ts';
 import { LOOPBACK } from '../../src/programs/common/free-port.ts';
 import { prepareCluster, type Server, startProgram } from '../support/processes.ts';
+import { NEEDS_TERMINAL } from '../support/pseudo-terminal.ts';
 
 /**
  * A Python script that runs a command on its own terminal or pipe, and prints its pid. It then
@@ -33,8 +33,7 @@ _, status = os.waitpid(pid, 0)
 print('ended with', os.waitstatus_to_exitcode(status), flush=True)
 os._exit(0)
 `;
-const { status } = spawnSync('python3', ['-c', 'import pty, os; os.waitstatus_to_exitcode']);
-const skip = status === 0 ? false : 'there is no python3 to make terminals';
+const { skip } = NEEDS_TERMINAL;
 
 /** Starts server A on a terminal or pipe that is not read yet. Also returns its pid. */
 async function startOn(

@@ -1,15 +1,15 @@
 /** The client's interactive prompt: sends each typed line as a value and prints the outcome. */
-import type { Interface } from 'node:readline/promises';
 import { MAX_VALUE_BYTES } from '../../fields.ts';
 import { Failure } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
-import { checkLineLength, createLineReader } from '../common/line-input.ts';
+import { checkLineLength } from '../common/line-input.ts';
+import { Prompt } from '../common/prompt.ts';
 import { formatUnknownOutcome } from './format.ts';
 import { validateValue } from './options.ts';
+import type { WaitIndicator } from './wait-indicator.ts';
+import { whenAborted } from './watch.ts';
 
 const PROMPT = 'value> ';
-/** Words that exit the prompt instead of being sent as a value. */
-const EXIT_WORDS = /^(?:exit|quit)$/;
 const HELP = [
   'Each line is a value. Ctrl-D, exit and quit wait for the answers first; Ctrl-C exits at once.',
   'To set exit, quit or help as a value, pass it as an argument: client.ts A help',
@@ -27,56 +27,42 @@ export async function promptForValues(
   input: NodeJS.ReadableStream,
   output: NodeJS.WritableStream,
   set: SetValue,
+  waitIndicator?: WaitIndicator,
 ): Promise<void> {
-  const lines = createLineReader({ input, output, prompt: PROMPT }, MAX_VALUE_BYTES);
+  const prompt = new Prompt({ input, output, maxBytes: MAX_VALUE_BYTES, hasExitWords: true });
+  waitIndicator?.attachTo(prompt);
   // After Ctrl-D the terminal leaves raw mode, so Ctrl-C arrives as a signal and not as a key.
-  const interrupt = () => lines.emit('SIGINT');
-  process.on('SIGINT', interrupt);
+  process.on('SIGINT', prompt.interrupt);
   try {
-    await new ValuePrompt(lines, output, set).run();
+    await new ValuePrompt(prompt, set).run();
   } finally {
-    process.off('SIGINT', interrupt);
-    // After `exit` the input is still open, and would keep the process alive.
-    input.unpipe().pause();
+    process.off('SIGINT', prompt.interrupt);
+    waitIndicator?.clear();
+    prompt.close();
   }
 }
 
 class ValuePrompt {
-  readonly #lines: Interface;
-  readonly #output: NodeJS.WritableStream;
+  readonly #prompt: Prompt;
   readonly #setValue: SetValue;
   readonly #interruption: Promise<null>;
-  #isOpen = true;
-  #isInterrupted = false;
   /** A failure after the input has closed, when the user can no longer retry the value. */
   #failure: Failure | null = null;
   #unsentCount = 0;
 
-  constructor(lines: Interface, output: NodeJS.WritableStream, set: SetValue) {
-    this.#lines = lines;
-    this.#output = output;
+  constructor(prompt: Prompt, set: SetValue) {
+    this.#prompt = prompt;
     this.#setValue = set;
-    lines.once('close', () => {
-      this.#isOpen = false;
-      output.write('\n');
-    });
-    this.#interruption = new Promise((resolve) => {
-      lines.on('SIGINT', () => {
-        this.#isInterrupted = true;
-        lines.close();
-        resolve(null);
-      });
-    });
+    this.#interruption = whenAborted(prompt.interrupted);
   }
 
   async run(): Promise<void> {
-    this.#lines.prompt();
-    for await (const value of this.#lines) {
+    for (;;) {
+      const value = await this.#prompt.readLine(PROMPT);
+      if (value === null) break;
       const word = value.trim();
-      if (EXIT_WORDS.test(word)) break;
       if (word === 'help') this.#print(HELP);
       else if (word !== '') await this.#submit(value);
-      if (this.#isOpen) this.#lines.prompt();
     }
     const problems = this.#failure === null ? [] : [this.#failure.message];
     if (this.#unsentCount > 0)
@@ -85,7 +71,7 @@ class ValuePrompt {
   }
 
   async #submit(value: string): Promise<void> {
-    if (this.#isInterrupted || this.#failure !== null) {
+    if (this.#prompt.interrupted.aborted || this.#failure !== null) {
       this.#unsentCount += 1;
       return;
     }
@@ -94,7 +80,7 @@ class ValuePrompt {
       this.#print(refusal ?? (await this.#setUnlessInterrupted(value)));
     } catch (error) {
       if (!(error instanceof Failure)) throw error;
-      if (this.#isOpen) this.#print(printable(error.message));
+      if (this.#prompt.isOpen) this.#print(printable(error.message));
       else this.#failure = error;
     }
   }
@@ -106,6 +92,6 @@ class ValuePrompt {
   }
 
   #print(text: string): void {
-    this.#output.write(`${text}\n`);
+    this.#prompt.write(`${text}\n`);
   }
 }

@@ -8,12 +8,14 @@ import { clearLine, cursorTo } from 'node:readline';
 import type {} from '../../client/messages.ts'; // adds the request types to `ClientMessage`
 import type { Uid } from '../../composable-paxos.ts';
 import type { ClientMessage } from '../../messages.ts';
+import type { Prompt } from '../common/prompt.ts';
 
 const LONG_WAIT_MS = 3_000;
 
 export class WaitIndicator {
   readonly #output: NodeJS.WritableStream & { readonly isTTY?: boolean };
   readonly #now: () => number;
+  #prompt: Prompt | null = null;
   #isShown = false;
   /** When the current wait began, or null if the client is not waiting. */
   #sinceMs: number | null = null;
@@ -27,19 +29,32 @@ export class WaitIndicator {
     this.#now = now;
   }
 
+  /** Shows the progress as the label of `prompt` while that is open, so that typed text stays. */
+  attachTo(prompt: Prompt): void {
+    this.#prompt = prompt;
+  }
+
+  /** Prints a line that stays on the screen. */
+  printLine(line: string): void {
+    if (this.#isShown) this.clear();
+    if (this.#prompt === null) this.#output.write(`${line}\n`);
+    else this.#prompt.write(`${line}\n`, this.#output);
+  }
+
   /** Shows the request that the client has just sent. */
   show(to: Uid, { type }: ClientMessage): void {
     if (this.#output.isTTY !== true) return this.#noteLongWait(to);
+    const text = type === 'reach' ? 'asking for the latest instance …' : `waiting for ${to} …`;
+    if (this.#prompt?.isOpen) return this.#prompt.setLabel(`${text} `);
     this.clear();
     this.#isShown = true;
-    this.#output.write(
-      type === 'reach' ? 'asking for the latest instance …' : `waiting for ${to} …`,
-    );
+    this.#output.write(text);
   }
 
   /** Erases the line. Call this before printing anything else. */
   clear(): void {
     this.#sinceMs = null;
+    this.#prompt?.setLabel('');
     if (!this.#isShown) return;
     this.#isShown = false;
     cursorTo(this.#output, 0);
@@ -50,6 +65,6 @@ export class WaitIndicator {
     this.#sinceMs ??= this.#now();
     if (this.#hasPrintedNotice || this.#now() - this.#sinceMs < LONG_WAIT_MS) return;
     this.#hasPrintedNotice = true;
-    this.#output.write(`still waiting for an answer, now from ${to} …\n`);
+    this.printLine(`still waiting for an answer, now from ${to} …`);
   }
 }

@@ -9,8 +9,9 @@ import { closestName } from '../../shell/config/typos.ts';
 import { validateValue } from '../client/options.ts';
 import type { Direction } from '../common/udp-relay.ts';
 
+const SERVER_ACTIONS = ['kill', 'stop', 'start', 'restart', 'pause', 'resume'] as const;
 /** A lifecycle action on a server process. */
-export type ServerAction = 'kill' | 'stop' | 'start' | 'restart' | 'pause' | 'resume';
+export type ServerAction = (typeof SERVER_ACTIONS)[number];
 
 export type ClusterCommand =
   /** A write. `set` waits for the reply, and `fire` (fire-and-forget) does not. */
@@ -128,6 +129,12 @@ export function parseClusterCommand(line: string, uids: readonly Uid[]): Cluster
   const advice =
     suggestion === null ? '"help" lists the commands' : `did you mean "${suggestion}"?`;
   return `there is no command "${word}"; ${advice}`;
+}
+
+/** Whether a line is a valid command that acts on a server process. */
+export function isServerAction(line: string, uids: readonly Uid[]): boolean {
+  const command = parseClusterCommand(line, uids);
+  return typeof command !== 'string' && SERVER_ACTIONS.some((kind) => kind === command.kind);
 }
 
 /** Returns the Tab completions of a line, each as a whole line. */

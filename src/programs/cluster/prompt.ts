@@ -1,8 +1,9 @@
-/** An interactive prompt that prints asynchronous output above the line being typed. */
-import { clearScreenDown, cursorTo, moveCursor } from 'node:readline';
-import type { Interface } from 'node:readline/promises';
+/** The prompt of `npm run cluster`, at which several commands can be in flight. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type LineStream, LineWriter } from '../../shell/output/terminal.ts';
-import { checkLineLength, createLineReader, MAX_COMMAND_BYTES } from '../common/line-input.ts';
+import { whenAborted } from '../client/watch.ts';
+import { checkLineLength, MAX_COMMAND_BYTES } from '../common/line-input.ts';
+import { Prompt } from '../common/prompt.ts';
 
 export interface PromptOptions {
   readonly input: NodeJS.ReadableStream;
@@ -11,71 +12,67 @@ export interface PromptOptions {
   readonly isTerminal: boolean;
   /** Returns the Tab completions of a line, each as a whole line. */
   readonly complete: (line: string) => readonly string[];
+  /** Whether a command must finish before the next one starts, even in a terminal. */
+  readonly isBlocking?: (line: string) => boolean;
 }
 
 const PROMPT = 'cluster> ';
+/** How long the end of the input waits for commands in flight, which may lack a quorum. */
+const EXIT_TIMEOUT_MS = 2_000;
 
 export class ClusterPrompt {
   readonly #options: PromptOptions;
   readonly #writer: LineWriter;
-  #reader: Interface | null = null;
+  #prompt: Prompt | null = null;
 
   constructor(options: PromptOptions) {
+    const { output } = options;
     this.#options = options;
-    this.#writer = new LineWriter(options.output);
+    this.#writer = new LineWriter({
+      write: (text) => (this.#prompt ?? output).write(text),
+      once: (event, listener) => output.once(event, listener),
+      get writableLength() {
+        return output.writableLength;
+      },
+    });
   }
 
   /** Prints a line above the prompt. */
   printLine(line: string): void {
-    const { output, isTerminal } = this.#options;
-    const prompt = isTerminal ? this.#reader : null;
-    if (prompt !== null) {
-      moveCursor(output, 0, -prompt.getCursorPos().rows);
-      cursorTo(output, 0);
-      clearScreenDown(output);
-    }
     this.#writer.write(line);
-    prompt?.prompt(true);
   }
 
   /**
    * Passes each input line to `execute`, until the input ends or `signal` aborts. In a terminal,
-   * the next prompt appears without waiting for the command. Otherwise each command finishes
-   * before the next one starts.
+   * only a blocking command finishes before the next one starts. Otherwise every command does.
    */
   async run(execute: (line: string) => Promise<void>, signal: AbortSignal): Promise<void> {
-    const { input, output, isTerminal, complete } = this.#options;
-    const completer = (line: string): [string[], string] => [[...complete(line)], line];
-    const options = isTerminal
-      ? { input, output, completer, terminal: true, prompt: PROMPT, signal }
-      : { input, prompt: '', signal };
-    const reader = createLineReader(options, MAX_COMMAND_BYTES);
-    this.#reader = reader;
-    const aborted = new Promise<void>((resolve) => {
-      signal.addEventListener('abort', () => resolve(), { once: true });
-    });
-    reader.on('SIGINT', () => reader.close());
+    if (signal.aborted) return;
+    const { input, isTerminal, isBlocking } = this.#options;
+    const prompt = new Prompt({ ...this.#options, maxBytes: MAX_COMMAND_BYTES });
+    this.#prompt = prompt;
+    signal.addEventListener('abort', prompt.interrupt);
+    const interruption = whenAborted(prompt.interrupted);
     let isTerminalClosed = false; // reading from a closed terminal fails, and we ignore that
     input.on('error', () => {
       isTerminalClosed = true;
     });
-    reader.once('close', () => {
-      this.#reader = null;
-    });
+    let inFlight = Promise.resolve();
     try {
-      if (isTerminal) reader.prompt();
-      for await (const line of reader) {
-        if (signal.aborted) break;
+      for (;;) {
+        const line = await prompt.readLine(isTerminal ? PROMPT : '');
+        if (line === null || prompt.interrupted.aborted) break;
         const lengthError = checkLineLength(line, MAX_COMMAND_BYTES);
         if (lengthError !== null) this.printLine(`-- ${lengthError}`);
-        const execution = lengthError !== null || line.trim() === '' ? null : execute(line);
-        if (!isTerminal) await Promise.race([execution, aborted]);
-        else if (this.#reader !== null) reader.prompt();
+        if (lengthError !== null || line.trim() === '') continue;
+        if (!isTerminal || isBlocking?.(line)) await Promise.race([execute(line), interruption]);
+        else inFlight = Promise.all([inFlight, execute(line)]).then(() => {});
       }
+      await Promise.race([inFlight, interruption, sleep(EXIT_TIMEOUT_MS, null, { ref: false })]);
     } catch (error) {
       if (!isTerminalClosed) throw error;
     } finally {
-      reader.close();
+      prompt.close();
     }
   }
 }

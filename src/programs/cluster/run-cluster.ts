@@ -12,7 +12,7 @@ import { printable } from '../../trace/printable.ts';
 import { addListenOptions, type ListenOptions, parseListenOptions } from '../common/page-server.ts';
 import { LiveDiagram } from '../watch/live-diagram.ts';
 import { ClusterCommandRunner } from './command-runner.ts';
-import { completeClusterCommand } from './commands.ts';
+import { completeClusterCommand, isServerAction } from './commands.ts';
 import { LocalCluster, type LocalClusterOptions } from './local-cluster.ts';
 import { ClusterPrompt } from './prompt.ts';
 
@@ -144,6 +144,7 @@ function createPrompt(uids: readonly Uid[]): ClusterPrompt {
     output: process.stdout,
     isTerminal,
     complete: (line) => completeClusterCommand(line, uids),
+    isBlocking: (line) => isServerAction(line, uids),
   });
 }
 

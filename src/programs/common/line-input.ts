@@ -2,9 +2,10 @@
  * `readline` with a limit on the length of a line. By itself `readline` buffers a line of any
  * length, so a binary file in a pipe, or a paste by mistake, could use up all memory.
  */
+import { emitKeypressEvents, type Key } from 'node:readline';
 import { createInterface, type Interface, type ReadLineOptions } from 'node:readline/promises';
-import { Transform } from 'node:stream';
-import { ReadStream } from 'node:tty';
+import { PassThrough, type Readable, Transform } from 'node:stream';
+import type { ReadStream } from 'node:tty';
 
 /**
  * The limit for a command at a prompt. It leaves room for the largest value that a server accepts,
@@ -16,6 +17,7 @@ export const MAX_OUTPUT_BYTES = 8_192;
 
 /** Replaces the part of a line that is beyond the limit. */
 const TRUNCATION_MARK = '… [cut: the line is too long]';
+const TEXT_OR_TAB = /^[\P{Cc}\t]+$/u;
 const LINE_END = /([\r\n])/;
 /**
  * In a terminal, the keys that delete text or send a signal must pass even when the line is full.
@@ -30,36 +32,46 @@ const LINE_END_OR_KEY = /([\r\n\x03\x04\x08\x15\x17\x1a\x7f])/;
 export function createLineReader(options: ReadLineOptions, maxBytes: number): Interface {
   const source = options.input;
   const isTerminal = options.terminal ?? (options.output as Partial<ReadStream>)?.isTTY === true;
-  const input = Object.assign(
-    createLineTruncator(maxBytes, isTerminal ? LINE_END_OR_KEY : LINE_END),
-    {
-      setRawMode: (isRaw: boolean) => (source as Partial<ReadStream>).setRawMode?.(isRaw),
-    },
-  );
-  const lines = createInterface({ ...options, input });
-  lines.on('SIGTSTP', () => {
-    if (source instanceof ReadStream) suspendJob(lines, source);
+  const truncator = createLineTruncator(maxBytes, isTerminal ? LINE_END_OR_KEY : LINE_END);
+  const input = Object.assign(isTerminal ? decodeKeys(truncator) : truncator, {
+    setRawMode: (isRaw: boolean) => (source as Partial<ReadStream>).setRawMode?.(isRaw),
   });
+  const lines = createInterface({ ...options, input });
   const forward = (error: Error) => input.emit('error', error);
-  source.on('error', forward).pipe(input);
-  lines.once('close', () => source.off('error', forward).unpipe(input).pause());
+  source.on('error', forward).pipe(truncator);
+  lines.once('close', () => source.off('error', forward).unpipe(truncator).pause());
   return lines;
 }
 
 /**
- * Handles Ctrl-Z as a terminal does outside raw mode: suspends the whole process group. `readline`
- * would suspend only this process, and the shell would keep waiting for npm.
+ * Returns a stream of `keypress` events, in which a run of pasted text is a single key. If
+ * `readline` decodes a paste itself, it loses count of the rows, and in Node 20 it appends the text
+ * to the line wherever the cursor is.
  */
-function suspendJob(lines: Interface, terminal: ReadStream): void {
-  terminal.setRawMode(false);
-  process.kill(0, 'SIGTSTP'); // returns after `fg`, or at once if no shell controls the job
-  // The shell's `kill` continues the job too, but in the background, where entering raw mode would
-  // suspend it again. So let the event loop handle pending signals first.
-  setImmediate(setImmediate, () => {
-    if (terminal.isPaused()) return; // `lines` has closed
-    terminal.setRawMode(true);
-    lines.prompt(true);
+function decodeKeys(bytes: Readable): Readable {
+  const keys = new PassThrough();
+  let text = '';
+  const flushText = () => {
+    if (text !== '') keys.emit('keypress', text, {});
+    text = '';
+  };
+  const press = (character: string | undefined, key: Key) => {
+    flushText();
+    keys.emit('keypress', character, key);
+  };
+  emitKeypressEvents(bytes);
+  bytes.on('keypress', (character: string | undefined, key: Key) => {
+    if (TEXT_OR_TAB.test(character ?? '')) text += character;
+    else press(character, key);
   });
+  // This runs after the keys of each chunk. Only a Tab at the end asks for completion.
+  bytes.on('data', () => {
+    if (!text.endsWith('\t')) return flushText();
+    text = text.slice(0, -1);
+    press('\t', { name: 'tab' });
+  });
+  bytes.on('end', () => keys.end());
+  return keys.on('pause', () => bytes.pause()).on('resume', () => bytes.resume());
 }
 
 /**

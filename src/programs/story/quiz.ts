@@ -6,7 +6,7 @@ import type { Answer, Paragraph } from '../../learn/playground/questions.ts';
 import { formatStoryComment, parseScript, type ScriptItem } from '../../learn/playground/script.ts';
 import { StorySession } from '../../learn/playground/story-session.ts';
 import { printable } from '../../trace/printable.ts';
-import { createLineReader } from '../common/line-input.ts';
+import { Prompt } from '../common/prompt.ts';
 
 /** An answer is one digit. A longer line is truncated, and rejected like any invalid answer. */
 const MAX_ANSWER_BYTES = 100;
@@ -28,10 +28,11 @@ export async function runQuiz(
 ): Promise<void> {
   const script = parseScript(story);
   const session = new StorySession(script);
-  const lines = createLineReader({ input }, MAX_ANSWER_BYTES);
-  const inputLines = lines[Symbol.asyncIterator]();
+  const prompt = new Prompt({ input, output, maxBytes: MAX_ANSWER_BYTES });
+  // Ctrl-C ends the program, without showing the answers.
+  prompt.interrupted.addEventListener('abort', () => process.kill(process.pid, 'SIGINT'));
   const print = (...texts: readonly string[]) =>
-    output.write(`${texts.map(printable).join('\n')}\n\n`);
+    prompt.write(`${texts.map(printable).join('\n')}\n\n`);
   // The feedback on an answer is held back until the commands that show the outcome have run.
   let pendingFeedback: string | null = null;
   for (const item of script) {
@@ -48,24 +49,19 @@ export async function runQuiz(
     }
     const choices = item.question.answers;
     print(item.text, ...choices.map(({ text }, index) => `  ${index + 1}. ${text}`));
-    pendingFeedback = formatFeedback(await readChoice(choices, inputLines, output), choices);
+    pendingFeedback = formatFeedback(await readChoice(choices, prompt), choices);
   }
-  lines.close();
+  prompt.close();
 }
 
-async function readChoice(
-  choices: readonly Answer[],
-  inputLines: AsyncIterator<string>,
-  output: NodeJS.WritableStream,
-): Promise<Answer | null> {
+async function readChoice(choices: readonly Answer[], prompt: Prompt): Promise<Answer | null> {
   for (;;) {
-    output.write(`1 to ${choices.length}? `);
-    const { done, value } = await inputLines.next();
-    output.write('\n');
-    if (done === true || value.trim() === '') return null;
-    const chosen = /^[1-9]$/.test(value.trim()) ? choices[Number(value) - 1] : undefined;
+    const line = await prompt.readLine(`1 to ${choices.length}? `);
+    prompt.write('\n');
+    if (line === null || line.trim() === '') return null;
+    const chosen = /^[1-9]$/.test(line.trim()) ? choices[Number(line) - 1] : undefined;
     if (chosen !== undefined) return chosen;
-    output.write('Type the number of an answer, or nothing to go on.\n');
+    prompt.write('Type the number of an answer, or nothing to go on.\n');
   }
 }
 
