@@ -9,6 +9,6 @@ export * from './legacy/entry-points/update-queue.ts';
 
 /** The layer that queues clients' values until they are chosen. */
 export const UpdateQueue: Layer<Resolution, UpdateQueueMembers> = layer.UpdateQueue;
-export type UpdateQueue = layer.UpdateQueue & OldHooks;
+export type UpdateQueue = UpdateQueueMembers & OldHooks;
 export interface UpdateQueueMembers
   extends MembersOf<typeof layer.UpdateQueue<Constructor<Resolution>>> {}
