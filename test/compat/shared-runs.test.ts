@@ -1,6 +1,6 @@
 /** Tests that a run which a release has shared as a URL shows what its author saw. */
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Lesson } from '../../src/learn/playground/lesson.ts';
@@ -10,6 +10,7 @@ import { replaySharedRun } from '../../src/learn/playground/shared-run.ts';
 import { listDecisions } from '../support/decisions-of-run.ts';
 import { quickSample } from '../support/extent.ts';
 import { PROJECT } from '../support/project.ts';
+import { releasesSince } from '../support/release-names.ts';
 
 const LAST_WITHOUT_BIDS = 'f4f8c9cb';
 /** The index of a run of that release which goes differently with bids. */
@@ -31,7 +32,7 @@ function readRuns(commit: string) {
 const readChangedRun = async () =>
   (await readRuns(LAST_WITHOUT_BIDS))[CHANGED_BY_BIDS] ?? assert.fail();
 
-for (const commit of ['f4f8c9cb', '1c6ee8a5'].filter((commit) => existsSync(fileOf(commit)))) {
+for (const commit of releasesSince('1.8')) {
   test(`the shared runs of ${commit} fit, and choose the same links`, async () => {
     for (const [index, { story, decisions }] of quickSample(
       (await readRuns(commit)).entries(),
