@@ -153,7 +153,7 @@ suite('AddressBook', () => {
     assert.deepEqual([book.ownerOf('10.0.0.2:1'), book.ownerOf('[fd00::2]:1')], ['B', 'B']);
   });
 
-  test('retries a failed lookup with exponential backoff, and reports the first failures', async () => {
+  test('retries a failed lookup with backoff, and reports the first failures', async () => {
     const { book, hosts, lookups, reports, advance, addresses } = openBook(
       NAMED_CLUSTER,
       B_ADDRESSES,
@@ -191,7 +191,7 @@ suite('AddressBook', () => {
     assert.deepEqual([book.ownerOf('10.0.0.9:1'), book.ownerOf('10.0.0.2:1')], ['B', null]);
   });
 
-  test('ignores the changing order of several addresses until the server falls silent', async () => {
+  test('ignores a changing order of addresses until the server falls silent', async () => {
     const both = ['10.0.0.2', '10.0.0.9'];
     const { book, hosts, reports, advance, addresses } = openBook(NAMED_CLUSTER, both);
     await book.open();

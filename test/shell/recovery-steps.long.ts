@@ -56,7 +56,7 @@ test(
       await a2.start(); // a restarted server has no save pending, which could miss the change
       copyFileSync(join(rescued, 'A2.json'), a2.stateFile);
       const { stdout, stderr } = await a2.interrupt();
-    return stdout + stderr;
+      return stdout + stderr;
     };
     const writeAndSettle = async (value: string) => {
       await write(cluster, a2, value);
