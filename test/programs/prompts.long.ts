@@ -125,6 +125,7 @@ for (const { label, file, args, command, answer, afterCtrlC } of PROMPTS) {
         program.type(`${command}\r${command}\r${keys}`);
         await program.end();
         assert.equal(countAnswers(screenOf(program)), count, screenOf(program));
+        assert.doesNotMatch(screenOf(program), /The answer is/);
         assert.match(screenOf(program), /^ended with 0$/m);
       });
     }

@@ -20,10 +20,13 @@ function isQuestion(item: ScriptItem): item is Paragraph & Required<Pick<Paragra
   return item.kind === 'paragraph' && item.question !== undefined;
 }
 
-/** Plays a story and waits for an answer to each question. At end of input, skips the questions. */
+/**
+ * Plays a story and waits for an answer to each question. If piped input ends, plays on without
+ * waiting. A user who leaves the prompt sees no further answer.
+ */
 export async function runQuiz(
   story: string,
-  input: NodeJS.ReadableStream,
+  input: NodeJS.ReadableStream & { readonly isTTY?: boolean },
   output: NodeJS.WritableStream,
 ): Promise<void> {
   const script = parseScript(story);
@@ -49,7 +52,9 @@ export async function runQuiz(
     }
     const choices = item.question.answers;
     print(item.text, ...choices.map(({ text }, index) => `  ${index + 1}. ${text}`));
-    pendingFeedback = formatFeedback(await readChoice(choices, prompt), choices);
+    const chosen = await readChoice(choices, prompt);
+    if (chosen === null && input.isTTY === true && !prompt.isOpen) break;
+    pendingFeedback = formatFeedback(chosen, choices);
   }
   prompt.close();
 }
