@@ -74,4 +74,5 @@ test('a shared run names its first move that fits no servers', async () => {
   const { notice } = await open(`${start}deliver A->B nack\ndrop A->B nack`);
   assert.match(notice, /^Step 4, "deliver A->B nack", matches no message/);
   await assert.rejects(open(`${start}start D`), /Step 4 fails: /);
+  await assert.rejects(open(`${start}drop A->B nack\nstart D`), /Step 4, .* Step 5 fails: /);
 });

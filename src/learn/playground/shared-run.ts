@@ -38,8 +38,11 @@ export async function replaySharedRun(
     earlier.misfits.size < today.misfits.size &&
     [...earlier.misfits.keys()].every((index) => today.misfits.has(index));
   const { session, misfits } = isEarlier ? earlier : today;
-  if (session.hasNext) throw new Error(misfits.get(session.place.itemCount));
-  const [firstMisfit = ''] = misfits.values();
+  const firstMisfit = misfits.get(Math.min(...misfits.keys())) ?? '';
+  if (session.hasNext) {
+    const failure = misfits.get(session.place.itemCount);
+    throw new Error(misfits.size > 1 ? `${firstMisfit} ${failure}` : failure);
+  }
   return { session, notice: `${isEarlier ? WITHOUT_BIDS_NOTICE : ''} ${firstMisfit}`.trim() };
 }
 

@@ -443,6 +443,15 @@ suite('The playground in a browser', { skip }, () => {
     }
   });
 
+  test('warns that the URL of a run without bids does not record that', async (t) => {
+    const runs = projectUrl('test/earlier/f4f8c9cb/shared-runs.ndjson');
+    const { fragment } = JSON.parse(readFileSync(runs, 'utf8').split('\n')[1] ?? '');
+    const { page } = await openPlayground(t, { hash: `#${fragment}` });
+    await page.waitForSelector('#notice >> text=/without bids/');
+    await page.click(key('share'));
+    await page.waitForSelector('dialog .warning >> text=/without bids/');
+  });
+
   test('reports an invalid URL or story, and keeps the current run', async (t) => {
     const { page } = await openPlayground(t, { hash: '#story=eJwBAAD' });
     assert.match(await page.innerText('#notice'), /cut off or damaged/);
