@@ -196,12 +196,28 @@ suite('AddressBook', () => {
     const { book, hosts, reports, advance, addresses } = openBook(NAMED_CLUSTER, both);
     await book.open();
     hosts['b.example'] = both.toReversed();
-    await advance(SILENT_AFTER_MS);
     book.recordMessageFrom('B');
     await advance(MAX_LOOKUP_BACKOFF_MS);
     assert.equal(addresses('B')[0], '10.0.0.2:1');
     await advance(SILENT_AFTER_MS);
     assert.deepEqual([addresses('B')[0], reports.length], ['10.0.0.9:1', 2]);
+  });
+
+  test('follows the order of addresses for a server that has never answered', async () => {
+    const { book, hosts, advance, addresses } = openBook();
+    await book.open();
+    hosts['b.example'] = ['10.0.0.9', ...B_ADDRESSES];
+    await advance(MAX_LOOKUP_BACKOFF_MS);
+    assert.equal(addresses('B')[0], '10.0.0.9:1');
+  });
+
+  test('reports an added address, for which the transport may need a socket', async () => {
+    const { book, hosts, advance, reports } = openBook();
+    await book.open();
+    book.recordMessageFrom('B');
+    hosts['b.example'] = ['fd00::2', ...B_ADDRESSES];
+    await advance(2 * SILENT_AFTER_MS);
+    assert.deepEqual(reports.slice(2), ['server B is at [fd00::2]:1']);
   });
 
   test('prefers the address from which a server sends, only if its name has it', async () => {

@@ -182,14 +182,15 @@ export class AddressBook {
     const found = this.#freeAddressesOf(entry);
     if (found.length === 0) return;
     const now = this.#options.now();
-    const { uid, addresses: before, lastMessageAtMs = now } = entry;
-    // A resolver may rotate its answers, so follow its order only if the server has fallen silent.
+    const { uid, addresses: before, lastMessageAtMs = Number.NEGATIVE_INFINITY } = entry;
+    // A resolver may rotate its answers, so follow its order only if the server is silent.
     const isSilent = now - lastMessageAtMs >= SILENT_AFTER_MS;
     this.#assign(entry, isSilent ? found : before.reduceRight(moveToFront, found));
-    const [first] = entry.addresses;
-    if (first === undefined || contains(before, first)) return;
-    const address = formatAddress(first);
-    const previously = before.length === 0 ? '' : `, no longer at ${before.map(formatAddress)}`;
+    const added = found.find((address) => !contains(before, address));
+    if (added === undefined) return;
+    const removed = before.filter((address) => !contains(found, address));
+    const address = formatAddress(added);
+    const previously = removed.length === 0 ? '' : `, no longer at ${removed.map(formatAddress)}`;
     const why = `server ${uid} is at ${address}${previously}`;
     this.#options.tell({ peer: uid, address, why, againMs: null });
   }
