@@ -69,12 +69,14 @@ suite('npm run cluster', { concurrency: true }, () => {
     readAndCheckTraces(directory);
   });
 
-  test('fits each form of "status" into 80 columns', async (t) => {
+  test('fits "status" into 80 columns, but shows the whole value of one server', async (t) => {
     const cluster = startCluster(t, '--servers', '2');
     cluster.type(`set A ${'long'.repeat(30)}\nstatus\nstatus A\nquit\n`);
     const [, status = ''] = (await waitForOutput(cluster)).split(/^-- long.*$/m);
     assert.match(status, /B {2}(#|does)/);
-    assert.doesNotMatch(status, /^(?=--|[AB] ).{81}/m);
+    assert.match(status, /^--.*(long){30}/m);
+    assert.doesNotMatch(status.replace(/(long){30}/g, ''), /^--.{79}/m);
+    assert.doesNotMatch(status, /^[AB] .{79}/m);
   });
 
   test('can pause a server, which stays silent until resumed and can be stopped', async (t) => {

@@ -8,7 +8,7 @@ import { addressOf } from '../../shell/config/cluster-file.ts';
 import { fireAndForget } from '../../shell/net/fire-and-forget.ts';
 import { NO_AUTHENTICATION } from '../../shell/net/hmac-envelope.ts';
 import { Failure } from '../../shell/runtime/failure.ts';
-import { printable, shorten } from '../../trace/printable.ts';
+import { printable } from '../../trace/printable.ts';
 import {
   formatClientReply,
   formatStatusLine,
@@ -176,7 +176,7 @@ export class ClusterCommandRunner {
         report === null
           ? formatStatusLine([uid, report], columns)
           : formatStatusReport(uid, report, columns);
-      for (const line of text.split('\n')) this.#print(shorten(line, columns));
+      for (const line of text.split('\n')) this.#print(line);
     }
   }
 
