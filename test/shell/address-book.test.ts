@@ -211,12 +211,14 @@ suite('AddressBook', () => {
     assert.equal(addresses('B')[0], '10.0.0.9:1');
   });
 
-  test('reports an added address, for which the transport may need a socket', async () => {
+  test('reports an added address once, so that the transport can open a socket', async () => {
     const { book, hosts, advance, reports } = openBook();
     await book.open();
     book.recordMessageFrom('B');
-    hosts['b.example'] = ['fd00::2', ...B_ADDRESSES];
-    await advance(2 * SILENT_AFTER_MS);
+    for (const added of [['fd00::2'], [], ['fd00::2']]) {
+      hosts['b.example'] = [...added, ...B_ADDRESSES];
+      await advance(SILENT_AFTER_MS);
+    }
     assert.deepEqual(reports.slice(2), ['server B is at [fd00::2]:1']);
   });
 

@@ -55,6 +55,8 @@ interface Entry extends Address {
   addresses: readonly Address[];
   /** The result of the latest lookup. Another server may take any address that is not in it. */
   resolved: readonly Address[];
+  /** The addresses reported since the server last moved. A resolver may omit some at times. */
+  reported?: readonly Address[];
   backoffMs: number;
   /** A retired entry is never looked up again. */
   status: 'idle' | 'resolving' | 'retired';
@@ -186,8 +188,11 @@ export class AddressBook {
     // A resolver may rotate its answers, so follow its order only if the server is silent.
     const isSilent = now - lastMessageAtMs >= SILENT_AFTER_MS;
     this.#assign(entry, isSilent ? found : before.reduceRight(moveToFront, found));
-    const added = found.find((address) => !contains(before, address));
+    const hasMoved = !found.some((address) => contains(before, address));
+    const reported = hasMoved ? [] : (entry.reported ?? before);
+    const added = found.find((address) => !contains(reported, address));
     if (added === undefined) return;
+    entry.reported = [...reported, ...found];
     const removed = before.filter((address) => !contains(found, address));
     const address = formatAddress(added);
     const previously = removed.length === 0 ? '' : `, no longer at ${removed.map(formatAddress)}`;
