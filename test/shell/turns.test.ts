@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { performance } from 'node:perf_hooks';
 import { suite, test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import { Turns } from '../../src/shell/runtime/turns.ts';
 
@@ -42,14 +43,17 @@ suite('Turns (the event handlers of a server, run one at a time)', () => {
 
   test('stop at the first exception, even in a timer, and report it once', async () => {
     const { turns, events, failure } = createRecordedTurns();
+    const calls: string[] = [];
     turns.after(1, () => {
+      turns.after(0, () => calls.push('scheduled before the exception'));
       throw new Error('a bug');
     });
-    turns.after(2, () => assert.fail('a turn after the last one'));
     assert.equal((await failure).message, 'a bug');
-    turns.run(() => assert.fail('a turn after the last one'));
+    await setImmediate();
+    turns.run(() => calls.push('run after the exception'));
     turns.trace({ event: 'stop' });
     turns.fail(new Error('another one'));
+    assert.deepEqual(calls, []);
     assert.deepEqual(
       events.map((event) => event.event === 'fail' && event.why),
       ['a bug'],
@@ -67,14 +71,13 @@ suite('Turns (the event handlers of a server, run one at a time)', () => {
     assert.deepEqual(errors.map(String), ['Error: the disk is full']);
   });
 
-  test('run before any timer if scheduled with zero delay, unless cancelled', async () => {
+  test('wait for no timer if scheduled with zero delay, and can be cancelled', async () => {
     const { turns } = createRecordedTurns();
     const calls: string[] = [];
-    const done = new Promise<void>((resolve) => turns.after(1, resolve));
     turns.after(0, () => calls.push('never')).cancel();
     turns.after(0, () => calls.push('soon'));
     assert.deepEqual(calls, []);
-    await done;
+    await setImmediate();
     assert.deepEqual(calls, ['soon']);
   });
 
@@ -104,12 +107,14 @@ suite('Turns (the event handlers of a server, run one at a time)', () => {
 
   test('do not run if they are cancelled', async () => {
     const { turns } = createRecordedTurns();
-    const cancelled = turns.after(1, () => assert.fail('it was cancelled'));
+    const calls: string[] = [];
+    const cancelled = turns.after(1, () => calls.push('never'));
     cancelled.cancel();
     cancelled.cancel();
     await new Promise<void>((done) => {
       turns.after(5, done);
     });
+    assert.deepEqual(calls, []);
   });
 });
 
