@@ -184,7 +184,7 @@ suite('AddressBook', () => {
     await book.open();
     hosts['b.example'] = ['10.0.0.9'];
     hosts['c.example'] = ['10.0.0.8'];
-    book.recordMessageFrom('C');
+    book.recordMessageFrom('C', { host: '10.0.0.3', port: 2 });
     await advance(MAX_LOOKUP_BACKOFF_MS);
     assert.deepEqual([addresses('B'), addresses('C')], [['10.0.0.9:1'], ['10.0.0.8:2']]);
     assert.equal(reports.at(-2), 'server B is at 10.0.0.9:1, no longer at 10.0.0.2:1');
@@ -211,15 +211,37 @@ suite('AddressBook', () => {
     assert.equal(addresses('B')[0], '10.0.0.9:1');
   });
 
-  test('reports an added address once, so that the transport can open a socket', async () => {
-    const { book, hosts, advance, reports } = openBook();
+  const [X, Y, Z] = ['10.0.0.2', '10.0.0.9', '10.0.0.7'];
+  const VARYING_ANSWERS: Record<string, (count: number) => string[]> = {
+    'one of its two addresses': (count) => [count % 2 === 0 ? X : Y],
+    'two of its three addresses': (count) => [X, Y, Z].toSpliced(count % 3, 1),
+    'one address that is new each time': (count) => [`10.0.1.${count}`, Y],
+  };
+  for (const [title, answer] of Object.entries(VARYING_ANSWERS)) {
+    test(`keeps the address from which a server sends, if answers have ${title}`, async () => {
+      const { book, hosts, reports, advance, addresses } = openBook(NAMED_CLUSTER, [X, Y]);
+      await book.open();
+      for (let count = 0; count < 20; count += 1) {
+        hosts['b.example'] = answer(count);
+        book.recordMessageFrom('B', { host: X, port: 1 });
+        await advance(MAX_LOOKUP_BACKOFF_MS);
+        assert.equal(addresses('B')[0], `${X}:1`);
+        assert.ok(addresses('B').length <= 3);
+      }
+      assert.deepEqual(reports.slice(2), []);
+    });
+  }
+
+  test('drops an omitted address once its server sends only from elsewhere', async () => {
+    const { book, hosts, advance, addresses } = openBook(NAMED_CLUSTER, [X, Y]);
     await book.open();
-    book.recordMessageFrom('B');
-    for (const added of [['fd00::2'], [], ['fd00::2']]) {
-      hosts['b.example'] = [...added, ...B_ADDRESSES];
-      await advance(SILENT_AFTER_MS);
+    book.recordMessageFrom('B', { host: X, port: 1 });
+    hosts['b.example'] = [Y];
+    for (let ms = 0; ms < SILENT_AFTER_MS; ms += MAX_LOOKUP_BACKOFF_MS) {
+      book.recordMessageFrom('B', { host: Z, port: 1 });
+      await advance(MAX_LOOKUP_BACKOFF_MS);
     }
-    assert.deepEqual(reports.slice(2), ['server B is at [fd00::2]:1']);
+    assert.deepEqual(addresses('B'), [`${Y}:1`]);
   });
 
   test('prefers the address from which a server sends, only if its name has it', async () => {

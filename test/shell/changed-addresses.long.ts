@@ -12,6 +12,7 @@ import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas
 import type { Constructor, ReplicatedValue } from '../../src/replicated-value.ts';
 import { parseCluster } from '../../src/shell/config/cluster.ts';
 import { createEnvelope, createSharedKey } from '../../src/shell/net/hmac-envelope.ts';
+import { UdpTransport } from '../../src/shell/net/udp-transport.ts';
 import { FakeNetwork } from '../support/fake-network.ts';
 import { COUNTER } from '../support/nodes.ts';
 import { temporaryDirectory } from '../support/processes.ts';
@@ -121,6 +122,24 @@ for (const [kind, start] of Object.entries(KINDS)) {
     }
   });
 }
+
+test('UdpTransport opens an IPv6 socket when a name gains an IPv6 address', async (t) => {
+  new FakeNetwork(t);
+  const hosts = ['127.0.0.1'];
+  const transport = new UdpTransport(parseCluster({ A: 'a:1234' }), {
+    envelope: createEnvelope(null),
+    lookup: async () => hosts,
+    after: () => ({ cancel: () => {} }),
+    tell: () => {},
+    receive: () => {},
+    failed: assert.fail,
+  });
+  await transport.addressBook.open();
+  hosts.push('::1');
+  await transport.addressBook.open();
+  await new Promise(setImmediate);
+  assert.equal(transport.whyUnreachable({ host: '::1', port: 1234 }), null);
+});
 
 test('A client starts although the lookup of one server hangs', async (t) => {
   const network = new FakeNetwork(t);

@@ -34,8 +34,10 @@ export interface AddressBookOptions {
   /** Starts a timer. */
   readonly after: (delayMs: number, callback: () => void) => Timer;
   readonly now: () => number;
-  /** Tells the user that an address has changed, or that a lookup has failed. */
+  /** Tells the user that a server has moved, or that a lookup has failed. */
   readonly tell: (report: LookupReport) => void;
+  /** Called when a lookup adds an address, even if that is not reported. */
+  readonly onNewAddress?: () => void;
   readonly lookup?: Lookup;
 }
 
@@ -55,8 +57,6 @@ interface Entry extends Address {
   addresses: readonly Address[];
   /** The result of the latest lookup. Another server may take any address that is not in it. */
   resolved: readonly Address[];
-  /** The addresses reported since the server last moved. A resolver may omit some at times. */
-  reported?: readonly Address[];
   backoffMs: number;
   /** A retired entry is never looked up again. */
   status: 'idle' | 'resolving' | 'retired';
@@ -137,12 +137,14 @@ export class AddressBook {
     return this.#owners.get(address) ?? null;
   }
 
-  /** Records a message from a server. If `source` is one of its addresses, prefers that one. */
+  /** Records a message from a server, and prefers its `source`. Ignores an unknown `source`. */
   recordMessageFrom(uid: Uid, source?: Address): void {
     const entry = this.#entries.get(uid);
-    if (entry === undefined) return;
+    if (entry === undefined || (source !== undefined && !contains(entry.addresses, source))) return;
     entry.lastMessageAtMs = this.#options.now();
-    if (entry.addresses.length > 1) entry.addresses = moveToFront(entry.addresses, source);
+    if (source !== undefined && entry.addresses.length > 1) {
+      entry.addresses = putFirst(source, entry.addresses);
+    }
   }
 
   /** Resolves all host names early, subject to a rate limit. Call it if a server may have moved. */
@@ -176,26 +178,31 @@ export class AddressBook {
     entry.timer = this.#options.after(entry.backoffMs, () => void this.#lookUp(entry));
     failure ??= `its only addresses (${entry.resolved.map(formatAddress)}) belong to other servers`;
     if (!isUsable) this.#reportFailure(entry, failure);
-    // Another server may have waited for an address that this name has just given up.
-    for (const each of this.#entries.values()) this.#applyLookup(each);
+    for (const each of this.#entries.values()) {
+      // Another server may have waited for an address that this name has just given up.
+      if (each === entry || !containsAll(each.addresses, each.resolved)) this.#applyLookup(each);
+    }
   }
 
+  /**
+   * Updates a server's addresses. A resolver may reorder a name's addresses, or omit some. So a
+   * server that sends from an address keeps it, unless the name has only new ones: a *move*.
+   */
   #applyLookup(entry: Entry): void {
-    const found = this.#freeAddressesOf(entry);
-    if (found.length === 0) return;
-    const now = this.#options.now();
     const { uid, addresses: before, lastMessageAtMs = Number.NEGATIVE_INFINITY } = entry;
-    // A resolver may rotate its answers, so follow its order only if the server is silent.
-    const isSilent = now - lastMessageAtMs >= SILENT_AFTER_MS;
-    this.#assign(entry, isSilent ? found : before.reduceRight(moveToFront, found));
+    const found = this.#freeAddressesOf(entry);
+    const [first] = found;
+    if (first === undefined) return;
+    const isSilent = this.#options.now() - lastMessageAtMs >= SILENT_AFTER_MS;
+    if (containsAll(before, found)) return this.#assign(entry, isSilent ? found : before);
+
     const hasMoved = !found.some((address) => contains(before, address));
-    const reported = hasMoved ? [] : (entry.reported ?? before);
-    const added = found.find((address) => !contains(reported, address));
-    if (added === undefined) return;
-    entry.reported = [...reported, ...found];
-    const removed = before.filter((address) => !contains(found, address));
-    const address = formatAddress(added);
-    const previously = removed.length === 0 ? '' : `, no longer at ${removed.map(formatAddress)}`;
+    const [inUse = first] = hasMoved || isSilent ? found : before;
+    this.#assign(entry, putFirst(inUse, found));
+    this.#options.onNewAddress?.();
+    if (!hasMoved) return;
+    const address = formatAddress(first);
+    const previously = before.length === 0 ? '' : `, no longer at ${before.map(formatAddress)}`;
     const why = `server ${uid} is at ${address}${previously}`;
     this.#options.tell({ peer: uid, address, why, againMs: null });
   }
@@ -255,8 +262,11 @@ function contains(addresses: readonly Address[], { host, port }: Address): boole
   return addresses.some((address) => address.host === host && address.port === port);
 }
 
-function moveToFront(addresses: readonly Address[], first?: Address): readonly Address[] {
-  if (first === undefined || !contains(addresses, first)) return addresses;
+function containsAll(addresses: readonly Address[], others: readonly Address[]): boolean {
+  return others.every((address) => contains(addresses, address));
+}
+
+function putFirst(first: Address, addresses: readonly Address[]): readonly Address[] {
   return [first, ...addresses.filter(({ host }) => host !== first.host)];
 }
 

@@ -18,7 +18,7 @@ import {
   splitAddress,
 } from '../config/cluster.ts';
 import { describeError, errorCodeOf } from '../runtime/failure.ts';
-import { AddressBook, type AddressBookOptions, type LookupReport } from './address-book.ts';
+import { AddressBook, type AddressBookOptions } from './address-book.ts';
 import { type Envelope, isClientName } from './envelope.ts';
 import { Fragmenter, isFragmentationDatagram } from './fragmentation.ts';
 import {
@@ -79,11 +79,8 @@ export class UdpTransport {
   constructor(servers: Cluster, options: TransportOptions) {
     this.#options = options;
     const now = () => performance.now();
-    const onLookupResult = (report: LookupReport) => {
-      options.tell(report);
-      void this.openSockets(); // the new address may be of another IP family
-    };
-    this.addressBook = new AddressBook(servers, { ...options, now, tell: onLookupResult });
+    const onNewAddress = () => void this.openSockets(); // it may be of another IP family
+    this.addressBook = new AddressBook(servers, { ...options, now, onNewAddress });
   }
 
   /** Opens a socket for each IP family that a listen address or a known server uses. */
