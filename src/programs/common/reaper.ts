@@ -15,7 +15,7 @@ const REAPER_SCRIPT = `
   trees() { for id; do echo "$id"; trees $(pgrep -P "\${id#-}"); done; }
   ids=$(trees $ids)
   for id in $ids; do [ "$id" -gt 0 ] || kill -s TERM -- "$id"; done
-  sleep 2; kill -s KILL -- $ids`;
+  sleep 3; kill -s KILL -- $ids`;
 
 const ids = new Set<number>();
 let reaper: Writable | undefined;
