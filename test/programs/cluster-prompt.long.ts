@@ -6,13 +6,13 @@ import { suite, type TestContext, test } from 'node:test';
 import { buildDiagram } from '../../src/learn/diagram/diagram.ts';
 import { checkTraces } from '../../src/programs/check/traces.ts';
 import { readTraces } from '../../src/programs/common/read-traces.ts';
-import { ConditionWaiter, TraceReader } from '../../src/programs/common/trace-reader.ts';
+import { TraceReader } from '../../src/programs/common/trace-reader.ts';
+import { statusWithA } from '../support/cluster-status.ts';
 import {
   assertNoFilesLeft,
   type Program,
   run,
   startProgram,
-  TEST_TIMEOUT_MS,
   temporaryDirectory,
 } from '../support/processes.ts';
 import { AS_JOB, NEEDS_TERMINAL, startInTerminal } from '../support/pseudo-terminal.ts';
@@ -71,8 +71,11 @@ suite('npm run cluster', { concurrency: true }, () => {
 
   test('fits "status" into 80 columns, but shows the whole value of one server', async (t) => {
     const cluster = startCluster(t, '--servers', '2');
-    cluster.type(`set A ${'long'.repeat(30)}\nstatus\nstatus A\nquit\n`);
-    const [, status = ''] = (await waitForOutput(cluster)).split(/^-- long.*$/m);
+    cluster.type(`set A ${'long'.repeat(30)}\n`);
+    await cluster.waitForOutput(/^-- long.*\n/m);
+    const status =
+      (await statusWithA(cluster, 'status', /^B {2}.*\n/m)) +
+      (await statusWithA(cluster, 'status A', /^-- ( {2}up |A {2}does).*\n/m));
     assert.match(status, /B {2}(#|does)/);
     assert.match(status, /^--.*(long){30}/m);
     assert.doesNotMatch(status.replace(/(long){30}/g, ''), /^--.{79}/m);
@@ -122,27 +125,11 @@ suite('npm run cluster', { concurrency: true }, () => {
     assert.ok(readdirSync(directory).includes('A.ndjson'));
   });
 
-  test('leaves no server running, even if it is killed', async (t) => {
-    const directory = temporaryDirectory(t);
-    const cluster = startCluster(t, '--directory', directory);
-    cluster.type('status\n');
-    await cluster.waitForOutput(/^C {2}/m);
-    cluster.signal('SIGKILL');
-    const waiter = new ConditionWaiter();
-    t.after(() => waiter.close());
-    waiter.watch(directory);
-    for (const uid of UIDS) {
-      const hasStopped = () => readLastEvent(uid, directory)?.event === 'stop';
-      await waiter.waitFor(`${uid} to stop`, hasStopped, () => '', TEST_TIMEOUT_MS);
-    }
-    await cluster.exited; // surviving servers would keep its output pipes open
-  });
-
   test('records a crash in the trace as soon as a server is killed', async (t) => {
     const directory = temporaryDirectory(t);
     const cluster = startCluster(t, '--directory', directory);
     cluster.type('set A hello\nkill B\nstatus A\n');
-    await cluster.waitForOutput(/^-- server A$/m);
+    await cluster.waitForOutput(/^-- (server A|A {2}does not answer)$/m);
     const last = readLastEvent('B', directory);
     assert.deepEqual([last?.event, last?.server], ['crash', 'B']);
     cluster.type('start B\nset B there\nquit\n');

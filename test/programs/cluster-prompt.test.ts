@@ -8,6 +8,7 @@ import {
   parseClusterCommand,
 } from '../../src/programs/cluster/commands.ts';
 import { ClusterPrompt } from '../../src/programs/cluster/prompt.ts';
+import { statusWithA } from '../support/cluster-status.ts';
 import { assertNoFilesLeft, startProgram } from '../support/processes.ts';
 import { readBufferedText } from '../support/read-stream.ts';
 
@@ -151,7 +152,8 @@ suite('npm run cluster', { concurrency: true }, () => {
   test('executes a script of commands, and removes its files on exit', async (t) => {
     const cluster = startProgram(t, 'src/programs/cluster/cluster.ts', [], { hasInput: true });
     cluster.type('set A hello\nkill B\nkill B\nset C there\nread A\nfly\n');
-    cluster.type('cut A->B\nheal A\nloss 0.5\nmend\nstart B\nstop C\nstatus\n');
+    cluster.type('cut A->B\nheal A\nloss 0.5\nmend\nstart B\nstop C\n');
+    const status = await statusWithA(cluster, 'status', /^C {2}.*\n/m);
     cluster.type('fire A x\nset A "two  words"\nquit\n');
     const { code, stdout } = await cluster.exited;
     assert.equal(code, 0, stdout);
@@ -174,8 +176,8 @@ suite('npm run cluster', { concurrency: true }, () => {
       '-- server C has stopped',
       '-- two  words: chosen in instance N, answered by one',
     ]);
-    assert.match(stdout, /^A {2}#\d .*"there"$/m);
-    assert.match(stdout, /^C {2}does not answer$/m);
+    assert.match(status, /^A {2}#\d .*"there"$/m);
+    assert.match(status, /^C {2}does not answer$/m);
     assert.match(stdout, /^the diagram is at http:\/\/127\.0\.0\.1:\d+\/$/m);
     assert.ok(!stdout.includes('\u001b'));
     assertNoFilesLeft(cluster);

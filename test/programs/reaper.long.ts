@@ -3,8 +3,14 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { suite, test } from 'node:test';
+import { spawnProgram } from '../../src/programs/common/server-process.ts';
 import { NEEDS_SH } from '../support/platform.ts';
-import { startProgram, TEST_TIMEOUT_MS, temporaryDirectory } from '../support/processes.ts';
+import {
+  prepareCluster,
+  startProgram,
+  TEST_TIMEOUT_MS,
+  temporaryDirectory,
+} from '../support/processes.ts';
 
 /** The arguments of each program that starts servers, given a temporary directory. */
 const PROGRAMS: Record<string, (directory: string) => string[]> = {
@@ -24,11 +30,13 @@ const PROGRAMS: Record<string, (directory: string) => string[]> = {
 
 /**
  * Returns a preload with which each server opens a connection that closes only when it ends. The
- * server then hangs, so it cannot stop itself.
+ * server then hangs, so it cannot stop itself. SIGUSR2 makes the program kill itself, and so never
+ * between starting a server and telling the reaper.
  */
 function witnessPreload(port: number): string {
   const code = `
     import { connect } from 'node:net';
+    process.on('SIGUSR2', () => process.kill(process.pid, 'SIGKILL'));
     if (/^[ABC]$/.test(process.argv[2])) {
       process.on('SIGTERM', () => {});
       connect(${port}, '127.0.0.1');
@@ -54,9 +62,20 @@ suite('After kill -9, even a stuck server ends', { ...NEEDS_SH, concurrency: tru
       const program = startProgram(t, file, argumentsFor(directory), { node, hasInput: true });
       const signal = AbortSignal.timeout(TEST_TIMEOUT_MS);
       const [connection] = await once(witness, 'connection', { signal });
-      program.signal('SIGKILL');
+      program.signal('SIGUSR2');
       await once(connection, 'close', { signal });
       assert.equal((await program.end()).signal, 'SIGKILL');
     });
   }
+});
+
+test('A server stops gracefully when the pipe from its program closes', NEEDS_SH, async (t) => {
+  const { clusterFile, stateDirectory } = await prepareCluster(t, { uids: ['A'] });
+  const args = ['A', '--cluster', clusterFile, '--state-dir', stateDirectory];
+  const server = spawnProgram('server.ts', args, process.env);
+  t.after(() => server.kill('SIGKILL'));
+  const signal = AbortSignal.timeout(TEST_TIMEOUT_MS);
+  await once(server.stdout, 'data', { signal });
+  server.stdin.end();
+  assert.deepEqual(await once(server, 'exit', { signal }), [0, null]);
 });

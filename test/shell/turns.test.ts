@@ -71,12 +71,13 @@ suite('Turns (the event handlers of a server, run one at a time)', () => {
     assert.deepEqual(errors.map(String), ['Error: the disk is full']);
   });
 
-  test('wait for no timer if scheduled with zero delay, and can be cancelled', async () => {
+  test('wait for no timer if scheduled with zero delay, and can be cancelled', async (t) => {
+    const timers = t.mock.method(globalThis, 'setTimeout');
     const { turns } = createRecordedTurns();
     const calls: string[] = [];
     turns.after(0, () => calls.push('never')).cancel();
     turns.after(0, () => calls.push('soon'));
-    assert.deepEqual(calls, []);
+    assert.deepEqual([calls, timers.mock.callCount()], [[], 0]);
     await setImmediate();
     assert.deepEqual(calls, ['soon']);
   });
