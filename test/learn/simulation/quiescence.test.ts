@@ -8,7 +8,9 @@ import { findBug } from '../../../src/learn/simulation/broken/all.ts';
 import { generateScheduleFor } from '../../../src/learn/simulation/generate-schedule.ts';
 import type { ReplicaClass } from '../../../src/learn/simulation/machine.ts';
 import { run, type Variant } from '../../../src/learn/simulation/run.ts';
+import { immediateCrash } from '../../../src/learn/simulation/schedule/actions.ts';
 import { generateSchedule } from '../../../src/learn/simulation/schedule.ts';
+import type { PeerMessage } from '../../../src/messages.ts';
 
 const NOT_QUIET = /still runs rounds or writes to disk/;
 
@@ -56,4 +58,22 @@ test('the simulator detects a bug that starts endless rounds after a proposer is
   assert.ok(broken);
   assert.match(run(schedule, broken).violation?.why ?? '', NOT_QUIET);
   assert.equal(run(schedule, { leases: false }).violation, null);
+});
+
+test('the simulator waits for the renewal with which a trailing follower catches up', () => {
+  // In this run, B is cut off for good, and the last polls of A and C all pick B.
+  const variant = { leases: true };
+  assert.equal(run(generateScheduleFor(variant, 912_017, 3, 60, null), variant).violation, null);
+});
+
+test('the simulator detects a follower that never catches up', () => {
+  const broken = (Base: ReplicaClass): ReplicaClass =>
+    class Deaf extends Base {
+      override receive(from: Uid, message: PeerMessage): void {
+        if (message.type !== 'catchup') super.receive(from, message);
+      }
+    };
+  const actions = [{ ...immediateCrash('C'), atMs: 3_000, downMs: 15_000 }];
+  const schedule = { ...generateSchedule(1, 3, 60, []), actions };
+  assert.match(run(schedule, { leases: true, broken }).violation?.why ?? '', /not converged/);
 });
