@@ -151,3 +151,18 @@ test('A client starts although the lookup of one server hangs', async (t) => {
   assert.ok(client);
   client.close();
 });
+
+test('A client waits for the slow lookup of the server that it was told to ask', async (t) => {
+  const network = new FakeNetwork(t);
+  let hasResolved = false;
+  const lookup = async (host: string) => {
+    if (host !== 'a') return [host === 'b' ? '127.0.0.2' : '127.0.0.3'];
+    await new Promise((resolve) => setTimeout(resolve, RESUME_WITHIN_MS));
+    hasResolved = true;
+    return ['127.0.0.1'];
+  };
+  const envelope = createEnvelope(null);
+  const opened = ClientNetwork.open(parseCluster(CLUSTER), envelope, () => {}, lookup, 'A');
+  (await network.run(opened)).close();
+  assert.ok(hasResolved);
+});
