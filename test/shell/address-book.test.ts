@@ -213,7 +213,7 @@ suite('AddressBook', () => {
 
   const [X, Y, Z] = ['10.0.0.2', '10.0.0.9', '10.0.0.7'];
   const VARYING_ANSWERS: Record<string, (count: number) => string[]> = {
-    'one of its two addresses': (count) => [count % 2 === 0 ? X : Y],
+    'at times only its other address': (count) => (count % 2 === 0 ? [Y] : [Y, X]),
     'two of its three addresses': (count) => [X, Y, Z].toSpliced(count % 3, 1),
     'one address that is new each time': (count) => [`10.0.1.${count}`, Y],
   };
@@ -242,6 +242,29 @@ suite('AddressBook', () => {
       await advance(MAX_LOOKUP_BACKOFF_MS);
     }
     assert.deepEqual(addresses('B'), [`${Y}:1`]);
+  });
+
+  test('drops an omitted address that its server no longer sends from', async () => {
+    const { book, hosts, advance, addresses } = openBook(NAMED_CLUSTER, [X, 'fd00::2']);
+    await book.open();
+    hosts['b.example'] = ['fd00::2'];
+    book.recordMessageFrom('B', { host: 'fd00::2', port: 1 });
+    await advance(MAX_LOOKUP_BACKOFF_MS);
+    assert.deepEqual(addresses('B'), ['[fd00::2]:1']);
+  });
+
+  test('takes back an address that a stale name got during a failed lookup', async () => {
+    const cluster = parseCluster({ B: 'b.example:1', C: 'c.example:1' });
+    const { book, hosts, advance } = openBook(cluster, [X], [X]);
+    await book.open();
+    hosts['b.example'] = [];
+    await advance(2 * MAX_LOOKUP_BACKOFF_MS);
+    assert.equal(book.ownerOf(`${X}:1`), 'C');
+    hosts['b.example'] = [X];
+    for (let count = 0; count < 5; count += 1) {
+      await advance(MAX_LOOKUP_BACKOFF_MS);
+      assert.equal(book.ownerOf(`${X}:1`), 'B');
+    }
   });
 
   test('prefers the address from which a server sends, only if its name has it', async () => {

@@ -57,6 +57,8 @@ interface Entry extends Address {
   addresses: readonly Address[];
   /** The result of the latest lookup. Another server may take any address that is not in it. */
   resolved: readonly Address[];
+  /** The addresses from before a failed lookup. The server gets them back if its name has them. */
+  reclaimable: readonly Address[];
   backoffMs: number;
   /** A retired entry is never looked up again. */
   status: 'idle' | 'resolving' | 'retired';
@@ -186,7 +188,7 @@ export class AddressBook {
 
   /**
    * Updates a server's addresses. A resolver may reorder a name's addresses, or omit some. So a
-   * server that sends from an address keeps it, unless the name has only new ones: a *move*.
+   * server keeps the address from which it sends, unless the answer has only new ones: a *move*.
    */
   #applyLookup(entry: Entry): void {
     const { uid, addresses: before, lastMessageAtMs = Number.NEGATIVE_INFINITY } = entry;
@@ -194,12 +196,10 @@ export class AddressBook {
     const [first] = found;
     if (first === undefined) return;
     const isSilent = this.#options.now() - lastMessageAtMs >= SILENT_AFTER_MS;
-    if (containsAll(before, found)) return this.#assign(entry, isSilent ? found : before);
-
     const hasMoved = !found.some((address) => contains(before, address));
     const [inUse = first] = hasMoved || isSilent ? found : before;
     this.#assign(entry, putFirst(inUse, found));
-    this.#options.onNewAddress?.();
+    if (!containsAll(before, found)) this.#options.onNewAddress?.();
     if (!hasMoved) return;
     const address = formatAddress(first);
     const previously = before.length === 0 ? '' : `, no longer at ${before.map(formatAddress)}`;
@@ -219,8 +219,9 @@ export class AddressBook {
   }
 
   /** Returns the resolved addresses, except those that their owner's latest lookup confirms. */
-  #freeAddressesOf({ uid, resolved }: Entry): readonly Address[] {
+  #freeAddressesOf({ uid, resolved, reclaimable }: Entry): readonly Address[] {
     return resolved.filter((address) => {
+      if (contains(reclaimable, address)) return true;
       const owner = this.ownerOf(formatAddress(address)) ?? uid;
       return owner === uid || !contains(this.#entries.get(owner)?.resolved ?? [], address);
     });
@@ -229,9 +230,12 @@ export class AddressBook {
   /** Gives these addresses to one server, and takes them away from all others. */
   #assign(entry: Entry, addresses: readonly Address[]): void {
     for (const other of this.#entries.values()) {
+      const hasFailed = other.resolved.length === 0;
+      if (hasFailed && other.reclaimable.length === 0) other.reclaimable = other.addresses;
       other.addresses = other.addresses.filter((address) => !contains(addresses, address));
     }
     entry.addresses = addresses;
+    entry.reclaimable = [];
     this.#rebuildOwners();
   }
 
@@ -254,8 +258,8 @@ export class AddressBook {
 
 function createEntry(uid: Uid, { host, port }: Address): Entry {
   const addresses = isIP(host) === 0 ? [] : [{ host, port }];
-  const backoffMs = MIN_LOOKUP_BACKOFF_MS;
-  return { uid, host, port, addresses, resolved: addresses, backoffMs, status: 'idle' };
+  const known = { addresses, resolved: addresses, reclaimable: [] };
+  return { uid, host, port, ...known, backoffMs: MIN_LOOKUP_BACKOFF_MS, status: 'idle' };
 }
 
 function contains(addresses: readonly Address[], { host, port }: Address): boolean {

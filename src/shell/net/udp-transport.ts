@@ -79,7 +79,10 @@ export class UdpTransport {
   constructor(servers: Cluster, options: TransportOptions) {
     this.#options = options;
     const now = () => performance.now();
-    const onNewAddress = () => void this.openSockets(); // it may be of another IP family
+    const onNewAddress = () => {
+      void this.openSockets(); // it may be of another IP family
+      options.onNewAddress?.();
+    };
     this.addressBook = new AddressBook(servers, { ...options, now, onNewAddress });
   }
 
