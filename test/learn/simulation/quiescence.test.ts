@@ -8,7 +8,6 @@ import { findBug } from '../../../src/learn/simulation/broken/all.ts';
 import { generateScheduleFor } from '../../../src/learn/simulation/generate-schedule.ts';
 import type { ReplicaClass } from '../../../src/learn/simulation/machine.ts';
 import { run, type Variant } from '../../../src/learn/simulation/run.ts';
-import { immediateCrash } from '../../../src/learn/simulation/schedule/actions.ts';
 import { generateSchedule } from '../../../src/learn/simulation/schedule.ts';
 import type { PeerMessage } from '../../../src/messages.ts';
 
@@ -66,14 +65,18 @@ test('the simulator waits for the renewal with which a trailing follower catches
   assert.equal(run(generateScheduleFor(variant, 912_017, 3, 60, null), variant).violation, null);
 });
 
-test('the simulator detects a follower that never catches up', () => {
+test('the simulator detects followers that learn no decision by themselves', () => {
   const broken = (Base: ReplicaClass): ReplicaClass =>
     class Deaf extends Base {
       override receive(from: Uid, message: PeerMessage): void {
-        if (message.type !== 'catchup') super.receive(from, message);
+        const isFollower = !this.isMaster && this.master !== null;
+        if (message.type !== 'accepted' || !isFollower) super.receive(from, message);
       }
     };
-  const actions = [{ ...immediateCrash('C'), atMs: 3_000, downMs: 15_000 }];
-  const schedule = { ...generateSchedule(1, 3, 60, []), actions };
-  assert.match(run(schedule, { leases: true, broken }).violation?.why ?? '', /not converged/);
+  const variant = { leases: true, broken };
+  const isDetected = (seed: number) =>
+    run(generateScheduleFor(variant, seed, 3, 60, null), variant).violation?.why.includes(
+      'not converged',
+    );
+  assert.ok(Array.from({ length: 40 }, (_, index) => index + 1).some(isDetected));
 });
