@@ -253,17 +253,15 @@ suite('AddressBook', () => {
     assert.deepEqual(addresses('B'), ['[fd00::2]:1']);
   });
 
-  test('takes back an address that a stale name got during a failed lookup', async () => {
+  test('leaves an address with its new server if a stale record of the old one returns', async () => {
     const cluster = parseCluster({ B: 'b.example:1', C: 'c.example:1' });
-    const { book, hosts, advance } = openBook(cluster, [X], [X]);
+    const { book, hosts, advance } = openBook(cluster, [X], [Y]);
     await book.open();
-    hosts['b.example'] = [];
-    await advance(2 * MAX_LOOKUP_BACKOFF_MS);
-    assert.equal(book.ownerOf(`${X}:1`), 'C');
-    hosts['b.example'] = [X];
-    for (let count = 0; count < 5; count += 1) {
-      await advance(MAX_LOOKUP_BACKOFF_MS);
-      assert.equal(book.ownerOf(`${X}:1`), 'B');
+    hosts['c.example'] = [X];
+    for (const answer of [[], [X]]) {
+      hosts['b.example'] = answer;
+      await advance(2 * MAX_LOOKUP_BACKOFF_MS);
+      assert.equal(book.ownerOf(`${X}:1`), 'C');
     }
   });
 

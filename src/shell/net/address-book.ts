@@ -57,8 +57,6 @@ interface Entry extends Address {
   addresses: readonly Address[];
   /** The result of the latest lookup. Another server may take any address that is not in it. */
   resolved: readonly Address[];
-  /** The addresses from before a failed lookup. The server gets them back if its name has them. */
-  reclaimable: readonly Address[];
   backoffMs: number;
   /** A retired entry is never looked up again. */
   status: 'idle' | 'resolving' | 'retired';
@@ -219,9 +217,8 @@ export class AddressBook {
   }
 
   /** Returns the resolved addresses, except those that their owner's latest lookup confirms. */
-  #freeAddressesOf({ uid, resolved, reclaimable }: Entry): readonly Address[] {
+  #freeAddressesOf({ uid, resolved }: Entry): readonly Address[] {
     return resolved.filter((address) => {
-      if (contains(reclaimable, address)) return true;
       const owner = this.ownerOf(formatAddress(address)) ?? uid;
       return owner === uid || !contains(this.#entries.get(owner)?.resolved ?? [], address);
     });
@@ -230,12 +227,9 @@ export class AddressBook {
   /** Gives these addresses to one server, and takes them away from all others. */
   #assign(entry: Entry, addresses: readonly Address[]): void {
     for (const other of this.#entries.values()) {
-      const hasFailed = other.resolved.length === 0;
-      if (hasFailed && other.reclaimable.length === 0) other.reclaimable = other.addresses;
       other.addresses = other.addresses.filter((address) => !contains(addresses, address));
     }
     entry.addresses = addresses;
-    entry.reclaimable = [];
     this.#rebuildOwners();
   }
 
@@ -258,8 +252,8 @@ export class AddressBook {
 
 function createEntry(uid: Uid, { host, port }: Address): Entry {
   const addresses = isIP(host) === 0 ? [] : [{ host, port }];
-  const known = { addresses, resolved: addresses, reclaimable: [] };
-  return { uid, host, port, ...known, backoffMs: MIN_LOOKUP_BACKOFF_MS, status: 'idle' };
+  const backoffMs = MIN_LOOKUP_BACKOFF_MS;
+  return { uid, host, port, addresses, resolved: addresses, backoffMs, status: 'idle' };
 }
 
 function contains(addresses: readonly Address[], { host, port }: Address): boolean {
