@@ -253,7 +253,7 @@ suite('AddressBook', () => {
     assert.deepEqual(addresses('B'), ['[fd00::2]:1']);
   });
 
-  test('leaves an address with its new server if a stale record of the old one returns', async () => {
+  test('keeps an address at its new server if the old server’s record returns', async () => {
     const cluster = parseCluster({ B: 'b.example:1', C: 'c.example:1' });
     const { book, hosts, advance } = openBook(cluster, [X], [Y]);
     await book.open();
