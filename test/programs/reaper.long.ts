@@ -30,8 +30,8 @@ const PROGRAMS: Record<string, (directory: string) => string[]> = {
 
 /**
  * Returns a preload with which each server opens a connection that closes only when it ends. The
- * server then hangs, so it cannot stop itself. SIGUSR2 makes the program kill itself, and so never
- * between starting a server and telling the reaper.
+ * server then hangs, so it cannot stop itself. On SIGUSR2, the program sends itself SIGKILL. A
+ * SIGKILL from outside could arrive after it starts a server, but before it tells the reaper.
  */
 function witnessPreload(port: number): string {
   const code = `

@@ -232,7 +232,7 @@ suite('AddressBook', () => {
     });
   }
 
-  test('drops an omitted address once its server sends only from elsewhere', async () => {
+  test('drops an omitted address even if the server sends from an unknown one', async () => {
     const { book, hosts, advance, addresses } = openBook(NAMED_CLUSTER, [X, Y]);
     await book.open();
     book.recordMessageFrom('B', { host: X, port: 1 });
@@ -244,7 +244,7 @@ suite('AddressBook', () => {
     assert.deepEqual(addresses('B'), [`${Y}:1`]);
   });
 
-  test('drops an omitted address that its server no longer sends from', async () => {
+  test('drops an omitted address at once if the server sends from its other one', async () => {
     const { book, hosts, advance, addresses } = openBook(NAMED_CLUSTER, [X, 'fd00::2']);
     await book.open();
     hosts['b.example'] = ['fd00::2'];

@@ -124,7 +124,7 @@ for (const [kind, start] of Object.entries(KINDS)) {
 }
 
 test('UdpTransport opens an IPv6 socket when a name gains an IPv6 address', async (t) => {
-  new FakeNetwork(t);
+  new FakeNetwork(t); // replaces the sockets, so the machine needs no IPv6
   const hosts = ['127.0.0.1'];
   const transport = new UdpTransport(parseCluster({ A: 'a:1234' }), {
     envelope: createEnvelope(null),

@@ -137,7 +137,7 @@ export class AddressBook {
     return this.#owners.get(address) ?? null;
   }
 
-  /** Records a message from a server, and prefers its `source`. Ignores an unknown `source`. */
+  /** Records a server's message, and prefers `source`. Does nothing if that is not its address. */
   recordMessageFrom(uid: Uid, source?: Address): void {
     const entry = this.#entries.get(uid);
     if (entry === undefined || (source !== undefined && !contains(entry.addresses, source))) return;
