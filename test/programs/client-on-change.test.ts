@@ -79,7 +79,7 @@ suite('A client with --on-change', () => {
     const exitMessage = 'error: sh ended with exit code 3';
     assert.deepEqual(stderrLines, [
       exitMessage,
-      'cannot read the current value of k: no server answers',
+      'cannot read the current value of k: no server has answered',
       exitMessage,
       exitMessage,
     ]);

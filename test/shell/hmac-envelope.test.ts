@@ -358,7 +358,10 @@ suite('A shared key', () => {
     const { clientFlags } = await openServer(t);
     const { code, stderr } = await run('client.ts', 'A', 'fired', ...clientFlags);
     assert.equal(code, 1);
-    assert.match(stderr, /^error: server A has not answered .* not delivered: .*same shared key/);
+    assert.match(
+      stderr,
+      /^error: server A has not answered .* not delivered; .*same shared key.*UDP/,
+    );
   });
 
   const NEEDS_ICMP = skipOnWindows('Node on Windows does not report a closed UDP port');
@@ -367,7 +370,7 @@ suite('A shared key', () => {
     server.close();
     const dead = await run('client.ts', 'A', 'fired', ...clientFlags);
     assert.equal(dead.code, 1);
-    assert.match(dead.stderr, /^error: no server listens on 127\.0\.0\.1:[0-9]+: .*\n$/);
+    assert.match(dead.stderr, /^error: no server listens on 127\.0\.0\.1:[0-9]+ \(from .*\n$/);
   });
 });
 

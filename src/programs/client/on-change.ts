@@ -52,8 +52,8 @@ export async function watchKey(
     }
     const reply =
       result.outcome === 'answered' && result.reply.type === 'found' ? result.reply : null;
-    if (reply === null && !isUnreachable)
-      console.error(`cannot read the current value of ${printable(key)}: no server answers`);
+    if (result.outcome !== 'answered' && !isUnreachable)
+      console.error(printable(`cannot read the current value of ${key}: ${result.lastWord}`));
     isUnreachable = reply === null;
     if (reply !== null && reply.found !== lastEntry) {
       lastEntry = reply.found;

@@ -22,6 +22,9 @@ export interface Address {
 /** The servers' addresses, sorted by uid. */
 export type Cluster = ReadonlyMap<Uid, Address>;
 
+/** The `origin` of the addresses if no cluster file is given. */
+export const DEFAULT_ORIGIN = 'config.ts';
+
 const MAX_SERVERS = 9;
 const MAX_PORT = 65_535;
 /** An error message quotes at most this many characters of invalid input. */
@@ -36,7 +39,7 @@ const WILDCARD_HOSTS = ['0.0.0.0', '::'];
 /** Returns the default cluster, from `config.ts`. Throws a `UsageError` if it is invalid. */
 export function loadDefaultCluster(): Cluster {
   try {
-    return withOrigin(parseCluster(DEFAULT_CLUSTER), 'config.ts');
+    return withOrigin(parseCluster(DEFAULT_CLUSTER), DEFAULT_ORIGIN);
   } catch (error) {
     const why = `the cluster in config.ts cannot be used: ${describeError(error)}`;
     throw new UsageError(why, { cause: error });

@@ -11,6 +11,7 @@ import { encodeDatagram } from '../../wire/datagrams.ts';
 import { type Address, formatAddress } from '../config/cluster.ts';
 import { describeError, errorCodeOf, Failure } from '../runtime/failure.ts';
 import { createEnvelope, type Envelope } from './hmac-envelope.ts';
+import { formatOrigin, hintForNoAnswer } from './no-answer.ts';
 import { enlargeBuffers } from './udp-socket.ts';
 
 /** How long to wait for an ICMP "port unreachable" error, which comes promptly or not at all. */
@@ -45,7 +46,7 @@ export async function fireAndForget(
       enlargeBuffers(socket);
       await (credentials === null
         ? send(socket, bytes)
-        : sendAuthenticated(socket, bytes, credentials));
+        : sendAuthenticated(socket, bytes, credentials, address));
     } finally {
       socket.close();
     }
@@ -55,10 +56,8 @@ export async function fireAndForget(
     if (errorCodeOf(error) !== 'ECONNREFUSED') {
       throw new Failure(`cannot send the message to ${target}: ${describeError(error)}`);
     }
-    const source = address.origin === undefined ? '' : ` (the address is from ${address.origin})`;
-    throw new Failure(
-      `no server listens on ${target}: start that server, or ask another one${source}`,
-    );
+    const advice = 'start that server, or ask another one';
+    throw new Failure(`no server listens on ${target}${formatOrigin(address)}: ${advice}`);
   }
 }
 
@@ -77,9 +76,10 @@ async function sendAuthenticated(
   socket: Socket,
   body: Uint8Array,
   { uid, key }: ServerCredentials,
+  address: Address,
 ): Promise<void> {
   const envelope = createEnvelope(key);
-  const handshake = waitForHandshake(socket, envelope, uid);
+  const handshake = waitForHandshake(socket, envelope, uid, address);
   socket.send(envelope.seal(uid, body));
   for (const bytes of await handshake) await send(socket, bytes);
 }
@@ -89,6 +89,7 @@ async function waitForHandshake(
   socket: Socket,
   envelope: Envelope,
   uid: Uid,
+  address: Address,
 ): Promise<readonly Uint8Array[]> {
   const signal = AbortSignal.timeout(HANDSHAKE_TIMEOUT_MS);
   try {
@@ -100,6 +101,6 @@ async function waitForHandshake(
     if (!signal.aborted) throw error;
   }
   const reason = `server ${uid} has not answered within ${HANDSHAKE_TIMEOUT_MS} ms`;
-  const advice = 'check that the server is running, and has the same shared key as this client';
-  throw new Failure(`${reason}, so the message was not delivered: ${advice}`);
+  const hint = hintForNoAnswer([address], true);
+  throw new Failure(`${reason}, so the message was not delivered; ${hint}`);
 }

@@ -1,0 +1,91 @@
+/** Tests the client when servers do not answer it, and the messages that name the cause. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite, test } from 'node:test';
+import {
+  assertPrints,
+  type Cluster,
+  client,
+  prepareCluster,
+  startCluster,
+  startProgram,
+} from '../support/processes.ts';
+
+function createKey({ directory }: Cluster): string[] {
+  const path = join(directory, 'secret');
+  writeFileSync(path, 'x'.repeat(32), { mode: 0o600 });
+  return ['--key-file', path];
+}
+
+test('every action without an answer names the addresses, their origin, the key and UDP', {
+  concurrency: 3,
+}, async (t) => {
+  const cluster = await prepareCluster(t);
+  const timed = [
+    'x --wait',
+    '--read',
+    '--read --local',
+    '--status',
+    '--members',
+    '--transfer B',
+    '--add D',
+    '--remove B',
+  ];
+  const actions = [
+    ...timed.map((action) => `A ${action} --timeout 100`),
+    ...['--any x', '--any --members', 'D --read', 'A --hold job --timeout 100 -- true'],
+    // These keep waiting.
+    ...['A x --wait --timeout 3600000', '--watch', 'A --on-change k', 'A --hold job -- true'],
+  ];
+  const hint = new RegExp(
+    `:${cluster.server('A').port}\\b.*from the cluster file.*--key-file.*UDP`,
+  );
+  await Promise.all(
+    actions.map((action) =>
+      t.test(action, async (t) => {
+        const program = startProgram(t, 'client.ts', [
+          '--cluster',
+          cluster.clusterFile,
+          ...action.split(' '),
+        ]);
+        await program.waitUntil('the hint', () => hint.test(program.stderr));
+      }),
+    ),
+  );
+});
+
+test('a timeout names the servers that answer the client, but not each other', async (t) => {
+  const cluster = await startCluster(t, { flags: ['--drop', '1'] });
+  const { stderr } = await client(cluster, 'A', '--read', '--timeout', '1000');
+  assert.match(stderr, /[BC] answer, but no server has completed the request.*reach each other/);
+});
+
+test('a server without a key says that a client has one', async (t) => {
+  const cluster = await startCluster(t, { uids: ['A'] });
+  await client(cluster, 'A', 'hello', ...createKey(cluster));
+  await cluster.server('A').program.waitForOutput(/sealed with a key/);
+});
+
+suite('--any', () => {
+  test('finds the only server of nine that runs', async (t) => {
+    const cluster = await prepareCluster(t, { uids: [...'ABCDEFGHI'], flags: ['--members'] });
+    await cluster.server('E').start();
+    for (const action of ['--status', '--members', '--read --local']) {
+      for (let run = 0; run < 3; run += 1) {
+        const exit = await client(cluster, '--any', ...action.split(' '), '--timeout', '4000');
+        assertPrints(exit, /(?:server|at) E\b/);
+      }
+    }
+  });
+
+  test('sends a value to a follower while the lease of a dead master lasts', async (t) => {
+    const cluster = await startCluster(t, { master: true });
+    const { stdout } = await client(cluster, 'A', 'first', '--wait', '--json');
+    await cluster.server(JSON.parse(stdout).server).kill();
+    assertPrints(await client(cluster, '--any', 'apple'), /^$/);
+    await cluster.waitFor('a follower to get the value', () => {
+      return cluster.servers.some(({ events }) => JSON.stringify(events).includes('apple'));
+    });
+  });
+});
