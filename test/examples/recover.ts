@@ -10,17 +10,19 @@ export async function exportState<State, Command, Result>(
   const backup = survivor.readStale();
   await survivor.close();
   if (backup.revision === 0) throw new Error('no saved change: check uid and stateDirectory');
-  writeFileSync(file, JSON.stringify(backup));
+  writeFileSync(file, JSON.stringify(backup), { flag: 'wx' }); // never over an earlier backup
 }
 
-export function startFromBackup<State, Command, Result>(
+/** Returns the options of the cluster that follows the one that ran with `options`. */
+export function optionsAfterRecovery<State, Command, Result>(
   options: NodeOptions<State, Command, Result>,
   file: string,
-) {
+): NodeOptions<State, Command, Result> {
   const { state } = JSON.parse(readFileSync(file, 'utf8'));
-  return startNode({
+  const { machine, stateDirectory } = options;
+  return {
     ...options,
-    stateDirectory: `${options.stateDirectory}-2`,
-    machine: { ...options.machine, name: 'second cluster', initial: state as State },
-  });
+    stateDirectory: `${stateDirectory}-next`,
+    machine: { ...machine, name: `${machine.name ?? 'cluster'}-next`, initial: state as State },
+  };
 }

@@ -238,6 +238,14 @@ suite('a watcher', () => {
     await newCluster.assertExchanges(['GET /watch', { 'last-event-id': watcher.lastId }, 410]);
   });
 
+  test('built on examples/watch.ts throws if its token is wrong', async (t) => {
+    const { server } = await startHttpFixture(t, { token: 'x'.repeat(20) });
+    await assert.rejects(
+      watchByFetch([server.url.slice(0, -1)], 'wrong', '0', () => {}),
+      /401/,
+    );
+  });
+
   test('built on examples/watch.ts sends its token, and reconnects automatically', async (t) => {
     const token = 'x'.repeat(20);
     const server = await startHttpFixture(t, { token, replicaClass: keeping(3) });

@@ -2,17 +2,17 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { NodeError } from '../../../src/exports/index.ts';
+import { type NodeError, type NodeOptions, startNode } from '../../../src/exports/index.ts';
 import { bucketOf, table } from '../../examples/buckets.ts';
 import { chat, printMessages } from '../../examples/chat.ts';
 import { jobs, runJobs } from '../../examples/jobs.ts';
-import { exportState, startFromBackup } from '../../examples/recover.ts';
+import { exportState, optionsAfterRecovery } from '../../examples/recover.ts';
 import { PATIENT, prepareNodes } from '../../support/nodes.ts';
 import { run, temporaryDirectory } from '../../support/processes.ts';
 
 type JobNode = Parameters<typeof runJobs>[0];
 
-test('the chat prints each message once, and is recovered from one node', async (t) => {
+test('the chat prints each message once, and is recovered from one node, twice', async (t) => {
   const { cluster, start } = await prepareNodes(t);
   const stateDirectory = join(temporaryDirectory(t), 'state');
   const [a, b] = [await start('A', chat, { stateDirectory }), await start('B', chat)];
@@ -31,15 +31,19 @@ test('the chat prints each message once, and is recovered from one node', async 
   const file = join(temporaryDirectory(t), 'backup.json');
   const options = { cluster, stateDirectory, machine: chat, onWarning: () => {} };
   await assert.rejects(exportState({ ...options, uid: 'C' }, file), /no saved change/);
-  await exportState({ ...options, uid: 'A' }, file);
-  const nodes = await Promise.all(
-    [...'BC'].map((uid) => startFromBackup({ ...options, uid }, file)),
-  );
-  try {
-    await nodes[0]?.propose('three', PATIENT);
-    assert.deepEqual(await nodes[1]?.read(PATIENT), ['one', 'two', 'three']);
-  } finally {
-    await Promise.all(nodes.map((node) => node.close()));
+  let latest: NodeOptions<string[], string, null> = { ...options, uid: 'A' };
+  const messages = ['one', 'two'];
+  for (const text of ['three', 'four']) {
+    await exportState(latest, `${file}.${text}`);
+    latest = optionsAfterRecovery(latest, `${file}.${text}`);
+    const nodes = await Promise.all([...'AC'].map((uid) => startNode({ ...latest, uid })));
+    try {
+      await nodes[0]?.propose(text, PATIENT);
+      messages.push(text);
+      assert.deepEqual(await nodes[1]?.read(PATIENT), messages);
+    } finally {
+      await Promise.all(nodes.map((node) => node.close()));
+    }
   }
 });
 
