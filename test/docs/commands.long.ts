@@ -5,8 +5,15 @@
  */
 import assert from 'node:assert/strict';
 import { posix } from 'node:path';
-import { suite, type TestContext, test } from 'node:test';
-import { BREAK_IT_LISTINGS, CHAPTERS, LISTINGS, readBookFile } from '../support/book.ts';
+import { suite, test } from 'node:test';
+import {
+  BREAK_IT_LISTINGS,
+  CHAPTERS,
+  LISTINGS,
+  parseSteps,
+  readBookFile,
+  type Step,
+} from '../support/book.ts';
 import { ShellSession } from '../support/shell-session.ts';
 
 const SMALL_CLUSTER_FLAGS = '--cluster src/docs/cluster.json --state-dir state/small';
@@ -66,16 +73,10 @@ const READING_ORDER = [...readBookFile('README.adoc').matchAll(/^\| link:(\S+\.a
   .map(([, page = '']) => page)
   .filter((page) => posix.dirname(page) !== 'src/docs');
 
-const start = (uids: string, flags = '') => {
-  return [...uids].map((uid) => `node --import tsx server.ts ${uid}${flags}`);
-};
+const start = (uids: string) => [...uids].map((uid) => `node --import tsx server.ts ${uid}`);
 const client = (rest: string) => `node --import tsx client.ts ${rest}`;
-/** A setup step: stop all servers and use a new directory. Not allowed in `READING_ORDER` pages. */
-const NEW_DIRECTORY = 'new';
 /** A setup step: start B and C with the flags that the page gave A, on the next HTTP ports. */
 const START_B_C_LIKE_A = 'like A';
-/** Returns the setup steps that stop these servers. */
-const stop = (uids: string) => [...uids].map((uid) => `stop ${uid}`);
 
 /** Setup steps that start B and C with tracing, and get a value chosen. */
 const TRACED = [
@@ -83,7 +84,6 @@ const TRACED = [
   'node --import tsx server.ts C --trace c.ndjson',
   client('A hello --wait'),
 ];
-const NEW_KEY = '(umask 077; openssl rand -hex 32 > ~/paxos.key)';
 
 /** The setup steps that a page describes only in prose, by page and by the command they precede. */
 const SETUP_STEPS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
@@ -91,60 +91,6 @@ const SETUP_STEPS: Readonly<Record<string, Readonly<Record<string, readonly stri
     'curl -X PUT -d "dark blue" localhost:8001/kv/color': [
       START_B_C_LIKE_A,
       'curl -f --retry 99 --retry-delay 1 --retry-all-errors localhost:8001/health',
-    ],
-  },
-  'src/docs/operations.adoc': {
-    [client('--watch')]: start('ABC', ' --members'),
-    'node --import tsx server.ts B': [NEW_DIRECTORY, ...start('AC')],
-    'node --import tsx server.ts B --state-dir other': [client('B hello --wait'), ...stop('B')],
-    'node --import tsx server.ts D --join A=10.0.0.1:1234 --listen 10.0.0.4:1234': [
-      NEW_DIRECTORY,
-      ...start('ABC', ' --members'),
-    ],
-    [client('B --remove A')]: [NEW_DIRECTORY, ...start('ABC', ' --members'), ...stop('C')],
-    [client('A --remove B')]: [NEW_DIRECTORY, ...start('ABC', ' --members')],
-    'node --import tsx server.ts B2 --join A=10.0.0.1:1234 --listen 10.0.0.2:1234': stop('B'),
-    [`echo '{"D":"10.0.0.4:1234","E":"10.0.0.5:1234"}' > cluster.json`]: [
-      NEW_DIRECTORY,
-      ...start('ABC', ' --members'),
-      'node --import tsx server.ts D --join A=10.0.0.1:1234 --listen 10.0.0.4:1234',
-      'node --import tsx server.ts E --join A=10.0.0.1:1234 --listen 10.0.0.5:1234',
-      client('A --replace A=D,B=E'),
-      client('C --remove C'),
-      ...stop('ABC'),
-    ],
-    [client('A --add B=10.0.1.2:1234')]: [
-      NEW_DIRECTORY,
-      ...start('ABC', ' --members'),
-      ...stop('B'),
-    ],
-    [client('A --add A=10.0.1.1:1234,B=10.0.1.2:1234,C=10.0.1.3:1234')]: [
-      NEW_DIRECTORY,
-      ...start('ABC', ' --members'),
-      'node --import tsx server.ts D --join A=10.0.0.1:1234 --listen 10.0.0.4:1234',
-      ...stop('ABCD'),
-      'sed -i s/127.0.0.1:1234/10.0.1.1:1234/ server.ts client.ts',
-      'sed -i s/127.0.0.1:1235/10.0.1.2:1234/ server.ts client.ts',
-      'sed -i s/127.0.0.1:1236/10.0.1.3:1234/ server.ts client.ts',
-      ...start('ABC', ' --members'),
-    ],
-    [client('A --transfer B')]: [NEW_DIRECTORY, ...start('ABC', ' --members --master')],
-    [NEW_KEY]: [NEW_DIRECTORY],
-    [client('A hello --wait --key-file ~/paxos.key')]: [START_B_C_LIKE_A],
-    [`${start('A')} --cluster cluster.json --listen 0.0.0.0:1234 --key-file ~/paxos.key`]: [
-      NEW_DIRECTORY,
-      `echo '{"A":"10.0.0.1:1234","B":"10.0.0.2:1234","C":"10.0.0.3:1234"}' > cluster.json`,
-      NEW_KEY,
-    ],
-    [`echo '{"A2":"10.0.0.5:1234","D":"10.0.0.6:1234","E":"10.0.0.7:1234"}' > new.json`]: [
-      NEW_DIRECTORY,
-      ...start('ABC', ' --store --state-dir stores'),
-      client('A "set color blue" --wait'),
-      ...stop('ABC'),
-    ],
-    [client('A2 --cluster new.json --wait - < keys.txt')]: [
-      'node --import tsx server.ts D --store --cluster new.json --state-dir new-state',
-      'node --import tsx server.ts E --store --cluster new.json --state-dir new-state',
     ],
   },
   'src/docs/state-file.adoc': {
@@ -155,13 +101,9 @@ const SETUP_STEPS: Readonly<Record<string, Readonly<Record<string, readonly stri
   'src/trace/README.adoc': { 'npm run check -- a.ndjson b.ndjson c.ndjson': TRACED },
 };
 
-interface Step {
-  readonly line: string;
-  readonly output: string;
-}
-
 /** Returns the commands of a page that this test types. */
 function stepsOf(page: string): readonly Step[] {
+  if (page === 'src/docs/operations.adoc') return []; // `three-machines.long.ts` types that page
   // `broken-by-hand.long.ts` covers the "Break it" listings.
   const listings = LISTINGS.filter(
     (listing) => listing.chapter === page && !BREAK_IT_LISTINGS.includes(listing),
@@ -172,13 +114,7 @@ function stepsOf(page: string): readonly Step[] {
 const isSelfContained = ({ line }: Step) => SELF_CONTAINED.test(line);
 
 /** Types these commands of a page, one after the other, and then stops all servers. */
-async function runSteps(
-  t: TestContext,
-  initialShell: ShellSession,
-  page: string,
-  steps: readonly Step[],
-) {
-  let shell = initialShell;
+async function runSteps(shell: ShellSession, page: string, steps: readonly Step[]) {
   let startOfA = '';
   const runCommand = async (line: string, output = '') => {
     if (line.startsWith('rm ')) await shell.stopAll(); // the pages say: stop all servers first
@@ -187,16 +123,10 @@ async function runSteps(
   try {
     for (const { line, output } of steps) {
       for (const setup of SETUP_STEPS[page]?.[line] ?? []) {
-        const [, stopped] = /^stop (\w+)$/.exec(setup) ?? [];
-        if (setup === NEW_DIRECTORY) {
-          assert.ok(!READING_ORDER.includes(page), 'a chapter must work in the same directory');
-          await shell.stopAll();
-          shell = await ShellSession.create(t);
-        } else if (setup === START_B_C_LIKE_A) {
+        if (setup === START_B_C_LIKE_A) {
           await runCommand(startOfA.replace('.ts A', '.ts B').replace('8001', '8002'));
           await runCommand(startOfA.replace('.ts A', '.ts C').replace('8001', '8003'));
-        } else if (stopped !== undefined) await shell.stop(stopped, 'SIGINT');
-        else await runCommand(setup);
+        } else await runCommand(setup);
       }
       if (line.includes('server.ts A')) startOfA = line;
       await runCommand(
@@ -215,7 +145,7 @@ suite('The commands in the book print what their page shows', { concurrency: 3 }
     const shell = await ShellSession.create(t);
     for (const page of READING_ORDER) {
       const steps = stepsOf(page).filter((step) => !isSelfContained(step));
-      if (steps.length > 0) await t.test(`on ${page}`, (t) => runSteps(t, shell, page, steps));
+      if (steps.length > 0) await t.test(`on ${page}`, () => runSteps(shell, page, steps));
     }
   });
 
@@ -224,18 +154,9 @@ suite('The commands in the book print what their page shows', { concurrency: 3 }
       return isSelfContained(step) || !READING_ORDER.includes(page);
     });
     if (steps.length > 0)
-      test(`on ${page}`, async (t) => runSteps(t, await ShellSession.create(t), page, steps));
+      test(`on ${page}`, async (t) => runSteps(await ShellSession.create(t), page, steps));
   }
 });
-
-/** Splits a listing into its commands, each with the output shown below it. */
-function parseSteps(text: string): Step[] {
-  const [, ...steps] = `\n${text}`.split('\n$ ');
-  return steps.map((step) => {
-    const [line = '', ...output] = step.split('\n');
-    return { line, output: output.join('\n') };
-  });
-}
 
 test('the lists of skipped commands and setup steps name only commands in the book', () => {
   const lines = new Map(

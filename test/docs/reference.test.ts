@@ -4,7 +4,12 @@ import assert from 'node:assert/strict';
 import { join, posix } from 'node:path';
 import { test } from 'node:test';
 import { listFiles } from '../../src/programs/common/list-files.ts';
-import { Failure, RECOVERY_GUIDE, UsageError } from '../../src/shell/runtime/failure.ts';
+import {
+  Failure,
+  RECOVERY_GUIDE,
+  TROUBLESHOOTING_GUIDE,
+  UsageError,
+} from '../../src/shell/runtime/failure.ts';
 import { parseStateFile } from '../../src/shell/storage/json-state-file.ts';
 import { readServerState, stateAfterDiskLoss } from '../../src/state.ts';
 import { listDocumentedConstants } from '../lab/rewrite/timers.ts';
@@ -111,13 +116,15 @@ test('the timers page lists every timer and limit of the basic server', () => {
 
 // Operations.
 
-test('each section that an error message quotes is a heading of the operations page', () => {
+test('each section that an error message quotes is a heading of its page', () => {
   const source = ['src/shell', 'src/beyond/shell'].flatMap(sourcesIn).map(readBookFile).join('\n');
-  const titles = source.match(/(?<=see ")[^"]+(?=" in \$\{RECOVERY_GUIDE\})/g) ?? [];
-  const headings: readonly string[] = readBookFile(RECOVERY_GUIDE).match(/(?<=^=+ ).+/gm) ?? [];
-  assert.notEqual(titles.length, 0);
-  assert.deepEqual(
-    titles.filter((title) => !headings.includes(title)),
-    [],
-  );
+  for (const [name, page] of Object.entries({ RECOVERY_GUIDE, TROUBLESHOOTING_GUIDE })) {
+    const titles = source.match(new RegExp(`(?<=")[^"]+(?=" in \\$\\{${name}\\})`, 'g')) ?? [];
+    const headings: readonly string[] = readBookFile(page).match(/(?<=^=+ ).+/gm) ?? [];
+    assert.notEqual(titles.length, 0);
+    assert.deepEqual(
+      titles.filter((title) => !headings.includes(title)),
+      [],
+    );
+  }
 });

@@ -25,8 +25,8 @@ const LONG_RUNNING_COMMAND = new RegExp(
   ].join('|'),
 );
 const SERVER_COMMAND = /server\.ts (\w+)/;
-/** The number of UDP ports that stand in for the book's addresses: ten on each of two networks. */
-const UDP_PORTS = 20;
+/** The number of UDP ports that stand in for the book's addresses. */
+const UDP_PORTS = 4;
 /** The book's cluster file, and the copy with local ports that stands in for it. */
 const BOOK_CLUSTER_FILE = 'src/docs/cluster.json';
 const LOCAL_CLUSTER_FILE = 'local-cluster.json';
@@ -49,21 +49,9 @@ export class ShellSession {
     const tcp = [await freeTcpPort(), await freeTcpPort(), await freeTcpPort()];
     const session = new ShellSession(directory, await freePorts(UDP_PORTS), tcp);
     t.after(() => session.stopAll());
-    for (const name of ['node_modules', 'src', 'test', 'tsconfig.json']) {
-      symlinkSync(join(PROJECT, name), join(directory, name));
-    }
-    for (const program of ['server.ts', 'client.ts']) {
-      const text = readFileSync(scriptPath(program), 'utf8');
-      writeFileSync(join(directory, program), session.#localize(text));
-    }
+    installPrograms(directory, (text) => session.#localize(text));
     const cluster = session.#localize(readBookFile(BOOK_CLUSTER_FILE));
     writeFileSync(join(directory, LOCAL_CLUSTER_FILE), cluster);
-    // Point the npm scripts at the prebuilt JavaScript, which starts faster.
-    const scripts = readBookFile('package.json').replaceAll(
-      /--import tsx (src\/\S+\.ts)/g,
-      (_, file) => JSON.stringify(shellQuote(scriptPath(file))).slice(1, -1),
-    );
-    writeFileSync(join(directory, 'package.json'), scripts);
     return session;
   }
 
@@ -117,11 +105,7 @@ export class ShellSession {
     const udp = (index: number) => `127.0.0.1:${this.#udpPorts[index]}`;
     return text
       .replaceAll(BOOK_CLUSTER_FILE, LOCAL_CLUSTER_FILE)
-      .replaceAll('/srv/paxos', this.#directory)
       .replaceAll(/\b(?:127\.0\.0\.1|0\.0\.0\.0):123([4-7])\b/g, (_, port) => udp(port - 4))
-      .replaceAll(/\b10\.0\.([01])\.([1-9]):1234\b/g, (_, net, host) => {
-        return udp(10 * Number(net) + Number(host) - 1);
-      })
       .replaceAll(
         /(?<=localhost:|--http )800([1-3])\b/g,
         (_, port) => `${this.#tcpPorts[port - 1]}`,
@@ -134,8 +118,24 @@ export class ShellSession {
   }
 }
 
+/** Makes a directory work like a checkout. `edit` may change the server and the client. */
+export function installPrograms(directory: string, edit = (text: string) => text): void {
+  for (const name of ['node_modules', 'src', 'test', 'tsconfig.json']) {
+    symlinkSync(join(PROJECT, name), join(directory, name));
+  }
+  for (const program of ['server.ts', 'client.ts']) {
+    writeFileSync(join(directory, program), edit(readFileSync(scriptPath(program), 'utf8')));
+  }
+  // Point the npm scripts at the prebuilt JavaScript, which starts faster.
+  const scripts = readBookFile('package.json').replaceAll(
+    /--import tsx (src\/\S+\.ts)/g,
+    (_, file) => JSON.stringify(shellQuote(scriptPath(file))).slice(1, -1),
+  );
+  writeFileSync(join(directory, 'package.json'), scripts);
+}
+
 /** Returns the first part of `documented` that is not in the output `text`, or null if none. */
-function findMissingOutput(text: string, documented: string): string | null {
+export function findMissingOutput(text: string, documented: string): string | null {
   const output = normalizeOutput(text);
   let from = 0;
   for (const part of documented.split(/^…$/m).map(normalizeOutput)) {
@@ -153,14 +153,13 @@ function normalizeOutput(text: string): string {
     .replaceAll(/ reached(?: at least 100 times|; more seeds reach more.*)/g, ' reached')
     .replaceAll(/\b[0-9a-f]{8,16}(?:-[0-9]+-[0-9]+)?\b/g, '0')
     .replaceAll(/answered by [A-Z]/g, 'answered by a server')
-    .replaceAll(/\b[A-Z] has recorded votes/g, 'a server has recorded votes')
     .replaceAll(/[0-9][0-9,.]*/g, '0')
     .replaceAll(/\s+/g, ' ')
     .trim();
 }
 
 /** A running shell command, and its output so far. */
-class ShellCommand {
+export class ShellCommand {
   text = '';
   hasEnded = false;
   readonly line: string;

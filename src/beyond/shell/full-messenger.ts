@@ -9,6 +9,7 @@ import {
   type Cluster,
   canonicalHost,
   formatAddress,
+  isLoopback,
   splitAddress,
 } from '../../shell/config/cluster.ts';
 import { SHORT_PROBE } from '../../shell/net/fragmentation.ts';
@@ -147,8 +148,10 @@ export class FullMessenger extends UdpMessenger {
     );
     if (chainAddress === undefined || fileAddress === undefined || isUnchanged) return new Map();
     const address = formatAddress(fileAddress);
-    const advice = `register with --add ${uid}=${address}`;
-    const why = `moved: ${advice} (the membership has ${chainAddress})`;
+    // Registering a loopback address would cut this server off from peers on other machines.
+    const isDoubtful = isLoopback(fileAddress) && !isLoopback(splitAddress(chainAddress));
+    const advice = isDoubtful ? 'is --cluster missing? If not:' : 'moved: register with';
+    const why = `${advice} --add ${uid}=${address} (the membership has ${chainAddress})`;
     this.#turns.trace({ event: 'address', peer: uid, address, why });
     const configuredMembers = Object.entries(members).filter(([name]) =>
       this.#configuredAddresses.has(name),

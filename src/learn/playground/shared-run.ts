@@ -1,7 +1,8 @@
 /**
  * Replays a run that a user has shared. Its URL has only the moves, and not the release that played
  * them. A move *fits* if the messages that it names exist. Servers bid only since version 1.9, so
- * the moves of an earlier run may fit only without bids.
+ * the moves of an earlier run may fit only without bids. If they fit both kinds of server, as
+ * `deliver all` always does, they are played with bids.
  */
 import { abridge } from '../../checks/mismatch.ts';
 import type { ScriptItem } from './script.ts';

@@ -24,7 +24,7 @@ export const SHORT_HELP: readonly FlagHelp[] = [
 /** The flags that configure the key-value store and membership changes. */
 export const STORE_AND_MEMBERSHIP_FLAGS: readonly FlagHelp[] = [
   ['--prefer <UID>', 'with --master: hand the lease to this server once it has caught up'],
-  ['--keep-links <N>', 'with --store: keep at least this many links (default: 10000)'],
+  ['--keep-links <N>', 'with --store: the most links that a compaction keeps (default: 10000)'],
   ['--join <A=ADDRESS>', 'join the cluster through this server; needs --listen'],
   ['--passive', 'with --join: replicate, but never vote'],
 ];

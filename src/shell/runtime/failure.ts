@@ -9,6 +9,8 @@ import { printable } from '../../trace/printable.ts';
 
 /** The documentation page on recovering from a lost disk, machine or quorum. */
 export const RECOVERY_GUIDE = 'src/docs/operations.adoc';
+/** The documentation page that explains error messages. */
+export const TROUBLESHOOTING_GUIDE = 'src/docs/troubleshooting.adoc';
 
 /**
  * A problem whose remedy is a setting. The code that finds it cannot name that setting, which is a
