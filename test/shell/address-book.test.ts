@@ -16,7 +16,9 @@ import {
 import { TimerQueue } from '../../src/time/timer-queue.ts';
 import { longTest } from '../support/extent.ts';
 import { client, hasIpv6, prepareCluster, run, TEST_TIMEOUT_MS } from '../support/processes.ts';
+import { evaluateConstant } from '../support/sources.ts';
 
+const MAX_EXTRA_PAUSE_MS = evaluateConstant('src/shell/net/address-book.ts', 'MAX_EXTRA_PAUSE_MS');
 const NAMED_CLUSTER = parseCluster({ B: 'b.example:1', C: 'c.example:2' });
 const B_ADDRESSES = ['10.0.0.2'];
 const C_ADDRESSES = ['10.0.0.3'];
@@ -179,7 +181,7 @@ suite('AddressBook', () => {
     assert.equal(reports.at(-1), 'server C is at 10.0.0.3:2');
   });
 
-  test('finds the new address of a server, whether or not it sends messages', async () => {
+  test('without checksSenders, finds a new address even if its server sends messages', async () => {
     const { book, hosts, reports, advance, addresses } = openBook();
     await book.open();
     hosts['b.example'] = ['10.0.0.9'];
@@ -296,6 +298,23 @@ suite('AddressBook', () => {
     book.refreshAll();
     assert.deepEqual([book.ownerOf('10.0.0.2:1'), lookups.length], ['B', 2]);
   });
+
+  for (const [tookMs, pauseMs] of [
+    [4_000, MAX_LOOKUP_BACKOFF_MS + 4_000],
+    [3_600_000, MAX_LOOKUP_BACKOFF_MS + MAX_EXTRA_PAUSE_MS],
+  ] as const) {
+    test(`pauses for ${pauseMs} ms after a lookup that took ${tookMs} ms`, async () => {
+      const { book, hosts, lookups, advance } = openBook(parseCluster({ B: 'b.example:1' }));
+      let answer = () => {};
+      hosts['b.example'] = new Promise((resolve) => (answer = () => resolve(B_ADDRESSES)));
+      const opened = book.open();
+      await advance(tookMs);
+      answer();
+      await opened;
+      await advance(pauseMs);
+      assert.deepEqual(lookups.slice(1), [[tookMs + pauseMs, 'b.example']]);
+    });
+  }
 
   test('looks up all host names again on refreshAll(), with a rate limit', async () => {
     const { book, lookups, advance } = openBook();

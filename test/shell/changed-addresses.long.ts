@@ -1,4 +1,4 @@
-/** Writes resume after servers have restarted at other addresses. Runs on a fake clock. */
+/** Writes resume after a change of address, and go on if only DNS changes. On a fake clock. */
 import assert from 'node:assert/strict';
 import { suite, type TestContext, test } from 'node:test';
 import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
@@ -11,6 +11,7 @@ import { startNode } from '../../src/exports/index.ts';
 import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import type { Constructor, ReplicatedValue } from '../../src/replicated-value.ts';
 import { parseCluster } from '../../src/shell/config/cluster.ts';
+import { SILENT_AFTER_MS } from '../../src/shell/net/address-book.ts';
 import { createEnvelope, createSharedKey } from '../../src/shell/net/hmac-envelope.ts';
 import { UdpTransport } from '../../src/shell/net/udp-transport.ts';
 import { FakeNetwork } from '../support/fake-network.ts';
@@ -122,6 +123,45 @@ for (const [kind, start] of Object.entries(KINDS)) {
     }
   });
 }
+
+/** Starts these nodes, calls `disturb`, and then writes at each of them once a second. */
+async function keepWriting(
+  t: TestContext,
+  { records }: FakeNetwork,
+  uids: readonly Uid[],
+  disturb: () => void,
+) {
+  for (const uid of uids) records.set(uid.toLowerCase(), `127.0.0.${AT_FIRST[uid]}`);
+  const options = { cluster: CLUSTER, stateDirectory: temporaryDirectory(t), onWarning: () => {} };
+  const nodes = await Promise.all(
+    uids.map((uid) => startNode({ ...options, uid, machine: COUNTER })),
+  );
+  const writeAtEach = () =>
+    Promise.all(nodes.map(({ propose }) => propose(1, { timeoutMs: RESUME_WITHIN_MS })));
+  try {
+    await writeAtEach();
+    disturb();
+    for (let ms = 0; ms < 2 * SILENT_AFTER_MS; ms += 1_000) {
+      await new Promise((resolve) => setTimeout(resolve, 1_000));
+      await writeAtEach();
+    }
+  } finally {
+    for (const { close } of nodes) await close();
+  }
+}
+
+test('Nodes that hear each other start no lookup, which could stall their program', async (t) => {
+  const network = new FakeNetwork(t);
+  const forgetLookups = () => assert.notDeepEqual(network.lookups.splice(0), []);
+  await network.run(keepWriting(t, network, ['A', 'B', 'C'], forgetLookups));
+  assert.deepEqual(network.lookups, []);
+});
+
+test('Nodes take writes if the name of a sending peer resolves to another address', async (t) => {
+  const network = new FakeNetwork(t);
+  const changeRecord = () => network.records.set('b', '127.0.1.2');
+  await network.run(keepWriting(t, network, ['A', 'B'], changeRecord));
+});
 
 test('UdpTransport opens an IPv6 socket when a name gains an IPv6 address', async (t) => {
   new FakeNetwork(t); // replaces the sockets, so the machine needs no IPv6

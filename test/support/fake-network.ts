@@ -13,6 +13,8 @@ export class FakeNetwork {
   /** The address of each host name. The lookup of any other name fails, or hangs. */
   readonly records = new Map<string, string>();
   hangsOnUnknownName = false;
+  /** The host name of each lookup so far. */
+  readonly lookups: string[] = [];
   readonly #timers = new TimerQueue();
   readonly #sockets = new Map<string, EventEmitter>();
   #nowMs = Math.ceil(performance.now());
@@ -38,6 +40,7 @@ export class FakeNetwork {
     });
     replace(dgram, 'createSocket', () => this.#createSocket());
     replace(dns, 'lookup', async (host: string) => {
+      this.lookups.push(host);
       if (this.records.has(host)) return [{ address: this.records.get(host) }];
       if (this.hangsOnUnknownName) return new Promise(() => {});
       throw new Error('unknown host');
