@@ -110,10 +110,14 @@ function killTwinInSave(server: Server): void {
 function hide(name: StateName) {
   return (server: Server) => {
     moveIn(name)(server);
-    server.system.openSync = (path, ...rest) => {
-      if (path === server.path) throw systemError('EACCES');
-      return fs.openSync(path, ...rest);
-    };
+    denyAccess(server);
+  };
+}
+
+function denyAccess(server: Server): void {
+  server.system.openSync = (path, ...rest) => {
+    if (path === server.path) throw systemError('EACCES');
+    return fs.openSync(path, ...rest);
   };
 }
 
@@ -207,6 +211,7 @@ class Server extends BaseServer<BaseOptions> {
   readonly idPath = join(this.options.stateDirectory, 'A.ids');
   path = '';
   hasFailed = false;
+  error: unknown;
   readonly #t: TestContext;
   readonly #kind: Kind;
   #replica!: ScriptedReplica;
@@ -290,7 +295,8 @@ class Server extends BaseServer<BaseOptions> {
     if (warning.kind === 'repaired') this.repairedPaths.push(warning.path);
   }
 
-  protected override onTurnFailed(): void {
+  protected override onTurnFailed(error: unknown): void {
+    this.error = error;
     this.hasFailed = true;
     this.#onStopped();
   }
@@ -326,6 +332,18 @@ for (const [title, [File, Replica]] of Object.entries(KINDS)) {
         });
       }
     }
+
+    test('whose permissions have changed names the steps that restart it', async (t) => {
+      const server = await Server.withOwnState(t, kind);
+      const { path } = server;
+      denyAccess(server);
+      server.save('answered');
+      assert.equal(await server.restart(), File === JournalFile ? null : 'own');
+      const message = String(server.error);
+      assert.ok(message.includes(`rename ${path}.conflict to ${path}`), message);
+      fs.renameSync(`${path}.conflict`, path);
+      assert.equal(await server.restart(), 'own');
+    });
 
     test('that has not saved lets a twin restart, however far that has moved on', async (t) => {
       const server = await Server.idle(t, kind);

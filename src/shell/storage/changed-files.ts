@@ -72,11 +72,14 @@ export function explainRefusal(path: string, refusal: Refusal): Failure {
         `would spread its data: copy both files to a safe place, and follow ${GUIDE}`,
     );
   }
+  // A save appends to a journal before it notices the new permissions. The journal is then one save
+  // ahead, which blocks a restart. The server has told nobody of that save, so the rename is safe.
   return new Failure(
     `${path} was changed while it was in use, and is unreadable or conflicts with what this ` +
-      `server had saved, which is in ${path}.conflict. If its permissions are wrong, fix them, ` +
-      'and restart. Otherwise either file may have confirmed writes that the other lacks: ' +
-      `copy both to a safe place, and follow ${GUIDE}`,
+      `server had saved, which is in ${path}.conflict. Copy both to a safe place. If only the ` +
+      'permissions were changed, fix them, and restart; if this error then returns, ' +
+      `rename ${path}.conflict to ${path}. But if another program may have written to the file, ` +
+      `either file may have confirmed writes that the other lacks: follow ${GUIDE}`,
   );
 }
 
