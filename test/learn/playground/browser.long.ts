@@ -443,6 +443,19 @@ suite('The playground in a browser', { skip }, () => {
     }
   });
 
+  for (const hash of ['#free', '#at=36-the-instance-after-the-next:40']) {
+    test(`reloads ${hash} without a notice, although a move found no message`, async (t) => {
+      const { page } = await openPlayground(t, { hash });
+      for (const command of ['drop all', 'drop all', 'submit A xylophone']) {
+        await page.fill('#value', command);
+        await page.click(key('command'));
+      }
+      await page.reload();
+      await page.waitForSelector('#log >> text=xylophone');
+      assert.equal(await page.textContent('#notice'), '');
+    });
+  }
+
   test('warns that the URL of a run without bids does not record that', async (t) => {
     const runs = projectUrl('test/earlier/f4f8c9cb/shared-runs.ndjson');
     const { fragment } = JSON.parse(readFileSync(runs, 'utf8').split('\n')[1] ?? '');
