@@ -21,7 +21,7 @@ test('--hold keeps a short-lived lock even if the server to contact is down', as
 
 test('--hold kills its command if the lock expired during a client pause', async (t) => {
   const cluster = await startCluster(t, { flags: ['--store'] });
-  const longScript = 'trap "" TERM; echo began; sleep 60; sleep 60';
+  const longScript = 'trap "" TERM; echo began; sleep 120 && echo went on';
   const first = startHold(t, cluster, 5_000, longScript);
   await cluster.waitFor('the first command to start', () => first.stdout.includes('began'));
   first.signal('SIGSTOP');
@@ -31,7 +31,7 @@ test('--hold kills its command if the lock expired during a client pause', async
   const token = Number(/token ([0-9]+)/.exec(first.stderr)?.[1]);
   assert.ok(Number(/with ([0-9]+)/.exec(stdout)?.[1]) > token);
   first.signal('SIGCONT');
-  assert.equal((await first.end()).code, 124);
+  assert.deepEqual([(await first.end()).code, first.stdout], [124, 'began\n']);
   const clusterFile = ['--cluster', cluster.clusterFile];
   const { stderr } = await run('client.ts', 'A', `unlock job ${token}`, '--wait', ...clusterFile);
   assert.equal(stderr, '');

@@ -2,7 +2,8 @@
  * Tests `client.ts --hold`, which runs a command while holding a lock, mostly against a fake store.
  */
 import assert from 'node:assert/strict';
-import { existsSync, mkdtempSync, readFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { closeSync, existsSync, mkdtempSync, openSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -23,7 +24,7 @@ import {
 import { readClientOptions } from '../../src/programs/client/options.ts';
 import { removeTree } from '../../src/programs/common/remove-tree.ts';
 import { NEEDS_SH } from '../support/platform.ts';
-import { Program, startCluster } from '../support/processes.ts';
+import { Program, startCluster, temporaryDirectory } from '../support/processes.ts';
 import { evaluateConstant } from '../support/sources.ts';
 
 const UNKNOWN = { outcome: 'unknown', lastWord: 'no server has answered' } as const;
@@ -97,6 +98,27 @@ function captureStderr(t: TestContext): string[] {
 
 const sh = (script: string) => ['sh', '-c', script];
 
+/**
+ * Runs a script under a lock that gets lost. Returns the script's output once all its processes
+ * have ended: only then does a named pipe report its end.
+ */
+async function outputUntilLockIsLost(
+  t: TestContext,
+  store: FakeStore,
+  forMs: number,
+  script: string,
+): Promise<string> {
+  const pipe = join(temporaryDirectory(t), 'output');
+  execFileSync('mkfifo', [pipe]);
+  const writer = openSync(pipe, 'r+'); // without a writer, the next line would block
+  const reader = openSync(pipe, 'r');
+  t.after(() => closeSync(reader));
+  const task = { name: 'job', forMs, command: sh(`exec > '${pipe}'; ${script}`) };
+  const exitCode = await runWithLock(store.ask, task, 5_000).finally(() => closeSync(writer));
+  assert.equal(exitCode, LOCK_LOST_EXIT_CODE);
+  return readFileSync(reader, 'utf8');
+}
+
 test('--hold sets LOCK_TOKEN, renews the lock, and relays the exit code', NEEDS_SH, async (t) => {
   const stderrLines = captureStderr(t);
   const directory = mkdtempSync(join(tmpdir(), 'hold-'));
@@ -118,8 +140,8 @@ test('--hold ends the command and its children if the lock is lost', NEEDS_SH, a
     if (line.startsWith('renew')) store.machine.apply(`unlock job 1`, 100);
     return false;
   };
-  const task = { name: 'job', forMs: 3_000, command: sh('sleep 60 & wait') };
-  assert.equal(await runWithLock(store.ask, task, 5_000), LOCK_LOST_EXIT_CODE);
+  const script = '(sleep 60 && echo went on) & wait';
+  assert.equal(await outputUntilLockIsLost(t, store, 3_000, script), '');
   assert.equal(
     stderrLines.at(-1),
     'error: lost lock job, so the command was stopped: the lock is not held',
@@ -132,12 +154,8 @@ test('--hold kills a command that ignores SIGTERM if no server answers', NEEDS_S
   const store = new FakeStore();
   store.shouldTimeOut = (line) => line.startsWith('renew');
   const startedMs = performance.now();
-  const task = {
-    name: 'job',
-    forMs: 1_000,
-    command: sh('trap "" TERM; sleep 60 & wait; sleep 60'),
-  };
-  assert.equal(await runWithLock(store.ask, task, 5_000), LOCK_LOST_EXIT_CODE);
+  const script = 'trap "" TERM; sleep 60 && echo went on';
+  assert.equal(await outputUntilLockIsLost(t, store, 1_000, script), '');
   const tookMs = performance.now() - startedMs;
   assert.ok(tookMs > 700, `${tookMs}`);
   assert.match(`${stderrLines.at(-1)}`, /the lock was not renewed in time$/);

@@ -31,7 +31,10 @@ suite('The live page in a browser', { skip }, () => {
 
     const staticPage = await openPage(t);
     await loadHtml(t, staticPage, renderDiagramPage(diagram));
-    const textsOf = (page: Page) => page.locator('#rows text, #lane-headers text').allInnerTexts();
-    assert.deepEqual(await textsOf(live.page), await textsOf(staticPage));
+    const textsOf = (page: Page) =>
+      page.locator('#rows text, #lane-headers text').allTextContents();
+    const expected = await textsOf(staticPage);
+    assert.match(expected.join(), /apple/);
+    assert.deepEqual(await textsOf(live.page), expected);
   });
 });

@@ -263,19 +263,25 @@ suite('A playground URL', () => {
     }
   });
 
-  test('is rejected with a message if it is truncated, corrupt, hostile or huge', async () => {
+  // The compressed story has no checksum, so some changes go unnoticed.
+  test('gives a story or a clean error if one character is changed', async () => {
     const valid = await encodeStoryFragment('cluster A B C\n\nstart A B C\n');
-    for (let length = 7; length < valid.length; length += 1) {
-      await assert.rejects(parseFragment(valid.slice(0, length)), /cut off or damaged/);
-    }
     const random = new Random('hostile');
     for (let i = 0; i < quickOrLong(20, 200); i += 1) {
       const index = 6 + random.below(valid.length - 6);
       const character = random.pick([...'AZaz09-_']);
-      const invalid = `${valid.slice(0, index)}${character}${valid.slice(index + 1)}`;
-      await parseFragment(invalid).catch((error: Error) =>
-        assert.match(error.message, /cut off or damaged/),
+      const changed = `${valid.slice(0, index)}${character}${valid.slice(index + 1)}`;
+      await parseFragment(changed).then(
+        (route) => assert.equal(route?.kind, 'story'),
+        (error: Error) => assert.match(error.message, /cut off or damaged/),
       );
+    }
+  });
+
+  test('is rejected with a message if it is truncated, malformed, hostile or huge', async () => {
+    const valid = await encodeStoryFragment('cluster A B C\n\nstart A B C\n');
+    for (let length = 7; length < valid.length; length += 1) {
+      await assert.rejects(parseFragment(valid.slice(0, length)), /cut off or damaged/);
     }
     for (const invalid of [
       'story=',
