@@ -97,7 +97,11 @@ export class Turns {
     throttle.report(problem);
   }
 
-  /** Stops running turns. Call this if the error for `fail` must be prepared asynchronously. */
+  /**
+   * Stops running turns, without ending the server.
+   *
+   * @deprecated Use `fail` or `end`.
+   */
   halt(): void {
     this.#isHalted = true;
   }
