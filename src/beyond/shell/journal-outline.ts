@@ -4,6 +4,9 @@
  *
  * A full store has no room in its heap for a second whole state. It would crash before it had
  * repaired an older copy, and the restart would trust that copy.
+ *
+ * An outline keeps all EPaxos instances. So a leaderless server still needs the memory for a second
+ * copy of the commands since its last snapshot.
  */
 import { isRecord } from '../../checks/shapes.ts';
 import type { ServerState } from '../../state.ts';

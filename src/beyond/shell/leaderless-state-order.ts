@@ -24,7 +24,10 @@ export function isLeaderlessStateAhead(a: ServerState, b: ServerState): boolean 
   );
 }
 
-/** Tests whether `a` is ahead of `b` in an EPaxos instance, and shows that it has its history. */
+/**
+ * Tests whether `a` is ahead of `b` in an EPaxos instance, and shows that it has its history. A
+ * snapshot removes the links whose ids show that, so a later state of the same cluster can fail.
+ */
 export function continuesLeaderlessState(a: ServerState, b: ServerState): boolean {
   return isLeaderlessStateAhead(a, b) && haveCommonRun(linkIdsOf(a), linkIdsOf(b));
 }

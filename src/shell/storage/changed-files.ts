@@ -5,6 +5,9 @@
  *
  * The server's own contents are those that it saved last. Those that it is about to save prove
  * nothing: they may have a higher promise or instance, and still ignore a vote in the file.
+ *
+ * Only a running server can apply the rule: a restart trusts the file that it finds. So an older
+ * copy wins if the server is killed before it notices, or cannot write.
  */
 import { existsSync } from 'node:fs';
 import { FatalStateError } from '../../checks/cluster-check.ts';
@@ -42,8 +45,14 @@ export type Refusal = 'older' | 'conflict';
 /**
  * Applies the rule. Returns null if the server may replace the file.
  *
+ * A file of another cluster, or from before a reset, can have a higher instance. If the server
+ * restarted from it, the peers would adopt its data. So a file that is ahead is a conflict if it
+ * contradicts the server's contents, or does not show that it continues them.
+ *
  * A server that has not saved since its start needs no proof that the file continues its history.
  * It may be an idle second server, far behind, and its conflict would block the real one's restart.
+ * The price is that such a server can take a file of another cluster for a newer one. And a second
+ * server that has saved once, if only to stand for master, can still block that restart.
  */
 export function whyNotReplace<Contents>(
   { path, format, hasSaved }: GuardedFile<Contents> & { readonly hasSaved: boolean },

@@ -7,11 +7,14 @@ import type { ServerState } from '../../state.ts';
 
 /**
  * Tests whether `a` has an instance, a promise or a vote that `b` lacks. If two states contradict
- * each other, each is ahead of the other.
+ * each other, each is ahead of the other: for example, if their members differ.
+ *
+ * This ignores `kept`, so it cannot tell which version of a custom layer's data is newer.
  */
 export function isStateAhead(a: ServerState, b: ServerState): boolean {
   if (!isDeepStrictEqual(a.members.toSorted(), b.members.toSorted())) return true;
   // After a lost disk, a server abstains where it may have voted. A backup would let it vote there.
+  // A copy made while the server waited to rejoin looks like a later loss, so it is not repaired.
   if (firstVotingInstance(a) > firstVotingInstance(b)) return true;
   if (a.instanceNumber > b.instanceNumber) return true;
   if (a.instanceNumber < b.instanceNumber) return !mayContinue(b, a);
@@ -36,6 +39,13 @@ function mayContinue(later: ServerState, earlier: ServerState): boolean {
 /**
  * Tests whether `a` equals `b`, or is ahead of it and names one of its clients or server runs. Both
  * have random ids, so a state from before a reset of the cluster names other ones.
+ *
+ * The test can be wrong in both directions:
+ *
+ *   - A state of another cluster passes if both clusters began with the same backup, or if their
+ *     clients chose the same request ids.
+ *   - A later state of the same cluster fails if it has no id in common with `b`. That happens in a
+ *     new cluster, or after the servers have restarted and the clients have changed.
  */
 export function continuesState(a: ServerState, b: ServerState): boolean {
   if (!isStateAhead(a, b)) return isDeepStrictEqual(a, b);
