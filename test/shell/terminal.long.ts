@@ -69,6 +69,8 @@ async function askStatus({ port }: Server, times: number): Promise<void> {
 
 /** Enough requests to overflow the output buffers of the pipe or terminal, and of the server. */
 const OVERFLOW_REQUESTS = 4_000;
+/** A server that a signal stops may still answer the first few requests. */
+const REQUESTS_AFTER_SIGNAL = 100;
 
 suite('A server whose output is not read', { skip }, () => {
   for (const outputKind of ['pipe', 'terminal'] as const) {
@@ -111,7 +113,7 @@ suite('Closing the terminal', { skip }, () => {
     const { server, program, pid } = await startOn(t, 'terminal', ['A'], 'nohup');
     program.type('HANGUP\n');
     process.kill(pid, 'SIGHUP'); // as a shell does when it exits
-    await askStatus(server, 1);
+    await askStatus(server, REQUESTS_AFTER_SIGNAL);
     process.kill(pid, 'SIGTERM');
     await program.waitForOutput(/^ended with 0$/m);
   });
@@ -122,6 +124,6 @@ test('a server without a terminal ignores SIGHUP', async (t) => {
   const server = cluster.server('A');
   await server.start();
   server.program.signal('SIGHUP');
-  await askStatus(server, 1);
+  await askStatus(server, REQUESTS_AFTER_SIGNAL);
   assert.equal((await server.interrupt()).code, 0);
 });

@@ -93,7 +93,7 @@ test('a request with a corrupt byte in its head gets 4xx and has no effect', asy
       bytes[index] = byte;
       const { socket, closed } = server.connect();
       socket.end(bytes);
-      const [, status = '400'] = /^HTTP\/1\.1 ([0-9]{3}) /.exec(await closed) ?? [];
+      const [, status = 'no answer'] = /^HTTP\/1\.1 ([0-9]{3}) /.exec(await closed) ?? [];
       const context = `${byte} in place of ${JSON.stringify(head[index])} at ${index}`;
       assert.match(status, /^4/, context);
       assert.equal(server.replica.digest, before, context);

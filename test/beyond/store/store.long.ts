@@ -35,8 +35,8 @@ test('a store server that is far behind installs a snapshot, as --status shows',
       return event.event === 'advance' && event.instanceNumber === 8;
     });
   });
-  const installed = cluster.server('C').events.find(({ event }) => event === 'snapshot');
-  assert.ok(installed !== undefined);
+  const { events } = cluster.server('C');
+  assert.ok(events.some((event) => event.event === 'snapshot' && event.what === 'installed'));
   assertPrints(await client(cluster, 'C', '--read', 'get visits', '--local'), /^"28" at C/);
   const states = new Set<string>();
   for (const uid of ['A', 'B', 'C']) {
