@@ -11,7 +11,7 @@
  */
 import { existsSync } from 'node:fs';
 import { FatalStateError } from '../../checks/cluster-check.ts';
-import { describeError, errorCodeOf, Failure } from '../runtime/failure.ts';
+import { describeError, errorCodeOf, Failure, TROUBLESHOOTING_GUIDE } from '../runtime/failure.ts';
 
 /** What the rule must know about one kind of file. Invalid contents make a method throw. */
 export interface FileFormat<Contents> {
@@ -34,7 +34,7 @@ export interface GuardedFile<Contents = unknown> {
   readonly format: Omit<FileFormat<Contents>, 'encode'>;
 }
 
-const GUIDE = '"Files removed or replaced under a running server" in src/docs/state-file.adoc';
+const GUIDE = `"Files removed or replaced under a running server" in ${TROUBLESHOOTING_GUIDE}`;
 
 /**
  * How a server's contents compare with a file that it must leave alone. The server then stops, and
