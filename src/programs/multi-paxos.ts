@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { closestName } from '../shell/config/typos.ts';
 import { printFatalError, UsageError } from '../shell/runtime/failure.ts';
-import { readPackageVersion, shellQuote } from '../shell/runtime/invocation.ts';
+import { canEcho, readPackageVersion, shellQuote } from '../shell/runtime/invocation.ts';
 import { canRunCompiled, compiledPath } from './common/compiled.ts';
 
 /** The package root: two levels up from this file, and also from its compiled copy. */
@@ -59,6 +59,8 @@ Examples:
   const suggestion = closestName(name.replace(/\.ts$/, ''), names);
   const corrected = ['multi-paxos', suggestion, ...args.map(shellQuote)].join(' ');
   const advice =
-    suggestion === null ? `; the programs are: ${names.join(', ')}` : `; try: ${corrected}`;
+    suggestion === null || !args.every(canEcho)
+      ? `; the programs are: ${names.join(', ')}`
+      : `; try: ${corrected}`;
   process.exitCode = printFatalError(new UsageError(`there is no program "${name}"${advice}`));
 }

@@ -13,13 +13,15 @@ import {
   fixFlagSpelling,
 } from '../../shell/config/typos.ts';
 import { describeError, UsageError } from '../../shell/runtime/failure.ts';
-import { commandLine } from '../../shell/runtime/invocation.ts';
+import { suggestCommand } from '../../shell/runtime/invocation.ts';
 
 /** Flags that make a complete request without a further argument, as in `A --status`. */
 const STANDALONE_FLAGS = ['--status', '--watch', '--members', '--read'];
 /** Flags with which the client takes neither a value nor a query to a key-value store. */
 const NO_VALUE_FLAGS =
   '--status --watch --members --transfer --add --remove --replace --on-change'.split(' ');
+/** Flags that make no sense after a value. Without dashes, they are words of that value. */
+const NEVER_AFTER_VALUE = [...NO_VALUE_FLAGS, ...'--hold --for --force --any --version'.split(' ')];
 
 /** The client takes a server and a value. */
 const MAX_OPERANDS = 2;
@@ -36,9 +38,13 @@ export function suggestValueCorrection(
   respelledArgs: readonly string[],
 ): Correction | null {
   // In `A hello wait` the last word is probably `--wait` without its dashes. In `A do not wait
-  // here` it is part of the value.
-  const useRespelled = classifyArguments(command, respelledArgs).operands.length <= MAX_OPERANDS;
-  const classified = classifyArguments(command, useRespelled ? respelledArgs : typedArgs);
+  // here` it is part of the value, as is `for` in `A waiting for you`.
+  const respelled = classifyArguments(command, respelledArgs);
+  const isWordOfValue = (flag: string) =>
+    NEVER_AFTER_VALUE.includes(flag) && typedArgs.includes(flag.slice(2));
+  const useRespelled =
+    respelled.operands.length <= MAX_OPERANDS && !respelled.options.some(isWordOfValue);
+  const classified = useRespelled ? respelled : classifyArguments(command, typedArgs);
   const { operands, unknown } = classified;
   const isFlag = (word: string) => findOption(command, word) !== undefined;
   const hasServer = isServer(operands[0] ?? '') && !classified.options.includes('--any');
@@ -62,12 +68,16 @@ export function suggestValueCorrection(
   }
   if (others.some(isFlag) || classified.options.some((flag) => NO_VALUE_FLAGS.includes(flag)))
     return null;
+  // In `A set "my key" 1` the shell has removed quotes that the command needs.
+  if (!valueWords.every((word) => /^\S+$/.test(word))) return null;
   // The user typed `A two words`, without the quotes.
-  const value = valueWords.join(' ');
-  const args = value.startsWith('-')
-    ? [...serverArgs, ...classified.options, '--', value]
-    : [...serverArgs, value, ...classified.options];
+  const args = [...serverArgs, ...withValue(valueWords.join(' '), classified.options)];
   return { why: 'a value of several words needs quotes', args };
+}
+
+/** Puts the value before the options, or after `--` if it would be taken for a flag. */
+function withValue(value: string, options: readonly string[]): string[] {
+  return /^-./.test(value) ? [...options, '--', value] : [value, ...options];
 }
 
 /**
@@ -89,10 +99,12 @@ export function parseServerOperand(
     const suggestedOperands = takesNoValue
       ? [server]
       : guessOperands(command, server, first, second);
-    const isValue = suggestedOperands[1]?.startsWith(first) === true;
-    const advice = isValue ? 'to send it as a value, name a server first' : 'try';
-    const corrected = commandLine(command.name(), [...suggestedOperands, ...options]);
-    throw new UsageError(`${describeError(error)}; ${advice}: ${corrected}`);
+    const [uid = server, value] = suggestedOperands;
+    const advice = value?.startsWith(first)
+      ? '; to send it as a value, name a server first' +
+        suggestCommand(': ', command.name(), [uid, ...withValue(value, options)])
+      : suggestCommand('; try: ', command.name(), [...suggestedOperands, ...options]);
+    throw new UsageError(describeError(error) + advice);
   }
 }
 

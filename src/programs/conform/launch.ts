@@ -2,7 +2,7 @@
 import { readFileSync, type Stats, statSync } from 'node:fs';
 import { basename, dirname, extname, resolve, win32 } from 'node:path';
 import { describeError, errorCodeOf } from '../../shell/runtime/failure.ts';
-import { commandLine } from '../../shell/runtime/invocation.ts';
+import { suggestCommand } from '../../shell/runtime/invocation.ts';
 
 export const PYTHON_COMMAND = process.platform === 'win32' ? 'py' : 'python3';
 
@@ -58,7 +58,8 @@ export function explainSpawnError(
 ): string {
   const [program = '', ...args] = argv;
   const path = resolve(directory, program);
-  const tryInstead = (...words: readonly string[]) => commandLine('conform', [...words, ...args]);
+  const tryInstead = (lead: string, ...words: readonly string[]) =>
+    suggestCommand(lead, 'conform', [...words, ...args]);
   const interpreterHint = `name its interpreter first, as in: ${PYTHON_COMMAND} FILE`;
   if (statOf(path)?.isDirectory() && basename(program) !== program) {
     return 'it is a directory; name the program in it';
@@ -71,13 +72,13 @@ export function explainSpawnError(
     return `it is not in your PATH; write ./${program}, or ${interpreterHint}`;
   }
   if (/^\w+=\S*$/.test(program)) {
-    return `a variable needs "env" before it; try: ${tryInstead('env', program)}`;
+    return `a variable needs "env" before it${tryInstead('; try: ', 'env', program)}`;
   }
   const words = program.trim().split(/\s+/);
   // The path of a missing program may contain spaces too, but then its folder exists.
   const isInFolder = /\s/.test(dirname(program)) && statOf(dirname(path)) !== null;
   if (words.length > 1 && !isInFolder) {
-    return `the quotes make it one word; leave them out: ${tryInstead(...words)}`;
+    return `the quotes make it one word; leave them out${tryInstead(': ', ...words)}`;
   }
   return `${describeError(error)}; check its name and your PATH`;
 }

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import type { Command, Option } from 'commander';
 import { UID } from '../../checks/shapes.ts';
 import { UsageError } from '../runtime/failure.ts';
-import { commandLine, isScriptOfThisPackage, npmScript } from '../runtime/invocation.ts';
+import { isScriptOfThisPackage, npmScript, suggestCommand } from '../runtime/invocation.ts';
 import { closestName, findOption } from './typos.ts';
 
 /** Flags that npm reads as abbreviations of its own options, and the settings that result. */
@@ -61,14 +61,15 @@ export function checkNpmFlags(
   // The values of the swallowed flags have ended up at the start of `rest`.
   const valueCount = swallowed.filter(isMissingValue).length;
   const ownArgs = withFlagsRestored([...args, ...rest.slice(0, valueCount)], swallowed);
-  const corrected = commandLine(command.name(), [...ownArgs, ...rest.slice(valueCount)]);
+  const corrected = [...ownArgs, ...rest.slice(valueCount)];
+  const example = suggestCommand(', as in: ', command.name(), corrected);
   const why = `npm kept ${flags.join(', ')} for itself`;
   // In PowerShell, `npm` is a script that may drop the `--`, so the user may well have typed it.
   const hint =
     process.platform === 'win32'
-      ? `${why}; all flags go after --, and PowerShell needs npm.cmd, as in: ` +
-        corrected.replace(/^npm/, 'npm.cmd')
-      : `${why}; all flags go after --, as in: ${corrected}`;
+      ? `${why}; all flags go after --, and PowerShell needs npm.cmd` +
+        example.replace(/^, as in: npm/, '$&.cmd')
+      : `${why}; all flags go after --${example}`;
   if (flags.some((flag) => !FLAGS_SHARED_WITH_NPM.includes(flag))) throw new UsageError(hint);
   console.error(`warning: ${hint}`);
 }

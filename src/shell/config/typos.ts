@@ -1,7 +1,7 @@
 /** Finds out what a mistyped command line was meant to be. */
 import type { Command, Option } from 'commander';
 import { UsageError } from '../runtime/failure.ts';
-import { commandLine, npmScript } from '../runtime/invocation.ts';
+import { npmScript, suggestCommand } from '../runtime/invocation.ts';
 import { VERBATIM_OPTION } from './argument-values.ts';
 
 /** What is wrong with a command line, and the arguments that were probably meant. */
@@ -125,8 +125,8 @@ export function cleanArguments(command: Command, args: readonly string[]): reado
     const option = findOption(command, flag);
     if (option !== undefined) words[index] = flag;
     else if (takesValue(findOption(command, flag.slice(0, 2))) && findOption(command, `-${flag}`)) {
-      const corrected = commandLine(command.name(), words.with(index, `-${flag}`));
-      throw new UsageError(`unknown option '${flag}'; try: ${corrected}`);
+      const suggestion = suggestCommand('; try: ', command.name(), words.with(index, `-${flag}`));
+      throw new UsageError(`unknown option '${flag}'${suggestion}`);
     }
     if (option === undefined || !takesValue(option)) continue;
     index += 1;

@@ -5,11 +5,12 @@
 import './check-node-version.ts';
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, sep } from 'node:path';
+import { printable } from '../../trace/printable.ts';
 
 const PACKAGE_DIRECTORY = join(import.meta.dirname, '..', '..', '..');
 const IS_INSTALLED = PACKAGE_DIRECTORY.split(sep).includes('node_modules');
 const NPX_COMMAND = 'npx multi-paxos';
-/** In a suggested command, an argument longer than this is replaced by `…`. */
+/** A command with a longer argument is not suggested, because it would bury the error. */
 const MAX_ECHOED_LENGTH = 200;
 
 /** If the package is installed, rewrites commands like `npm run X` to `npx multi-paxos X`. */
@@ -52,7 +53,7 @@ export function npmScript(): string | null {
  * program's name in its help: `server.ts`, `story` or `npm run simulate --`.
  */
 export function commandLine(name: string, args: readonly string[]): string {
-  const words = args.map((arg) => (arg.length > MAX_ECHOED_LENGTH ? '…' : shellQuote(arg)));
+  const words = args.map(shellQuote);
   const script = npmScript();
   if (script === null && name.endsWith('.ts')) {
     // The user may be running a modified copy, such as my-server.ts.
@@ -69,13 +70,24 @@ export function commandLine(name: string, args: readonly string[]): string {
   return [script === null ? rewriteCommandsForNpx(start) : start, ...words].join(' ');
 }
 
+/** Whether an error can show this argument as it is. An escaped one would be another value. */
+export function canEcho(arg: string): boolean {
+  return arg.length <= MAX_ECHOED_LENGTH && printable(arg) === arg;
+}
+
+/** Returns `lead` and the `commandLine`, or '' if an error cannot show that command exactly. */
+export function suggestCommand(lead: string, name: string, args: readonly string[]): string {
+  return args.every(canEcho) ? `${lead}${commandLine(name, args)}` : '';
+}
+
 /**
  * Quotes a word for a shell, if it needs quotes. Prefers double quotes, which work in every shell.
  * Where shells differ, the result is for PowerShell on Windows, and for `sh` elsewhere.
  */
 export function shellQuote(word: string): string {
-  // Letters, digits and this punctuation are safe without quotes. PowerShell expands `@name`.
-  if (/^(?!@)[\p{L}\p{N}_@%+=:,./…-]+$/u.test(word)) return word;
+  // Letters, digits and this punctuation are safe without quotes. PowerShell expands `@name`,
+  // and zsh `=name`.
+  if (/^(?!@|=.)[\p{L}\p{N}_@%+=:,./…-]+$/u.test(word)) return word;
   // These characters are special inside double quotes. A lone backslash, as in a path, is not.
   if (!/["$`!]|\\(?:\\|$)/m.test(word)) return `"${word}"`;
   return `'${word.replaceAll("'", process.platform === 'win32' ? "''" : "'\\''")}'`;
