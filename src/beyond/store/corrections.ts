@@ -4,6 +4,9 @@
  * The command-line client sends a query with `--read`, and waits for a command's result with
  * `--wait`.
  *
+ * A correction must keep the key and the value that the user meant. If a line can be read in two
+ * ways, there is none.
+ *
  * A correction is only shown, never executed. Corrections are computed only when a server validates
  * a client's input. They are never added to the state machine's answers, because those are
  * replicated and must not differ between releases.
@@ -18,6 +21,8 @@ interface Mistake {
   readonly reason?: string;
   /** Returns the line with this mistake corrected. */
   readonly correct: (line: string) => string;
+  /** If true, the result is discarded unless it is valid: it may have changed part of a value. */
+  readonly mustSuffice?: true;
 }
 
 const NEEDS_QUOTES = 'a key or value with spaces or quotes must be a JSON string in double quotes';
@@ -25,15 +30,17 @@ const NEEDS_QUOTES = 'a key or value with spaces or quotes must be a JSON string
 const VERSIONS = '(?:[0-9][0-9.,]*|none|any)';
 /** Matches a trailing `if VERSION`, or the keyword of `if-token NAME TOKEN`, ignoring case. */
 const CONDITION_WORDS = new RegExp(
-  String.raw`\s(?:if\s+${VERSIONS}$|if-token(?=\s+\S+\s+\S+$))`,
+  String.raw`\s(?:if\s+${VERSIONS}$|if-token(?=\s+\S+\s+[0-9][0-9.]*$))`,
   'i',
 );
 /** Matches a trailing `if`, `if VERSION` or `if-token …`. */
 const TRAILING_CONDITION = new RegExp(String.raw`\sif(?:\s+${VERSIONS}?$|$|-token\b)`);
 /** Matches everything before the last argument: the verb, and for `set` also the key. */
-const BEFORE_LAST_ARGUMENT = /^(?:set\s+(?:"[^"]*"|\S+)|get|entry|keys|delete)\s+/;
-/** Matches text in single or typographic quotes, and captures the text. */
-const WRONGLY_QUOTED = /(?<=\s)['‘“„]([^'‘’“”„]*)['’”“](?=\s|$)/g;
+const BEFORE_LAST_ARGUMENT = /^(?:set\s+(?:"[^"]*"|(?!['‘“„])[^\s=]+)|get|entry|keys|delete)\s+/;
+/** Matches a JSON string (to skip it), or text in single or typographic quotes (captured). */
+const WRONGLY_QUOTED = /(?<=\s)"(?:[^"\\]|\\.)*"?|(?<=\s)['‘“„]([^'‘’“”„]*)['’”“](?=\s|$)/g;
+/** Matches a character that the client escapes, as in `trace/printable.ts`. */
+const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/u;
 /** The verbs that a part of a transaction can begin with. */
 const PART_VERBS = ['set', 'delete', 'check', 'held'];
 
@@ -44,8 +51,12 @@ const MISTAKES: readonly Mistake[] = [
   { reason: 'the whole line must not be in quotes', correct: withoutOuterQuotes },
   { reason: 'write the command name and conditions in lower case', correct: withLowerCase },
   { reason: 'separate the key and the value with a space, not =', correct: withoutEquals },
-  { reason: 'use straight double quotes, not single or curly ones', correct: withStraightQuotes },
-  { reason: 'a closing quote is missing', correct: withClosingQuote },
+  {
+    reason: 'use straight double quotes, not single or curly ones',
+    correct: withStraightQuotes,
+    mustSuffice: true,
+  },
+  { reason: 'a closing quote is missing', correct: withClosingQuote, mustSuffice: true },
   { reason: NEEDS_QUOTES, correct: withQuotedLastArgument },
   { reason: 'put each command of a transaction in double quotes', correct: withQuotedParts },
 ];
@@ -80,7 +91,7 @@ export function explainQuery(line: string, parserMessage: string): string {
     return withCorrection(parserMessage, line, validateQuery);
   }
   const reason = `${verb} is a command, not a query: send it without --read`;
-  return withExample(reason, `${quoteForShell(command ?? form)} --wait`);
+  return command === undefined ? reason : withExample(reason, `${quoteForShell(command)} --wait`);
 }
 
 type Validator = (line: string) => string | null;
@@ -94,11 +105,11 @@ function withCorrection(parserMessage: string, line: string, validate: Validator
 
 /**
  * Appends the example to the reason, if both fit within the length limit of a server's answer. A
- * truncated example would be wrong.
+ * truncated example would be wrong, and so would one that the client must escape to print it.
  */
 function withExample(reason: string, example: string): string {
   const message = `${reason}; try: ${example}`;
-  return message.length <= MAX_ANSWER_LENGTH ? message : reason;
+  return message.length <= MAX_ANSWER_LENGTH && !UNPRINTABLE.test(example) ? message : reason;
 }
 
 /**
@@ -110,9 +121,10 @@ function findCorrection(
   validate: Validator,
 ): { line: string; reason: string | undefined } | null {
   let line = invalidLine;
-  for (const { reason, correct } of MISTAKES) {
-    line = correct(line);
-    if (validate(line) === null) return { line, reason };
+  for (const { reason, correct, mustSuffice } of MISTAKES) {
+    const corrected = correct(line);
+    if (validate(corrected) === null) return { line: corrected, reason };
+    if (!mustSuffice) line = corrected;
   }
   return null;
 }
@@ -145,11 +157,14 @@ function withoutEquals(line: string): string {
 
 /** Turns words in single or typographic quotes into JSON strings. */
 function withStraightQuotes(line: string): string {
-  return line.replace(WRONGLY_QUOTED, (_, text) => JSON.stringify(text));
+  return line.replace(WRONGLY_QUOTED, (match, text) =>
+    text === undefined ? match : JSON.stringify(text),
+  );
 }
 
+/** Appends a quote, unless a backslash, another quote or a condition makes the value unclear. */
 function withClosingQuote(line: string): string {
-  return splitWords(line) === null && splitWords(`${line}"`) !== null ? `${line}"` : line;
+  return /\\|['’”“"]$/.test(line) || TRAILING_CONDITION.test(line) ? line : `${line}"`;
 }
 
 /**
@@ -162,22 +177,33 @@ function withQuotedLastArgument(line: string): string {
   const condition = TRAILING_CONDITION.exec(rest);
   const end = condition?.index ?? rest.length;
   const text = rest.slice(0, end).trimEnd();
-  return text === '' || splitWords(text)?.length === 1
-    ? line
-    : `${start}${quoteWord(text)}${rest.slice(end)}`;
+  if (text === '' || splitWords(text)?.length === 1) return line;
+  const argument = withoutEnclosingQuotes(text);
+  return argument === null ? line : `${start}${quoteWord(argument)}${rest.slice(end)}`;
+}
+
+/** Unquotes text that is no JSON string, like `"C:\dir"`. Returns null if it is ambiguous. */
+function withoutEnclosingQuotes(text: string): string | null {
+  if (!/^\\?["'‘“„]/.test(text)) return text;
+  // If a raw line break or tab is the mistake, a backslash may well be meant as an escape.
+  if (text.includes('\\') && /\p{Cc}/u.test(text)) return null;
+  return /^"([^"]*)"$/.exec(text)?.[1] ?? null;
 }
 
 /** Groups the words of a transaction into parts, and corrects each part. */
 function withQuotedParts(line: string): string {
-  const [verb, ...words] = splitWords(line) ?? [];
+  const [verb, ...words] = splitWords(withStraightQuotes(line)) ?? [];
   if (verb !== 'all') return line;
   const isUnquoted = PART_VERBS.includes(words[0]?.toLowerCase() ?? '');
   const parts = isUnquoted ? groupByVerbs(words) : words;
+  // Grouping loses quotes and repeated spaces, which may belong to a value of several words.
+  const arePartsAsTyped = !isUnquoted || line === `all ${parts.join(' ')}`;
   const corrected = parts.map((part) => {
     const isStandaloneCommand = ['set', 'delete'].includes(parseVerb(part));
     return (
-      (isStandaloneCommand ? findCorrection(part, validateCommand)?.line : null) ??
-      withLowerCase(part)
+      (isStandaloneCommand && arePartsAsTyped
+        ? findCorrection(part, validateCommand)?.line
+        : null) ?? withLowerCase(part)
     );
   });
   return ['all', ...corrected.map(quoteWord)].join(' ');

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KeyValue } from '../../../src/beyond/store/key-value.ts';
-import { MAX_ANSWER_LENGTH } from '../../../src/beyond/store/state-machine.ts';
+import { MAX_ANSWER_LENGTH, splitWords } from '../../../src/beyond/store/state-machine.ts';
+import { printable } from '../../../src/trace/printable.ts';
 
 const machine = new KeyValue();
 
@@ -21,6 +22,9 @@ test('the error for a command with a common mistake suggests a valid command', (
     ['set color “dark blue”', 'set color "dark blue"'],
     ['set color "dark blue', 'set color "dark blue"'],
     ['set size {"width": 3}', String.raw`set size "{\"width\": 3}"`],
+    [String.raw`set dir "C:\my dir"`, String.raw`set dir "C:\\my dir"`],
+    ['set note "one\ntwo"', String.raw`set note "one\ntwo"`],
+    ["set note say 'hi' now", `set note "say 'hi' now"`],
     ['delete my color', 'delete "my color"'],
     ['"set color blue"', 'set color blue'],
     ['set color=blue', 'set color blue'],
@@ -49,12 +53,17 @@ test('the error for a read sent as a write, or the reverse, suggests what to typ
   assert.equal(suggestionFor('command', 'get'), '--read "get KEY"');
   assert.equal(suggestionFor('query', 'set a $5'), `'set a $5' --wait`);
   assert.equal(suggestionFor('query', 'lock job me 500'), '"lock job me 500" --wait');
+  assert.equal(suggestionFor('query', 'set a'), undefined);
 });
 
 test('the error for a command whose intent is unclear suggests no correction', () => {
   for (const line of [
     '',
     'paint it',
+    'set a=b c d',
+    'set a "b c if 17',
+    'set a "b" "c"',
+    'all set a b  c',
     'set color',
     'lock job',
     'set a 1 if',
@@ -76,4 +85,32 @@ test('applying a malformed command returns the same error text as in earlier rel
     machine.apply('set color dark blue', 2),
     'it must be: set KEY VALUE, or set KEY VALUE if VERSION, or set KEY VALUE if-token NAME TOKEN',
   );
+});
+
+test('a suggested command, as it is printed, sets exactly the value that was meant', () => {
+  const pieces = [
+    '',
+    ' ',
+    'b',
+    '\n',
+    '\x7f',
+    '\u200d',
+    '\\d',
+    " 'c' ",
+    ' “c” ',
+    ' "c',
+    ' IF-TOKEN x ',
+  ];
+  let offered = 0;
+  for (const value of pieces.flatMap((first) => pieces.map((second) => `a${first}${second}z`))) {
+    const forms = [value, JSON.stringify(value), `"${value}"`, `"${value}`];
+    if (/\s/.test(value)) forms.push(`'${value}'`, `“${value}”`);
+    for (const line of forms.flatMap((form) => [`set k ${form}`, `SET k ${form}`])) {
+      const suggestion = machine.validateCommand(line) && suggestionFor('command', line);
+      if (!suggestion) continue;
+      offered += 1;
+      assert.deepEqual(splitWords(printable(suggestion)), ['set', 'k', value], line);
+    }
+  }
+  assert.ok(offered > 300, `${offered}`);
 });
