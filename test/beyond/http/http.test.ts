@@ -332,6 +332,7 @@ suite('The HTTP key-value API', () => {
       ['ISO-8859-1', 'blue', 'blue'],
       ['"iso-8859-1"', latin, 'caf\u00e9'],
       ['windows-1252', latin, 'caf\u00e9'],
+      ['windows-1252', Buffer.from([0xff, 0x80, 0x81, 0x93, 0x9f]), 'ÿ€\x81“Ÿ'],
       ['ISO-8859-7', greek, 'αβ'],
       ['utf8', 'caf\u00e9', 'caf\u00e9'],
       ['utf-8', '\ufeffx', '\ufeffx'],
@@ -339,6 +340,15 @@ suite('The HTTP key-value API', () => {
       const headers = { 'content-type': `text/plain; charset=${charset}` };
       assert.ok((await server.request('PUT', '/kv/a', headers, body)).status < 300, charset);
       assert.equal((await server.request('GET', '/kv/a')).text, value);
+    }
+  });
+
+  test('a transaction with a field of the wrong type gets 400', async (t) => {
+    const server = await startHttpFixture(t);
+    for (const wrong of ['1', 'true', '{"toString":1}', '['.repeat(15_000) + ']'.repeat(15_000)]) {
+      for (const start of ['"key"', '"key":"a","value"', '"key":"a","if"']) {
+        await server.assertExchanges([`POST /kv [{${start}:${wrong}}]`, 400]);
+      }
     }
   });
 
