@@ -230,7 +230,7 @@ export function formatStatusJson([server, report]: ServerStatus): string {
   return toAsciiJson({ server, isAnswered: true, ...fields });
 }
 
-export function toAsciiJson(content: object): string {
+export function toAsciiJson(content: object | string): string {
   // Escape everything outside printable ASCII.
   return JSON.stringify(content).replaceAll(/[^ -~]/g, (unit) => {
     return `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;

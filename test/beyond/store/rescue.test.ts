@@ -18,6 +18,7 @@ import { World } from '../../../src/learn/simulation/world.ts';
 import { JsonStateFile } from '../../../src/shell/storage/json-state-file.ts';
 import { type ServerState, stateAfterDiskLoss } from '../../../src/state.ts';
 import { run, temporaryDirectory } from '../../support/processes.ts';
+import { NEEDS_TERMINAL, startInTerminal } from '../../support/pseudo-terminal.ts';
 import { ReplicaHarness } from '../../support/replica-harness.ts';
 
 const UIDS = ['A', 'B', 'C'];
@@ -206,6 +207,10 @@ test('npm run rescue prints the keys, or writes the states of a new cluster', as
     [result.code, result.stderr.split('\n')[0]],
     [0, 'the state of A is the newest'],
   );
+  assert.match(
+    result.stdout,
+    /\nbefore you start any server, copy .*A2\.\*\) and .*new\.json .*\n$/,
+  );
   const state = readStateOnDisk(join(directory, 'new'), 'D') as ServerState;
   assert.equal(read(startServer(state), 'get color'), 'dark blue');
   const secondRun = await rescue(...targetArgs);
@@ -249,3 +254,17 @@ test('npm run rescue restores a backup of JSON files, and refuses a damaged one'
   const refused = await run('src/programs/rescue.ts', backup, ...targetArgs);
   assert.match(refused.stderr, /A\.json cannot be used: its checksum is wrong/);
 });
+
+test(
+  'an export escapes control codes for a terminal, not for a file',
+  NEEDS_TERMINAL,
+  async (t) => {
+    const directory = temporaryDirectory(t);
+    const command = 'set a\x9b \x1b[2J';
+    new JournalFile(directory, 'A').save(savedStateOf('A', [command]));
+    const args = [directory, '--export'];
+    const { stdout } = await startInTerminal(t, 'src/programs/rescue.ts', args).end();
+    assert.ok(stdout.includes(String.raw`set "a\u009b" "\u001b[2J"`), JSON.stringify(stdout));
+    assert.equal((await run('src/programs/rescue.ts', ...args)).stdout, `${command}\n`);
+  },
+);
