@@ -14,7 +14,10 @@ import { createEnvelope, type Envelope } from './hmac-envelope.ts';
 import { formatOrigin, hintForNoAnswer } from './no-answer.ts';
 import { enlargeBuffers } from './udp-socket.ts';
 
-/** How long to wait for an ICMP "port unreachable" error, which comes promptly or not at all. */
+/**
+ * How long to wait for an ICMP "port unreachable" error, which comes promptly or not at all. This
+ * pause is also the only flow control for piped values. The client's help states the rate.
+ */
 const ICMP_WAIT_MS = 50;
 /** The handshake timeout. A running server responds immediately. */
 const HANDSHAKE_TIMEOUT_MS = 2_000;
