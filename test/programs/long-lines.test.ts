@@ -13,7 +13,9 @@ import { readHistory } from '../../src/programs/common/read-history.ts';
 import { readTraces } from '../../src/programs/common/read-traces.ts';
 import { promptForCommands } from '../../src/programs/story/prompt.ts';
 import { readStreamLines } from '../../src/shell/runtime/text-file.ts';
-import { run, temporaryDirectory } from '../support/processes.ts';
+import { longTest } from '../support/extent.ts';
+import { NEEDS_SPECIAL_FILES } from '../support/platform.ts';
+import { Program, run, temporaryDirectory } from '../support/processes.ts';
 
 const LONG_LINE = 'x'.repeat(2_000_000);
 
@@ -120,4 +122,21 @@ test('a story’s error message stays short even if the invalid command is very 
 
 test('a story that declares more than 100 servers is rejected', () => {
   assert.throws(() => executeStory(`cluster${' A'.repeat(101)}`), /at most 100 servers, not 101$/);
+});
+
+longTest('a program reads a pipe, but not an endless one', NEEDS_SPECIAL_FILES, async () => {
+  const pipe = async (source: string, file: string, ...args: string[]) => {
+    const node = ['sh', '-c', `${source} | "$@"`, 'sh', process.execPath];
+    return (await new Program(file, [...args, '/dev/stdin'], { node }).end()).stderr;
+  };
+  const tooLong = /it is longer than the limit of [0-9]+ bytes\n$/;
+  const lines = 'yes 2>/dev/null';
+  assert.match(await pipe(lines, 'client.ts', 'A', 'x', '--cluster'), tooLong);
+  assert.match(await pipe(lines, 'src/programs/story/story.ts'), tooLong);
+  assert.match(await pipe(lines, 'src/programs/exercises/exercises.ts'), tooLong);
+  assert.match(await pipe(lines, 'src/programs/journal.ts'), /line 1 is corrupt/);
+  assert.match(
+    await pipe(`echo '{"A":1,"A":2}'`, 'client.ts', 'A', 'x', '--cluster'),
+    /duplicate key/,
+  );
 });

@@ -34,7 +34,7 @@ import type { Message } from '../../src/messages.ts';
 import { readTraces } from '../../src/programs/common/read-traces.ts';
 import { formatAddress, parseCluster } from '../../src/shell/config/cluster.ts';
 import { Failure } from '../../src/shell/runtime/failure.ts';
-import { parseJson } from '../../src/shell/runtime/text-file.ts';
+import { parseJson } from '../../src/shell/runtime/lenient-json.ts';
 import { JsonStateFile, parseStateFile } from '../../src/shell/storage/json-state-file.ts';
 import { readServerState, type ServerState, stateAfterDiskLoss } from '../../src/state.ts';
 import { printable } from '../../src/trace/printable.ts';

@@ -1,7 +1,8 @@
 /** Loads the cluster configuration from a JSON file or from `config.ts`. */
 import { basename } from 'node:path';
 import { describeError, UsageError } from '../runtime/failure.ts';
-import { lineOfKey, parseJson, readText } from '../runtime/text-file.ts';
+import { lineOfKey, parseJson } from '../runtime/lenient-json.ts';
+import { readText } from '../runtime/text-file.ts';
 import {
   type Cluster,
   EntryError,

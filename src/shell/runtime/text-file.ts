@@ -1,14 +1,19 @@
 /**
- * Tolerant reading of text and JSON files that users write. It accepts byte order marks, UTF-16,
+ * Tolerant reading of text files that users write. It accepts byte order marks, UTF-16,
  * and LF, CRLF or CR line endings. Invalid input causes an `Error` that names the line.
  */
-import { readFileSync } from 'node:fs';
+import { closeSync, openSync, readSync } from 'node:fs';
 import { TextDecoder } from 'node:util';
-import { describeError } from './failure.ts';
+
+// For programs that import these from here.
+export { lineOfKey, parseJson } from './lenient-json.ts';
 
 const NEWLINE = 10;
 /** The default limit for a line: enough for a client's largest value, even if fully escaped. */
 const MAX_LINE_BYTES = 1 << 20;
+/** The limit for a text that is read as a whole, such as a cluster file or a story. */
+const MAX_TEXT_BYTES = 16 * 2 ** 20;
+const CHUNK_BYTES = 64 * 1_024;
 
 /** Decodes a text that arrives in pieces, according to its byte order mark, or as UTF-8. */
 export class ChunkDecoder {
@@ -48,7 +53,46 @@ export function hasByteOrderMark([first]: Uint8Array): boolean {
 
 /** Reads a text file, and converts its line endings to `\n`. */
 export function readText(path: string): string {
-  return decodeTextFile(readFileSync(path));
+  return decodeTextFile(readTextBytes(path));
+}
+
+/** Reads a file, pipe or device without decoding it. Throws an `Error` above `MAX_TEXT_BYTES`. */
+export function readTextBytes(path: string): Buffer {
+  const file = openSync(path, 'r');
+  try {
+    return Buffer.concat([...readChunks(file, MAX_TEXT_BYTES)]);
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** Yields the rest of an open file, which may never end. Throws an `Error` above `maxBytes`. */
+export function* readChunks(file: number, maxBytes: number): Generator<Buffer> {
+  const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
+  let bytes = 0;
+  for (let count = readSync(file, buffer); count > 0; count = readSync(file, buffer)) {
+    bytes += count;
+    checkSize(bytes, maxBytes);
+    yield Buffer.from(buffer.subarray(0, count));
+  }
+}
+
+/** Yields the chunks of a stream once it has ended. Throws an `Error` above `MAX_TEXT_BYTES`. */
+export async function* readWholeStream(
+  stream: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of stream) {
+    bytes += chunk.length;
+    checkSize(bytes, MAX_TEXT_BYTES);
+    chunks.push(chunk);
+  }
+  yield* chunks;
+}
+
+function checkSize(bytes: number, maxBytes: number): void {
+  if (bytes > maxBytes) throw new Error(`it is longer than the limit of ${maxBytes} bytes`);
 }
 
 /** Decodes the bytes of a text file, as `readText` does. Throws an `Error` if they are not text. */
@@ -121,129 +165,6 @@ function* splitAfterNewlines(bytes: Uint8Array): Generator<Uint8Array> {
 
 /** Returns "line N" for the line in which `token` first occurs. */
 function lineOfFirst(token: string, bytes: Uint8Array): string {
-  const [before = ''] = new TextDecoder().decode(bytes).split(token);
+  const [before = ''] = new TextDecoder().decode(bytes).split(token, 1);
   return `line ${before.split(/\r\n?|\n/).length}`;
-}
-
-/** A JSON string, including its escapes. */
-const STRING = /"(?:[^"\\\n]|\\.)*"/;
-/** A line comment or a block comment, as in JavaScript. */
-const COMMENT = /\/\/.*|\/\*[\s\S]*?\*\//;
-/** Unicode spaces, which often come with text that was copied from a web page. */
-const UNICODE_SPACE = /[\u00a0\u2000-\u200b\u202f\u3000\ufeff]/;
-/** A comma directly before a closing brace or bracket. */
-const TRAILING_COMMA = /,(?=\s*[}\]])/;
-const anyOf = (...parts: readonly RegExp[]) =>
-  new RegExp(parts.map(({ source }) => source).join('|'), 'g');
-
-/**
- * Parses JSON that may contain comments and trailing commas. Throws an `Error` that names the line
- * of the first mistake.
- */
-export function parseJson(text: string): unknown {
-  if (text.trim() === '') throw new Error('it is empty');
-  const strict = toStrictJson(text);
-  const why = jsonError(strict);
-  if (why === null) {
-    checkDuplicateKeys(strict);
-    return JSON.parse(strict);
-  }
-  const errorAt = errorOffset(strict);
-  const before = strict.slice(0, errorAt).trimEnd();
-  const syntaxError = (offset: number, problem: string) =>
-    new Error(`line ${lineAt(strict, offset)} is not JSON: ${problem}`);
-  // The parser notices some mistakes only at the next token, which may be lines later.
-  if (strict.slice(errorAt).trim() === '') {
-    throw syntaxError(before.length, 'the text ends too early: a closing ", } or ] is missing');
-  }
-  if (strict[errorAt] === '\n') throw syntaxError(errorAt, 'a string has no closing "');
-  if (before.endsWith(':') && /[,}]/.test(strict[errorAt] ?? '')) {
-    throw syntaxError(before.length, 'a value is missing after the colon');
-  }
-  if (strict.startsWith('```', errorAt))
-    throw syntaxError(errorAt, 'remove the ``` lines of Markdown');
-  const isCommaMissing = jsonPrefixError(`${before},${strict[errorAt]}`) === null;
-  if (isCommaMissing && /^\s/.test(strict.slice(before.length))) {
-    throw syntaxError(before.length, 'a comma is missing after an entry');
-  }
-  // The error is at a single or typographic quote, or at an unquoted word.
-  if (/^['“”„‘’a-z]/i.test(strict.slice(errorAt))) {
-    throw syntaxError(
-      errorAt,
-      'names and strings need straight double quotes, as in {"A": "text"}',
-    );
-  }
-  throw syntaxError(errorAt, why.replace(ERROR_LOCATION_SUFFIX, ''));
-}
-
-/** Blanks out comments, trailing commas and non-breaking spaces. Offsets stay the same. */
-function toStrictJson(text: string): string {
-  const blankUnlessString = (part: string) =>
-    part.startsWith('"') ? part : part.replaceAll(/[^\n]/g, ' ');
-  return text
-    .replace(anyOf(STRING, COMMENT, UNICODE_SPACE), blankUnlessString)
-    .replace(anyOf(STRING, TRAILING_COMMA), blankUnlessString);
-}
-
-/** Returns the length of the longest prefix that could begin valid JSON, by binary search. */
-function errorOffset(text: string): number {
-  let valid = 0;
-  let invalid = text.length + 1;
-  while (invalid - valid > 1) {
-    const length = Math.floor((valid + invalid) / 2);
-    if (jsonPrefixError(text.slice(0, length)) === null) valid = length;
-    else invalid = length;
-  }
-  return valid;
-}
-
-function lineAt(text: string, offset: number): number {
-  return text.slice(0, offset).split('\n').length;
-}
-
-/** Returns the line of a top-level key, in a text that `parseJson` accepts. */
-export function lineOfKey(text: string, key: string): number {
-  let depth = 0;
-  for (const { 0: token, 1: name, index } of toStrictJson(text).matchAll(KEYS_AND_BRACES)) {
-    if (token === '{') depth += 1;
-    if (token === '}') depth -= 1;
-    if (depth === 1 && name !== undefined && JSON.parse(name) === key) return lineAt(text, index);
-  }
-  return 1;
-}
-
-/** How `JSON.parse` describes the place of an error, which may span lines. */
-const ERROR_LOCATION_SUFFIX =
-  /(?: in JSON)? at position.*|, (?:\.\.\.)?".*"(?:\.\.\.)? is not valid JSON$/s;
-/** Matches an object key (captured), any other string (so that it is skipped), or a brace. */
-const KEYS_AND_BRACES = /("(?:[^"\\]|\\.)*")\s*:|"(?:[^"\\]|\\.)*"|[{}]/g;
-
-/** Throws if an object has a duplicate key. `JSON.parse` would silently keep the last value. */
-function checkDuplicateKeys(text: string): void {
-  const openObjects: Set<string>[] = [];
-  for (const { 0: token, 1: name, index } of text.matchAll(KEYS_AND_BRACES)) {
-    if (token === '{') openObjects.push(new Set());
-    if (token === '}') openObjects.pop();
-    if (name === undefined) continue;
-    if (openObjects.at(-1)?.has(name)) {
-      throw new Error(`line ${lineAt(text, index)} has the duplicate key ${name}`);
-    }
-    openObjects.at(-1)?.add(name);
-  }
-}
-
-function jsonError(text: string): string | null {
-  try {
-    JSON.parse(text);
-    return null;
-  } catch (error) {
-    return describeError(error);
-  }
-}
-
-/** Like `jsonError`, but also accepts a prefix of valid JSON. */
-function jsonPrefixError(text: string): string | null {
-  const why = jsonError(text);
-  const [, position] = /at position (\d+)/.exec(why ?? '') ?? [];
-  return /end of JSON input/.test(why ?? '') || Number(position) >= text.length ? null : why;
 }
