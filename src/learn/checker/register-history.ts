@@ -83,6 +83,8 @@ const MAX_CONFIGURATIONS = 500;
 /** Replaces `MAX_CONFIGURATIONS` after `MAX_COMPARISONS` dominance tests (a few seconds). */
 const REDUCED_MAX_CONFIGURATIONS = 20;
 const MAX_COMPARISONS = 10_000_000;
+/** Each answer gives this many tests back, so that length alone never narrows the search. */
+const COMPARISONS_PER_ANSWER = 1_000;
 
 /**
  * Checks the history of one register whose initial value is null. Returns null if it is
@@ -208,6 +210,7 @@ class Sweep {
   }
 
   #onReturn(operation: Operation): void {
+    this.#comparisons = Math.max(0, this.#comparisons - COMPARISONS_PER_ANSWER);
     const successors = this.#configurations.flatMap((configuration) =>
       configuration.linearized.has(operation)
         ? [configuration]
