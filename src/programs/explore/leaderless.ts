@@ -14,6 +14,7 @@ import {
 import { parseWholeNumber } from '../../shell/program.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
 import { findByName } from '../common/find-by-name.ts';
+import { HEAP_ADVICE, hasHeapRoom } from '../common/heap-room.ts';
 
 /** The parsed flags. */
 export interface LeaderlessOptions {
@@ -77,12 +78,19 @@ export function* leaderlessScenarios(
 export function exploreScenarios({ crashes, rule }: LeaderlessOptions): boolean {
   for (const [name, scenario] of leaderlessScenarios(crashes)) {
     const startedMs = performance.now();
-    const { states, violation } = exploreLeaderless(
-      rule === null ? scenario : { ...scenario, breaking: rule.breaking },
-    );
+    const { states, violation, isComplete } = exploreLeaderless({
+      ...scenario,
+      ...(rule === null ? {} : { breaking: rule.breaking }),
+      hasRoom: hasHeapRoom,
+    });
     const seconds = ((performance.now() - startedMs) / 1_000).toFixed(1);
     console.log(`${name}: ${states.toLocaleString('en')} states in ${seconds} s`);
-    if (violation === null) continue;
+    if (isComplete) continue;
+    if (violation === null) {
+      console.log(`note: this scenario has too many states; ${HEAP_ADVICE}`);
+      console.log('not complete: the search ends here; no violation so far');
+      return true;
+    }
     console.log(`\nviolation: ${violation.why}\n\na shortest schedule:`);
     for (const [index, step] of violation.steps.entries()) {
       console.log(`${String(index + 1).padStart(4)}. ${step}`);

@@ -12,27 +12,48 @@ export interface Progress {
   readonly frontier: number;
 }
 
+/** Tells whether this many more bytes fit into memory. If not, a search gives up. */
+export type HasRoom = (bytes: number) => boolean;
+
+const BLOCK_LENGTH = 1_024;
+const STATES_PER_ROOM_CHECK = 1_000;
+/** What a `Set` allocates for each of its entries when it doubles, at a power of two. */
+const SET_GROWTH_BYTES = 40;
+
+/** Consecutive states. One long array would grow in leaps, which can overflow the heap. */
+interface Block<State> {
+  readonly states: State[];
+  /** For each state, the index of its parent: the state from which it was first reached. */
+  readonly parents: Int32Array;
+}
+
 /** The visited set and the queue of the search. Iterating over it drives the search. */
 export class BreadthFirstSearch<State> {
   readonly #keyOf: (state: State) => string;
   readonly #maxStates: number;
+  readonly #hasRoom: HasRoom;
   readonly #keys = new Set<string>();
-  readonly #states: State[] = [];
-  /** For each state, the index of its parent: the state from which it was first reached. */
-  readonly #parents: number[] = [];
+  readonly #blocks: Block<State>[] = [];
   #expandedCount = 0;
+  #nextRoomCheck = STATES_PER_ROOM_CHECK;
   #depth = 0;
   #firstIndexOfNextDepth = 1;
 
   /** `keyOf` defines equality: two states with the same key count as one. */
-  constructor(first: State, keyOf: (state: State) => string, maxStates: number) {
+  constructor(
+    first: State,
+    keyOf: (state: State) => string,
+    maxStates: number,
+    hasRoom: HasRoom = () => true,
+  ) {
+    this.#hasRoom = hasRoom;
     this.#keyOf = keyOf;
     this.#maxStates = maxStates;
     this.add(first);
   }
 
   get progress(): Progress {
-    const states = this.#states.length;
+    const states = this.#keys.size;
     return { states, depth: this.#depth, frontier: states - this.#expandedCount };
   }
 
@@ -44,22 +65,42 @@ export class BreadthFirstSearch<State> {
   add(state: State): boolean {
     const key = this.#keyOf(state);
     if (this.#keys.has(key)) return false;
+    const offset = this.#keys.size % BLOCK_LENGTH;
+    if (offset === 0) {
+      this.#blocks.push({ states: new Array(BLOCK_LENGTH), parents: new Int32Array(BLOCK_LENGTH) });
+    }
+    const { states, parents } = this.#blocks.at(-1) as Block<State>;
+    states[offset] = state;
+    parents[offset] = this.#expandedCount - 1;
     this.#keys.add(key);
-    this.#states.push(state);
-    this.#parents.push(this.#expandedCount - 1);
     return true;
   }
 
   /** Yields each state for expansion, including those that are added during the iteration. */
   *[Symbol.iterator](): Generator<State> {
-    while (this.#expandedCount < this.#states.length && this.#states.length < this.#maxStates) {
+    while (this.#expandedCount < this.#keys.size && this.#mayGrow()) {
       if (this.#expandedCount === this.#firstIndexOfNextDepth) {
         this.#depth += 1;
-        this.#firstIndexOfNextDepth = this.#states.length;
+        this.#firstIndexOfNextDepth = this.#keys.size;
       }
       this.#expandedCount += 1;
-      yield this.#states[this.#expandedCount - 1] as State;
+      yield this.#at(this.#expandedCount - 1).state;
     }
+  }
+
+  #at(index: number): { state: State; parent: number } {
+    const { states, parents } = this.#blocks[Math.floor(index / BLOCK_LENGTH)] as Block<State>;
+    const offset = index % BLOCK_LENGTH;
+    return { state: states[offset] as State, parent: parents[offset] as number };
+  }
+
+  #mayGrow(): boolean {
+    const { size } = this.#keys;
+    if (size >= this.#maxStates) return false;
+    if (size < this.#nextRoomCheck) return true;
+    this.#nextRoomCheck = size + STATES_PER_ROOM_CHECK;
+    const doublesSoon = 2 ** Math.ceil(Math.log2(size)) < size + 2 * STATES_PER_ROOM_CHECK;
+    return this.#hasRoom(doublesSoon ? size * SET_GROWTH_BYTES : 0);
   }
 
   /** Returns the steps of a shortest path to the state that is being expanded. */
@@ -67,9 +108,10 @@ export class BreadthFirstSearch<State> {
     stepsFrom: (state: State) => Iterable<Step>,
   ): Step[] {
     const path: Step[] = [];
-    for (let index = this.#expandedCount - 1; index > 0; index = this.#parents[index] as number) {
-      const key = this.#keyOf(this.#states[index] as State);
-      for (const step of stepsFrom(this.#states[this.#parents[index] as number] as State)) {
+    for (let index = this.#expandedCount - 1; index > 0; index = this.#at(index).parent) {
+      const { state, parent } = this.#at(index);
+      const key = this.#keyOf(state);
+      for (const step of stepsFrom(this.#at(parent).state)) {
         if (this.#keyOf(step.to) !== key) continue;
         path.unshift(step);
         break;

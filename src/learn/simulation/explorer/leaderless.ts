@@ -8,7 +8,7 @@
  */
 import type { Uid } from '../../../composable-paxos.ts';
 import type { LeaderlessBug } from '../broken/leaderless.ts';
-import { BreadthFirstSearch } from './breadth-first-search.ts';
+import { BreadthFirstSearch, type HasRoom } from './breadth-first-search.ts';
 import {
   type Effect,
   ExploredReplica,
@@ -34,6 +34,7 @@ export interface LeaderlessScenario {
    */
   readonly told?: readonly Uid[];
   readonly maxStates?: number;
+  readonly hasRoom?: HasRoom;
   /** A layer that adds a deliberate bug to the servers. */
   readonly breaking?: LeaderlessBug['breaking'];
 }
@@ -136,7 +137,8 @@ class Exploration {
       crashes: Math.min(1, this.#mortal.length),
       recoveries: this.#scenario.recovered === undefined ? 0 : 1,
     };
-    const search = new BreadthFirstSearch(first, keyOf, this.#scenario.maxStates ?? MAX_STATES);
+    const { maxStates = MAX_STATES, hasRoom } = this.#scenario;
+    const search = new BreadthFirstSearch(first, keyOf, maxStates, hasRoom);
     let carriedOut = 0;
     for (const node of search) {
       const { results, violation } = this.#facts.item(node.facts);
