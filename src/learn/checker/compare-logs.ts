@@ -97,9 +97,15 @@ export function compareLogs(logs: readonly TracedLog[]): Comparison {
   const end = Math.max(...logs.map((log) => log.end));
   const lagging = logs.filter((log) => log.end < end);
   if (lagging.length === 0) {
-    const digest = logs.map((log) => log.digestBefore(end)).find((state) => state !== null);
+    const unknown = logs.filter((log) => log.digestBefore(end) === null).map(({ name }) => name);
+    if (unknown.length > 0) {
+      const skipped = `the last state of ${unknown.join(', ')} is unknown, and was not compared`;
+      const sentence = `${names} have the same log: they are at instance ${end}; ${skipped}`;
+      return { isSame: true, isLevel: true, sentence };
+    }
+    const digest = logs[0]?.digestBefore(end);
     const sentence = `${names} have the same log and the same state: they are at instance ${end}`;
-    return { isSame: true, isLevel: true, sentence: `${sentence}, digest ${digest ?? 'unknown'}` };
+    return { isSame: true, isLevel: true, sentence: `${sentence}, digest ${digest}` };
   }
   const behind = lagging.map((log) => `${log.name} is at instance ${log.end}`).join(', ');
   const sentence = `${names} have no conflicting links, but ${behind}, not yet at ${end}`;

@@ -5,6 +5,7 @@ import { instanceOf } from '../../trace/fold.ts';
 import { formatTime } from '../../trace/line.ts';
 import { INVARIANTS, invariantName } from './invariants/all.ts';
 import type { Violation } from './invariants/checker.ts';
+import { INVARIANT } from './invariants/numbers.ts';
 
 /** Formats the number, name and sentence of a violated invariant. */
 export function formatViolationHeadline(invariant: number): string {
@@ -34,4 +35,12 @@ export function formatViolationLocation({ event, instanceNumber }: Violation): s
   const eventInstance = instanceNumber ?? instanceOf(event);
   const instance = eventInstance === null ? '' : `, instance ${eventInstance}`;
   return `server ${server}${instance}, at ${formatTime(event.at)}: ${eventText}${id}`;
+}
+
+/** Returns notes on what, besides a bug, can cause this violation in the traces of real servers. */
+export function otherCausesOf({ invariant }: Violation): readonly string[] {
+  if (invariant !== INVARIANT.oneMaster) return [];
+  return [
+    'if the clocks of the machines differ by more than half a second, this may be a false alarm',
+  ];
 }

@@ -5,6 +5,7 @@
 import { Command } from 'commander';
 import { INVARIANTS } from '../../learn/checker/invariants/all.ts';
 import { INVARIANT } from '../../learn/checker/invariants/numbers.ts';
+import { otherCausesOf } from '../../learn/checker/violation.ts';
 import { parseArguments, runProgram } from '../../shell/program.ts';
 import { Failure, UsageError } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
@@ -12,7 +13,7 @@ import { warnAboutIgnoredFlags } from '../common/ignored-flags.ts';
 import { TraceStream } from '../common/read-traces.ts';
 import { checkHistory } from './history.ts';
 import { compareLogFiles } from './logs.ts';
-import { checkTraces, describeViolation } from './traces.ts';
+import { checkTraces, describeViolation, type TraceCheckResult } from './traces.ts';
 
 const HELP = `
 Pass the traces of all servers of one run, each with all its restarts. If some are missing, the
@@ -103,15 +104,23 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
   if (violation !== null) {
     const lines = describeViolation(violation, (event) => traces.locationOf(event));
     for (const line of lines) print(line);
+    for (const cause of otherCausesOf(violation)) print(`note: ${cause}`);
     return false;
   }
-  // Liveness can be checked only with complete traces of a run whose faults have ended.
-  const isLivenessChecked = isHealed && traces.firstOrphanEvent === null;
-  const verdict = isLivenessChecked
-    ? 'all invariants hold'
-    : 'all safety invariants hold; liveness was not checked';
-  print(`${events} events of ${tracedUids.join(', ')}: ${verdict}`);
+  // Liveness can be checked only with complete traces of a Multi-Paxos run whose faults have ended.
+  const isLivenessChecked = isHealed && traces.firstOrphanEvent === null && !result.isLeaderless;
+  print(
+    `${events} events of ${tracedUids.join(', ')}: ${formatVerdict(result, isLivenessChecked)}`,
+  );
   return true;
+}
+
+/** Says what a check without a violation has established. */
+function formatVerdict(result: TraceCheckResult, isLivenessChecked: boolean): string {
+  const liveness = isLivenessChecked ? '' : '; liveness was not checked';
+  if (result.hasSkippedChecks) return `no violation found, but some checks were skipped${liveness}`;
+  if (result.isLeaderless) return `the EPaxos invariants hold (1, 2, 4, 5, 9 and 13)${liveness}`;
+  return isLivenessChecked ? 'all invariants hold' : `all safety invariants hold${liveness}`;
 }
 
 function checkLogFiles(paths: readonly string[], isHealed: boolean): boolean {

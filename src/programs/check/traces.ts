@@ -28,8 +28,12 @@ export interface TraceCheckResult {
   readonly violation: Violation | null;
   /** The number of events read. */
   readonly events: number;
-  /** Notes about behaviour that is unexpected but violates no invariant. */
+  /** Notes about behaviour that is unexpected but violates no invariant, and on skipped checks. */
   readonly remarks: readonly string[];
+  /** Whether `remarks` names a skipped check. */
+  readonly hasSkippedChecks?: boolean;
+  /** Whether the traces are those of EPaxos. */
+  readonly isLeaderless?: boolean;
 }
 
 /**
@@ -52,7 +56,14 @@ export function checkTraces(run: RecordedRun, isHealed: boolean): TraceCheckResu
     if (violation === null) throw error; // an unreadable line must not hide an earlier violation
   }
   violation ??= invariants.checkAtEnd(isHealed && !isPastCutoff);
-  return { violation, events: count, remarks: invariants.warnings };
+  const { warnings, skippedChecks, isLeaderless } = invariants;
+  return {
+    violation,
+    events: count,
+    remarks: [...warnings, ...skippedChecks],
+    hasSkippedChecks: skippedChecks.length > 0,
+    isLeaderless,
+  };
 }
 
 /**

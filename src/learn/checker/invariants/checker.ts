@@ -103,6 +103,19 @@ export class Invariants {
     return this.#run.warnings;
   }
 
+  /**
+   * Notes on the checks that were skipped so far, because the checker had forgotten a fact or never
+   * saw it. Print them with the verdict. They omit what the constructor's comment lists.
+   */
+  get skippedChecks(): readonly string[] {
+    return (this.#leaderless ?? this.#run).skippedChecks;
+  }
+
+  /** Whether this is an EPaxos run, for which only `LeaderlessInvariants` are checked. */
+  get isLeaderless(): boolean {
+    return this.#leaderless !== null;
+  }
+
   /** Reads the next event. Returns the violation, or null. */
   observe(event: TraceEvent): Violation | null {
     const isStart = event.event === 'start' || event.event === 'resume';

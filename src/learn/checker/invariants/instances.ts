@@ -40,6 +40,8 @@ export class Instances {
   readonly #byNumber = new Map<number, Instance>();
   /** Nothing is known about instances below this one. */
   #knownFrom = 1;
+  /** The instance at which the traces begin after their latest gap; 0 if they have none. */
+  #gapUpTo = 0;
   /** Caches the result of the last `at()`, because consecutive events usually share an instance. */
   #lastLookedUp: Instance = { ...createInstance(1, { isForgotten: false }), before: EMPTY_CHAIN };
 
@@ -65,10 +67,16 @@ export class Instances {
     return this.#byNumber.get(number)?.before ?? null;
   }
 
+  /** Whether the traces cover this instance, but its record is gone. */
+  wasEvicted(number: number): boolean {
+    return number > this.#gapUpTo && number < this.#knownFrom && !this.#byNumber.has(number);
+  }
+
   /** Starts at instance `number`, in the middle of a run. `chain` is the state before it. */
   beginAt(number: number, chain: ChainState): void {
     if (number < this.#knownFrom) return;
     this.#knownFrom = number + 1;
+    this.#gapUpTo = number;
     for (const known of this.#byNumber.keys()) if (known <= number) this.#byNumber.delete(known);
     this.#lastLookedUp = { ...createInstance(number, { isForgotten: true }), before: chain };
     this.#byNumber.set(number, this.#lastLookedUp);
