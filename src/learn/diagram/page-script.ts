@@ -12,7 +12,7 @@
 /** The data that the page embeds as JSON for this script. */
 export interface PageData {
   readonly rows: RowData[];
-  /** Every change of a server's state, in row order. */
+  /** Each server's state before the first row, and every later change, in row order. */
   readonly standings: ServerStateData[];
   readonly violations: ViolationData[];
   /** The number of rows of the run that precede this page's first row. */

@@ -9,7 +9,11 @@ import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/event-text.ts';
 import { invariantName } from '../checker/invariants/all.ts';
 import type { Violation } from '../checker/invariants/checker.ts';
-import { formatViolationHeadline, formatViolationLocation } from '../checker/violation.ts';
+import {
+  formatViolationHeadline,
+  formatViolationLocation,
+  otherCausesOf,
+} from '../checker/violation.ts';
 import { buildDiagram, type Diagram, type Row } from './diagram.ts';
 import { ARROW_KINDS } from './filter.ts';
 import {
@@ -263,14 +267,21 @@ export function buildPageData({ diagram, rows }: Layout): Omit<PageData, 'before
   const lastRow = rows.at(-1)?.row.number ?? 0;
   const { uids, standings } = diagram;
   const initialStates = uids.map((uid) => ({ row: 0, uid, standing: NOT_STARTED_VIEW }));
+  const firstRow = rows[0]?.row.number ?? 0;
+  const states = [...initialStates, ...standings];
+  const latestBefore = new Map<Uid, object>();
+  for (const state of states) if (state.row < firstRow) latestBefore.set(state.uid, state);
+  const isSimulated = formatTimeOfDay(diagram.startMs) === '';
   return {
     rows: rows.map((placed) => buildRowData(placed, diagram)),
-    standings: [...initialStates, ...standings]
+    standings: states
+      .filter((state) => state.row >= firstRow || state === latestBefore.get(state.uid))
       .filter(({ row }) => row <= lastRow)
       .map(({ row, uid, standing }) => ({ row, server: uid, ...formatCardFields(standing) })),
     violations: diagram.violations.map(({ row, violation }) => {
       const { invariant, sentence, why } = violation;
-      const words = `${invariant}. ${invariantName(invariant)}: ${sentence}. Here ${why}.`;
+      const details = [why, ...(isSimulated ? [] : otherCausesOf(violation))].join('; ');
+      const words = `${invariant}. ${invariantName(invariant)}: ${sentence}. Here ${details}.`;
       return { row, words };
     }),
   };

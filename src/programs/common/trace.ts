@@ -204,7 +204,7 @@ function statTrace(path: string): Stats | null {
 /**
  * Lists the files of a trace. The rotated file is included only if the current one continues it.
  */
-function listTraceFiles(path: string): string[] {
+export function listTraceFiles(path: string): string[] {
   const rotatedPath = path + ROTATED_SUFFIX;
   if (!existsSync(rotatedPath)) return [path];
   for (const { value } of new JsonLinesReader(TRACE_FORMAT, path).all()) {

@@ -1,0 +1,102 @@
+/** Tests that long input and large searches cost what they need, or end with a clear message. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { findStoreContradiction } from '../../src/learn/checker/store-history.ts';
+import { buildDiagram } from '../../src/learn/diagram/diagram.ts';
+import { layOut } from '../../src/learn/diagram/layout.ts';
+import { buildPageData } from '../../src/learn/diagram/page.ts';
+import { searchWithDeviations } from '../../src/learn/simulation/explorer/deviations.ts';
+import { buildDeviationScenario } from '../../src/programs/explore/deviations.ts';
+import { Program } from '../support/processes.ts';
+import { id, TraceBuilder, update } from '../support/trace-builder.ts';
+import { toNdjson, writeFiles } from '../support/trace-files.ts';
+
+function runInHeap(megabytes: number, program: string, ...args: readonly string[]) {
+  const node = [process.execPath, `--max-old-space-size=${megabytes}`];
+  return new Program(`src/programs/${program}`, args, { node }).exited;
+}
+
+test('explore gives up when the heap is nearly full', async () => {
+  for (const args of [['--servers', '5', '--proposers', '3'], ['--leaderless']]) {
+    const { code, stdout } = await runInHeap(32, 'explore/explore.ts', ...args);
+    assert.equal(code, 0);
+    assert.match(stdout, /max-old-space-size.*\nnot complete: /);
+  }
+});
+
+test('a search with deviations is complete only if it had room for all schedules', () => {
+  const scenario = buildDeviationScenario({
+    deviations: 1,
+    maxRuns: 1,
+    leases: false,
+    isStore: false,
+    breakName: null,
+  });
+  assert.equal(searchWithDeviations(scenario, 1, 1e9, undefined, () => false).completeUpTo, 0);
+  assert.equal(searchWithDeviations(scenario, 1, 1).completeUpTo, 0);
+});
+
+test('check --store and diagram handle a rotated trace that is larger than the heap', async (t) => {
+  const trace = new TraceBuilder().startAll();
+  for (const uid of trace.uids) {
+    trace.record(uid, {
+      event: 'apply',
+      instanceNumber: 1,
+      digest: '00000000',
+      answers: [],
+      requests: [],
+    });
+  }
+  const message = { type: 'propose', value: 'x'.repeat(10_000) } as const;
+  for (let count = 0; count < 8_000; count += 1) {
+    trace.wait(10).record('A', { event: 'receive', from: null, seq: 0, message });
+  }
+  trace.record('A', { event: 'resume', uids: trace.uids, layers: [], state: trace.state('A') });
+  const [path = ''] = writeFiles(t, [trace.last]);
+  writeFileSync(`${path}.1`, toNdjson(trace.events.slice(0, -1)));
+  assert.match((await runInHeap(64, 'check/check.ts', '--store', path)).stdout, /the same log/);
+  const draw = (megabytes: number, ...args: string[]) =>
+    runInHeap(megabytes, 'diagram.ts', path, '-o', `${path}.svg`, ...args);
+  assert.match((await draw(64)).stderr, /too large to draw in full \(81 MB\)/);
+  assert.match((await draw(64, '--from', '0s', '--to', '99s')).stderr, /choose a shorter one/);
+  assert.equal((await draw(64, '--from', '0s', '--to', '1s')).code, 0);
+  assert.equal((await draw(512, '--to', '9')).code, 0);
+});
+
+test('a page with late rows has only the latest earlier state of each server', () => {
+  const trace = new TraceBuilder().startAll();
+  for (let n = 1; n <= 20; n += 1) {
+    const link = update(`${n}`, 'A', n);
+    trace.request('A', link).round(id(2, 'A'), link);
+  }
+  const diagram = buildDiagram(trace.events);
+  const to = diagram.rows.length;
+  const earlierStates = (from: number) =>
+    buildPageData(layOut(diagram, { from, to })).standings.filter(({ row }) => row < to);
+  const latest = new Map(earlierStates(1).map((state) => [state.server, state]));
+  assert.deepEqual(new Set(earlierStates(to)), new Set(latest.values()));
+});
+
+test('a long history of a counter with 64 clients gets a verdict', () => {
+  const history = Array.from({ length: 40_000 }, (_, index) => {
+    const client = index % 64;
+    const call = 2 * (index - client);
+    const times = { call, return: call + 64 - client, outcome: 'ok' } as const;
+    return { client: `c${client}`, line: 'add n 1', answer: `${index + 1}`, ...times };
+  });
+  assert.equal(findStoreContradiction(history), null);
+});
+
+test('a history of one lock takes about as much processor time as one of many locks', () => {
+  const costOf = (locks: number) => {
+    const history = Array.from({ length: 50_000 }, (_, call) => {
+      const times = { call, return: call, outcome: 'ok' } as const;
+      return { client: 'c', line: `lock job${call % locks}`, answer: null, ...times };
+    });
+    const before = process.cpuUsage();
+    assert.equal(findStoreContradiction(history), null);
+    return process.cpuUsage(before).user;
+  };
+  assert.ok(5 * costOf(1_000) > costOf(1));
+});
