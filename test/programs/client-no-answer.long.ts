@@ -79,6 +79,14 @@ suite('--any', () => {
     }
   });
 
+  test('sends no value to a rejoining server, which would refuse it', async (t) => {
+    const cluster = await prepareCluster(t);
+    await Promise.all([cluster.server('A').start(), cluster.server('C').start('--rejoin')]);
+    for (let run = 0; run < 8; run += 1) assertPrints(await client(cluster, '--any', 'x'), /^$/);
+    await cluster.server('C').interrupt();
+    assert.doesNotMatch(JSON.stringify(cluster.server('C').events), /"propose"/);
+  });
+
   test('sends a value to a follower while the lease of a dead master lasts', async (t) => {
     const cluster = await startCluster(t, { master: true });
     const { stdout } = await client(cluster, 'A', 'first', '--wait', '--json');

@@ -1,4 +1,4 @@
-/** Follows the recovery steps of `state-file.adoc` and `operations.adoc`, and checks the data. */
+/** Follows the recovery steps of Troubleshooting and Operations, and checks the data. */
 import assert from 'node:assert/strict';
 import { copyFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -84,8 +84,8 @@ suite('The error of a server that cannot start from its saved state', () => {
       /: start this server with --members$/,
       ['--members'],
     ],
-    ['--journal', journal, [], /: start the server with --journal, /, ['--journal']],
-    ['its earlier flags', leaderless, [], /with --store or --leaderless /, ['--leaderless']],
+    ['--journal', journal, [], /: start the server with .* --journal/, ['--journal']],
+    ['its earlier flags', leaderless, [], /--store, --leaderless /, ['--leaderless']],
     ['to omit --store', save, ['--store'], /: omit that flag$/, []],
     [
       '--leaderless',

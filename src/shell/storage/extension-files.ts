@@ -34,7 +34,7 @@ export function checkNotReplaced(directory: StateDirectory, uid: Uid): void {
   const path = journalPathOf(directory.path, uid);
   if (!directory.has(path)) return;
   const advice =
-    'start the server with --journal, or with --store or --leaderless if you used that before';
+    'start the server with the flag that it had before: --store, --leaderless or --journal';
   throw new FatalStateError(`${path} has replaced the state file: ${advice}`);
 }
 

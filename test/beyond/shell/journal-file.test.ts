@@ -258,7 +258,7 @@ suite('A state directory in the other file format (JSON or journal)', () => {
   test('cannot be migrated back to JSON, and the error names --journal', (t) => {
     const directory = temporaryDirectory(t);
     open(directory).save(stateAt(1));
-    const expected = /A\.journal has replaced the state file: start the server with --journal/;
+    const expected = /A\.journal has replaced the state file: start the server .*--journal/;
     assert.throws(
       () => new JsonStateFile(directory, 'A').load(),
       (error) => error instanceof FatalStateError && expected.test(error.message),
