@@ -1,12 +1,13 @@
 /** Backs up a node's state, and begins a new cluster from the backup. */
 import { readFileSync, writeFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { type NodeOptions, startNode } from 'multi-paxos-example';
 
 export async function exportState<State, Command, Result>(
   options: NodeOptions<State, Command, Result>,
   file: string,
 ) {
-  const survivor = await startNode(options);
+  const survivor = await startNode({ ...options, rejoin: false });
   const backup = survivor.readStale();
   await survivor.close();
   if (backup.revision === 0) throw new Error('no saved change: check uid and stateDirectory');
@@ -22,7 +23,8 @@ export function optionsAfterRecovery<State, Command, Result>(
   const { machine, stateDirectory } = options;
   return {
     ...options,
-    stateDirectory: `${stateDirectory}-next`,
+    rejoin: false,
+    stateDirectory: `${resolve(stateDirectory)}-next`,
     machine: { ...machine, name: `${machine.name ?? 'cluster'}-next`, initial: state as State },
   };
 }

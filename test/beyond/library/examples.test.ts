@@ -31,10 +31,11 @@ test('the chat prints each message once, and is recovered from one node, twice',
   const file = join(temporaryDirectory(t), 'backup.json');
   const options = { cluster, stateDirectory, machine: chat, onWarning: () => {} };
   await assert.rejects(exportState({ ...options, uid: 'C' }, file), /no saved change/);
-  let latest: NodeOptions<string[], string, null> = { ...options, uid: 'A' };
+  let latest: NodeOptions<string[], string, null> = { ...options, uid: 'A', rejoin: true };
   const messages = ['one', 'two'];
   for (const text of ['three', 'four']) {
     await exportState(latest, `${file}.${text}`);
+    await assert.rejects(exportState(latest, `${file}.${text}`), /EEXIST/);
     latest = optionsAfterRecovery(latest, `${file}.${text}`);
     const nodes = await Promise.all([...'AC'].map((uid) => startNode({ ...latest, uid })));
     try {
