@@ -1,5 +1,6 @@
 /** Tests that long input and large searches cost what they need, or end with a clear message. */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { findStoreContradiction } from '../../src/learn/checker/store-history.ts';
@@ -12,6 +13,8 @@ import { Program } from '../support/processes.ts';
 import { id, TraceBuilder, update } from '../support/trace-builder.ts';
 import { toNdjson, writeFiles } from '../support/trace-files.ts';
 
+const SEARCH = '../../src/learn/simulation/explorer/breadth-first-search.ts';
+
 function runInHeap(megabytes: number, program: string, ...args: readonly string[]) {
   const node = [process.execPath, `--max-old-space-size=${megabytes}`];
   return new Program(`src/programs/${program}`, args, { node }).exited;
@@ -23,6 +26,16 @@ test('explore gives up when the heap is nearly full', async () => {
     assert.equal(code, 0);
     assert.match(stdout, /max-old-space-size.*\nnot complete: /);
   }
+});
+
+test('a search does not keep the states that it has expanded', () => {
+  // The states take 160 MB in total.
+  const source = `import { BreadthFirstSearch } from '${new URL(SEARCH, import.meta.url)}';
+    const search = new BreadthFirstSearch([0], ([n]) => String(n), 40_000);
+    for (const [n] of search) search.add(Array(500).fill(n + 1));
+    console.log(search.pathToCurrent(([n]) => [{ to: [n + 1] }]).length);`;
+  const args = ['--max-old-space-size=64', '--import=tsx', '--input-type=module', '-e', source];
+  assert.match(execFileSync(process.execPath, args, { encoding: 'utf8' }), /39998/);
 });
 
 test('a search with deviations is complete only if it had room for all schedules', () => {

@@ -22,6 +22,7 @@ const SET_GROWTH_BYTES = 40;
 
 /** Consecutive states. One long array would grow in leaps, which can overflow the heap. */
 interface Block<State> {
+  /** Emptied once all are expanded. From then on, only their keys take memory. */
   readonly states: State[];
   /** For each state, the index of its parent: the state from which it was first reached. */
   readonly parents: Int32Array;
@@ -29,9 +30,11 @@ interface Block<State> {
 
 /** The visited set and the queue of the search. Iterating over it drives the search. */
 export class BreadthFirstSearch<State> {
+  readonly #first: State;
   readonly #keyOf: (state: State) => string;
   readonly #maxStates: number;
   readonly #hasRoom: HasRoom;
+  /** The keys of all states. A state's index is its position in this set. */
   readonly #keys = new Set<string>();
   readonly #blocks: Block<State>[] = [];
   #expandedCount = 0;
@@ -46,6 +49,7 @@ export class BreadthFirstSearch<State> {
     maxStates: number,
     hasRoom: HasRoom = () => true,
   ) {
+    this.#first = first;
     this.#hasRoom = hasRoom;
     this.#keyOf = keyOf;
     this.#maxStates = maxStates;
@@ -83,15 +87,16 @@ export class BreadthFirstSearch<State> {
         this.#depth += 1;
         this.#firstIndexOfNextDepth = this.#keys.size;
       }
+      const { states } = this.#blockOf(this.#expandedCount);
+      const state = states[this.#expandedCount % BLOCK_LENGTH] as State;
       this.#expandedCount += 1;
-      yield this.#at(this.#expandedCount - 1).state;
+      if (this.#expandedCount % BLOCK_LENGTH === 0) states.length = 0;
+      yield state;
     }
   }
 
-  #at(index: number): { state: State; parent: number } {
-    const { states, parents } = this.#blocks[Math.floor(index / BLOCK_LENGTH)] as Block<State>;
-    const offset = index % BLOCK_LENGTH;
-    return { state: states[offset] as State, parent: parents[offset] as number };
+  #blockOf(index: number): Block<State> {
+    return this.#blocks[Math.floor(index / BLOCK_LENGTH)] as Block<State>;
   }
 
   #mayGrow(): boolean {
@@ -108,15 +113,28 @@ export class BreadthFirstSearch<State> {
     stepsFrom: (state: State) => Iterable<Step>,
   ): Step[] {
     const path: Step[] = [];
-    for (let index = this.#expandedCount - 1; index > 0; index = this.#at(index).parent) {
-      const { state, parent } = this.#at(index);
-      const key = this.#keyOf(state);
-      for (const step of stepsFrom(this.#at(parent).state)) {
+    for (const key of this.#keysToCurrent()) {
+      for (const step of stepsFrom(path.at(-1)?.to ?? this.#first)) {
         if (this.#keyOf(step.to) !== key) continue;
-        path.unshift(step);
+        path.push(step);
         break;
       }
     }
     return path;
+  }
+
+  /** Yields the keys along the path to the state that is being expanded, except the first key. */
+  *#keysToCurrent(): Generator<string> {
+    const ancestors = new Set<number>();
+    let ancestor = this.#expandedCount - 1;
+    while (ancestor > 0) {
+      ancestors.add(ancestor);
+      ancestor = this.#blockOf(ancestor).parents[ancestor % BLOCK_LENGTH] as number;
+    }
+    let index = 0;
+    for (const key of this.#keys) {
+      if (ancestors.has(index)) yield key;
+      index += 1;
+    }
   }
 }
