@@ -113,3 +113,13 @@ test('a history of one lock takes about as much processor time as one of many lo
   };
   assert.ok(5 * costOf(1_000) > costOf(1));
 });
+
+test('check --history refuses a history that is too long for the heap', async (t) => {
+  const history = Array.from({ length: 100_000 }, (_, call) => {
+    const times = { call, return: call, outcome: 'ok' };
+    return { client: 'c', line: 'add n 1', answer: `${call + 1}`, ...times };
+  });
+  const args = ['check/check.ts', '--history', ...writeFiles(t, history)] as const;
+  assert.match((await runInHeap(40, ...args)).stderr, /too long to check; .*max-old-space-size/);
+  assert.match((await runInHeap(128, ...args)).stdout, /is linearizable/);
+});
