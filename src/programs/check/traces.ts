@@ -30,7 +30,7 @@ export interface TraceCheckResult {
   readonly events: number;
   /** Notes about behaviour that is unexpected but violates no invariant, and on skipped checks. */
   readonly remarks: readonly string[];
-  /** Whether `remarks` names a skipped check. */
+  /** Whether a check was skipped, because events are missing or the checker forgot them. */
   readonly hasSkippedChecks?: boolean;
   /** Whether the traces are those of EPaxos. */
   readonly isLeaderless?: boolean;
@@ -57,11 +57,12 @@ export function checkTraces(run: RecordedRun, isHealed: boolean): TraceCheckResu
   }
   violation ??= invariants.checkAtEnd(isHealed && !isPastCutoff);
   const { warnings, skippedChecks, isLeaderless } = invariants;
+  const lacksEvents = isPastCutoff || resumed.length > 0 || traced.length < uids.length;
   return {
     violation,
     events: count,
     remarks: [...warnings, ...skippedChecks],
-    hasSkippedChecks: skippedChecks.length > 0,
+    hasSkippedChecks: lacksEvents || skippedChecks.length > 0,
     isLeaderless,
   };
 }
