@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { compareLogs, TracedLog } from '../../src/learn/checker/compare-logs.ts';
 import { Invariants } from '../../src/learn/checker/invariants/checker.ts';
 import { MAX_REMEMBERED_ENTRIES } from '../../src/learn/checker/invariants/observed-run.ts';
+import { ResumeTracker } from '../../src/trace/fold.ts';
 import { run } from '../support/processes.ts';
 import { id, LEASE_LAYERS, TraceBuilder, update } from '../support/trace-builder.ts';
 import { writeFiles } from '../support/trace-files.ts';
@@ -53,6 +54,16 @@ test('the checker notes a gap in the middle of a trace', () => {
   const state = { ...trace.state('A'), promisedId: id(2, 'B') };
   trace.record('A', { event: 'resume', uids: trace.uids, layers: [], state });
   assert.match(skippedChecksOf(trace), /the trace of A has a gap/);
+});
+
+test('the checker sees no gap if a trace is rotated between an advance and the next save', () => {
+  const link = update('x');
+  const trace = new TraceBuilder().startAll().request('A', link).round(id(2, 'A'), link);
+  assert.equal(trace.events.pop()?.event, 'save');
+  const tracker = new ResumeTracker();
+  for (const event of trace.events) if (event.server === 'C') tracker.observe(event);
+  trace.record('C', tracker.resumeEvent() ?? assert.fail());
+  assert.equal(skippedChecksOf(trace), '');
 });
 
 test('compareLogs does not call a state the same if it is unknown', () => {
