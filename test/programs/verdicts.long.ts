@@ -6,7 +6,7 @@ import { compareLogs, TracedLog } from '../../src/learn/checker/compare-logs.ts'
 import { Invariants } from '../../src/learn/checker/invariants/checker.ts';
 import { MAX_REMEMBERED_ENTRIES } from '../../src/learn/checker/invariants/observed-run.ts';
 import { ResumeTracker } from '../../src/trace/fold.ts';
-import { run } from '../support/processes.ts';
+import { Program, run } from '../support/processes.ts';
 import { id, LEASE_LAYERS, TraceBuilder, update } from '../support/trace-builder.ts';
 import { writeFiles } from '../support/trace-files.ts';
 
@@ -80,4 +80,20 @@ test('check and diagram name the clocks when they report two masters', async (t)
   assert.match((await run(CHECK, path)).stdout, note);
   assert.match((await run('src/programs/diagram.ts', path, '-o', `${path}.html`)).stdout, note);
   assert.match(readFileSync(`${path}.html`, 'utf8'), /; if the clocks/);
+});
+
+test('a story says so if its history is undecided', async (t) => {
+  // Two separate clusters answer concurrent reads with values that were submitted many times.
+  const lines = ['cluster A B C D E', 'start E', 'cut E'];
+  for (let n = 0; n < 64; n += 1) lines.push(`submit E ${n < 32 ? 'a' : 'b'}${n % 8}`);
+  const start = ['start A B of the cluster A B', 'start C D of the cluster C D'];
+  lines.push(...start, 'submit A x', 'submit C x', 'deliver all');
+  for (let round = 0; round < 48; round += 1) {
+    for (const uid of 'ABCD') {
+      lines.push(`stop ${uid}`, `edit ${uid} ${uid < 'C' ? 'a' : 'b'}${Math.floor(round / 2) % 8}`);
+    }
+    lines.push(...start, 'read A c1', 'read C c2', 'deliver all');
+  }
+  const story = new Program('src/programs/story/story.ts', writeFiles(t, lines.join('\n')));
+  assert.match((await story.exited).stderr, /note: cannot decide whether the history/);
 });

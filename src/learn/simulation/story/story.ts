@@ -44,6 +44,8 @@ export interface StoryResult {
   readonly steps: readonly StoryStepResult[];
   /** Which invariants were violated, in order. */
   readonly violations: readonly Violation[];
+  /** See `StoryActions.skippedChecks`. */
+  readonly skippedChecks?: readonly string[];
   /** The trace events of all servers. */
   readonly events: readonly TraceEvent[];
   /** For the last event of each turn: whether the server then considered itself master. */
@@ -75,13 +77,13 @@ export function executeStory(
       violations: outputs[index]?.flatMap(({ violation }) => violation ?? []) ?? [],
     };
   });
-  const { violations, events, isMasterAfterEvent: beliefs } = interpreter;
+  const { violations, skippedChecks, events, isMasterAfterEvent: beliefs } = interpreter;
   const rerun = () => {
     const again = new StoryInterpreter(addBug);
     for (const { command } of steps) again.execute(command);
     return again;
   };
-  return { text: replay.text, steps, violations, events, beliefs, outputs, rerun };
+  return { text: replay.text, steps, violations, skippedChecks, events, beliefs, outputs, rerun };
 }
 
 /** The interpreter of story commands. */
