@@ -36,7 +36,8 @@ const CONDITION_WORDS = new RegExp(
 /** Matches a trailing `if`, `if VERSION` or `if-token …`. */
 const TRAILING_CONDITION = new RegExp(String.raw`\sif(?:\s+${VERSIONS}?$|$|-token\b)`);
 /** Matches everything before the last argument: the verb, and for `set` also the key. */
-const BEFORE_LAST_ARGUMENT = /^(?:set\s+(?:"[^"]*"|(?!['‘“„])[^\s=]+)|get|entry|keys|delete)\s+/;
+const BEFORE_LAST_ARGUMENT =
+  /^(?:set\s+(?:"[^"]*"|'[^']*'|(?!['‘“„])[^\s=]+)|get|entry|keys|delete)\s+/;
 /** Matches a JSON string (to skip it), or text in single or typographic quotes (captured). */
 const WRONGLY_QUOTED = /(?<=\s)"(?:[^"\\]|\\.)*"?|(?<=\s)['‘“„]([^'‘’“”„]*)['’”“](?=\s|$)/g;
 /** Matches a character that the client escapes, as in `trace/printable.ts`. */
@@ -114,7 +115,7 @@ function withExample(reason: string, example: string): string {
 
 /**
  * Applies corrections until the line is valid. Returns the line with the reason for the last
- * correction, or null if the line stays invalid.
+ * correction, or null if the line stays invalid or is ambiguous.
  */
 function findCorrection(
   invalidLine: string,
@@ -123,7 +124,11 @@ function findCorrection(
   let line = invalidLine;
   for (const { reason, correct, mustSuffice } of MISTAKES) {
     const corrected = correct(line);
-    if (validate(corrected) === null) return { line: corrected, reason };
+    if (validate(corrected) === null) {
+      // `set k='a'` must not become `set k 'a'`, which is valid but stores the quotes.
+      const isAmbiguous = corrected !== invalidLine && withStraightQuotes(corrected) !== corrected;
+      return isAmbiguous ? null : { line: corrected, reason };
+    }
     if (!mustSuffice) line = corrected;
   }
   return null;
@@ -179,12 +184,14 @@ function withQuotedLastArgument(line: string): string {
   const text = rest.slice(0, end).trimEnd();
   if (text === '' || splitWords(text)?.length === 1) return line;
   const argument = withoutEnclosingQuotes(text);
-  return argument === null ? line : `${start}${quoteWord(argument)}${rest.slice(end)}`;
+  return argument === null
+    ? line
+    : `${withStraightQuotes(start)}${quoteWord(argument)}${rest.slice(end)}`;
 }
 
 /** Unquotes text that is no JSON string, like `"C:\dir"`. Returns null if it is ambiguous. */
 function withoutEnclosingQuotes(text: string): string | null {
-  if (!/^\\?["'‘“„]/.test(text)) return text;
+  if (!/^\\?\p{Quotation_Mark}/u.test(text)) return text;
   // If a raw line break or tab is the mistake, a backslash may well be meant as an escape.
   if (text.includes('\\') && /\p{Cc}/u.test(text)) return null;
   return /^"([^"]*)"$/.exec(text)?.[1] ?? null;

@@ -25,6 +25,7 @@ test('the error for a command with a common mistake suggests a valid command', (
     [String.raw`set dir "C:\my dir"`, String.raw`set dir "C:\\my dir"`],
     ['set note "one\ntwo"', String.raw`set note "one\ntwo"`],
     ["set note say 'hi' now", `set note "say 'hi' now"`],
+    ["set 'my color' dark blue", 'set "my color" "dark blue"'],
     ['delete my color', 'delete "my color"'],
     ['"set color blue"', 'set color blue'],
     ['set color=blue', 'set color blue'],
@@ -104,8 +105,13 @@ test('a suggested command, as it is printed, sets exactly the value that was mea
   let offered = 0;
   for (const value of pieces.flatMap((first) => pieces.map((second) => `a${first}${second}z`))) {
     const forms = [value, JSON.stringify(value), `"${value}"`, `"${value}`];
-    if (/\s/.test(value)) forms.push(`'${value}'`, `“${value}”`);
-    for (const line of forms.flatMap((form) => [`set k ${form}`, `SET k ${form}`])) {
+    forms.push(`'${value}'`, `“${value}”`);
+    if (/\s/.test(value)) forms.push(`”${value}”`, `«${value}»`);
+    for (const line of forms.flatMap((form) => [
+      `set k ${form}`,
+      `SET k ${form}`,
+      `set k = ${form}`,
+    ])) {
       const suggestion = machine.validateCommand(line) && suggestionFor('command', line);
       if (!suggestion) continue;
       offered += 1;
