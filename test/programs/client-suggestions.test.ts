@@ -40,4 +40,10 @@ test('a suggested command, pasted into a shell, sends exactly the value', NEEDS_
 
 test('the client suggests nothing if the shell has removed quotes inside a command', () => {
   assert.equal(suggestionFor(['A', 'set', 'my key', '1']), undefined);
+  assert.equal(suggestionFor(['set', 'my key']), undefined);
+});
+
+test('the client corrects a flag even if the value is too long to show', () => {
+  const args = ['A', 'x'.repeat(300), '--wiat'];
+  assert.throws(() => readClientOptions(args, 'lines'), /'--wiat'; use --wait$/);
 });

@@ -92,7 +92,10 @@ export function parseServerOperand(
   try {
     return parseServerName(first);
   } catch (error) {
-    if (args.includes('--')) throw new UsageError(`${describeError(error)}; see --help`);
+    // In `delete "my key"` the shell has removed quotes that the command needs.
+    const hasLostQuotes = /\s/.test(second ?? '') && !STANDALONE_FLAGS.includes(`--${first}`);
+    if (args.includes('--') || hasLostQuotes)
+      throw new UsageError(`${describeError(error)}; see --help`);
     const [server = 'A'] = loadCluster(command.opts()['cluster']).keys();
     const { options } = classifyArguments(command, fixFlagSpelling(command, args));
     const takesNoValue = options.some((flag) => NO_VALUE_FLAGS.includes(flag));
