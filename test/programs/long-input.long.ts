@@ -16,7 +16,8 @@ import { toNdjson, writeFiles } from '../support/trace-files.ts';
 const SEARCH = '../../src/learn/simulation/explorer/breadth-first-search.ts';
 
 function runInHeap(megabytes: number, program: string, ...args: readonly string[]) {
-  const node = [process.execPath, `--max-old-space-size=${megabytes}`];
+  // As on a small machine, the young generation is small too. By default it may exceed this heap.
+  const node = [process.execPath, `--max-old-space-size=${megabytes}`, '--max-semi-space-size=1'];
   return new Program(`src/programs/${program}`, args, { node }).exited;
 }
 
@@ -61,8 +62,9 @@ test('check --store and diagram handle a rotated trace that is larger than the h
       requests: [],
     });
   }
-  const message = { type: 'propose', value: 'x'.repeat(10_000) } as const;
   for (let count = 0; count < 8_000; count += 1) {
+    // The values differ, so that Node cannot share their memory.
+    const message = { type: 'propose', value: `${count}`.padEnd(10_000, 'x') } as const;
     trace.wait(10).record('A', { event: 'receive', from: null, seq: 0, message });
   }
   trace.record('A', { event: 'resume', uids: trace.uids, layers: [], state: trace.state('A') });
