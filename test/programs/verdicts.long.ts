@@ -49,6 +49,22 @@ test('the checker notes that it has forgotten requests', () => {
   assert.match(skippedChecksOf(trace), /remembers only/);
 });
 
+test('the checker notes an answer to a request from before the trace of a store', () => {
+  const trace = new TraceBuilder();
+  const { uids } = trace;
+  for (const uid of uids) {
+    const state = { ...trace.state(uid), instanceNumber: 5 };
+    trace.record(uid, { event: 'resume', uids, layers: ['Store'], state });
+  }
+  const message = {
+    type: 'chosen',
+    requestId: `${'0'.repeat(16)}-1-1`,
+    instanceNumber: 2,
+  } as const;
+  trace.record('A', { event: 'reply', to: 'client', seq: 1, message });
+  assert.match(skippedChecksOf(trace), /a confirmed request may be older/);
+});
+
 test('the checker notes a gap in the middle of a trace', () => {
   const trace = new TraceBuilder().startAll();
   const state = { ...trace.state('A'), promisedId: id(2, 'B') };
