@@ -126,7 +126,9 @@ function findCorrection(
     const corrected = correct(line);
     if (validate(corrected) === null) {
       // `set k='a'` must not become `set k 'a'`, which is valid but stores the quotes.
-      const isAmbiguous = corrected !== invalidLine && withStraightQuotes(corrected) !== corrected;
+      const withoutJsonStrings = corrected.replaceAll(/"(?:[^"\\]|\\.)*"/g, 'x');
+      const isAmbiguous =
+        corrected !== invalidLine && /\s\p{Quotation_Mark}/u.test(withoutJsonStrings);
       return isAmbiguous ? null : { line: corrected, reason };
     }
     if (!mustSuffice) line = corrected;
@@ -207,11 +209,8 @@ function withQuotedParts(line: string): string {
   const arePartsAsTyped = !isUnquoted || line === `all ${parts.join(' ')}`;
   const corrected = parts.map((part) => {
     const isStandaloneCommand = ['set', 'delete'].includes(parseVerb(part));
-    return (
-      (isStandaloneCommand && arePartsAsTyped
-        ? findCorrection(part, validateCommand)?.line
-        : null) ?? withLowerCase(part)
-    );
+    if (!isStandaloneCommand || !arePartsAsTyped) return withLowerCase(part);
+    return findCorrection(part, validateCommand)?.line ?? part;
   });
   return ['all', ...corrected.map(quoteWord)].join(' ');
 }

@@ -105,8 +105,7 @@ test('a suggested command, as it is printed, sets exactly the value that was mea
   let offered = 0;
   for (const value of pieces.flatMap((first) => pieces.map((second) => `a${first}${second}z`))) {
     const forms = [value, JSON.stringify(value), `"${value}"`, `"${value}`];
-    forms.push(`'${value}'`, `“${value}”`);
-    if (/\s/.test(value)) forms.push(`”${value}”`, `«${value}»`);
+    forms.push(`'${value}'`, `“${value}”`, `”${value}”`, `«${value}»`);
     for (const line of forms.flatMap((form) => [
       `set k ${form}`,
       `SET k ${form}`,
@@ -119,4 +118,8 @@ test('a suggested command, as it is printed, sets exactly the value that was mea
     }
   }
   assert.ok(offered > 300, `${offered}`);
+});
+
+test('no transaction is suggested that would store the quotes of a value', () => {
+  assert.ok(!suggestionFor('command', `all "SET k 'a'" "set j 1"`));
 });
