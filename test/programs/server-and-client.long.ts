@@ -51,7 +51,7 @@ suite('The client', () => {
     assertFails(
       await run('client.ts', 'X', 'hello'),
       1,
-      /no server X .* none of the servers A, B, C has an address/,
+      /no server X .* none of the servers A, B, C has /,
     );
     assertFails(await run('client.ts', 'A'), 2, /no value was given/);
   });

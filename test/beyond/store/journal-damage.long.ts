@@ -91,7 +91,7 @@ suite('A server with a journal', () => {
     assert.equal(server.state, null);
     assert.match(
       await startAndGetError(cluster, 'A'),
-      /A\.journal has replaced the state file: start the server with --jour/,
+      /A\.journal has replaced the state file: start the server .*--journal/,
     );
     writeFileSync(path, before); // as if the server was killed before it removed this file
     assert.match(await startAndGetError(cluster, 'A', '--store'), /it was written without --store/);

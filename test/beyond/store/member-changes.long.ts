@@ -142,7 +142,7 @@ test('a server with a wrong key or no key cannot join', async (t) => {
   };
   const key = keyFile('right');
   const cluster = await startCluster(t, { flags: ['--members', ...key] });
-  const expected = /server A did not send the member list within 5000 ms: .* and with the same key/;
+  const expected = /server A did not send the member list within 5000 ms; .*--key-file.*UDP/;
   for (const flags of [keyFile('wrong'), []]) {
     assertRefused(
       await (await startJoiningServer(t, cluster, 'D', ...flags)).program.end(),
