@@ -5,12 +5,15 @@ import { AsyncClient } from '../../beyond/shell/client/async-client.ts';
 import type { ClientNetwork } from '../../beyond/shell/client/client-network.ts';
 import type { Outcome, SessionRequest } from '../../client/session.ts';
 import type { Uid } from '../../composable-paxos.ts';
+import { waitAtMost } from '../../shell/runtime/wait-at-most.ts';
 
 /** How long to wait for a status reply before a server counts as down. */
 const PROBE_TIMEOUT_MS = 500;
+/** How long to wait for a random server's answer, before the first of the others counts. */
+const HEAD_START_MS = 100;
 
 /**
- * Sends a request to these servers at once, and returns the first outcome. The request must change
+ * Sends a request to these servers at once, and returns one outcome. The request must change
  * nothing, and `uids` must not be empty.
  */
 export async function askAll(
@@ -19,18 +22,21 @@ export async function askAll(
   request: SessionRequest,
   timeoutMs: number,
 ): Promise<Outcome> {
-  // The server that is asked first tends to answer first, so a random start spreads the load.
-  const start = randomInt(uids.length);
-  const attempts = [...uids.slice(start), ...uids.slice(0, start)].map((server) => {
+  const attempts = uids.map((server) => {
     const client = new AsyncClient(network);
     return { client, outcome: client.sendRequest(request, { server, timeoutMs, mayMove: false }) };
   });
-  const first = await Promise.race(attempts.map(({ outcome }) => outcome));
+  const outcomes = attempts.map(({ outcome }) => outcome);
+  const fastest = Promise.race(outcomes);
+  // Otherwise the nearest server would always win, even if it is cut off from its peers.
+  const preferred = outcomes[randomInt(uids.length)] as Promise<Outcome>;
+  await waitAtMost(HEAD_START_MS, preferred);
+  const result = await Promise.race([preferred, fastest]);
   for (const { client } of attempts) client.stop();
-  return first;
+  return result.outcome === 'answered' ? result : fastest;
 }
 
-/** Returns the first of these servers to answer, or null if none does so promptly. */
+/** Returns one of these servers that answers promptly, or null if none does. */
 export async function findRunningServer(
   network: ClientNetwork,
   uids: readonly Uid[],
