@@ -15,5 +15,6 @@ await runProgram(async (args) => {
     bundles: await transpile(),
     nodeFlags: ['--import', 'tsx', '--test-concurrency=3'],
     deadlineMs: LONG_TEST_TIMEOUT_MS + TEST_TIMEOUT_MS,
+    listedSlowest: 10,
   });
 });

@@ -75,6 +75,19 @@ test('the report lists the tests of named files, and why a test was skipped', as
   assert.match(report, /^skipped \(no wings\): flies$/m);
 });
 
+test('the report lists the slowest files, the slowest first', async (t) => {
+  const slow = `test('waits', () => new Promise((resolve) => setTimeout(resolve, 4000)));`;
+  const options = { groups: [['1.mjs'], ['2.mjs'], ['3.mjs']], listedSlowest: 2 };
+  const report = await reportOf(t, 0, [PASSING, slow, PASSING], options);
+  assert.match(report, /^slowest files:\n(?: +\d+ s {2}\d\.mjs\n){2}\n/m);
+  const seconds = Array.from(report.matchAll(/^ +(\d+) s /gm), ([, time]) => Number(time));
+  assert.deepEqual(
+    seconds,
+    seconds.toSorted((a, b) => b - a),
+  );
+  assert.match(report, /^ +[1-9]\d* s {2}2\.mjs$/m);
+});
+
 test('the report shows why a file cannot be loaded', async (t) => {
   const report = await reportOf(t, 1, [PASSING, `throw new Error('no such story');`]);
   assert.match(report, /no such story[\s\S]*^To repeat them: npm test -- .*2\.mjs$/m);

@@ -75,6 +75,15 @@ export class Report {
     else if (seconds % PIPED_PROGRESS_SECONDS === 0) print(line);
   }
 
+  /** Lists these processes with their times. One process alone has no time worth comparing. */
+  showSlowest(processes: readonly { files: readonly string[]; runningMs: number }[]): void {
+    if (processes.length < 2) return;
+    const lines = processes.map(({ files, runningMs }) => {
+      return `${String(runningMs / 1_000).padStart(5)} s  ${files.join(' ')}`;
+    });
+    print('', 'slowest files:', ...lines);
+  }
+
   /** Prints the result. The counts leave out a stage that was interrupted. */
   close(): void {
     for (const [reason, names] of this.#skippedByReason) {

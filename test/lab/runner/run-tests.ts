@@ -38,6 +38,8 @@ export interface TestRun {
    * own timeouts, whose errors say what a test was waiting for.
    */
   readonly deadlineMs: number;
+  /** How many of the slowest processes the report lists, with their files. The default is none. */
+  readonly listedSlowest?: number;
 }
 
 /** Runs the tests, prints the report, and sets the exit code. */
@@ -68,6 +70,8 @@ export async function runTests(selection: Selection, run: TestRun): Promise<void
   const hasProtocolFailed = report.hasFailures;
   if (!hasProtocolFailed) await runStage(processes.slice(protocolGroups.length));
   clearInterval(timer);
+  const byTime = processes.toSorted((a, b) => b.runningMs - a.runningMs);
+  report.showSlowest(byTime.slice(0, run.listedSlowest ?? 0));
   report.close();
   if (hasProtocolFailed) console.log(PROTOCOL_FAILED);
 }

@@ -23,9 +23,11 @@ export class TestProcess {
   readonly output: string[] = [];
   /** The time since a test began or ended; 0 while the process does not run. */
   idleMs = 0;
+  /** The time for which the process has run, to the nearest poll. */
+  runningMs = 0;
   wasKilled = false;
+  readonly files: readonly string[];
   readonly #paths: readonly string[];
-  readonly #files: readonly string[];
   /** Null until Node has started the process. */
   #activity: Activity | null = null;
   #hasEnded = false;
@@ -33,7 +35,7 @@ export class TestProcess {
   /** Writes the `script` that loads these test files, each from the path that `locate` returns. */
   constructor(script: string, files: readonly string[], locate: (file: string) => string) {
     this.script = script;
-    this.#files = files;
+    this.files = files;
     this.#paths = files.map(locate);
     const urls = files.flatMap((file) => {
       const marker = `import { beginFile } from "${ACTIVITY_URL}"; beginFile("${file}");`;
@@ -53,7 +55,7 @@ export class TestProcess {
   }
 
   get endedFiles(): number {
-    return this.#hasEnded ? this.#files.length : (this.#activity?.startedFiles || 1) - 1;
+    return this.#hasEnded ? this.files.length : (this.#activity?.startedFiles || 1) - 1;
   }
 
   get endedTests(): number {
@@ -69,6 +71,7 @@ export class TestProcess {
     this.#hasEnded = before !== null && !isRunning;
     const isIdle = isRunning && isDeepStrictEqual(this.#activity, before);
     this.idleMs = isIdle ? this.idleMs + intervalMs : 0;
+    if (this.isRunning) this.runningMs += intervalMs;
   }
 
   kill(): void {
@@ -82,7 +85,7 @@ export class TestProcess {
     if (file && running.length > 0) return { name: running.join('; '), text, file };
     // Any of its files may have failed to load, or have left something running.
     const name = lastTest ? `after the test: ${lastTest}` : 'before the first test';
-    return { name, text, file: this.#files.join(' ') };
+    return { name, text, file: this.files.join(' ') };
   }
 
   #readActivity(): Activity | null {
