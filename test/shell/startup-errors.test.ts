@@ -296,7 +296,7 @@ suite('A server whose peer knows it by another storage id warns of a split brain
       for (const missingId of [null, '0123abcd']) {
         const [beforeRemedy = '', ...rest] = advise(missingId).split(remedy);
         assert.notEqual(rest.length, 0);
-        assert.match(beforeRemedy, /split brain/);
+        assert.match(beforeRemedy, /^A has run .* split brain.*stops in the same way/s);
       }
     });
   }
@@ -307,6 +307,6 @@ suite('A server whose peer knows it by another storage id warns of a split brain
     const advise = () => explainFailure(new WrongStorageError('B'), options).message;
     assert.doesNotMatch(advise(), /split brain/);
     writeFileSync(join(directory, 'A.journal'), '');
-    assert.match(advise(), /split brain.*rejoin: true/);
+    assert.match(advise(), /split brain.*stops in the same way.*To keep the data.*rejoin: true/);
   });
 });
