@@ -7,9 +7,10 @@ import type { Uid } from '../../src/composable-paxos.ts';
 import { generateScheduleFor } from '../../src/learn/simulation/generate-schedule.ts';
 import { type Outcome, run, type Variant } from '../../src/learn/simulation/run.ts';
 import type { Fault } from '../../src/learn/simulation/schedule.ts';
+import { seeds } from './seeds.ts';
 
 interface SeedOptions {
-  /** The number of seeds to run, starting at 1. */
+  /** The number of seeds to run, starting at 1. `NEW_SEEDS=1` runs others: see `seeds.ts`. */
   readonly seeds: number;
   readonly seconds?: number;
   /** The faults to inject. With null, each seed draws its own mix. */
@@ -23,11 +24,10 @@ type ServerCount = number | ((seed: number) => number);
 export function runSeeds(
   variant: Variant,
   servers: ServerCount,
-  { seeds, seconds = 60, faults = null }: SeedOptions,
+  { seeds: seedCount, seconds = 60, faults = null }: SeedOptions,
   begin: (seed: number, uids: readonly Uid[]) => (event: TraceEvent) => void = () => () => {},
 ): readonly Outcome[] {
-  return Array.from({ length: seeds }, (_, index) => {
-    const seed = index + 1;
+  return seeds(seedCount, 1).map((seed) => {
     const count = typeof servers === 'number' ? servers : servers(seed);
     const schedule = generateScheduleFor(variant, seed, count, seconds, faults);
     const outcome = run(schedule, variant, begin(seed, schedule.uids));

@@ -15,10 +15,10 @@ export const FIRST_SEED = hasNewSeeds
   ? Math.floor(Math.random() * MAX_FIRST_SEED)
   : FIXED_FIRST_SEED;
 
-/** Returns `count` seeds from `FIRST_SEED` on, or ten times as many with `NEW_SEEDS=1`. */
-export function seeds(count: number): number[] {
+/** Returns `count` seeds from `fixedFirst` on. With `NEW_SEEDS=1`, ten times as many new ones. */
+export function seeds(count: number, fixedFirst = FIXED_FIRST_SEED): number[] {
   const length = hasNewSeeds ? count * NEW_SEEDS_FACTOR : count;
-  return Array.from({ length }, (_, index) => FIRST_SEED + index);
+  return Array.from({ length }, (_, index) => (hasNewSeeds ? FIRST_SEED : fixedFirst) + index);
 }
 
 /** Returns every `step`-th of many similar cases, or all of them with `NEW_SEEDS=1`. */
