@@ -96,7 +96,8 @@ function searchForHarm(sizes: readonly Size[], options: SearchOptions): void {
 
 function printLimits(): void {
   const simulate = rewriteCommandsForNpx('npm run simulate');
-  const limits = 'explore runs no layers, and has only invariants 1, 2, 4, 5 and 6';
+  const limits =
+    'explore runs one instance and no layers, and has only invariants 1, 2, 4, 5 and 6';
   console.log(`note: ${limits}; ${simulate} has all`);
 }
 
