@@ -7,6 +7,7 @@
  * headings and questions.
  */
 import { escapeStoryComment, escapeStoryLine } from '../simulation/story/escaping.ts';
+import { tidyLines } from '../simulation/story/tidy.ts';
 import {
   formatStoryParagraph,
   NEWEST_FORMAT,
@@ -57,7 +58,7 @@ export function parseNumberedScript(story: string): readonly NumberedItem[] {
     if (paragraph.length > 0 && item !== null) items.push({ item, lineNumber });
     paragraph = [];
   };
-  for (const [index, raw] of story.split(/\r?\n/).entries()) {
+  for (const [index, raw] of tidyLines(story).entries()) {
     const line = raw.startsWith('#') ? escapeStoryComment(raw) : escapeStoryLine(raw);
     if (line === '') {
       isInOutput = false;

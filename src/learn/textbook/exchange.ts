@@ -22,7 +22,7 @@ const EXCHANGE =
 
 /** Parses a command such as `submit A plum with B`. Throws if it is not one. */
 export function parseExchange(command: string): Exchange {
-  const match = EXCHANGE.exec(command);
+  const match = EXCHANGE.exec(command.replaceAll(/(?:\s|\\x09)+/g, ' ')); // a tab arrives escaped
   if (match === null) {
     const problem = `"${abridge(command)}" is not a command of the textbook log`;
     throw new Error(`${problem}: expected one like ${USAGE}`);

@@ -26,7 +26,7 @@ const KINDS = {
     start: /^(?=.*"client":)(?=.*"call":)/,
     advice: 'pass it to `npm run check`, after --history',
   },
-  story: { start: /^(?:cluster|textbook) /, advice: 'pass it to `npm run story`' },
+  story: { start: /^(?:cluster|textbook)\s/, advice: 'pass it to `npm run story`' },
 } as const;
 
 /** Matches the blank lines and comments with which a story or a history may begin. */

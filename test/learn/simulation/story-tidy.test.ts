@@ -1,0 +1,54 @@
+/** Tests stories with other white space than the one that the programs write. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseScript } from '../../../src/learn/playground/script.ts';
+import { StorySession } from '../../../src/learn/playground/story-session.ts';
+import { GRAMMAR } from '../../../src/learn/simulation/story/grammar.ts';
+import { executeStory } from '../../../src/learn/simulation/story/story.ts';
+import { VERBS } from '../../../src/learn/simulation/story/tidy.ts';
+import { formatVerdict } from '../../../src/learn/simulation/story/verdict.ts';
+import { executeTextbookStory, isTextbookStory } from '../../../src/learn/textbook/story.ts';
+
+const STORY = '# Hello.\ncluster A B\n\nstart A B\n\nrequest A c1 x\n\ndeliver A->B prepare';
+const SPACES = ['  ', '\t', '\u00a0'];
+
+test('a recorded story that is indented as a whole still matches', () => {
+  const { text } = executeStory(STORY);
+  for (const space of SPACES) {
+    const indented = text.replaceAll(/^/gm, space);
+    const result = executeStory(indented);
+    assert.deepEqual([result.text, formatVerdict(result)], [text, []]);
+    assert.deepEqual(parseScript(indented), parseScript(text));
+  }
+});
+
+test('any white space separates the words of a command, but a value keeps its own', () => {
+  for (const space of SPACES) {
+    const session = StorySession.fromStory(`cluster${space}A`);
+    session.next();
+    session.execute(`start${space}A`);
+    session.execute(`request${space}A${space}c1  a\u00a0 b`);
+    assert.match(session.execute('show').lines[0]?.text ?? '', /" a\u00a0 b"$/);
+
+    const textbook = '# Hello.\ntextbook A B\nlead A with B\nsubmit A x with B';
+    const spaced = textbook.replaceAll(/^|(?<!#) /gm, space);
+    assert.ok(isTextbookStory(spaced));
+    assert.deepEqual(executeTextbookStory(spaced).outputs, executeTextbookStory(textbook).outputs);
+  }
+});
+
+test('a command within recorded output is refused, with its line and the cause', () => {
+  const { text } = executeStory(STORY);
+  const message = new RegExp(`^line ${text.split('\n').length}: .*"crash".*an empty line before`);
+  for (const read of [executeStory, parseScript]) {
+    assert.throws(() => read(`${text}crash A`), { message });
+  }
+});
+
+test('VERBS has the first word of every command', () => {
+  const verbs = GRAMMAR.map(({ usage }) => usage.split(' ')[0] ?? '');
+  assert.deepEqual(
+    verbs.filter((verb) => !VERBS.includes(verb)),
+    [],
+  );
+});
