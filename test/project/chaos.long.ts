@@ -127,12 +127,12 @@ suite('A chaos run that fails or is interrupted', () => {
       stdout,
       /: the register's history is not linearizable\ninvariant 9 is violated\. /,
     );
-    assert.match(stdout, /\n {2}the read of nothing by liar .* cannot come after the /);
+    assert.match(stdout, / After that, client liar .* read that there is no value/);
     assert.doesNotMatch(stdout, /no violation/);
 
     assert.match(stdout, / npm run check -- .*A\.ndjson"? --history .*history\.ndjson"?\n/);
     const { operations } = readHistory([history]);
-    assert.match(findContradiction(operations) ?? '', /^the read of nothing by liar /);
+    assert.match(findContradiction(operations) ?? '', / After that, client liar /);
   });
 
   test('leaves nothing behind after SIGINT', async (t) => {

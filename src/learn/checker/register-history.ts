@@ -92,7 +92,12 @@ const COMPARISONS_PER_ANSWER = 1_000;
  * if the search is too large, which is possible only if a value is written more than once.
  */
 export function findContradiction(history: readonly Operation[]): string | null {
-  return new Sweep(history).run();
+  return new Sweep(history, formatClientInterval).run();
+}
+
+/** Like `findContradiction`, but the sentence leaves out the times of the operations. */
+export function findUntimedContradiction(history: readonly Operation[]): string | null {
+  return new Sweep(history, ({ client }) => client).run();
 }
 
 /** A change of the register, forced by the return of `forcedBy` (null for the initial value). */
@@ -129,6 +134,7 @@ interface ValueStats {
 
 class Sweep {
   readonly #history: readonly Operation[];
+  readonly #who: (operation: Operation) => string;
   /** The relevant operations: writes that may have had an effect, and answered reads. */
   readonly #operations: readonly Operation[];
   readonly #statsByValue = new Map<string | null, ValueStats>();
@@ -147,8 +153,9 @@ class Sweep {
   #comparisons = 0;
   #isExhaustive = true;
 
-  constructor(history: readonly Operation[]) {
+  constructor(history: readonly Operation[], who: (operation: Operation) => string) {
     this.#history = history;
+    this.#who = who;
     const reads = history.filter(({ op, outcome }) => op === 'read' && outcome === 'ok');
     const valuesRead = new Set(reads.map(({ value }) => value));
     const writes = history.filter(
@@ -369,48 +376,47 @@ class Sweep {
       overwrite = change;
       change = change.previous;
     }
-    if (change !== null && overwrite !== null) return this.#explainStale(read, change, overwrite);
+    if (change !== null && overwrite?.forcedBy) {
+      return this.#explainStale(read, change.forcedBy, overwrite.forcedBy);
+    }
 
     const writes = this.#history.filter(
       (operation) => operation.op === 'write' && operation.value === read.value,
     );
     const [first] = writes.filter(({ outcome }) => outcome !== 'refused').sort(byCall);
-    if (writes.length === 0) return `${formatOperation(read)} is impossible: nobody wrote ${value}`;
+    if (writes.length === 0) return `${this.#format(read)} is impossible: nobody wrote ${value}`;
     if (first === undefined)
-      return `${formatOperation(read)} is impossible: every write of ${value} was refused`;
+      return `${this.#format(read)} is impossible: every write of ${value} was refused`;
     if (first.call > (read.return ?? 0)) {
-      return `${formatOperation(read)} returned before ${formatOperation(first)} began`;
+      return `${this.#format(read)} returned before ${this.#format(first)} began`;
     }
     const reason = `every write of ${value} was overwritten by then`;
-    return `${formatOperation(read)} is impossible: ${reason}`;
-  }
-
-  /** Explains a read of a value that `original` wrote and that `overwrite` had replaced. */
-  #explainStale(read: Operation, original: RegisterChange, overwrite: RegisterChange): string {
-    const value = quote(read.value);
-    const when =
-      original.forcedBy === null
-        ? 'at first'
-        : `by the time ${formatOperation(original.forcedBy)} returned`;
-    const heldText = `the servers held ${value} ${when}`;
-    const later = overwrite.forcedBy === null ? '' : formatOperation(overwrite.forcedBy);
-    const why = this.#explainOrder(original, overwrite);
-    return `${formatOperation(read)} cannot come after ${later}: ${heldText}${why}`;
+    return `${this.#format(read)} is impossible: ${reason}`;
   }
 
   /**
-   * Names an operation which proves that the overwriting value came after the original one. Returns
-   * '' if `overwrite.forcedBy` proves that already, or if there is no such operation.
+   * Explains a read of a value that `original` wrote, and that was replaced by the time `newer`
+   * returned.
    */
-  #explainOrder(original: RegisterChange, overwrite: RegisterChange): string {
-    const originalMs = original.forcedBy?.return ?? Number.NEGATIVE_INFINITY;
-    if (overwrite.forcedBy === null || overwrite.forcedBy.call > originalMs) return '';
+  #explainStale(read: Operation, original: Operation | null, newer: Operation): string {
+    const value = quote(newer.value);
+    const news = newer.op === 'write' ? `was told that ${value} is written` : `read ${value}`;
+    const old = read.value === null ? 'that there is no value' : `the older ${quote(read.value)}`;
+    const later = `After that, client ${this.#who(read)} read ${old}`;
+    const text = `client ${this.#who(newer)} ${news}. ${later}`;
+    const originalMs = original?.return ?? Number.NEGATIVE_INFINITY;
+    if (original === null || newer.call > originalMs) return text;
+    // The order of the two values is not obvious, so name the operations that prove it.
     const witness = this.#operations.find(
-      ({ value, call }) => value === overwrite.value && call > originalMs,
+      ({ value, call }) => value === newer.value && call > originalMs,
     );
-    return witness === undefined
-      ? ''
-      : `, and ${quote(overwrite.value)} during ${formatOperation(witness)}`;
+    const proof = witness === undefined ? '' : `, before ${this.#format(witness)} began`;
+    return `${text} (${this.#format(original)} had ended${proof || ' first'})`;
+  }
+
+  /** Formats an operation, as in `the read of "v7" by c2 [12..13.5]`. */
+  #format(operation: Operation): string {
+    return `the ${operation.op} of ${quote(operation.value)} by ${this.#who(operation)}`;
   }
 }
 
@@ -425,12 +431,6 @@ function byReturn(a: Operation, b: Operation): number {
 
 function byCall(a: Operation, b: Operation): number {
   return a.call - b.call;
-}
-
-/** Formats an operation, as in `the read of "v7" by c2 [12..13.5]`. */
-function formatOperation(operation: Operation): string {
-  const { op, value } = operation;
-  return `the ${op} of ${quote(value)} by ${formatClientInterval(operation)}`;
 }
 
 const MAX_SHOWN_CHARACTERS = 40;

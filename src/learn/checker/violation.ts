@@ -3,21 +3,18 @@
 import { formatId } from '../../trace/event-text.ts';
 import { instanceOf } from '../../trace/fold.ts';
 import { formatTime } from '../../trace/line.ts';
-import { INVARIANTS, invariantName } from './invariants/all.ts';
+import { INVARIANTS, invariantName, sentenceOf } from './invariants/all.ts';
 import type { Violation } from './invariants/checker.ts';
 import { INVARIANT } from './invariants/numbers.ts';
 
 /** Formats the number, name and sentence of a violated invariant. */
 export function formatViolationHeadline(invariant: number): string {
-  const { name, sentence } = INVARIANTS[invariant - 1] ?? FAIL_STOP;
   const subject = invariant > 0 ? `invariant ${invariant}` : 'a basic assumption';
-  return `${subject} is violated. ${name}: ${sentence}`;
+  const name = INVARIANTS[invariant - 1]?.name ?? 'Fail-stop';
+  return `${subject} is violated. ${name}: ${sentenceOf(invariant)}`;
 }
 
-/** The assumption that the simulator reports as invariant 0. It is not in `INVARIANTS`. */
-const FAIL_STOP = { name: 'Fail-stop', sentence: 'a server stops only when its disk fails' };
-
-/** The invariants whose violation is a harm in itself. Most others are rules that prevent it. */
+/** The invariants that a harm violates. `harm.ts` decides whether a violation of one is a harm. */
 export const HARMS: readonly number[] = [
   INVARIANT.agreement,
   INVARIANT.validity,
@@ -31,14 +28,23 @@ export function isRule(invariant: number): boolean {
   return ![...HARMS, INVARIANT.noServerFails, INVARIANT.liveness].includes(invariant);
 }
 
-/** Says what a violation of this invariant shows about the code. */
-export function formatViolationKind(invariant: number): string {
-  if (HARMS.includes(invariant)) return 'This is a harm: a server or a client gets a wrong result.';
-  if (invariant === INVARIANT.stability) {
-    return 'This is a rule of this Paxos, and a harm unless your variant redefines "chosen".';
+/**
+ * Says what a violation shows about the code. Pass an invariant's number instead only if you have
+ * checked it from outside, as in a history, or by what learners announce.
+ */
+export function formatViolationKind(violation: Violation | number): string {
+  const { invariant, isHarm } =
+    typeof violation === 'number'
+      ? { invariant: violation, isHarm: HARMS.includes(violation) }
+      : violation;
+  if (isHarm) return 'This is a harm: a server or a client gets a wrong result.';
+  if (invariant === INVARIANT.agreement || invariant === INVARIANT.stability) {
+    const condition = 'if it counts votes differently';
+    return `This is a rule of this Paxos, which a safe variant may break ${condition}.`;
   }
-  if (isRule(invariant))
+  if (isRule(invariant) || HARMS.includes(invariant)) {
     return 'This is a rule of this Paxos, which a safe variant may also break.';
+  }
   const kind = invariant === INVARIANT.liveness ? 'a lack of progress' : 'a crash';
   return `This is ${kind}. It does not show whether the code is safe.`;
 }

@@ -51,6 +51,9 @@ const isOtherServersLease: EventPairTest = (earlier, later) =>
 const hasAcceptedAnotherValue: EventPairTest = (earlier, later) =>
   earlier.event === 'accept' && hasConflictingLink(earlier, later);
 
+const hasAnnouncedAnotherValue: EventPairTest = (earlier, later) =>
+  earlier.event === 'chosen' && hasConflictingLink(earlier, later);
+
 /**
  * For each invariant, a test of whether an earlier event contradicts the violating event. If
  * several events pass the test, the most recent one is shown.
@@ -86,7 +89,10 @@ export function contradictedEvents(
 ): readonly TraceEvent[] {
   const later = violation.event;
   if (later === null) return [];
-  const contradicts = EARLIER_EVENT_TESTS[violation.invariant];
+  const isDisagreement = violation.isHarm === true && violation.invariant === INVARIANT.agreement;
+  const contradicts = isDisagreement
+    ? hasAnnouncedAnotherValue
+    : EARLIER_EVENT_TESTS[violation.invariant];
   if (contradicts === undefined) return [later];
   const before = events.slice(0, events.lastIndexOf(later));
   const isSameTurn = (event: TraceEvent) => isSameServer(event, later) && event.turn === later.turn;

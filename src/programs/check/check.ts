@@ -4,6 +4,7 @@
  */
 import { Command } from 'commander';
 import { INVARIANTS } from '../../learn/checker/invariants/all.ts';
+import type { Violation } from '../../learn/checker/invariants/checker.ts';
 import { INVARIANT } from '../../learn/checker/invariants/numbers.ts';
 import { formatViolationKind, otherCausesOf } from '../../learn/checker/violation.ts';
 import { parseArguments, runProgram } from '../../shell/program.ts';
@@ -93,7 +94,7 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
   };
   const result = checkTraces(run, isHealed);
   for (const remark of [...traces.remarks, ...result.remarks]) print(`note: ${remark}`);
-  const { events, violation } = result;
+  const { events, violation, harm } = result;
   if (events === 0) {
     const advice = 'start the servers with --trace FILE, and pass those files';
     throw new Failure(`nothing was checked: there is no event in ${paths.join(', ')}; ${advice}`);
@@ -105,10 +106,11 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
     print(`note: no trace of ${untracedUids.join(', ')}: ${consequence}`);
   }
   if (violation !== null) {
-    const lines = describeViolation(violation, (event) => traces.locationOf(event));
-    for (const line of lines) print(line);
-    for (const cause of otherCausesOf(violation)) print(`note: ${cause}`);
-    print(formatViolationKind(violation.invariant));
+    printViolation(violation, traces);
+    if (harm && !violation.isHarm) {
+      print('The trace goes on to a harm:');
+      printViolation(harm, traces);
+    }
     return false;
   }
   // Liveness can be checked only with complete traces of a Multi-Paxos run whose faults have ended.
@@ -117,6 +119,12 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
     `${events} events of ${tracedUids.join(', ')}: ${formatVerdict(result, isLivenessChecked)}`,
   );
   return true;
+}
+
+function printViolation(violation: Violation, traces: TraceStream): void {
+  for (const line of describeViolation(violation, (event) => traces.locationOf(event))) print(line);
+  for (const cause of otherCausesOf(violation)) print(`note: ${cause}`);
+  print(formatViolationKind(violation));
 }
 
 /** Says what a check without a violation has established. */

@@ -2,6 +2,7 @@
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
+import { causeOrHarm, HarmCheck } from '../../learn/checker/harm.ts';
 import { Invariants, type Violation } from '../../learn/checker/invariants/checker.ts';
 import { formatViolationHeadline, formatViolationLocation } from '../../learn/checker/violation.ts';
 import type { ServerState } from '../../state.ts';
@@ -24,8 +25,10 @@ export interface RecordedRun {
 }
 
 export interface TraceCheckResult {
-  /** The first violation, or null. Later events are read and counted, but not checked. */
+  /** The first violation, or null. Later events are checked only for a harm. */
   readonly violation: Violation | null;
+  /** The first harm, which may be `violation` itself. */
+  readonly harm?: Violation | null;
   /** The number of events read. */
   readonly events: number;
   /** Notes about behaviour that is unexpected but violates no invariant, and on skipped checks. */
@@ -44,13 +47,17 @@ export function checkTraces(run: RecordedRun, isHealed: boolean): TraceCheckResu
   const { uids, traced, resumed, events } = run;
   const invariants = new Invariants(uids, traced, resumed);
   let violation: Violation | null = null;
+  const harmCheck = new HarmCheck(uids, traced);
+  let harm: Violation | null = null;
   let count = 0;
   let isPastCutoff = false;
   try {
     for (const event of events) {
       count += 1;
       isPastCutoff ||= event === run.cutAt;
-      if (!isPastCutoff) violation ??= invariants.observe(event);
+      if (isPastCutoff) continue;
+      harm ??= harmCheck.observe(event);
+      violation ??= causeOrHarm(invariants.observe(event), harm);
     }
   } catch (error) {
     if (violation === null) throw error; // an unreadable line must not hide an earlier violation
@@ -60,6 +67,7 @@ export function checkTraces(run: RecordedRun, isHealed: boolean): TraceCheckResu
   const lacksEvents = isPastCutoff || resumed.length > 0 || traced.length < uids.length;
   return {
     violation,
+    harm,
     events: count,
     remarks: [...warnings, ...skippedChecks],
     hasSkippedChecks: lacksEvents || skippedChecks.length > 0,

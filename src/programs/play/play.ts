@@ -33,7 +33,7 @@ const DEFAULT_PORT = 7_270;
 
 const HELP = `
 In a terminal, the page opens in your browser. In a checkout, the book is served with it.
-With a story, it opens where that story first violates an invariant, or else at the story's start.
+A story opens at its harm, or else where it first violates an invariant, or else at its start.
 The page needs no server: the file that --output writes works from the disk, without a network.
 
 Examples:

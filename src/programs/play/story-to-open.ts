@@ -23,11 +23,13 @@ export async function readStoryToOpen(file: string): Promise<StoryToOpen> {
     );
   }
   try {
-    const [violation] = parseAndExecute(text).violations;
+    const { harm, violations } = parseAndExecute(text);
+    const violation = harm ?? violations[0];
+    const place = harm ? 'at its harm' : `where it violates invariant ${violation?.invariant}`;
     const note =
       violation === undefined
         ? `${file} violates no invariant on the present code, so it opens at its start`
-        : `${file} opens where it violates invariant ${violation.invariant}; press Back to see why`;
+        : `${file} opens ${place}; press Back to see why`;
     return { story: { name: basename(file), text: formatScript(parseScript(text)) }, note };
   } catch (error) {
     throw new Failure(`${file} is not a valid story: ${describeError(error)}`);

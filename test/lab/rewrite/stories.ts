@@ -8,7 +8,7 @@ import type { DerivedFile } from './derived-file.ts';
 
 /** The stories that break a rule on purpose, and the invariants that they then violate. */
 const EXPECTED_VIOLATIONS: Readonly<Record<string, readonly number[]>> = {
-  'test/stories/lessons/06-a-forgotten-promise.txt': [5, 1, 2, 9],
+  'test/stories/lessons/06-a-forgotten-promise.txt': [5, 1, 2, 14],
 };
 
 /** Returns all stories, with the lessons and those of the textbook log. */

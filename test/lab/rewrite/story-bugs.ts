@@ -147,7 +147,7 @@ const BUGS: readonly {
     description: 'a value is dropped when its instance chooses another one',
     story: '16-values-wait',
     broken: findBreak('forgetful-queue'),
-    isDetected: violates(9),
+    isDetected: violates(14),
   },
   {
     number: 6,

@@ -56,14 +56,14 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
     [
       'a stale read',
       'c1 1..2 write v7; c1 10..11.5 write v9; c2 12..13.5 read v7',
-      'the read of "v7" by c2 [12..13.5] cannot come after the write of "v9" by c1 [10..11.5]: ' +
-        'the servers held "v7" by the time the write of "v7" by c1 [1..2] returned',
+      'client c1 [10..11.5] was told that "v9" is written. ' +
+        'After that, client c2 [12..13.5] read the older "v7"',
     ],
     [
       'a lost write',
       'c1 1..2 write x; c2 3..4 read -',
-      'the read of nothing by c2 [3..4] cannot come after the write of "x" by c1 [1..2]: ' +
-        'the servers held nothing at first',
+      'client c1 [1..2] was told that "x" is written. ' +
+        'After that, client c2 [3..4] read that there is no value',
     ],
     [
       'a read of a value that was never written',
@@ -78,28 +78,25 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
     [
       'reads that see two concurrent writes in opposite orders',
       'c1 1..9 write x; c2 1..9 write y; c3 2..3 read x; c3 4..5 read y; c4 6..7 read x',
-      'the read of "x" by c4 [6..7] cannot come after the read of "y" by c3 [4..5]: ' +
-        'the servers held "x" by the time the read of "x" by c3 [2..3] returned',
+      'client c3 [4..5] read "y". After that, client c4 [6..7] read the older "x"',
     ],
     [
       'an unanswered write that one read sees, and a later read does not',
       'c1 1..? write x; c2 2..3 read x; c2 4..5 read -',
-      'the read of nothing by c2 [4..5] cannot come after the read of "x" by c2 [2..3]: ' +
-        'the servers held nothing at first',
+      'client c2 [2..3] read "x". After that, client c2 [4..5] read that there is no value',
     ],
     [
       'reads of y between two reads of x, with one write of each',
       'c1 1..9 write x; c2 1..9 write y; ' +
         'c3 2..3 read x; c4 2..5 read y; c4 6..7 read y; c3 8..9 read x',
-      'the read of "x" by c3 [8..9] cannot come after the read of "y" by c4 [2..5]: ' +
-        'the servers held "x" by the time the read of "x" by c3 [2..3] returned, ' +
-        'and "y" during the read of "y" by c4 [6..7]',
+      'client c4 [2..5] read "y". After that, client c3 [8..9] read the older "x" ' +
+        '(the read of "x" by c3 [2..3] had ended, before the read of "y" by c4 [6..7] began)',
     ],
     [
       'an unanswered write that would have to take effect twice',
       'c1 1..? write x; c3 2..3 read x; c4 4..5 write y; c3 6..7 read x',
-      'the read of "x" by c3 [6..7] cannot come after the write of "y" by c4 [4..5]: ' +
-        'the servers held "x" by the time the read of "x" by c3 [2..3] returned',
+      'client c4 [4..5] was told that "y" is written. ' +
+        'After that, client c3 [6..7] read the older "x"',
     ],
     [
       'a refused write that a read sees',
@@ -230,7 +227,7 @@ suite('The linearizability checker for registers', () => {
 
   test('reaches a verdict if the search space is small enough', () => {
     assert.equal(findContradiction(buildHardHistory(6, 5)), null);
-    assert.match(findContradiction(buildHardHistory(4, 4)) ?? '', /^the read of "[ab]\d" by r /);
+    assert.match(findContradiction(buildHardHistory(4, 4)) ?? '', /read the older "[ab]\d"/);
   });
 
   test('throws UndecidedError if the search space is too large', () => {

@@ -81,8 +81,8 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
     [
       'a stale read of a key that is used as a read/write register',
       'c 1..2 set k a = ok; c 3..4 set k b = ok; c 5..6 get k = a',
-      'for key "k", the read of "a" by c [5..6] cannot come after the write of "b" by c [3..4]: ' +
-        'the servers held "a" by the time the write of "a" by c [1..2] returned',
+      'for key "k", client c [3..4] was told that "b" is written. ' +
+        'After that, client c [5..6] read the older "a"',
     ],
   ];
 

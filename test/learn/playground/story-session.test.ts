@@ -1,7 +1,6 @@
 /** Tests `StorySession`: replaying, seeking, branching, undo, and writing the story back. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { ordinal } from '../../../src/learn/playground/cluster-snapshot.ts';
 import { landmarkAfter } from '../../../src/learn/playground/landmarks.ts';
 import {
   formatScript,
@@ -12,6 +11,7 @@ import {
 import { CANNOT_SPLIT_MESSAGE, StorySession } from '../../../src/learn/playground/story-session.ts';
 import { Random } from '../../../src/learn/simulation/random.ts';
 import { escapeStoryValue } from '../../../src/learn/simulation/story/escaping.ts';
+import { ordinal } from '../../../src/learn/simulation/story/grammar.ts';
 import { executeStory } from '../../../src/learn/simulation/story/story.ts';
 import { printable } from '../../../src/trace/printable.ts';
 import { quickOrLong } from '../../support/extent.ts';

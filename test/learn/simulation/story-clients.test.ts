@@ -36,7 +36,7 @@ suite('The linearizability check of a story', () => {
   test('reports a violation if a read returns a stale value as current', () => {
     const { violations, text, events } = runStoryWith('stale-reads', 'read C c2');
     assert.equal(violations[0]?.invariant, 9);
-    assert.match(text, /✗ violates 9\. .* the read of nothing by c2 .* cannot come after/);
+    assert.match(text, /✗ violates 9\. .* After that, client c2 read that there is no value/);
     const conflicting = contradictedEvents(violations[0] as never, events);
     assert.deepEqual(
       conflicting.map(({ event, server }) => `${event} ${server}`),

@@ -35,7 +35,10 @@ export const CHAIN_ONLY_GROWS: Invariant = {
       advance: ({ instanceNumber, link }, server) => {
         const { previousInstanceNumber } = server;
         const step = `from instance ${previousInstanceNumber} to ${instanceNumber}`;
-        if (instanceNumber <= previousInstanceNumber) return `the server goes back ${step}`;
+        if (instanceNumber === previousInstanceNumber) {
+          return `the server enters instance ${instanceNumber} again, which resets its votes there`;
+        }
+        if (instanceNumber < previousInstanceNumber) return `the server goes back ${step}`;
         if (link !== null) {
           const isNextInstance = instanceNumber === previousInstanceNumber + 1;
           return isNextInstance ? null : `the server skips ${step}, but has applied only one link`;

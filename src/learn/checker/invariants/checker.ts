@@ -27,6 +27,8 @@ export interface Violation {
   readonly instanceNumber?: number;
   /** How the invariant was violated, in one sentence. */
   readonly why: string;
+  /** Whether the violation can be seen from outside the servers: see `harm.ts`. */
+  readonly isHarm?: boolean;
 }
 
 /**
@@ -42,6 +44,7 @@ const CAUSES_FIRST: readonly number[] = [
   INVARIANT.agreement,
   INVARIANT.sameState,
   INVARIANT.correctReplies,
+  INVARIANT.bookkeeping,
   INVARIANT.validity,
   INVARIANT.adoptsAcceptedValue,
   INVARIANT.oneMaster,

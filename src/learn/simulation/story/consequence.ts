@@ -8,7 +8,6 @@ import type { Uid } from '../../../composable-paxos.ts';
 import { formatList } from '../../../trace/printable.ts';
 import type { Violation } from '../../checker/invariants/checker.ts';
 import { INVARIANT } from '../../checker/invariants/numbers.ts';
-import { HARMS } from '../../checker/violation.ts';
 import { eventOf, formatWholeValue, type Line, type ShownState } from './output-line.ts';
 import { upgradeRecording } from './recorded-output.ts';
 import { RUN_ON_MINUTES, runOn } from './run-on.ts';
@@ -82,7 +81,7 @@ export function findConsequence(result: StoryResult): Consequence | null {
   return (
     (violations.every(isAboutReply) ? null : findDisagreement(lines, result)) ??
     (mayBeWrongReply ? findWrongReply() : null) ??
-    findViolation(lines) ??
+    findViolation(lines, result) ??
     findWrongState(result)
   );
 }
@@ -123,12 +122,11 @@ function isRightlyLearned({ at }: Learned, { events, violations }: StoryResult):
   return events.some((event, index) => index < faultIndex && event === eventOf(at));
 }
 
-/** Describes the violation of agreement, or else the first harm, or else the first violation. */
-function findViolation(lines: readonly Line[]): Consequence | null {
+/** Describes the harm, or else the violation of agreement, or else the first violation. */
+function findViolation(lines: readonly Line[], result: StoryResult): Consequence | null {
   const all = lines.flatMap((at) => (at.violation === undefined ? [] : [{ ...at.violation, at }]));
-  const harm = all.find(({ invariant }) => HARMS.includes(invariant));
   const violation =
-    all.find(({ invariant }) => invariant === INVARIANT.agreement) ?? harm ?? all[0];
+    locateHarm(result) ?? all.find(({ invariant }) => invariant === INVARIANT.agreement) ?? all[0];
   if (violation === undefined || violation.invariant === INVARIANT.noServerFails) return null;
   const { invariant, why, event, at } = violation;
   const swap = invariant === INVARIANT.sameExecutionOrder ? findSwap(lines, at) : null;
@@ -140,15 +138,22 @@ function findViolation(lines: readonly Line[]): Consequence | null {
   const meaning = MEANINGS[invariant];
   const text = meaning === undefined ? reason : `${meaning}: ${reason}`;
   const sentence = `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
-  return { sentence, at, servers: findViolators(violation), isRuleOnly: harm === undefined };
+  return { sentence, at, servers: findViolators(violation), isRuleOnly: !violation.isHarm };
 }
 
-function findViolators({ invariant, event }: Violation): HarmedServer[] {
+/** Returns the harm with the line that reports it, or else with the last line of its step. */
+function locateHarm({ harm, outputs = [] }: StoryResult): (Violation & { at: Line }) | null {
+  const lines = harm ? (outputs[harm.stepIndex] ?? []) : [];
+  const at = lines.findLast(({ violatedAt }) => violatedAt === harm?.event) ?? lines.at(-1);
+  return harm && at ? { ...harm, at } : null;
+}
+
+function findViolators({ invariant, event, isHarm }: Violation): HarmedServer[] {
   // The vote that completes a quorum is not to blame for the value that is chosen.
-  if (event === null || (event.event === 'accept' && HARMS.includes(invariant))) return [];
+  if (event === null || (event.event === 'accept' && invariant === INVARIANT.agreement)) return [];
   const uid = event.server;
   if (invariant !== INVARIANT.correctReplies || event.event !== 'apply') {
-    return [{ uid, note: 'broke a rule' }];
+    return [{ uid, note: isHarm ? 'has a wrong result' : 'broke a rule' }];
   }
   const results = formatList(event.answers.map(formatWholeValue));
   return [{ uid, note: `applied a request twice, and got ${results}` }];

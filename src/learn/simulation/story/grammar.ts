@@ -399,3 +399,10 @@ export function parseMembersChange(text: string): MembersChange {
   const follow = placeholderAddresses(uidsOf('follow'));
   return { remove: uidsOf('remove'), vote, join, follow, isForced };
 }
+
+/** Formats a number as in a datagram selector: 1st, 2nd, 3rd, 4th, 11th, 21st. */
+export function ordinal(count: number): string {
+  const isTeen = count % 100 >= 11 && count % 100 <= 13;
+  const suffix = isTeen ? 'th' : (['th', 'st', 'nd', 'rd'][count % 10] ?? 'th');
+  return `${count}${suffix}`;
+}

@@ -20,6 +20,12 @@ const BUFFERED_LINE = /^\S+ \w+ +· +buffered .*\n/;
 /** Matches a store's name for its last command. An earlier story calls that "the value" too. */
 const LAST_COMMAND = /(?<=" is )the last command$/m;
 
+/**
+ * Matches a violation of invariant 9 or 14. Up to version 1.12 they were one invariant, of which a
+ * story printed only the first violation.
+ */
+const SPLIT_VIOLATION = /^✗ violates (?:9|14)\. /;
+
 /** Old words and today's, replaced in this order. In today's, `…` stands for any text. */
 const REWORDED: readonly (readonly [old: string | RegExp, current: string])[] = [
   // Version 1.3 and earlier.
@@ -73,7 +79,6 @@ const REWORDED: readonly (readonly [old: string | RegExp, current: string])[] = 
     /has the digest (\w+), but the chosen links give (\w+)/g,
     'differs from the chosen links (digest $1, not $2)',
   ],
-  ['the register held', 'the servers held'],
   ['we differ, as was said', 'our states still differ'],
   ['waits no more: ', 'is dropped: '],
   ['nobody has asked for it for long', 'its client has stopped retrying'],
@@ -171,6 +176,9 @@ const REWORDED: readonly (readonly [old: string | RegExp, current: string])[] = 
   [/( update .*\s+)is\s+lost:/g, '$1may be lost:'],
   [/(?<=server\s+stops)\s+before\s+it\s+is\s+chosen/g, ''],
   [/(\w+)\s+may\s+be\s+overloaded\s+or/g, 'the load may be too high, or $1'],
+
+  // Version 1.12 and earlier.
+  [/the server goes back from instance (\d+) to \1$/gm, 'the server enters instance $1 again…'],
 ];
 
 /** Replaces the words of earlier releases with today's. */
@@ -183,7 +191,9 @@ export function inTodaysWords(text: string): string {
  * is replaced by that line, because other words also change the spacing, and where a line is cut.
  */
 export function upgradeRecording({ recorded, printed }: ReplayedStep): readonly string[] {
-  if (recorded === null || recorded.join('\n') === printed.join('\n')) return printed;
+  const comparable = (lines: readonly string[]) =>
+    lines.filter((line) => !SPLIT_VIOLATION.test(line)).join('\n');
+  if (recorded === null || comparable(recorded) === comparable(printed)) return printed;
   const unmatched = splitEntries(printed.join('\n')).map((text) => {
     return { text, key: normalize(inTodaysWords(text)) };
   });

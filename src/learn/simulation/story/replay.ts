@@ -2,6 +2,7 @@
 
 import { isError } from '../../../checks/built-ins.ts';
 import { escapeStoryComment, escapeStoryLine } from './escaping.ts';
+import { tidyLines } from './tidy.ts';
 
 /** One command of a story, and its output. */
 export interface ReplayedStep {
@@ -26,7 +27,7 @@ type Execute = (command: string) => readonly string[];
 export function replayStory(story: string, execute: Execute): Replay {
   const lines: string[] = [];
   const steps: ReplayedStep[] = [];
-  const sourceLines = story.trimEnd().split(/\r?\n/);
+  const sourceLines = tidyLines(story.trimEnd());
   let isRecordedOutput = false; // true from a `----` to the next empty line
   let isAfterBlankOrComment = true; // if false, a blank line is inserted before the next block
   for (const [index, raw] of sourceLines.entries()) {
@@ -48,10 +49,10 @@ export function replayStory(story: string, execute: Execute): Replay {
 
 /** Returns the lines from a `----` at `index` to the next empty line, or null without a `----`. */
 function recordedOutputAt(index: number, sourceLines: readonly string[]): readonly string[] | null {
-  if (sourceLines[index]?.trimEnd() !== '----') return null;
+  if (sourceLines[index] !== '----') return null;
   let end = index + 1;
-  while (end < sourceLines.length && sourceLines[end]?.trim() !== '') end += 1;
-  return sourceLines.slice(index + 1, end).map((line) => line.trimEnd());
+  while (end < sourceLines.length && sourceLines[end] !== '') end += 1;
+  return sourceLines.slice(index + 1, end);
 }
 
 function executeLine(lineNumber: number, command: string, execute: Execute): readonly string[] {

@@ -44,6 +44,8 @@ export interface StoryResult {
   readonly steps: readonly StoryStepResult[];
   /** Which invariants were violated, in order. */
   readonly violations: readonly Violation[];
+  /** The first harm, and the index of the step that shows it. */
+  readonly harm?: (Violation & { readonly stepIndex: number }) | null;
   /** See `StoryActions.skippedChecks`. */
   readonly skippedChecks?: readonly string[];
   /** The trace events of all servers. */
@@ -66,8 +68,10 @@ export function executeStory(
 ): StoryResult {
   const interpreter = new StoryInterpreter(addBug);
   const outputs: (readonly Line[])[] = [];
+  let harm: StoryResult['harm'] = null;
   const replay = replayStory(story, (command) => {
     const lines = interpreter.execute(command);
+    harm ??= interpreter.harm && { ...interpreter.harm, stepIndex: outputs.length };
     outputs.push(lines);
     return lines.map(({ text }) => text);
   });
@@ -83,7 +87,8 @@ export function executeStory(
     for (const { command } of steps) again.execute(command);
     return again;
   };
-  return { text: replay.text, steps, violations, skippedChecks, events, beliefs, outputs, rerun };
+  const { text } = replay;
+  return { text, steps, violations, harm, skippedChecks, events, beliefs, outputs, rerun };
 }
 
 /** The interpreter of story commands. */
