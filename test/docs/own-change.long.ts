@@ -1,4 +1,4 @@
-/** Tests the tools on a reader's edits of the core, in a copy of the project. */
+/** Tests the tools on a reader's edits, in a copy of the project. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import {
   splitAtElisions,
 } from '../support/book.ts';
 import { closeBrowser, openBrowser, openPage, skip } from '../support/browser.ts';
-import { count, key } from '../support/playground-page.ts';
+import { key } from '../support/playground-page.ts';
 import { Program, temporaryDirectory } from '../support/processes.ts';
 
 const SOURCE = readBookFile(CORE);
@@ -26,7 +26,7 @@ const HARM = /^invariant 1 is violated\..*^This is a harm/ms;
 function copyToEdit(t: TestContext) {
   const root = temporaryDirectory(t);
   copyProject(root);
-  const edit = (source: string) => writeFileSync(join(root, CORE), source);
+  const edit = (source: string, file = CORE) => writeFileSync(join(root, file), source);
   const start = (line: string) => {
     const [, , name = '', , ...args] = line.split(' '); // npm run NAME -- ARGS
     const program = new Program(join(root, scripts[name].split(' ').at(-1)), args, { cwd: root });
@@ -39,6 +39,22 @@ function copyToEdit(t: TestContext) {
     return start('npm run explore').exited;
   };
   return { edit, start, explore };
+}
+
+/** Opens the page that `play` serves. It notes if it shows servers before the story's text. */
+async function openPlayground(t: TestContext, play: Program) {
+  const [url] = await play.waitForOutput(/http:\S+(?=[\s\S]*Ctrl-C)/);
+  await openBrowser();
+  const page = await openPage(t);
+  t.after(closeBrowser);
+  await page.addInitScript(`globalThis.sawOtherCluster = false;
+    new MutationObserver(() => {
+      const hasServers = document.querySelector('#stage [data-key^="server"]') !== null;
+      const isStory = document.querySelector('.narration, section.violation') !== null;
+      globalThis.sawOtherCluster ||= hasServers && !isStory;
+    }).observe(document, { childList: true, subtree: true });`);
+  await page.goto(url);
+  return page;
 }
 
 test('explore shows two chosen values for each "Break it" edit of the core', async (t) => {
@@ -107,24 +123,46 @@ test('the edit of "Check a change of your own" leads to the playground', { skip 
     assert.deepEqual(findMissingParts(stdout, splitAtElisions(output)), [], stdout);
   }
 
-  const play = start(`${steps.at(-1)?.line} --port 0`);
-  const isServed = new Promise<void>((resolve) => {
-    play.onText(() => play.stdout.includes('Ctrl-C') && resolve());
-  });
-  await Promise.race([isServed, play.exited]);
-  await openBrowser();
-  const page = await openPage(t);
-  t.after(closeBrowser);
-  await page.goto(/http:\S+/.exec(play.stdout)?.[0] ?? assert.fail(play.stderr));
-  assert.match(await page.innerText('section.violation'), /Save it, then say it/);
+  const page = await openPlayground(t, start(`${steps.at(-1)?.line} --port 0`));
+  assert.match(await page.innerText('section.violation'), /Agreement.*announces.*This is a harm/s);
   await page.waitForSelector('.narration');
   assert.equal(await page.inputValue(key('stories')), 'violation.txt');
 
   await page.click(key('back'));
-  await page.waitForSelector('section.violation', { state: 'detached' });
+  await page.waitForSelector('section.violation:has-text("This is a rule")');
   await page.reload();
-  await page.waitForSelector('.narration');
-  assert.equal(await count(page, 'section.violation'), 1);
+  await page.waitForSelector('section.violation:has-text("This is a harm")');
+});
+
+test('a lease that counts from its result leads to a stale read', { skip }, async (t) => {
+  const { edit, start } = copyToEdit(t);
+  const file = 'src/master-strategy.ts';
+  const fromResult = 'return { ...sent, atMs: this.#clock.now() };';
+  edit(readBookFile(file).replace(/return this.#remainingMs\(sent\) > 0 .*/, fromResult), file);
+  const { stdout } = await start('npm run simulate -- --master').exited;
+  const staleRead = /was told that .* is written\. After that, client c\d read.*This is a harm/s;
+  assert.match(stdout, /both act as master.*\nThis is a rule/);
+  assert.match(stdout, staleRead);
+  assert.ok(Number(/a story of (\d+) commands/.exec(stdout)?.[1]) <= 40, stdout);
+
+  const page = await openPlayground(t, start('npm run play -- violation.txt --port 0'));
+  assert.match(await page.innerText('section.violation'), staleRead);
+  assert.equal(await page.evaluate('globalThis.sawOtherCluster'), false);
+});
+
+test("simulate mutes a reader's log while it searches, and notices Math.random", async (t) => {
+  const { edit, start } = copyToEdit(t);
+  const editQuorum = (code: string) =>
+    edit(SOURCE.replace(/function quorumOf\(.*\{/, `$& ${code};`));
+  editQuorum(`console.error('my log'); return 1`);
+  const { stderr, stdout } = await start('npm run simulate').exited;
+  assert.match(stdout, /^This is a harm/m);
+  assert.ok(stderr.split('my log').length < 1_000);
+  editQuorum('return Math.random() < 0.5 ? 1 : 2');
+  assert.match(
+    (await start('npm run simulate').exited).stdout,
+    /another run.*environment\.random/s,
+  );
 });
 
 test("explore does not blame a reader for a new field in the proposer's state", async (t) => {

@@ -13,11 +13,14 @@ const simulate = (cwd: string, args: string) =>
 test('simulate writes a story of the violation, and says if it replaces one', async (t) => {
   const cwd = temporaryDirectory(t);
   const { stdout } = await simulate(cwd, '--break quorum-of-one');
-  assert.match(stdout, /^This is a rule of this Paxos/m);
+  assert.match(stdout, /^This is a rule of this Paxos.*^Does it do harm.*^This is a harm/ms);
   assert.doesNotMatch(stdout, /only the simulator/);
   assert.match(stdout, /^the story is in violation\.txt; .* npm run play -- violation\.txt\n$/m);
-  const { violations } = executeStory(readFileSync(join(cwd, 'violation.txt'), 'utf8'));
-  assert.equal(violations[0]?.invariant, 12);
+  const { violations, harm, steps } = executeStory(
+    readFileSync(join(cwd, 'violation.txt'), 'utf8'),
+  );
+  assert.deepEqual([violations[0]?.invariant, harm?.stepIndex], [12, steps.length - 1]);
+  assert.ok(steps.length <= 30 && stdout.includes(`  ${harm?.why}\n`), stdout);
   const again = await simulate(cwd, '--break quorum-of-one');
   assert.match(again.stdout, /violation\.txt \(replaced the earlier file\)/);
 });
@@ -32,11 +35,9 @@ test("simulate does not write its story over a user's file", async (t) => {
 
 test('simulate says if neither a story nor the trace shows the violation', async (t) => {
   const cwd = temporaryDirectory(t);
-  const { stdout } = await simulate(cwd, '--break forwards-without-id');
-  assert.match(
-    stdout,
-    /^This is a harm.*^note: npm run check does not find.*^no story reproduces/ms,
-  );
+  const { stdout } = await simulate(cwd, '--break redirects-past-held-values');
+  assert.match(stdout, /^no harm found in [\d,]+ stories and \d+ seeds/m);
+  assert.match(stdout, /^note: npm run check does not find.*^no story reproduces/ms);
   assert.equal(existsSync(join(cwd, 'violation.txt')), false);
 });
 

@@ -154,7 +154,7 @@ export class Disk implements VirtualDisk {
 
   open(skipped: readonly SkippableStep[]): OpenDisk {
     const createStep = (step: SaveStep, state: ServerState | null): Step => {
-      return { step, name: step, act: () => this.#performStep(step, state) };
+      return { step, name: step, act: this.#performStep.bind(this, step, state) };
     };
     return {
       // The previous process may have been killed between the rename and the directory fsync.

@@ -15,7 +15,7 @@ export class Progress {
     const intervalMs = isTTY ? terminalIntervalMs : PROGRESS_LINE_INTERVAL_MS;
     if (performance.now() - this.#shownAtMs < intervalMs) return;
     this.#shownAtMs = performance.now();
-    process.stdout.write(isTTY ? `\r${text}  ` : `  ${text}\n`);
+    process.stdout.write(isTTY ? CLEAR_LINE + text : `  ${text}\n`);
   }
 
   end(): void {

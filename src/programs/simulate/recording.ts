@@ -22,12 +22,17 @@ export const TRACE: OutputKind = { name: 'the trace', sign: TRACE_SIGNATURE };
 
 /** The recording of a run, for its trace and its diagram. */
 export class Recording {
-  readonly events: TraceEvent[] = [];
+  readonly events: TraceEvent[];
   /**
    * Whether a server considered itself master after an event. It is recorded at the end of each
    * turn.
    */
-  readonly wasMasterAfterEvent = new Map<TraceEvent, boolean>();
+  readonly wasMasterAfterEvent: Map<TraceEvent, boolean>;
+
+  constructor(events: TraceEvent[] = [], wasMasterAfterEvent = new Map<TraceEvent, boolean>()) {
+    this.events = events;
+    this.wasMasterAfterEvent = wasMasterAfterEvent;
+  }
 
   readonly observe = (event: TraceEvent): void => {
     this.events.push(event);

@@ -57,3 +57,18 @@ test('a short run raises no false alarm, because recovery keeps its time', () =>
     assert.equal(run(schedule, { leases: true }).violation, null, `seed ${seed}`);
   }
 });
+
+test('a storm finds a stale read that needs one server to learn late', () => {
+  const bug = findBug('anybody-answers') ?? assert.fail();
+  const isHarmful = (seed: number) =>
+    run(generateScheduleFor(bug, seed, 3, SECONDS, ['storms']), bug).violation?.isHarm;
+  assert.ok(Array.from({ length: 20 }).some((_, index) => isHarmful(index + 1)));
+});
+
+test('a client ends with a write, and its operations do not touch in time', () => {
+  const variant = { leases: false };
+  const { history } = run(generateScheduleFor(variant, 1, 3, SECONDS, []), variant);
+  const [read, write] = history.filter(({ client }) => client === 'c1').slice(-2);
+  assert.deepEqual([read?.op, write?.op, write?.outcome], ['read', 'write', 'ok']);
+  assert.ok((write?.call ?? 0) > (read?.return ?? Number.POSITIVE_INFINITY));
+});
