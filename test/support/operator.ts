@@ -20,7 +20,7 @@ const CHAPTER_1 = 'src/docs/tutorial/three-servers.adoc';
 const ALL_MACHINES = [1, 2, 3, 4];
 /** Captures a paragraph, and the listing after it. */
 const INSTRUCTION = /((?:^(?!\+$|----$).+\n)+)\+?\n\[source,console\]\n----\n([\s\S]*?)\n----$/gm;
-const SERVER_COMMAND = /^(?:server|(?:nohup )?node --import tsx server\.ts) (\w+)/;
+const SERVER_COMMAND = /^(?:server|node --import tsx server\.ts) (\w+)/;
 const FLAGS = '--cluster ~/cluster.json --key-file ~/paxos.key';
 /** The client of the checks. It does not depend on the page's function. */
 const CLIENT = `node ${shellQuote(scriptPath('client.ts'))} --timeout 90000 ${FLAGS}`;

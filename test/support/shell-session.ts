@@ -164,7 +164,7 @@ export function findMissingOutput(text: string, documented: string): string | nu
 /** Normalizes white space, and masks the numbers and names that differ from run to run. */
 function normalizeOutput(text: string): string {
   return text
-    .replaceAll(/^ +[0-9]+ seeds, .*\n/gm, '') // slow machines also print the progress
+    .replaceAll(/^ +[0-9]+ seeds, .*\n|^[0-9,]+ states, depth .*\n/gm, '') // progress
     .replaceAll(/ reached(?: at least 100 times|; more seeds reach more.*)/g, ' reached')
     .replaceAll(/\b[0-9a-f]{8,16}(?:-[0-9]+-[0-9]+)?\b/g, '0')
     .replaceAll(/answered by [A-Z]/g, 'answered by a server')
