@@ -69,7 +69,8 @@ export class HarmCheck {
   readonly #uids: readonly Uid[];
   #hasFoundHarm = false;
   /** If false, events are missing, so a value may have been sent or announced unnoticed. */
-  #hasAllEvents: boolean;
+  #hasAllEvents = true;
+  readonly #unseenUids: Set<Uid>;
   #isStore = false;
   /** In EPaxos, checks the order of execution. It sees no votes. */
   #executions: LeaderlessInvariants | null = null;
@@ -86,10 +87,15 @@ export class HarmCheck {
   /** The writes that were confirmed for an instance whose value no server has announced yet. */
   #earlyAnswers: EventOf<'reply'>[] = [];
 
-  /** `traced` are the servers whose events will be observed. */
-  constructor(uids: readonly Uid[], traced = uids) {
+  /** The `unseen` servers may be running without a trace, until an event shows their start. */
+  constructor(uids: readonly Uid[], unseen: readonly Uid[] = []) {
     this.#uids = uids;
-    this.#hasAllEvents = uids.every((uid) => traced.includes(uid));
+    this.#unseenUids = new Set(unseen);
+  }
+
+  /** Notes that clients may send values that no event shows. */
+  missEvents(): void {
+    this.#hasAllEvents = false;
   }
 
   /** Reads the next event. Returns the harm if this event is the first to show one, or null. */
@@ -100,7 +106,8 @@ export class HarmCheck {
   }
 
   get #knowsAllWrites(): boolean {
-    return this.#hasAllEvents && !this.#fates.hasEvicted && !this.#requests.hasEvicted;
+    const hasEvicted = this.#fates.hasEvicted || this.#requests.hasEvicted;
+    return this.#hasAllEvents && this.#unseenUids.size === 0 && !hasEvicted;
   }
 
   #check(event: TraceEvent): Finding | null {
@@ -134,11 +141,12 @@ export class HarmCheck {
     const { server, layers, state } = event;
     const hasPast = event.event === 'resume' || (event.restored && !this.#startedUids.has(server));
     // A node of the library gets its commands from its own program, which no event shows.
-    if (hasPast || layers.includes('Relay')) this.#hasAllEvents = false;
+    if (hasPast || layers.includes('Relay')) this.missEvents();
     this.#startedUids.add(server);
+    this.#unseenUids.delete(server);
     this.#isStore ||= layers.includes('Store');
     if (layers.includes('Leaderless')) {
-      this.#executions ??= new LeaderlessInvariants(this.#uids, this.#hasAllEvents);
+      this.#executions ??= new LeaderlessInvariants(this.#uids, this.#knowsAllWrites);
       return this.#executions.observe(event);
     }
     const chain = chainOf(state);

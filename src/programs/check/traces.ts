@@ -47,7 +47,7 @@ export function checkTraces(run: RecordedRun, isHealed: boolean): TraceCheckResu
   const { uids, traced, resumed, events } = run;
   const invariants = new Invariants(uids, traced, resumed);
   let violation: Violation | null = null;
-  const harmCheck = new HarmCheck(uids, traced);
+  const harmCheck = new HarmCheck(uids, /* unseen */ uids);
   let harm: Violation | null = null;
   let count = 0;
   let isPastCutoff = false;

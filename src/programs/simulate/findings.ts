@@ -12,7 +12,7 @@ import { playOn } from '../../learn/simulation/search/play-on.ts';
 import { type Goal, playUntil, shorten } from '../../learn/simulation/search/shorten.ts';
 import type { Options } from './options.ts';
 
-/** The budget of each step, in events. For comparison, the 200 default seeds have about 700,000. */
+/** The budget of each step, in events. For comparison, the 200 default seeds have about 800,000. */
 const EVENTS = {
   condense: 150_000,
   minimise: 50_000,
