@@ -47,7 +47,8 @@ for (const [bug, commands, why] of [
     const result = withBug(bug, commands);
     if (typeof why === 'string') assert.equal(result.harm?.why, why);
     else assert.match(result.harm?.why ?? '', why);
-    assert.match(formatVerdict(result).at(-2) ?? '', /^This is a harm/);
+    const verdict = formatVerdict(result).join('\n');
+    assert.match(verdict, /^✗ invariant (?:9|11) .*^This is a harm/ms);
   });
 }
 
@@ -75,6 +76,14 @@ test('a value that no client has sent is a harm', () => {
     };
   });
   assert.equal(harm?.why, 'A announces "x!" as chosen, but no client has sent it');
+});
+
+test('a value that was sent before a trace began is no harm', () => {
+  const { events } = play('cluster A B C; start A B C; submit A x; deliver all; crash A; start A');
+  const restart = events.findLastIndex(({ event }) => event === 'start');
+  const late = events.filter(({ server }, index) => server !== 'A' || index >= restart);
+  const uids = ['A', 'B', 'C'];
+  assert.equal(checkTraces({ uids, traced: uids, resumed: [], events: late }, false).harm, null);
 });
 
 test('a variant with other quorums breaks a rule, and does no harm', () => {

@@ -39,10 +39,19 @@ test('any white space separates the words of a command, but a value keeps its ow
 
 test('a command within recorded output is refused, with its line and the cause', () => {
   const { text } = executeStory(STORY);
-  const message = new RegExp(`^line ${text.split('\n').length}: .*"crash".*an empty line before`);
+  const message = new RegExp(
+    `^line ${text.split('\n').length}: .*"[cC]rash".*an empty line before`,
+  );
   for (const read of [executeStory, parseScript]) {
-    assert.throws(() => read(`${text}crash A`), { message });
+    for (const command of ['crash A', 'Crash A', `${'\t'.repeat(9)}crash A`]) {
+      assert.throws(() => read(`${text}${command}`), { message });
+    }
   }
+});
+
+test('a recorded wrong answer that no longer occurs is a difference', () => {
+  const story = `${executeStory(STORY).text}✗ violates 9. No answer is a lie: it was\n`;
+  assert.match(formatVerdict(executeStory(story)).join('\n'), /differs/);
 });
 
 test('VERBS has the first word of every command', () => {

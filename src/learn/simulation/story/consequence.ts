@@ -104,7 +104,8 @@ function findDisagreement(lines: readonly Line[], result: StoryResult): Conseque
     if (first.value === value) continue;
     const decision = `${first.value} is chosen in instance ${instanceNumber}`;
     const view = `${first.uid} has learned that ${decision}`;
-    const sentence = `The servers disagree: ${view}, and ${uid} learns ${value}.`;
+    const subject = first.uid === uid ? 'A server contradicts itself' : 'The servers disagree';
+    const sentence = `${subject}: ${view}, and ${uid} learns ${value}.`;
     const servers = isRightlyLearned(first, result)
       ? [{ uid, note: `learned ${value} instead of ${first.value}` }]
       : [first, learned].map(({ uid, value }) => ({ uid, note: `learned ${value}` }));
@@ -131,8 +132,8 @@ function findViolation(lines: readonly Line[], result: StoryResult): Consequence
   const { invariant, why, event, at } = violation;
   const swap = invariant === INVARIANT.sameExecutionOrder ? findSwap(lines, at) : null;
   if (swap !== null) return swap;
-  const reason = why
-    .replaceAll(LINK_ID, '')
+  // The reason for a harm has link ids only if nothing else tells two links apart.
+  const reason = (violation.isHarm ? why : why.replaceAll(LINK_ID, ''))
     .replace(REQUEST, 'a client’s request')
     .replace(/^the server\b/, event?.server ?? '$&');
   const meaning = MEANINGS[invariant];

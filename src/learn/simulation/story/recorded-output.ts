@@ -191,9 +191,12 @@ export function inTodaysWords(text: string): string {
  * is replaced by that line, because other words also change the spacing, and where a line is cut.
  */
 export function upgradeRecording({ recorded, printed }: ReplayedStep): readonly string[] {
+  if (recorded === null) return printed;
+  const isViolation = (line: string) => SPLIT_VIOLATION.test(line);
   const comparable = (lines: readonly string[]) =>
-    lines.filter((line) => !SPLIT_VIOLATION.test(line)).join('\n');
-  if (recorded === null || comparable(recorded) === comparable(printed)) return printed;
+    lines.filter((line) => !isViolation(line)).join('\n');
+  const isGone = recorded.some(isViolation) && !printed.some(isViolation);
+  if (!isGone && comparable(recorded) === comparable(printed)) return printed;
   const unmatched = splitEntries(printed.join('\n')).map((text) => {
     return { text, key: normalize(inTodaysWords(text)) };
   });

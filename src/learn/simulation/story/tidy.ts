@@ -10,7 +10,7 @@ export const VERBS: readonly string[] = `cluster start submit request query quor
 const COMMAND_WITH_VALUE =
   /^((?:submit|edit)\s+\S+|(?:request|query|quorum-query)\s+\S+\s+\S+)\s(.*)$/s;
 /** Captures the first word of a line. Output that continues a line is indented further. */
-const FIRST_WORD = /^\s{0,8}(\S+)/;
+const FIRST_WORD = /^(?! {9})\s*(\S+)/;
 
 /** Puts one space between the words of a command. A value keeps its white space. */
 export function tidyCommand(command: string): string {
@@ -32,7 +32,7 @@ export function tidyLines(story: string): string[] {
     if (indentation === null) return line.startsWith('#') ? line : tidyCommand(line);
     const output = raw.replace(indentation, '').trimEnd();
     const [, word = ''] = FIRST_WORD.exec(output) ?? [];
-    if (!VERBS.includes(word)) return output;
+    if (!VERBS.includes(word.toLowerCase())) return output;
     throw new Error(
       `line ${index + 1}: the command "${word}" stands in the recorded output above it: ` +
         'put an empty line before it',
