@@ -203,14 +203,14 @@ export function testFigures(open: Open, fileUrl: UrlOf): void {
 }
 
 export function testRepeats(open: Open, fileUrl: UrlOf): void {
-  test('a value that is chosen again is marked on the strip, and no server is', async (t) => {
+  test('a value that is chosen again is marked on the strip, and where it is learned', async (t) => {
     const { chapter } = BREAK_IT_LISTINGS.find(({ text }) => text.includes('comes-back')) ?? {};
     const page = await open(t, fileUrl(sitePathOf(chapter ?? assert.fail())));
     const box = await load(page.locator('.break-it[data-story*=comes-back]'));
     await box.getByRole('button', { name: 'Break it' }).click();
-    assert.equal(await box.locator('.repeat').textContent(), '#2old✗ repeats #1');
-    assert.equal(await box.locator('.harmed').count(), 0);
-    assert.match(await box.locator('.run .violation').innerText(), /#2 .*"old" is CHOSEN/);
+    assert.equal(await box.locator('.repeat').textContent(), '#3old✗ repeats #1');
+    assert.equal(await box.locator('.harmed').count(), 1);
+    assert.match(await box.locator('.run .violation').innerText(), /#3 .*"old" is CHOSEN/);
   });
 
   test('a request that is applied again is marked, with its original and result', async (t) => {
