@@ -158,7 +158,8 @@ test("simulate mutes a reader's log while it searches, and notices Math.random",
   const { stderr, stdout } = await start('npm run simulate').exited;
   assert.match(stdout, /^This is a harm/m);
   assert.ok(stderr.split('my log').length < 1_000);
-  editQuorum('return Math.random() < 0.5 ? 1 : 2');
+  const base = 'src/replicated-value.ts';
+  edit(readBookFile(base).replace('environment.random()', 'Math.random()'), base);
   assert.match(
     (await start('npm run simulate').exited).stdout,
     /another run.*environment\.random/s,

@@ -103,7 +103,7 @@ test('a server that has only its state file prints shell commands that keep it',
   await cluster.server('B').kill();
   removeState(cluster, 'B', 'ids', 'mark');
   const refusal = await startAndExpectRefusal(cluster, 'B');
-  assert.match(refusal, /state is intact.*\nTo keep the data/);
+  assert.match(refusal, /state is intact.*\n.*split brain.*\n(?:.*\n){3}To keep the data/);
   await runCommands(t, commandsAfter(refusal, /^but only if/));
   await cluster.server('C').kill();
   assert.match(await set(cluster, 'B', 'kept'), /instance 4/);

@@ -16,8 +16,9 @@ export function assertBreakYieldsStory(name: string): void {
     const { violations, events } = executeStory(story);
     const [violation] = violations;
     assert.ok(violation !== undefined && broken.invariants.includes(violation.invariant));
-    // A skipped phase 1 has only one event.
+    // A skipped phase 1 has only one event, and so has a proposal of a server that is not master.
     if (violation.invariant === INVARIANT.adoptsAcceptedValue) continue;
+    if (violation.why.endsWith('but is not master')) continue;
     return assert.equal(contradictedEvents(violation, events).length, 2);
   }
   assert.fail('no seed yields a story');

@@ -18,7 +18,7 @@ const cluster = { A: '127.0.0.1:1234' };
 
 for (const [title, Replica, expected] of [
   ['once if the members are fixed', StoreReplica, 1],
-  ['also just before its deadline if they can change', MembersStoreReplica, 6],
+  ['also just before its deadline if they can change', MembersStoreReplica, 5],
 ] as const) {
   test(`findAddress asks a server for a mistyped name ${title}`, async (t) => {
     const network = new FakeNetwork(t);

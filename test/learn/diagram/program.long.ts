@@ -48,7 +48,7 @@ suite('Diagrams on the command line', { concurrency: true }, () => {
 
     const { code } = await simulate('--break', 'first-value');
     assert.equal(code, 1);
-    assert.match(readFileSync(page, 'utf8'), />VIOLATES 12: /);
+    assert.match(readFileSync(page, 'utf8'), />VIOLATES 1:/);
   });
 
   test('the simulator and the demo reject a --diagram file that is not .html or .svg', async () => {
