@@ -1,19 +1,23 @@
 /** Entry point of `npm run test:long`: runs the `*.long.ts` files, and the whole of each sweep. */
-import { join } from 'node:path';
 import { runProgram } from '../src/shell/program.ts';
 import { runTests } from './lab/runner/run-tests.ts';
 import { parseTestArguments } from './lab/select-tests.ts';
-import { transpile } from './lab/transpile.ts';
-import { PROJECT } from './support/project.ts';
+import { bundlePath, transpile } from './lab/transpile.ts';
 import { LONG_TEST_TIMEOUT_MS, TEST_TIMEOUT_MS } from './support/timeouts.ts';
+
+/** These take longest. They start first, so that no core is idle while the last of them ends. */
+const FIRST = /\/(?:site|package|injected-bugs|commands|help-examples|own-change|chaos)\.long/;
 
 await runProgram(async (args) => {
   const selection = parseTestArguments('.long.ts', args);
+  const files = selection.files.toSorted((a, b) => Number(FIRST.test(b)) - Number(FIRST.test(a)));
+  const bundles = await transpile(files, { isLong: true });
   await runTests(selection, {
-    groups: selection.files.map((file) => [file]),
-    locate: (file) => join(PROJECT, file),
-    bundles: await transpile(),
-    nodeFlags: ['--import', 'tsx', '--test-concurrency=3'],
+    groups: files.map((file) => [file]),
+    locate: (file) => bundlePath(bundles, file),
+    bundles,
+    // Many files wait for timers or a browser, so more of them run than two cores could compute.
+    nodeFlags: ['--enable-source-maps', '--test-concurrency=4'],
     deadlineMs: LONG_TEST_TIMEOUT_MS + TEST_TIMEOUT_MS,
     listedSlowest: 10,
   });

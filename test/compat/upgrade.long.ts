@@ -2,6 +2,7 @@
 import { test } from 'node:test';
 import { releaseName, releasesSince } from '../support/release-names.ts';
 import { upgradeUnderLoad } from '../support/rolling-upgrade.ts';
+import { onlyWeeklyUnless } from '../support/seeds.ts';
 
 const CLUSTER_KINDS: readonly (readonly [servers: string, ...flags: string[]])[] = [
   ['AB'],
@@ -35,7 +36,11 @@ const CLUSTER_KINDS_BY_RELEASE: readonly (readonly [release: string, ...flags: s
   ]),
 ];
 
-for (const [release, ...flags] of CLUSTER_KINDS_BY_RELEASE) {
+/** The tests above upgrade the oldest release. Every release adds tests, so the others are rare. */
+const LAST_TWO = releasesSince('1.5').slice(-2);
+const cases = onlyWeeklyUnless(CLUSTER_KINDS_BY_RELEASE, ([release]) => LAST_TWO.includes(release));
+
+for (const [release, ...flags] of cases) {
   const cluster = `a cluster of ${releaseName(release)} with ${flags.join(' ') || 'no flags'}`;
   test(`${cluster} keeps choosing values during a rolling upgrade`, (t) =>
     upgradeUnderLoad(t, ['A', 'B', 'C'], flags, release));

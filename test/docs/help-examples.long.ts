@@ -8,7 +8,8 @@ import { LISTINGS, parseListingCommands, SCRIPTS } from '../support/book.ts';
 import { NEEDS_SH } from '../support/platform.ts';
 import { run } from '../support/processes.ts';
 import { NEEDS_TERMINAL } from '../support/pseudo-terminal.ts';
-import { ShellSession } from '../support/shell-session.ts';
+import { onlyWeeklyUnless } from '../support/seeds.ts';
+import { ShellSession, WITHOUT_TSX } from '../support/shell-session.ts';
 
 const IN_THE_BOOK = 'it is slow, and commands.long.ts runs it';
 /** Examples that this test does not run, and why. */
@@ -24,9 +25,15 @@ const NOT_RUN: Readonly<Record<string, string>> = {
   'npm run explore -- --deviations 2': 'it takes minutes; deviations.long.ts does less',
   'node --import tsx client.ts A': 'it prompts in a terminal, as in client.long.ts',
   'multi-paxos demo': 'it is slow, and package.long.ts runs it',
+  'npm run explore': IN_THE_BOOK,
+  'npm run explore -- --leaderless --break proposes-what-it-saw': IN_THE_BOOK,
+  'npm run simulate': IN_THE_BOOK,
   'npm run compare-strategies': IN_THE_BOOK,
   'npm run lost-master': IN_THE_BOOK,
 };
+
+/** The explorer's larger searches. Its own tests run such searches every time. */
+const RUNS_WEEKLY = /explore -- --(?:leaderless|propos|deviations)/;
 
 const BIN = 'src/programs/multi-paxos.ts';
 /**
@@ -34,7 +41,7 @@ const BIN = 'src/programs/multi-paxos.ts';
  * explorer's examples stay as they are: a search may fail only after most of its states.
  */
 const REPLACEMENTS: readonly (readonly [RegExp, string])[] = [
-  [/--import tsx (server|client)\.ts/, '$1.mjs'], // starts several times as fast
+  WITHOUT_TSX,
   [/--seeds 1-\d+/, '--seeds 1-1'],
   [/(?<=simulate .*)--for \d+/, '--for 1'],
   [/--outage/, '$& --seed 1'],
@@ -163,7 +170,7 @@ async function assertWorks(shell: ShellSession, line: string): Promise<void> {
 }
 
 suite('An example in a help text works', { ...NEEDS_SH, concurrency: 3 }, () => {
-  for (const line of EXAMPLES) {
+  for (const line of onlyWeeklyUnless(EXAMPLES, (example) => !RUNS_WEEKLY.test(example))) {
     if (line in NOT_RUN) continue;
     test(line, line.includes('python3 ') ? NEEDS_TERMINAL : {}, async (t) => {
       const shell = await ShellSession.create(t);

@@ -16,6 +16,12 @@ const DYNAMIC_ENTRY_POINTS = [
   'src/programs/common/exit-with-parent.ts',
   'src/programs/invent/worker.ts',
 ];
+/** The programs that only the long tests start often. */
+const PROGRAMS_OF_LONG_TESTS = [
+  ...['bench', 'floor', 'append-floor', 'node-process'].map((name) => `test/lab/bench/${name}.ts`),
+  'test/lab/chaos/chaos.ts',
+  'test/support/counting-node.ts',
+];
 /** One dependency is CommonJS, so an ESM bundle must provide `require`. */
 const REQUIRE_SHIM =
   'import * as $module from "node:module"; ' +
@@ -71,8 +77,16 @@ export async function transpileText(contents: string, outfile: string): Promise<
   await build({ ...SINGLE_FILE_OPTIONS, stdin, outfile });
 }
 
+/** Returns the path of a file's bundle in the directory that `transpile` has returned. */
+export function bundlePath(bundles: string, file: string): string {
+  return join(bundles, file.replace(/\.ts$/, '.mjs'));
+}
+
 /** Builds all programs and the given tests into a temporary directory, which is removed at exit. */
-export async function transpile(tests: readonly string[] = []): Promise<string> {
+export async function transpile(
+  tests: readonly string[] = [],
+  { isLong = false } = {},
+): Promise<string> {
   // Source maps use relative paths, which break if the directory is behind a symlink, as on macOS.
   const outdir = realpathSync.native(mkdtempSync(join(tmpdir(), 'paxos-programs-')));
   process.once('exit', () => removeTree(outdir));
@@ -87,7 +101,7 @@ export async function transpile(tests: readonly string[] = []): Promise<string> 
   await build({
     ...SINGLE_FILE_OPTIONS,
     ...outputOptions,
-    entryPoints: [...programs, ...DYNAMIC_ENTRY_POINTS],
+    entryPoints: [...programs, ...DYNAMIC_ENTRY_POINTS, ...(isLong ? PROGRAMS_OF_LONG_TESTS : [])],
   });
   await build({
     ...OPTIONS,
@@ -95,9 +109,9 @@ export async function transpile(tests: readonly string[] = []): Promise<string> 
     entryPoints: [...tests],
     packages: 'external',
     plugins: [serverClassesPlugin(PROJECT), CONFIG_PLUGIN, IMPORT_META_PLUGIN],
-    // A top-level await would register a file's tests under a later file of the same process. The
-    // constant removes the one in `processes.ts`.
-    supported: { 'top-level-await': false },
+    // In `npm test`, a top-level await would register a file's tests under a later file of the same
+    // process. The constant removes the one in `processes.ts`.
+    supported: { 'top-level-await': isLong },
     define: { ...OPTIONS.define, 'process.env.PAXOS_BUNDLES': JSON.stringify(outdir) },
     splitting: true,
     sourcemap: 'linked',

@@ -10,6 +10,7 @@ const SAMPLE = ['src/composable-paxos.ts', '--sample', '12', '--seed', '1'];
 
 test('mutation testing: every sampled mutant is killed, or exempted with a reason', async (t) => {
   const mutate = 'test/lab/mutate/mutate.ts';
+  process.env['PAXOS_TESTS'] = 'npm test'; // a sample of each sweep suffices for these mutants
   const program = new Program(mutate, SAMPLE);
   const { code, stdout, stderr } = await program.end(LONG_TEST_TIMEOUT_MS);
   t.diagnostic(stdout.split('\n')[0] ?? '');

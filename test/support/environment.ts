@@ -13,7 +13,7 @@ const KEPT_NAMES = [
   /^(?:COMSPEC|PATHEXT|SYSTEM(?:ROOT|DRIVE)|WINDIR|PROGRAM.+|(?:LOCAL)?APPDATA|WINE.*)$/,
   /^(?:HOME(?:DRIVE|PATH)|USER(?:NAME|PROFILE))$/,
   // How npm reaches its registry, for the tests that install the package.
-  /^(?:(?:HTTPS?|NO)_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_\w+)$/,
+  /^(?:(?:HTTPS?|NO)_PROXY|REGISTRY_CA_CERTS|SSL_CERT_\w+)$/,
   /^NPM_CONFIG_(?:REGISTRY|CACHE|OFFLINE|CAFILE|USERCONFIG|GLOBALCONFIG)$/,
 ];
 
@@ -26,6 +26,8 @@ export function testEnvironment(user: NodeJS.ProcessEnv = process.env): NodeJS.P
     KEPT_NAMES.some((pattern) => pattern.test(name.toUpperCase())),
   );
   return {
+    // Node reads these certificates at every start, which can triple its time. Only npm needs them.
+    ...(user['NODE_EXTRA_CA_CERTS'] && { REGISTRY_CA_CERTS: user['NODE_EXTRA_CA_CERTS'] }),
     ...Object.fromEntries(kept),
     NODE_OPTIONS: user['NODE_OPTIONS']?.match(PRELOAD)?.join(' ') ?? '',
     LANG: process.platform === 'darwin' ? 'en_US.UTF-8' : 'C.UTF-8',
@@ -33,4 +35,9 @@ export function testEnvironment(user: NodeJS.ProcessEnv = process.env): NodeJS.P
     TERM: 'xterm-256color', // a dumb terminal has no tab completion
     npm_config_update_notifier: 'false',
   };
+}
+
+/** Returns the variables for an `npm` that downloads packages. */
+export function registryEnvironment(): NodeJS.ProcessEnv {
+  return { ...process.env, NODE_EXTRA_CA_CERTS: process.env['REGISTRY_CA_CERTS'] };
 }

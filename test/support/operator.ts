@@ -13,14 +13,14 @@ import { scriptPath } from '../../src/programs/common/node-arguments.ts';
 import { shellQuote } from '../../src/shell/runtime/invocation.ts';
 import { parseListings, parseSteps, readBookFile, type Step } from './book.ts';
 import { Machines } from './machines.ts';
-import { findMissingOutput, type ShellCommand } from './shell-session.ts';
+import { findMissingOutput, type ShellCommand, WITHOUT_TSX } from './shell-session.ts';
 
 export const OPERATIONS = readBookFile('src/docs/operations.adoc');
 const CHAPTER_1 = 'src/docs/tutorial/three-servers.adoc';
 const ALL_MACHINES = [1, 2, 3, 4];
 /** Captures a paragraph, and the listing after it. */
 const INSTRUCTION = /((?:^(?!\+$|----$).+\n)+)\+?\n\[source,console\]\n----\n([\s\S]*?)\n----$/gm;
-const SERVER_COMMAND = /^(?:server|node --import tsx server\.ts) (\w+)/;
+const SERVER_COMMAND = /^(?:server|node (?:--import tsx )?server\.\w+) (\w+)/;
 const FLAGS = '--cluster ~/cluster.json --key-file ~/paxos.key';
 /** The client of the checks. It does not depend on the page's function. */
 const CLIENT = `node ${shellQuote(scriptPath('client.ts'))} --timeout 90000 ${FLAGS}`;
@@ -39,6 +39,11 @@ export function instructionsOf(anchor: string): string[] {
 function followLog(line: string): string {
   const [, log] = />> (\S+)/.exec(line) ?? assert.fail(`no log is named in: ${line}`);
   return `trap '' HUP INT; : > ${log}; ${line} tail -n +1 -f --pid $! ${log} & wait`;
+}
+
+/** Makes chapter 1 and the page's functions start faster. All other commands run as printed. */
+function withoutTsx(step: Step): Step {
+  return { ...step, line: step.line.replace(...WITHOUT_TSX) };
 }
 
 export class Operator {
@@ -62,7 +67,9 @@ export class Operator {
     for (const machine of operator.#serverMachines) {
       for (const step of steps) {
         const [, killed] = /^pkill .* (\w)"$/.exec(step.line) ?? [];
-        await (killed ? operator.stop(killed, 'SIGKILL') : operator.#type(machine, step));
+        await (killed
+          ? operator.stop(killed, 'SIGKILL')
+          : operator.#type(machine, withoutTsx(step)));
       }
       await operator.stopAll();
     }
@@ -88,7 +95,7 @@ export class Operator {
     for (const [index, machine] of machines.entries()) {
       for (const step of isOneEach ? steps.slice(index, index + 1) : steps) {
         if (/restart/i.test(paragraph)) await this.stop(SERVER_COMMAND.exec(step.line)?.[1] ?? '');
-        await this.#type(machine, step);
+        await this.#type(machine, /^\w+\(\) /.test(step.line) ? withoutTsx(step) : step);
       }
     }
   }

@@ -25,3 +25,8 @@ export function seeds(count: number, fixedFirst = FIXED_FIRST_SEED): number[] {
 export function sample<T>(cases: Iterable<T>, step: number): T[] {
   return [...cases].filter((_, index) => hasNewSeeds || index % step === 0);
 }
+
+/** Returns the cases that always run, or all cases with `NEW_SEEDS=1`. */
+export function onlyWeeklyUnless<T>(cases: Iterable<T>, runsAlways: (one: T) => boolean): T[] {
+  return [...cases].filter((one) => hasNewSeeds || runsAlways(one));
+}

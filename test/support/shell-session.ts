@@ -17,10 +17,13 @@ import { signalChild, spawnGroup } from './process-group.ts';
 import { LONG_TEST_TIMEOUT_MS, temporaryDirectory } from './processes.ts';
 import { PROJECT } from './project.ts';
 
+/** A replacement in a command that lets a server or a client start several times as fast. */
+export const WITHOUT_TSX = [/--import tsx (server|client)\.ts/, '$1.mjs'] as const;
+
 /** Matches commands that run until they are stopped with Ctrl-C. */
 const LONG_RUNNING_COMMAND = new RegExp(
   [
-    'server\\.ts|--(?:watch|on-change|hold)\\b|curl -N',
+    'server\\.(?:ts|mjs)|--(?:watch|on-change|hold)\\b|curl -N',
     'npm run (?:cluster|invent|play(?!.*--output)|watch)\\b',
   ].join('|'),
 );

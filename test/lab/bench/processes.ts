@@ -6,6 +6,7 @@ import { cpus } from 'node:os';
 import { join } from 'node:path';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import { freePort, freePorts, LOOPBACK } from '../../../src/programs/common/free-port.ts';
+import { nodeArguments } from '../../../src/programs/common/node-arguments.ts';
 import { reapAfterExit } from '../../../src/programs/common/reaper.ts';
 import { removeTree } from '../../../src/programs/common/remove-tree.ts';
 import { Failure } from '../../../src/shell/runtime/failure.ts';
@@ -219,8 +220,8 @@ export class BenchProcesses {
     return clients;
   }
 
-  #spawn(...args: readonly string[]): ChildProcess {
-    return this.#spawnProgram(process.execPath, ['--import', 'tsx', ...args]);
+  #spawn(...[file = '', ...args]: readonly string[]): ChildProcess {
+    return this.#spawnProgram(process.execPath, [...nodeArguments(file), ...args]);
   }
 
   /** Shows the standard error of Node programs only, because etcd logs its routine work there. */
