@@ -142,11 +142,17 @@ function findViolation(lines: readonly Line[], result: StoryResult): Consequence
   return { sentence, at, servers: findViolators(violation), isRuleOnly: !violation.isHarm };
 }
 
-/** Returns the harm with the line that reports it, or else with the last line of its step. */
-function locateHarm({ harm, outputs = [] }: StoryResult): (Violation & { at: Line }) | null {
-  const lines = harm ? (outputs[harm.stepIndex] ?? []) : [];
-  const at = lines.findLast(({ violatedAt }) => violatedAt === harm?.event) ?? lines.at(-1);
-  return harm && at ? { ...harm, at } : null;
+/** Returns the harm with the line that reports it, or else with the last line up to its event. */
+function locateHarm(result: StoryResult): (Violation & { at: Line }) | null {
+  const { harm, events, outputs = [] } = result;
+  if (!harm) return null;
+  const lines = outputs[harm.stepIndex] ?? [];
+  const upToHarm = new Set<unknown>(harm.event && events.slice(0, events.indexOf(harm.event) + 1));
+  const at =
+    lines.findLast(({ violatedAt }) => violatedAt === harm.event) ??
+    lines.findLast((line) => upToHarm.has(eventOf(line))) ??
+    lines.at(-1);
+  return at ? { ...harm, at } : null;
 }
 
 function findViolators({ invariant, event, isHarm }: Violation): HarmedServer[] {
