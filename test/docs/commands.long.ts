@@ -61,6 +61,7 @@ const NOT_RUN: Readonly<Record<string, string>> = {
 const SPEEDUPS: readonly (readonly [RegExp, string])[] = [
   [/--seeds 1-[0-9]+/, '--seeds 1-10'],
   [/--seconds (?:20|120)\b/, '--seconds 5'],
+  [/^npm run lost-master(?: --)?/, 'npm run lost-master -- --runs 10'],
   [/--for 600\b/, '--seeds 1-10'],
   [/^npm run chaos -- (?!.*--seed )/, '$&--seed 1 '],
 ];

@@ -27,7 +27,6 @@ const NOT_RUN: Readonly<Record<string, string>> = {
   'multi-paxos demo': 'it is slow, and package.long.ts runs it',
   'npm run explore': IN_THE_BOOK,
   'npm run explore -- --leaderless --break proposes-what-it-saw': IN_THE_BOOK,
-  'npm run simulate': IN_THE_BOOK,
   'npm run compare-strategies': IN_THE_BOOK,
   'npm run lost-master': IN_THE_BOOK,
 };

@@ -52,13 +52,21 @@ interface Box {
   readonly bottom: number;
 }
 
+/** Chromium builds these parts of its address bar for each new page, in a second of CPU time. */
+const UNUSED_FEATURES = 'WebUIOmniboxPopup,WebUIOmniboxAimPopup';
+
 let browser: Browser;
 
 export async function openBrowser(): Promise<void> {
   if (!CHROMIUM || !statSync(CHROMIUM, { throwIfNoEntry: false })?.isFile()) {
     throw new Error(`invalid CHROMIUM: expected the path of an executable file, got ${CHROMIUM}`);
   }
-  browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+  // Only the last list of features counts, so ours must repeat that of Playwright.
+  const probe = await chromium.launchServer({ executablePath: CHROMIUM, host: '127.0.0.1' });
+  const disabled = probe.process().spawnargs.find((arg) => arg.startsWith('--disable-features='));
+  await probe.close();
+  const args = ['--no-sandbox', `${disabled ?? '--disable-features='},${UNUSED_FEATURES}`];
+  browser = await chromium.launch({ executablePath: CHROMIUM, args });
 }
 
 export async function closeBrowser(): Promise<void> {

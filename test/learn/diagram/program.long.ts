@@ -46,7 +46,7 @@ suite('Diagrams on the command line', { concurrency: true }, () => {
     assert.match(correctRun.stdout, /^the diagram is in .*run\.html: all \d+ rows$/m);
     assert.doesNotMatch(readFileSync(page, 'utf8'), /VIOLATES/);
 
-    const { code } = await simulate('--break', 'first-value');
+    const { code } = await simulate('--break', 'quorum-of-one');
     assert.equal(code, 1);
     assert.match(readFileSync(page, 'utf8'), />VIOLATES 1:/);
   });
