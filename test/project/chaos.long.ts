@@ -1,4 +1,4 @@
-/** Runs `npm run chaos` for 15 s per configuration, and tests its failure modes. */
+/** Runs `npm run chaos` briefly in each configuration, and tests its failure modes. */
 import assert from 'node:assert/strict';
 import { appendFileSync, existsSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,11 +13,9 @@ import {
   waitForChaosDirectory,
 } from '../support/chaos-program.ts';
 import { LONG_TEST_TIMEOUT_MS, run, startProgram } from '../support/processes.ts';
-import { FIRST_SEED } from '../support/seeds.ts';
+import { FIRST_SEED, hasNewSeeds } from '../support/seeds.ts';
 
-const SECONDS = '15';
-
-suite('A chaos run of 15 seconds', () => {
+suite('A short chaos run', () => {
   for (const flags of [
     [],
     ['--master'],
@@ -31,9 +29,11 @@ suite('A chaos run of 15 seconds', () => {
     ['--leaderless'],
   ]) {
     test(`finds no violation with ${flags.join(' ') || 'the default options'}`, async (t) => {
+      // A master must be killed, and the members must change, which takes longer.
+      const isLonger = hasNewSeeds || flags.some((flag) => /heartbeats|members/.test(flag));
       const chaos = startProgram(t, CHAOS, [
         '--seconds',
-        SECONDS,
+        isLonger ? '15' : '8',
         '--seed',
         `${FIRST_SEED}`,
         ...flags,

@@ -5,8 +5,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LONG_TEST_TIMEOUT_MS, Program } from '../support/processes.ts';
+import { hasNewSeeds } from '../support/seeds.ts';
 
-const SAMPLE = ['src/composable-paxos.ts', '--sample', '12', '--seed', '1'];
+const SAMPLE = ['src/composable-paxos.ts', '--sample', hasNewSeeds ? '12' : '6', '--seed', '1'];
 
 test('mutation testing: every sampled mutant is killed, or exempted with a reason', async (t) => {
   const mutate = 'test/lab/mutate/mutate.ts';

@@ -21,7 +21,7 @@ import {
 } from '../../src/learn/simulation/replicas.ts';
 import { parseMembersChange } from '../../src/learn/simulation/story/grammar.ts';
 import { BusyCluster } from '../support/busy-cluster.ts';
-import { seeds } from '../support/seeds.ts';
+import { sample, seeds } from '../support/seeds.ts';
 import { readSourceFile } from '../support/sources.ts';
 
 const DISTANT_MS = 150;
@@ -249,8 +249,10 @@ function startUnderLoad(row: Row, mode: Mode, extraRoundTripMs: number, seed: nu
 }
 
 for (const [name, row] of Object.entries(ROWS)) {
-  for (const mode of row.modes) {
-    for (const [distance, boundMs] of Object.entries(row.boundsMs)) {
+  for (const [index, mode] of row.modes.entries()) {
+    // The modes take turns with the distances, unless `NEW_SEEDS=1` runs all cells.
+    const bounds = Object.entries(row.boundsMs);
+    for (const [distance, boundMs] of sample(index % 2 === 0 ? bounds : bounds.reverse(), 2)) {
       const isNear = distance === '0';
       const starves = !isNear && (row.starvesIn ?? []).includes(mode);
       const outcome = starves ? 'starves, as documented' : `takes at most ${boundMs} ms`;

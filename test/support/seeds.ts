@@ -3,7 +3,7 @@
  * same verdict. With `NEW_SEEDS=1` they draw new seeds, and run every case.
  */
 
-const hasNewSeeds = process.env['NEW_SEEDS'] === '1';
+export const hasNewSeeds = process.env['NEW_SEEDS'] === '1';
 
 /** Above the seeds that other tests use. */
 const FIXED_FIRST_SEED = 10_001;

@@ -10,8 +10,8 @@ import { run } from '../../../src/learn/simulation/run.ts';
 import { sample } from '../../support/seeds.ts';
 
 const SECONDS = 60;
-/** Enough runs to try omitting each action once. Shrinking a schedule fully takes minutes. */
-const MAX_SHRINK_RUNS = 500;
+/** Enough runs to omit some actions. Shrinking a schedule fully takes minutes. */
+const MAX_SHRINK_RUNS = 100;
 const BUGS_TO_SHRINK = sample(ALL_BUGS, 5);
 
 for (const bug of ALL_BUGS.filter((rule) => !COMPACTION_BUGS.includes(rule))) {

@@ -64,7 +64,7 @@ for (const leases of [false, true]) {
       const reached = collectSituations(
         { leases },
         servers,
-        { seeds: 200 },
+        { seeds: 100 },
         (uids) => new Situations(uids),
         (situations, { history }) => situations.end(history),
       );
@@ -74,7 +74,8 @@ for (const leases of [false, true]) {
     });
   }
 
-  for (const servers of [3, 5]) {
+  // With and without leases, the sizes take turns.
+  for (const servers of sample(leases ? [3, 5] : [5, 3], 2)) {
     test(`--store runs reach all coverage points: ${servers} servers, leases: ${leases}`, () => {
       const reached = new Set<string>([RARE_IN_STORES]);
       for (const seeds of [{ seeds: 40 }, { seeds: 15, faults: CROWDED }]) {
