@@ -203,7 +203,7 @@ export function testFigures(open: Open, fileUrl: UrlOf): void {
 }
 
 export function testRepeats(open: Open, fileUrl: UrlOf): void {
-  test('a value that is chosen again is marked on the strip, and where it is learned', async (t) => {
+  test('a value that is chosen again is marked on the strip, and at a server', async (t) => {
     const { chapter } = BREAK_IT_LISTINGS.find(({ text }) => text.includes('comes-back')) ?? {};
     const page = await open(t, fileUrl(sitePathOf(chapter ?? assert.fail())));
     const box = await load(page.locator('.break-it[data-story*=comes-back]'));
