@@ -9,6 +9,7 @@ import { basename, join } from 'node:path';
 import { after, suite, test } from 'node:test';
 import { runInThisContext } from 'node:vm';
 import { context, type PluginBuild } from 'esbuild';
+import { INVARIANT } from '../../src/learn/checker/invariants/numbers.ts';
 import { formatUnquotedValue } from '../../src/learn/playground/labels.ts';
 import { findConsequence } from '../../src/learn/simulation/story/consequence.ts';
 import { eventOf } from '../../src/learn/simulation/story/output-line.ts';
@@ -50,6 +51,7 @@ function run(runners: Runners, story: string) {
 function assertFairBlame(runners: Runners, story: string): void {
   if (isTextbookStory(story)) return;
   const result = runners.executeStory(story);
+  if (result.harm?.invariant === INVARIANT.correctReplies) return; // all learn the same value
   const { servers = [], at } = findConsequence(result) ?? {};
   const last = at && eventOf(at);
   if (at === undefined || last?.event !== 'chosen') return;
