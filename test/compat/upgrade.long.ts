@@ -36,7 +36,7 @@ const CLUSTER_KINDS_BY_RELEASE: readonly (readonly [release: string, ...flags: s
   ]),
 ];
 
-/** The tests above upgrade the oldest release. Every release adds tests, so the others are rare. */
+/** These always run, like the oldest release above. Those in between run weekly. */
 const LAST_TWO = releasesSince('1.5').slice(-2);
 const cases = onlyWeeklyUnless(CLUSTER_KINDS_BY_RELEASE, ([release]) => LAST_TWO.includes(release));
 

@@ -31,7 +31,7 @@ const NOT_RUN: Readonly<Record<string, string>> = {
   'npm run lost-master': IN_THE_BOOK,
 };
 
-/** The explorer's larger searches. Its own tests run such searches every time. */
+/** The explorer's larger searches. The explorer's own tests always run similar ones. */
 const RUNS_WEEKLY = /explore -- --(?:leaderless|propos|deviations)/;
 
 const BIN = 'src/programs/multi-paxos.ts';

@@ -72,3 +72,15 @@ test('a client ends with a write, and its operations do not touch in time', () =
   assert.deepEqual([read?.op, write?.op, write?.outcome], ['read', 'write', 'ok']);
   assert.ok((write?.call ?? 0) > (read?.return ?? Number.POSITIVE_INFINITY));
 });
+
+test('a server that still waits for its vote raises no false alarm about the last write', () => {
+  const variant = { leases: false, store: true };
+  assert.equal(run(generateScheduleFor(variant, 427, 3, SECONDS), variant).violation, null);
+});
+
+test('a search for a harm runs to the end of the recovery', () => {
+  const schedule = generateScheduleFor({ leases: false }, 1, 3, SECONDS);
+  const eventsOf = (checksOnlyHarm: boolean) =>
+    run(schedule, { leases: false, checksOnlyHarm }).events;
+  assert.equal(eventsOf(true), eventsOf(false));
+});
