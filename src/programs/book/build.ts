@@ -84,6 +84,9 @@ export async function buildSite(
     output.set(scriptPathOf(BREAK_SCRIPTS, id), wrapAsDataScript(data));
   }
 
+  // This loads the Paxos code, which the stories have now shown to run.
+  failOn((await import('../play/build.ts')).findLessonProblems());
+
   const sources = await site.listSources();
   onProgress(`highlighting ${sources.length} source files`);
   for (const path of sources) {
@@ -94,8 +97,6 @@ export async function buildSite(
   }
 
   onProgress('building the playground');
-  // This loads the Paxos code, which the stories have now shown to run.
-  failOn((await import('../play/build.ts')).findLessonProblems());
   output.set(PLAYGROUND_PAGE, await buildSitePlayground(root, previewImageUrl));
   return output;
 }
