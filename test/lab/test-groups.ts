@@ -30,7 +30,8 @@ export function groupTests(
   return { computing: files.filter((file) => !waiting.includes(file)), waiting };
 }
 
-function transitiveImports(graph: Metafile['inputs'], file: string): ReadonlySet<string> {
+/** Returns a file of the graph, and all modules that it imports, even indirectly. */
+export function transitiveImports(graph: Metafile['inputs'], file: string): ReadonlySet<string> {
   const reached = new Set([file]);
   for (const module of reached) {
     for (const { path } of graph[module]?.imports ?? []) reached.add(path);
