@@ -1,9 +1,11 @@
 /** Tests the tools on a reader's edits, in a copy of the project. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { after, type TestContext, test } from 'node:test';
 import { applyBreak } from '../../src/programs/book/break-it.ts';
+import { removeTree } from '../../src/programs/common/remove-tree.ts';
 import { CORE, copyProject } from '../programs/book/project-copy.ts';
 import {
   BREAK_IT_LISTINGS,
@@ -16,17 +18,25 @@ import {
 } from '../support/book.ts';
 import { closeBrowser, openBrowser, openPage, skip } from '../support/browser.ts';
 import { key } from '../support/playground-page.ts';
-import { Program, temporaryDirectory } from '../support/processes.ts';
+import { Program } from '../support/processes.ts';
 
 const SOURCE = readBookFile(CORE);
 const { scripts } = JSON.parse(readBookFile('package.json'));
 const COPY_OF_ACCEPTANCES = '[...this.state.acceptances, { from, proposalId }];';
 const HARM = /^invariant 1 is violated\..*^This is a harm/ms;
 
+/** The tests share one copy, because tsx compiles every file of a new one again. */
+const root = mkdtempSync(join(tmpdir(), 'paxos-edits-'));
+copyProject(root);
+after(() => removeTree(root));
+
+/** Returns functions that edit and run the copy. The edits are undone when the test ends. */
 function copyToEdit(t: TestContext) {
-  const root = temporaryDirectory(t);
-  copyProject(root);
-  const edit = (source: string, file = CORE) => writeFileSync(join(root, file), source);
+  t.after(() => rmSync(join(root, 'violation.txt'), { force: true }));
+  const edit = (source: string, file = CORE) => {
+    t.after(() => writeFileSync(join(root, file), readBookFile(file)));
+    writeFileSync(join(root, file), source);
+  };
   const start = (line: string) => {
     const [, , name = '', , ...args] = line.split(' '); // npm run NAME -- ARGS
     const program = new Program(join(root, scripts[name].split(' ').at(-1)), args, { cwd: root });
@@ -86,8 +96,8 @@ const UNSAFE_EDITS = [
 
 test('explore shows two chosen values for edits that need more servers or rounds', async (t) => {
   const { explore } = copyToEdit(t);
-  for (const [before, after] of UNSAFE_EDITS) {
-    assert.match((await explore(SOURCE.replace(before, after))).stdout, HARM, before);
+  for (const [before, replacement] of UNSAFE_EDITS) {
+    assert.match((await explore(SOURCE.replace(before, replacement))).stdout, HARM, before);
   }
 });
 
@@ -115,8 +125,8 @@ test('explore shows the schedule in which an edited proposer throws', async (t) 
 test('the edit of "Check a change of your own" leads to the playground', { skip }, async (t) => {
   const { edit, start } = copyToEdit(t);
   const diff = LISTINGS.find(({ title }) => title === 'Your edit')?.text ?? '';
-  const [before = '', after = ''] = diff.split('\n').map((line) => line.slice(1));
-  edit(SOURCE.replace(before, after));
+  const [before = '', replacement = ''] = diff.split('\n').map((line) => line.slice(1));
+  edit(SOURCE.replace(before, replacement));
   const steps = OWN_CHANGE_LISTINGS.flatMap(({ text }) => parseSteps(text));
   for (const { line, output } of steps.slice(0, -1)) {
     const { stdout } = await start(line).exited;
@@ -196,9 +206,9 @@ for (const [title, replacements] of Object.entries(SAFE_EDITS)) {
   test(`explore reports no violation if ${title}`, async (t) => {
     const { edit, start } = copyToEdit(t);
     let source = SOURCE;
-    for (const [before, after] of replacements) {
+    for (const [before, replacement] of replacements) {
       assert.ok(source.includes(before), before);
-      source = source.replace(before, after);
+      source = source.replace(before, replacement);
     }
     edit(source);
     const { stdout } = await start('npm run explore -- --servers 5 --crashes 0').exited;

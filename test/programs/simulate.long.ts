@@ -7,8 +7,9 @@ import { ALL_BUGS } from '../../src/learn/simulation/broken/all.ts';
 import { executeStory } from '../../src/learn/simulation/story/story.ts';
 import { Program, temporaryDirectory } from '../support/processes.ts';
 
+const SIMULATE = 'src/programs/simulate.ts';
 const simulate = (cwd: string, args: string) =>
-  new Program('src/programs/simulate.ts', args.split(' '), { cwd }).exited;
+  new Program(SIMULATE, args.split(' '), { cwd }).exited;
 
 test('simulate writes a story of the violation, and says if it replaces one', async (t) => {
   const cwd = temporaryDirectory(t);
@@ -61,6 +62,10 @@ test("simulate --help keeps each bug's name apart from its description", async (
 });
 
 test('simulate names a faulty clock that the violation needs', async (t) => {
-  const { stdout } = await simulate(temporaryDirectory(t), '--break promises-to-anybody --seed 84');
-  assert.match(stdout, /^ +setting +the clock of [A-C] runs at [0-9.]+ times/m);
+  const args = ['--break', 'promises-to-anybody', '--seed', '84'];
+  const program = new Program(SIMULATE, args, { cwd: temporaryDirectory(t) });
+  const [report] = await program.waitForOutput(/^.*Does it do harm/s);
+  program.signal('SIGKILL'); // that search is long, and other tests cover it
+  await program.exited;
+  assert.match(report, /^ +setting +the clock of [A-C] runs at [0-9.]+ times/m);
 });

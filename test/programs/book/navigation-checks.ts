@@ -47,8 +47,10 @@ export function testRedirects(open: Open, fileUrl: UrlOf): void {
       [],
     );
     // The page's script finds a moved file or folder by its name, and a deleted file's folder.
+    const page = await open(t, 'about:blank');
     for (const path of moved) {
-      const page = await open(t, fileUrl(path));
+      await page.goto('about:blank'); // a new fragment alone would not load the page again
+      await page.goto(fileUrl(path));
       const target: string = await page.evaluate(`document.querySelector(':target')?.id ?? ''`);
       const expected = DELETED_SOURCES.includes(path) ? dirname(path) : path;
       assert.equal(basename(target), basename(expected), `${path} leads to "${target}"`);
