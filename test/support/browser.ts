@@ -28,6 +28,7 @@ function installationPaths(): string[] {
     default:
       // Ubuntu's /usr/bin/chromium-browser starts a snap, which cannot read our files in /tmp.
       return [
+        '/usr/bin/chromium-headless-shell', // has no windows, and takes a fifth less CPU time
         '/usr/bin/chromium',
         '/usr/lib64/chromium-browser/chromium-browser',
         '/opt/google/chrome/chrome',
