@@ -170,10 +170,9 @@ test("simulate mutes a reader's log while it searches, and notices Math.random",
   assert.ok(stderr.split('my log').length < 1_000);
   const base = 'src/replicated-value.ts';
   edit(readBookFile(base).replace('environment.random()', 'Math.random()'), base);
-  assert.match(
-    (await start('npm run simulate').exited).stdout,
-    /another run.*environment\.random/s,
-  );
+  const random = await start('npm run simulate -- --trace a.ndjson --diagram a.html').exited;
+  assert.match(random.stdout, /another run.*environment\.random.*is in a\.ndjson.*is in a\.html/s);
+  assert.match((await start('npm run check -- a.ndjson').exited).stdout, /is violated/);
 });
 
 test("explore does not blame a reader for a new field in the proposer's state", async (t) => {
