@@ -1,6 +1,6 @@
 /** Tests the tools on a reader's edits, in a copy of the project. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
@@ -32,7 +32,8 @@ after(() => removeTree(root));
 
 /** Returns functions that edit and run the copy. The edits are undone when the test ends. */
 function copyToEdit(t: TestContext) {
-  t.after(() => rmSync(join(root, 'violation.txt'), { force: true }));
+  for (const name of ['violation.txt', 'violation.ndjson'])
+    t.after(() => removeTree(join(root, name)));
   const edit = (source: string, file = CORE) => {
     t.after(() => writeFileSync(join(root, file), readBookFile(file)));
     writeFileSync(join(root, file), source);
@@ -170,9 +171,9 @@ test("simulate mutes a reader's log while it searches, and notices Math.random",
   assert.ok(stderr.split('my log').length < 1_000);
   const base = 'src/replicated-value.ts';
   edit(readBookFile(base).replace('environment.random()', 'Math.random()'), base);
-  const random = await start('npm run simulate -- --trace a.ndjson --diagram a.html').exited;
-  assert.match(random.stdout, /another run.*environment\.random.*is in a\.ndjson.*is in a\.html/s);
-  assert.match((await start('npm run check -- a.ndjson').exited).stdout, /is violated/);
+  const random = await start('npm run simulate -- --diagram a.html').exited;
+  assert.match(random.stdout, /another run.*environment\.random.*the trace is in.*is in a\.html/s);
+  assert.match((await start('npm run check -- violation.ndjson').exited).stdout, /is violated/);
 });
 
 test("explore does not blame a reader for a new field in the proposer's state", async (t) => {

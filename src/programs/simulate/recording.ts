@@ -52,20 +52,6 @@ export class Recording {
     const beliefs = this.wasMasterAfterEvent;
     return writeDiagram(path, buildDiagram(this.events, { uids, violations, beliefs }));
   }
-
-  /** Writes the trace and the diagram, if they were requested, and says where they are. */
-  writeRequested(
-    { traceFile, diagramFile }: Readonly<Record<'traceFile' | 'diagramFile', string | null>>,
-    schedule: Schedule,
-    violations: readonly Violation[],
-  ): void {
-    if (traceFile !== null) {
-      const replacedNote = this.writeTrace(traceFile);
-      const { length } = withoutHeartbeats(this.events);
-      console.log(`the trace is in ${traceFile}: ${length} events${replacedNote}`);
-    }
-    if (diagramFile !== null) console.log(this.writeDiagram(diagramFile, schedule, violations));
-  }
 }
 
 /** Runs a schedule, and returns the terminal output of all servers, interleaved. */
