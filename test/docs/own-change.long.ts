@@ -1,6 +1,6 @@
 /** Tests the tools on a reader's edits, in a copy of the project. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, realpathSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
@@ -26,7 +26,7 @@ const COPY_OF_ACCEPTANCES = '[...this.state.acceptances, { from, proposalId }];'
 const HARM = /^invariant 1 is violated\..*^This is a harm/ms;
 
 /** The tests share one copy, because tsx compiles every file of a new one again. */
-const root = mkdtempSync(join(tmpdir(), 'paxos-edits-'));
+const root = realpathSync.native(mkdtempSync(join(tmpdir(), 'paxos-edits-')));
 copyProject(root);
 after(() => removeTree(root));
 

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { LONG_TEST_TIMEOUT_MS, Program } from '../support/processes.ts';
 import { hasNewSeeds } from '../support/seeds.ts';
 
-/** The core's own tests kill the first four. Later ones need minutes for all quick tests. */
+/** The core's own tests kill the first four. Later ones need all quick tests, and so minutes. */
 const SAMPLE = ['src/composable-paxos.ts', '--sample', hasNewSeeds ? '12' : '4', '--seed', '1'];
 
 test('mutation testing: every sampled mutant is killed, or exempted with a reason', async (t) => {
