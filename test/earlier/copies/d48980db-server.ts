@@ -1,0 +1,56 @@
+/**
+ * One server of the cluster: `node --import tsx server.ts A`.
+ *
+ * This file shows the architecture. A replica is a base class that replicates one value, wrapped in
+ * *layers*: mixins with one job each. From the innermost to the outermost, they are:
+ *
+ *   - `ReplicatedValue`    runs one Paxos instance after the other; only reacts to messages
+ *   - `CatchUp`            notices that other servers are ahead, and copies their state
+ *   - `BackoffResolution`  retries until a value is chosen, even if messages are lost
+ *   - `UpdateQueue`        queues the values of clients until they are chosen
+ *   - `MasterLeases`       elects a master, which alone proposes, in one round trip
+ *   - `HeartbeatLeases`    takes its place with `--heartbeats`, and replaces a lost master sooner
+ *   - `Rejoin`             lets a server that has lost its disk vote again, when that is safe
+ *   - `ClientAnswers`      replies to clients that wait for the result of a write or a read
+ *   - `LeaderTracking`     tells clients since when the master has been in office
+ *
+ * No layer knows of sockets, files or clocks: `src/shell/` connects them to the real ones. Stories,
+ * the simulator and the playground import the same classes, so an edit here changes them too.
+ */
+import { ClientAnswers } from '../../../src/client/answers.ts';
+import { LeaderTracking } from '../../../src/client/tracking.ts';
+import { HeartbeatLeases } from '../../../src/heartbeat-strategy.ts';
+import { MasterLeases } from '../../../src/master-strategy.ts';
+import { ReplicatedValue } from '../../../src/replicated-value.ts';
+import { BackoffResolution } from '../../../src/resolution-strategy.ts';
+import { simulator } from '../../../src/shell/runtime/simulator.ts';
+import { CatchUp } from '../../../src/sync-strategy.ts';
+import { Rejoin } from '../../../src/trouble/rejoin-strategy.ts';
+import { UpdateQueue } from '../../../src/update-queue.ts';
+
+// To swap a strategy, change this line.
+const ActiveReplica = BackoffResolution(CatchUp(ReplicatedValue));
+
+/** A replica without a master: every server may propose. */
+export class PlainReplica extends ClientAnswers(Rejoin(UpdateQueue(ActiveReplica))) {}
+
+/** The replica for `--master`. */
+export class MasterReplica extends LeaderTracking(
+  ClientAnswers(Rejoin(MasterLeases(UpdateQueue(ActiveReplica)))),
+) {}
+
+/** The replica for `--heartbeats`. */
+export class HeartbeatReplica extends LeaderTracking(
+  ClientAnswers(Rejoin(HeartbeatLeases(UpdateQueue(ActiveReplica)))),
+) {}
+
+// The simulator imports this file only for the classes above. Only a real server loads the shell:
+// a browser has no sockets or files.
+if (!simulator.isImportingServer) {
+  const { main } = await import('../../../src/shell/main.ts');
+  // The flags choose the stack. `isMaster` means `--master`, not that this server is the master.
+  await main(({ isMaster, hasHeartbeats }) => {
+    if (hasHeartbeats) return HeartbeatReplica;
+    return isMaster ? MasterReplica : PlainReplica;
+  });
+}
