@@ -198,7 +198,7 @@ function captionUpdate(event: EventOf<'update'>, turn: readonly TraceEvent[]): C
     case 'dropped':
       return muted({ before: 'drops ', value, after: `: ${why}` });
     case 'lost':
-      return error({ before: 'LOSES ', value, after: `: ${why}` });
+      return error({ before: 'may LOSE ', value, after: `: ${why}` });
     default:
       return null;
   }
@@ -339,8 +339,8 @@ function captionLease(event: EventOf<'lease'>): Caption | null {
   switch (what) {
     case 'wanted':
       if (isHolder) return plain('asks to renew its lease');
-      if (holder === null) return plain('no master: asks for the lease');
-      return plain(`lease of ${holder} over: asks for it`);
+      if (holder === null) return plain('sees no master: asks for the lease');
+      return plain('sees no renewal: asks for the lease');
     case 'handing back':
       return plain('releases its lease');
     case 'ours':

@@ -138,6 +138,7 @@ test('formatVerdict accepts the layers of a story recorded by version 1.3', () =
 });
 
 const OLD_STORIES = join(PROJECT, 'test/earlier/1a6cdceb/stories');
+const STORIES_OF_1_13 = join(PROJECT, 'test/earlier/d48980db/stories');
 const readOldStory = (name: string) => readFileSync(join(OLD_STORIES, name), 'utf8');
 
 test('formatVerdict accepts the words of stories that earlier releases recorded', () => {
@@ -145,6 +146,9 @@ test('formatVerdict accepts the words of stories that earlier releases recorded'
     readFileSync(join(PROJECT, 'test/earlier/b0a1f58/story.txt'), 'utf8'),
     'cluster A\nstart A\nstop A\n----\n00:00.000 A ·   stop               in good order',
     ...listFiles(OLD_STORIES, '.txt').map(readOldStory),
+    ...listFiles(STORIES_OF_1_13, '.txt').map((name) =>
+      readFileSync(join(STORIES_OF_1_13, name), 'utf8'),
+    ),
   ];
   const remedy = 'If you reworded a line, add its old words to recorded-output.ts.';
   for (const story of stories) {

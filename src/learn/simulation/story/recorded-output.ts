@@ -179,6 +179,17 @@ const REWORDED: readonly (readonly [old: string | RegExp, current: string])[] = 
 
   // Version 1.12 and earlier.
   [/the server goes back from instance (\d+) to \1$/gm, 'the server enters instance $1 again…'],
+
+  // Version 1.13 and earlier.
+  [/\bis(\s+)dropped\b/g, 'is$1dequeued'],
+  [/its\s+client\s+has\s+stopped\s+retrying/g, 'I have seen no recent retry'],
+  [/(?<=:\s+)\w+\s+is\s+master\s+now\b/g, 'I am not master'],
+  ['there is no master', 'I know of no master'],
+  [/the lease of (\w+) is over/g, 'I saw no renewal by $1'],
+  ['I ask for it', 'I ask for the lease'],
+  ['this cluster has no master:', 'this server elects no master:'],
+  ['the members of this cluster never change:', 'this server has fixed members:'],
+  ['late: I do not have this proposal', 'late: this instance is closed'],
 ];
 
 /** Replaces the words of earlier releases with today's. */
