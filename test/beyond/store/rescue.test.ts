@@ -66,6 +66,20 @@ function read(server: ReplicaHarness, query: string): string | null {
 suite('Rescue from surviving disks', () => {
   const NEW_UIDS = ['A2', 'D'];
 
+  test('reports a quorum only if it is one before and after an unchosen change', () => {
+    const voter = (port: number) => ({ address: `a:${port}`, role: 'voting' });
+    const members = { A: voter(1), B: voter(2), D: voter(4) };
+    const change = { members, used: [...UIDS, 'D'], of: 0, by: '0123456789abcdef-1-1' };
+    const acceptedId = { number: 2, uid: 'A' };
+    const acceptedValue = { ...change, id: 'A-0123abcd-9' };
+    const stateOf = (uid: Uid) => ({ ...savedStateOf('A', ['set a 1']), uid });
+    const proposer = { ...stateOf('A'), promisedId: acceptedId, acceptedId, acceptedValue };
+    const noteWith = (uid: Uid) => new RecoveredCluster([proposer, stateOf(uid)]).operatorNotes[0];
+    assert.match(noteWith('D') ?? '', /^anything B and C chose from instance 2 on is missing/);
+    assert.match(noteWith('C') ?? '', /^anything B and D chose from instance 3 on is missing/);
+    assert.match(noteWith('B') ?? '', /^these are the states of a quorum/);
+  });
+
   test('uses the newest state, and reports what may be missing without a quorum', () => {
     const old = savedStateOf('A', ['set a 1']);
     const recovered = new RecoveredCluster([old, savedStateOf('C', ['set a 1', 'set a 2'])]);
