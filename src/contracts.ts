@@ -63,8 +63,13 @@ export interface Refusal {
   readonly why: string;
   /** The server at which the client should retry; null if there is none. */
   readonly master: Uid | null;
-  /** True if a retry is pointless, whether later or at another server. */
+  /** True if the client should stop retrying. */
   readonly isFinal?: boolean;
+  /**
+   * Set this with `isFinal` unless every server would refuse the request at any time. If the reason
+   * lies in this server's state or flags, a copy of the request may still take effect.
+   */
+  readonly isProvisional?: boolean;
   /** The request was refused for lack of space, which may be temporary. */
   readonly isFull?: boolean;
 }

@@ -6,7 +6,7 @@ import { RENEW_AFTER_MS } from '../master-strategy.ts';
 import type { ClientMessage, PeerMessage } from '../messages.ts';
 import { REASON } from '../reasons.ts';
 import type { Constructor, ReplicatedValue } from '../replicated-value.ts';
-import type { TransferMessage } from './messages.ts';
+import { provisionalRefusal, type TransferMessage } from './messages.ts';
 import { noteSender, type StatusReports } from './status.ts';
 
 /** A peer that is silent for this long has missed two lease renewals, and is probably down. */
@@ -99,17 +99,16 @@ export function MasterTransfer<TBase extends Constructor<StatusReports>>(Base: T
     #transfer(client: ClientAddress, { requestId, to }: TransferMessage): void {
       const redirect = (why: string, master: Uid) =>
         this.refuseClient(client, requestId, { why, master });
-      const refuseFinally = (why: string) =>
-        this.refuseClient(client, requestId, { why, master: null, isFinal: true });
+      const refuse = (why: string) => this.refuseClient(client, requestId, provisionalRefusal(why));
       if (!this.hasLeases)
-        return refuseFinally('this cluster has no master: start all servers with --master');
+        return refuse('this server elects no master: start all servers with --master');
       if (this.isMaster && to === this.uid) {
         const { leaseLeftMs } = this;
         return this.reply(client, { type: 'transferred', requestId, leaseLeftMs });
       }
       if (this.isMaster) {
         const why = this.#checkTransferTarget(to, requestId);
-        if (why !== null) return refuseFinally(why);
+        if (why !== null) return refuse(why);
         // `to` may have crashed during an earlier handover, so wait for a recent message from it.
         if (!this.#hasHeardFromSinceElection(to))
           return redirect(`the master has not heard from ${to} since its election`, this.uid);

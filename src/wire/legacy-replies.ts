@@ -6,7 +6,8 @@ import { isRecord } from '../checks/shapes.ts';
 
 /** The fields that were added to replies later. Their names are part of the wire format. */
 type LaterField =
-  | 'isFinal' // in a refusal: a retry is useless
+  | 'isFinal' // in a refusal: the client should stop retrying
+  | 'isProvisional' // in a refusal: a copy of the request may still take effect
   | 'isFull' // in a refusal: the key-value store is full
   | 'isVersion' // in an answer: `instanceNumber` holds a key's version, not an instance
   | 'freeFrom' // in a list of members: server names are unused from this number on (4 in D4)
@@ -30,7 +31,7 @@ export function withReplyDefaults(type: string, fields: object): object {
 /** Converts a reply to the legacy format. Returns null if its type needs no conversion. */
 export function toLegacyReply(reply: AnyReply): object | null {
   if (reply.type === 'refused') {
-    const { isFinal: _isFinal, isFull: _isFull, ...legacy } = reply;
+    const { isFinal: _isFinal, isProvisional: _isProvisional, isFull: _isFull, ...legacy } = reply;
     return legacy;
   }
   if (reply.type === 'answered' && reply.isVersion !== undefined) {

@@ -296,9 +296,9 @@ test('A server answers a request for its current instance number immediately', (
 
 test('A transfer request is refused if the cluster runs without --master', () => {
   const server = restoredServer().ask('c1', { type: 'transfer', requestId, to: 'C' });
-  const why = 'this cluster has no master: start all servers with --master';
+  const why = 'this server elects no master: start all servers with --master';
   assert.deepEqual(server.replies, [
-    { type: 'refused', requestId, why, master: null, isFinal: true },
+    { type: 'refused', requestId, why, master: null, isFinal: true, isProvisional: true },
   ]);
 });
 
@@ -311,19 +311,19 @@ test('A follower redirects a transfer request to the current master', () => {
   ]);
 });
 
-test('A request for a feature that the server lacks gets a final refusal', () => {
+test('A request for a feature that the server lacks gets a provisional refusal', () => {
   const requestId = `${CLIENT}-1-1`;
   const change = { remove: ['B'], vote: {}, join: {}, follow: {}, isForced: false };
   const cases: readonly (readonly [RegExp, ClientMessage])[] = [
     [/is not a store: .*--store,/, { type: 'query', requestId, query: 'get x', isLocal: false }],
     [/is not a store: .*--store,/, { type: 'quorum_query', requestId, query: 'get x' }],
-    [/never change: .*--members"/, { type: 'members', requestId }],
-    [/never change: .*--members"/, { type: 'change', requestId, ...change }],
+    [/fixed members: .*--members"/, { type: 'members', requestId }],
+    [/fixed members: .*--members"/, { type: 'change', requestId, ...change }],
   ];
   for (const [why, message] of cases) {
     const [reply, ...others] = restoredServer().ask('c1', message).replies;
     assert.match(JSON.stringify(reply), why);
-    assert.ok(reply?.type === 'refused' && reply.isFinal);
+    assert.ok(reply?.type === 'refused' && reply.isFinal && reply.isProvisional);
     assert.deepEqual(others, []);
   }
 });

@@ -269,10 +269,30 @@ suite('After a refusal, ClientSession', () => {
     const client = new Harness().set().wait(0);
     client.session.receive('A', full);
     const lastWord = `A says: ${why}`;
-    assert.deepEqual(client.outcomes, [{ outcome: 'refused', lastWord, isFull: true }]);
+    const marks = { isProvisional: true, wasResent: false, isFull: true };
+    assert.deepEqual(client.outcomes, [{ outcome: 'refused', lastWord, ...marks }]);
     const retriedClient = new Harness().set().wait(7 * FIRST_RETRY_DELAY_MS);
     retriedClient.session.receive('A', full);
     assert.deepEqual(retriedClient.outcomes, [], 'the first server may only be slow');
+  });
+
+  test('gives up on a provisional refusal, and says whether it has sent other copies', () => {
+    for (const wasResent of [false, true]) {
+      const client = new Harness().set().wait(wasResent ? FIRST_RETRY_DELAY_MS : 0);
+      const refusal = { ...refused(null, 'no'), isFinal: true, isProvisional: true };
+      client.session.receive('A', refusal);
+      assert.deepEqual(client.outcomes, [
+        { outcome: 'refused', lastWord: 'A says: no', isProvisional: true, wasResent },
+      ]);
+    }
+  });
+
+  test('takes the refusal of a transfer as provisional, even if an old server omits that', () => {
+    const client = new Harness().ask({ type: 'transfer', to: 'B' });
+    const refusal = { ...refused(null), requestId: client.latestId, isFinal: true };
+    client.session.receive('A', refusal);
+    const [outcome] = client.outcomes;
+    assert.ok(outcome?.outcome === 'refused' && outcome.isProvisional);
   });
 
   test('gives up if the refusal is final', () => {

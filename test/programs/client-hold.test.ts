@@ -245,11 +245,19 @@ test('--hold waits for a taken lock, and fails if it stays taken', NEEDS_SH, asy
   const attempt = runWithLock(store.ask, { name: 'job', forMs: 1_000, command }, 400);
   await assert.rejects(attempt, {
     exitCode: 125,
-    message: /timed out waiting for lock job: held by bob, token 1/,
+    message: /timed out waiting for lock job: held by bob, token 1$/,
   });
   assert.equal(stderrLines[0], 'waiting for job: held by bob, token 1');
   setTimeout(() => store.machine.apply('unlock job 1', 1_000), 300);
   assert.equal(await runWithLock(store.ask, { name: 'job', forMs: 1_000, command }, 5_000), 0);
+});
+
+test('--hold says that an unanswered request may still take the lock', async (t) => {
+  captureStderr(t);
+  const store = new FakeStore();
+  store.shouldTimeOut = (line) => line.startsWith('lock ');
+  const attempt = runWithLock(store.ask, { name: 'job', forMs: 1_000, command: sh('exit 0') }, 50);
+  await assert.rejects(attempt, { exitCode: 125, message: /may still take the lock.* 1000 ms$/ });
 });
 
 test('--hold releases its lock if the command cannot be started', NEEDS_SH, async (t) => {

@@ -11,7 +11,7 @@
  * answer depends on a clock.
  */
 import type { Link, RequestId } from '../../chain.ts';
-import type { RequestMessage } from '../../client/messages.ts';
+import { provisionalRefusal, type RequestMessage } from '../../client/messages.ts';
 import { SERVER_PREFIX } from '../../client/requests.ts';
 import type { ClientAddress, Timer } from '../../environment.ts';
 import type { HeartbeatLeases } from '../../heartbeat-strategy.ts';
@@ -138,7 +138,7 @@ export function Relay<TBase extends Constructor<Store & HeartbeatLeases>>(Base: 
       this.#close(requestId);
       if (typeof status !== 'number') {
         const why = 'the nodes no longer remember this request';
-        return this.refuseClient(client, requestId, { why, master: null, isFinal: true });
+        return this.refuseClient(client, requestId, provisionalRefusal(why));
       }
       // The command is durable already, but the digest of what it did is not: see `UserMachine`.
       if (this.#savedInstance <= status) this.save();

@@ -116,9 +116,10 @@ export function formatMemberList(server: Uid, { instanceNumber, members }: Membe
     const progress = open === null ? 'does not answer' : `#${open}`;
     return `  ${uid.padEnd(5)} ${role.padEnd(8)} ${(address ?? '').padEnd(22)} ${progress}`;
   });
-  return [`server ${server} is at #${instanceNumber}, and these are the members`, ...lines].join(
-    '\n',
-  );
+  return [
+    `the members at ${server}, in instance ${instanceNumber}; the list may be stale`,
+    ...lines,
+  ].join('\n');
 }
 
 /** Formats the member list as JSON. */

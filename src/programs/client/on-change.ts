@@ -9,6 +9,7 @@
  */
 import { spawn } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { formatRefusal } from '../../beyond/shell/client/refusal-text.ts';
 import { quoteWord, splitWords } from '../../beyond/store/state-machine.ts';
 import type { SessionRequest } from '../../client/session.ts';
 import { describeError, Failure } from '../../shell/runtime/failure.ts';
@@ -45,7 +46,7 @@ export async function watchKey(
     const result = await Promise.race([sendRequest(request, REQUEST_TIMEOUT_MS), aborted]);
     if (result === null) return;
     if (result.outcome === 'refused') {
-      if (request === masterRead) throw new Failure(`refused permanently: ${result.lastWord}`);
+      if (request === masterRead) throw new Failure(formatRefusal(request, result));
       // A cluster with a master refuses quorum reads, so read from the master instead.
       request = masterRead;
       continue;

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AsyncClient } from '../../beyond/shell/client/async-client.ts';
 import { ClientNetwork } from '../../beyond/shell/client/client-network.ts';
+import { formatRefusal } from '../../beyond/shell/client/refusal-text.ts';
 import type { Options, SessionRequest } from '../../client/session.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { addressOf } from '../../shell/config/cluster-file.ts';
@@ -188,7 +189,7 @@ export class ClusterCommandRunner {
     const result = await this.#sendRequest(request, options);
     if (result.outcome === 'answered') return formatClientReply(result.server, result.reply);
     if (result.outcome === 'not asked') return 'no server has answered: the request was not sent';
-    if (result.outcome === 'refused') return `refused: ${result.lastWord}`;
+    if (result.outcome === 'refused') return formatRefusal(request, result, 'check with read');
     return `after ${options.timeoutMs} ms ${timeoutText} (${result.lastWord})`;
   }
 

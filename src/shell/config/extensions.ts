@@ -45,7 +45,7 @@ export const EXTENSION_FLAGS: readonly FlagHelp[] = [
 
 const NOT_A_STORE =
   'this server is not a store: start all servers with --store, and with a new --state-dir';
-const FIXED_MEMBERS = 'the members of this cluster never change: start all servers with --members';
+const FIXED_MEMBERS = 'this server has fixed members: start all servers with --members';
 
 /** The reason for refusing each type of client request that only an extension handles. */
 export const EXTENSION_REQUEST_REFUSALS: ReadonlyMap<string, string> = new Map([

@@ -311,8 +311,10 @@ test('a server that catches up past a pending membership change tells the client
   members({ A: a, B: b }, 3, 8);
   const [refusal] = server.replies;
   assert.equal(refusal?.type === 'refused' && refusal.isFinal, false);
-  // The client retries, and is told that the change was applied.
+  // The client retries. A may be stale, so it confirms the change only after a read.
   server.replica.receiveFromClient('c', { ...request, remove: ['D'] });
-  answerPoll(server, 'B', 4);
+  assert.equal(server.replies.length, 1);
+  const read = server.replica['nextLink']() ?? assert.fail('no read is proposed');
+  server.replica['applyChosenLinks']([read]);
   assert.equal(server.replies.at(-1)?.type, 'changed');
 });

@@ -89,6 +89,7 @@ const HARMLESS = [
   /\.(?:at|\w+Ms) = 0\.5$/, // a time may be a fraction
   /\.heardMs\.[A-Z] (?:= 0\.5|removed)$/,
   /\.request removed$/, // this makes it a fire-and-forget update
+  /\.isProvisional removed$/, // this makes a refusal permanent
   /\.latestUpdateIds\.[A-Z] removed$/,
   /\.(?:value|update|currentValue|from|to|layers\.\d+) = "\\u0000"$/,
 ];

@@ -29,13 +29,13 @@ function isWrite(request: SessionRequest): request is Extract<SessionRequest, { 
   return request.type === 'request';
 }
 
-/** Creates the result of a write that the pool did not submit. */
-function notSubmitted(
-  outcome: 'refused' | 'not asked',
-  lastWord: string,
-  requestId: RequestId | null,
-): PoolResult {
-  return { outcome, lastWord, requestId };
+/**
+ * Returns whether the caller may send this write again under its id. A full store is the exception:
+ * it has refused the only copy that was sent.
+ */
+function mayBeRetried(outcome: Outcome): boolean {
+  if (outcome.outcome !== 'refused') return outcome.outcome === 'unknown';
+  return outcome.isProvisional === true && outcome.isFull !== true;
 }
 
 interface PooledSession {
@@ -49,11 +49,8 @@ interface PooledSession {
 }
 
 export class SessionPool {
-  /**
-   * Whether to send a write whose request id is in flight already, instead of refusing it. The
-   * answer goes to the session that sent last. The other one gets it with its next retry.
-   */
-  allowsDuplicates = false;
+  /** @deprecated It has no effect: a write is sent even if its request id is in flight already. */
+  allowsDuplicates = true;
   protected readonly getVoters: () => readonly Uid[];
   protected readonly send: (to: Uid, message: ClientMessage) => void;
   protected readonly replyHandlers = new Map<RequestId, ReplyHandler>();
@@ -109,7 +106,8 @@ export class SessionPool {
 
   /**
    * Sends a request, and retries until the timeout or an abort. Tries other servers only if
-   * `mayMove`.
+   * `mayMove`. If two sessions send one request, the answer goes to the one that sent last. The
+   * other one gets it with its next retry.
    */
   async sendRequest(
     request: SessionRequest,
@@ -124,14 +122,11 @@ export class SessionPool {
     const hasSlot = await slot;
     const remainingMs = slot === true ? timeoutMs : deadlineMs - performance.now();
     try {
-      if (!this.allowsDuplicates && requestId !== null && this.isInFlight(requestId)) {
-        const why = 'a write with the same request id is still in flight on this server';
-        return notSubmitted('refused', why, requestId);
-      }
       if (!hasSlot || remainingMs <= 0 || signal?.aborted || this.#hasGivenUp) {
         const why =
           'the write timed out before it was sent: too many writes are pending on this server';
-        return notSubmitted('not asked', why, requestId);
+        // A write that comes with an id may be a retry, whose first attempt can still take effect.
+        return { outcome: requestId === null ? 'not asked' : 'unknown', lastWord: why, requestId };
       }
       return await this.#sendWithSession(request, remainingMs, mayMove, signal);
     } finally {
@@ -204,10 +199,8 @@ export class SessionPool {
         signal?.removeEventListener('abort', giveUp);
         for (const id of pooled.pendingIds) this.replyHandlers.delete(id);
         pooled.pendingIds.clear();
-        // Do not reuse a session whose write has an unknown outcome: its next request would replace
-        // this one in the client table, and the caller may still retry the write with the same
-        // request id.
-        const isReusable = outcome.outcome !== 'unknown' || !isWrite(request);
+        // The session's next request would replace this one in the client table.
+        const isReusable = !isWrite(request) || !mayBeRetried(outcome);
         if (isReusable) this.#idleSessions.push(pooled);
         else this.#sessions.delete(pooled);
         resolve({ requestId: pooled.requestId, ...outcome });
