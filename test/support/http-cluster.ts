@@ -89,8 +89,14 @@ export class HttpCluster {
   }
 }
 
-export async function startHttpCluster(t: TestContext, master: boolean): Promise<HttpCluster> {
+/** Starts three stores. `file` is the program that they run. */
+export async function startHttpCluster(
+  t: TestContext,
+  master: boolean,
+  file = 'server.ts',
+): Promise<HttpCluster> {
   const cluster = await prepareCluster(t, { master, flags: ['--store'] });
+  for (const server of cluster.servers) server.file = file;
   const ports = new Map<Uid, number>();
   for (const uid of UIDS) ports.set(uid, await freeTcpPort());
   const http = new HttpCluster(cluster, ports);

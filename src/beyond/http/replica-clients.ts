@@ -13,6 +13,7 @@ import { messengerWith } from '../messenger-with.ts';
 import { ClientNetwork } from '../shell/client/client-network.ts';
 import { ClientPool } from './client-pool.ts';
 import type { ServedReplica } from './context.ts';
+import { OlderProposers } from './older-proposers.ts';
 
 /** What the HTTP server needs from the Paxos server that hosts it. */
 export interface HttpHost {
@@ -37,6 +38,8 @@ export class ReplicaClients {
   readonly #network: ClientNetwork;
   /** Counts the messages to and from the replica, to give each a sequence number in the trace. */
   #messageCount = 0;
+  /** The replica's messenger, which knows the peers' protocol versions. */
+  #messenger: Messenger | null = null;
 
   private constructor({ uid, cluster, turns }: HttpHost, network: ClientNetwork) {
     this.#turns = turns;
@@ -56,11 +59,20 @@ export class ReplicaClients {
       // the lowest at which a new request can take effect.
       return replica?.reached ?? (replica?.master === uid ? replica.instanceNumber : null);
     };
+    const peers = new OlderProposers({
+      send: (to, message) => network.send(to, message),
+      isInFlight: (request) => this.pool.isInFlight(request),
+      isOldest: (peer) => this.#messenger?.olderThan?.(2).includes(peer) ?? false,
+    });
     this.pool = new ClientPool(getVoters, pickServer, getCurrentInstance, (to, message) => {
       if (to === uid) this.#sendToReplica(message);
-      else network.send(to, message);
+      else peers.send(to, message);
     });
-    network.listen((from, reply) => from !== uid && this.pool.receive(from, reply));
+    this.pool.ownServer = { uid, pollPeers: () => turns.run(() => this.replica?.pollPeers?.()) };
+    network.listen(
+      (from, reply) =>
+        from !== uid && (peers.resendIfRejected(from, reply) || this.pool.receive(from, reply)),
+    );
   }
 
   static async open(host: HttpHost): Promise<ReplicaClients> {
@@ -72,6 +84,7 @@ export class ReplicaClients {
 
   /** Wraps the replica's messenger, so that its replies to the sessions reach them. */
   wrapMessenger(messenger: Messenger): Messenger {
+    this.#messenger = messenger;
     return messengerWith(messenger, {
       reply: (to, message) => {
         if (to === HTTP_CLIENT) this.#deliverReply(message);

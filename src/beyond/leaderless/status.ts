@@ -4,6 +4,7 @@
  */
 
 import type { RequestId, UpdateLink } from '../../chain.ts';
+import { provisionalRefusal } from '../../client/messages.ts';
 import { FNV_OFFSET, mixText } from '../../digest.ts';
 import type { ClientAddress } from '../../environment.ts';
 import { type ClientMessage, clusterName, type Reply } from '../../messages.ts';
@@ -45,6 +46,10 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
       return false;
     }
 
+    override pollPeers(): void {
+      this.onHeartbeatTimer();
+    }
+
     // The HTTP server expects a log, and a feed of changes that clients can watch. EPaxos has
     // neither, so the next four members are stubs.
 
@@ -81,7 +86,7 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
       if (why === undefined || !('requestId' in message)) {
         return super.receiveFromClient(client, message);
       }
-      this.refuseClient(client, message.requestId, { why, master: null, isFinal: true });
+      this.refuseClient(client, message.requestId, provisionalRefusal(why));
     }
 
     /**

@@ -20,6 +20,16 @@ test('without a master, a watcher misses no change while servers are killed', (t
   return assertWatchSurvivesFailover(t, false);
 });
 
+test('/health does not count a peer that runs with other flags', async (t) => {
+  const http = await startHttpCluster(t, false);
+  assert.equal((await http.requestWithRetry('A', '/health')).status, 200);
+  await Promise.all(['B', 'C'].map((uid) => http.cluster.server(uid).kill()));
+  await http.cluster.server('B').start('--master');
+  const response = await http.request('A', '/health');
+  const { reached } = (await response.json()) as { reached: string[] };
+  assert.deepEqual([response.status, reached], [503, ['A']]);
+});
+
 test('a paused ex-master serves no stale read and applies no stale write', async (t) => {
   const http = await startHttpCluster(t, true);
   const oldMaster = await http.master();

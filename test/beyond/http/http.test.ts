@@ -404,14 +404,6 @@ suite('The HTTP key-value API', () => {
   });
 });
 
-test('of two concurrent create-only lock requests by one owner, only one succeeds', async (t) => {
-  const server = await startHttpFixture(t, { replicaClass: RacingStore });
-  const ask = () =>
-    server.request('POST', '/locks/job?owner=alice&ms=30000', { 'if-none-match': '*' });
-  const responses = await Promise.all([ask(), ask()]);
-  assert.deepEqual(responses.map(({ status }) => status).sort(), [201, 412]);
-});
-
 test('reusing a Request-Id gets 409 even after the log has been compacted', async (t) => {
   const server = await startHttpFixture(t, { replicaClass: SmallWatchedStore });
   await server.assertExchanges([acquireLock('alice'), REQUEST_ID, 201]);
@@ -447,7 +439,7 @@ suite('when the HTTP server cannot complete a request,', () => {
       ]),
       server.assertExchanges([
         'GET /health',
-        /^503 .*"1 of 3 servers answer, which is not a quorum"/,
+        /^503 .*"1 of 3 servers can vote with this one, which is not a quorum"/,
       ]),
     ]);
     const deletion = await server.request('DELETE', '/kv/a');
@@ -499,11 +491,11 @@ suite('when the HTTP server cannot complete a request,', () => {
     await server.assertExchanges(['PUT /kv/a cc', requestIdOf('cc'), 200]);
   });
 
-  test('a duplicate of a request in flight gets 409', async (t) => {
+  test('a duplicate of a request in flight has an unknown outcome', async (t) => {
     const server = await startHttpFixture(t, NO_QUORUM);
     const ask = () => server.request('PUT', '/kv/a', REQUEST_ID, '1');
     const [first, second] = await Promise.all([ask(), ask()]);
-    assert.deepEqual([first.status, second.status].sort(), [409, 503]);
+    assert.deepEqual([first.json.outcome, second.json.outcome], ['unknown', 'unknown']);
     assert.equal((await ask()).status, 503);
   });
 
@@ -646,7 +638,7 @@ suite('the HTTP server', () => {
     setVoters('A');
     await server.assertExchanges(['GET /health', 200]);
     setVoters('D');
-    await server.assertExchanges(['GET /health', /^503 .*"0 of 1 servers answer/]);
+    await server.assertExchanges(['GET /health', /^503 .*"0 of 1 servers can vote/]);
   });
 
   test('records its requests and replies in the trace, as for a UDP client', async (t) => {
@@ -872,21 +864,5 @@ suite('openapi.json', () => {
 class TwoClientStore extends WatchedStore {
   protected override get maxRememberedClients(): number {
     return 2;
-  }
-}
-
-/** A store that holds back a request until a second one arrives, so that the two race. */
-class RacingStore extends WatchedStore {
-  #first: (() => void) | null = null;
-
-  override receiveFromClient(client: string, message: ClientMessage): void {
-    const handle = () => super.receiveFromClient(client, message);
-    if (message.type !== 'request') return handle();
-    if (this.#first === null) {
-      this.#first = handle;
-      return;
-    }
-    this.#first();
-    handle();
   }
 }

@@ -1,0 +1,82 @@
+/** `POST /locks/NAME` with `If-None-Match: *`: the sender's side of `store/create-only.ts`. */
+import { performance } from 'node:perf_hooks';
+import { formatLosingCommand } from '../store/create-only.ts';
+import { NOT_HELD, parseLockHolder, parseLockToken } from '../store/locks.ts';
+import type { PoolResult } from './client-pool.ts';
+import type { RequestContext } from './context.ts';
+import { HttpError } from './http-error.ts';
+import {
+  type AppliedCommand,
+  parseRequestIdHeader,
+  queryStore,
+  sendCommand,
+  toAppliedCommand,
+} from './store-requests.ts';
+
+/** Submits a `lock` command, but throws 412 instead if this owner holds the lock already. */
+export async function createLock(
+  context: RequestContext,
+  owner: string,
+  ms: string,
+): Promise<AppliedCommand> {
+  const winning = `lock ${context.key} ${owner} ${ms}`;
+  const losing = formatLosingCommand(context.key, ms);
+  const result = await sendWinningOrLosing(context, owner, winning, losing);
+  const applied = await toAppliedCommand(context, result, [winning, losing]);
+  const { answer, instanceNumber, requestId } = applied;
+  // The lock was released between the read and the losing command.
+  if (answer === NOT_HELD) throw alreadyHeldError(owner, undefined, requestId);
+  const holder = parseLockHolder(answer);
+  if (holder?.owner === owner) throw alreadyHeldError(owner, holder.token, requestId);
+  // A token is the number of the instance in which the lock was acquired. So a lower one shows a
+  // renewal. Only a leaderless proposer, or one before version 1.14, lets that happen.
+  const token = parseLockToken(answer);
+  if (token !== null && token < instanceNumber) throw alreadyHeldError(owner, token, requestId);
+  return applied;
+}
+
+/**
+ * Reads who holds the lock, and sends the command that fits. Starts again if the proposer refuses.
+ * All attempts have one request id, so the chain executes one at most, and remembers its answer.
+ */
+async function sendWinningOrLosing(
+  context: RequestContext,
+  owner: string,
+  winning: string,
+  losing: string,
+): Promise<PoolResult> {
+  const deadlineMs = performance.now() + context.patienceMs;
+  const inTimeLeft = () => ({
+    ...context,
+    patienceMs: Math.max(1, deadlineMs - performance.now()),
+  });
+  let requestId = parseRequestIdHeader(context);
+  const giveUp = (lastWord: string): PoolResult => {
+    return { outcome: requestId === null ? 'not asked' : 'unknown', lastWord, requestId };
+  };
+  for (;;) {
+    const read = await queryStore(inTimeLeft(), `lock ${context.key}`).catch((error) => {
+      if (error instanceof HttpError) return null;
+      throw error;
+    });
+    if (read === null) return giveUp('no server could say who holds the lock');
+    const holder = parseLockHolder(read.result ?? '');
+    const hasLost = holder?.owner === owner;
+    // Without an id, no copy was sent and no retry can come. So the chain need not record the loss.
+    if (hasLost && requestId === null) throw alreadyHeldError(owner, holder.token);
+    const result = hasLost
+      ? await sendCommand(inTimeLeft(), losing, { requestId })
+      : await sendCommand(inTimeLeft(), winning, { requestId, isCreateOnly: true });
+    if (result.outcome !== 'refused' || !result.isProvisional || result.isFull) return result;
+    requestId = result.requestId;
+    if (performance.now() >= deadlineMs) return giveUp(result.lastWord);
+  }
+}
+
+function alreadyHeldError(owner: string, token: number | undefined, requestId?: string): HttpError {
+  const details = token === undefined ? ' when the request arrived' : `, token ${token}`;
+  // JSON omits the undefined fields.
+  return new HttpError(412, `held by ${owner}${details}`, {
+    extraFields: { requestId, owner, token },
+  });
+}
