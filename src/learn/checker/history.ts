@@ -99,6 +99,16 @@ export class HistoryRecorder implements History {
 /** The outcome of an unanswered request. */
 const UNKNOWN_OUTCOME = { outcome: 'unknown', lastWord: '' } as const;
 
+/** Returns whether an outcome tells the client that its request has no effect, now or later. */
+export function isDefiniteNo(result: Outcome): boolean {
+  if (result.outcome === 'refused') return result.isProvisional !== true;
+  return result.outcome === 'not asked';
+}
+
+function failureOf(result: Outcome): 'refused' | 'unknown' {
+  return isDefiniteNo(result) ? 'refused' : 'unknown';
+}
+
 function appendIfPresent<T>(operations: T[], operation: T | null): T | null {
   if (operation !== null) operations.push(operation);
   return operation;
@@ -116,7 +126,7 @@ function toRegisterOperation(
   const writtenValue = isWrite ? message.value : null;
   const common = { client, op: isWrite ? 'write' : 'read', call: callMs } as const;
   if (result.outcome !== 'answered') {
-    return { ...common, value: writtenValue, return: null, outcome: 'unknown' };
+    return { ...common, value: writtenValue, return: null, outcome: failureOf(result) };
   }
   const { reply } = result;
   const readValue = reply.type === 'value' ? reply.value : null;
@@ -137,8 +147,7 @@ function toStoreOperation(
   if (line === null || !isSingleKeyLine(line)) return null;
   const common = { client, line, call: callMs };
   if (result.outcome !== 'answered') {
-    const outcome = result.outcome === 'refused' ? 'refused' : 'unknown';
-    return { ...common, answer: null, return: null, outcome };
+    return { ...common, answer: null, return: null, outcome: failureOf(result) };
   }
   const { reply } = result;
   // A query's result arrives in a `found` reply, and a command's in an `answered` reply.

@@ -6,6 +6,7 @@
 
 import { splitByVotingRight, type VotersAndNonVoters } from '../../beyond/store/members-link.ts';
 import type { MembersChange } from '../../beyond/store/messages.ts';
+import type { Outcome } from '../../client/session.ts';
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import { createClientSession } from './clients.ts';
 import { placeholderAddresses } from './machine.ts';
@@ -43,20 +44,32 @@ export class MembersClients {
     this.#world = world;
   }
 
-  /** Starts a client that contacts `server` first. `seed` determines the change. */
+  /**
+   * Starts a client that contacts `server` first. `seed` determines the change. Once a removal is
+   * confirmed, another client asks to undo it. That must fail, even at a server that is behind.
+   */
   requestChange(server: Uid, seed: number): void {
-    this.request(server, pickChange(this.#world, new Random('change', seed)));
+    const random = new Random('change', seed);
+    const change = pickChange(this.#world, random);
+    this.request(server, change, ({ outcome }) => {
+      const [removed] = change?.remove ?? [];
+      if (outcome !== 'answered' || removed === undefined) return;
+      this.request(random.pick(this.#world.founders), { vote: { [removed]: null } });
+    });
   }
 
   /** Starts a client that requests this change. A null change only uses up a client's name. */
-  request(server: Uid, change: Partial<MembersChange> | null): void {
+  request(
+    server: Uid,
+    change: Partial<MembersChange> | null,
+    done: (outcome: Outcome) => void = () => {},
+  ): void {
     this.#clientCount += 1;
     if (change === null) return;
     const clientName = `a${this.#clientCount}`; // "a" for administrator
     const session = createClientSession(this.#world, clientName);
     const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true };
-    // Send the request, and ignore its outcome.
-    session.inquire({ type: 'change', ...NO_CHANGE, ...change }, options, () => {});
+    session.inquire({ type: 'change', ...NO_CHANGE, ...change }, options, done);
   }
 }
 

@@ -106,6 +106,16 @@ export const MEMBERSHIP_BUGS = defineBugs(['members'], {
       }
     },
   },
+  'confirms-by-itself': {
+    description: 'a server whose state may be stale confirms a change that it believes is made',
+    invariants: [INVARIANT.correctReplies],
+    replicaClass: class ConfirmsWhileStale extends MembersReplica {
+      /** Confirms a change, without first checking that this server is up to date. */
+      protected override confirmAfterRead(client: ClientAddress, message: ChangeMessage): void {
+        this.confirmWhenDurable(client, message);
+      }
+    },
+  },
   'refuses-by-itself': {
     description: 'a server whose state may be stale refuses a change permanently',
     invariants: [INVARIANT.correctReplies],
