@@ -117,7 +117,7 @@ export function formatMemberList(server: Uid, { instanceNumber, members }: Membe
     return `  ${uid.padEnd(5)} ${role.padEnd(8)} ${(address ?? '').padEnd(22)} ${progress}`;
   });
   return [
-    `the members at ${server}, in instance ${instanceNumber}; the list may be stale`,
+    `server ${server} may be stale: it is at #${instanceNumber}, and these are the members`,
     ...lines,
   ].join('\n');
 }

@@ -38,7 +38,7 @@ test('invalid membership changes are refused with a reason, and change nothing',
   assert.equal(readFileSync(cluster.clusterFile, 'utf8').includes('D'), false);
   assertPrints(
     await client(cluster, 'A', '--members'),
-    /in instance [0-9]+; the list may be stale\n {2}A/,
+    /may be stale: it is at #[0-9]+, and these are the members\n {2}A/,
   );
 });
 
