@@ -21,7 +21,7 @@ import {
 } from '../../src/learn/simulation/replicas.ts';
 import { parseMembersChange } from '../../src/learn/simulation/story/grammar.ts';
 import { BusyCluster } from '../support/busy-cluster.ts';
-import { sample, seeds } from '../support/seeds.ts';
+import { onlyWeeklyUnless, seeds } from '../support/seeds.ts';
 import { readSourceFile } from '../support/sources.ts';
 
 const DISTANT_MS = 150;
@@ -252,7 +252,8 @@ for (const [name, row] of Object.entries(ROWS)) {
   for (const [index, mode] of row.modes.entries()) {
     // The modes take turns with the distances, unless `NEW_SEEDS=1` runs all cells.
     const bounds = Object.entries(row.boundsMs);
-    for (const [distance, boundMs] of sample(index % 2 === 0 ? bounds : bounds.reverse(), 2)) {
+    const isItsTurn = (bound: [string, number]) => (bounds.indexOf(bound) + index) % 2 === 0;
+    for (const [distance, boundMs] of onlyWeeklyUnless(bounds, isItsTurn)) {
       const isNear = distance === '0';
       const starves = !isNear && (row.starvesIn ?? []).includes(mode);
       const outcome = starves ? 'starves, as documented' : `takes at most ${boundMs} ms`;
