@@ -2,8 +2,9 @@
  * Records the history of client operations (calls and results) for a linearizability check. The
  * checkers are in `register-history.ts` and `store-history.ts`.
  */
-// The first import adds the key-value store's message types to `SessionRequest`.
-import type {} from '../../beyond/store/messages.ts';
+import { commandConflictKeys } from '../../beyond/store/commands.ts';
+import type {} from '../../beyond/store/messages.ts'; // adds the store's requests
+import { splitWords } from '../../beyond/store/state-machine.ts';
 import type { Outcome, SessionRequest } from '../../client/session.ts';
 import { parseLockLine } from './lock-history.ts';
 import { findContradiction, type Operation } from './register-history.ts';
@@ -44,6 +45,8 @@ export class HistoryRecorder implements History {
   readonly #ofStore: StoreOperation[] = [];
   /** The requests in flight. */
   readonly #pending = new Set<PendingRequest>();
+  /** The conflict keys of the commands that the model of a key lacks, such as transactions. */
+  readonly #unmodelledKeys = new Set<string>();
 
   constructor(isStore: boolean) {
     this.#isStore = isStore;
@@ -56,9 +59,18 @@ export class HistoryRecorder implements History {
       : [...this.#operations, ...this.#pendingOperations(toRegisterOperation)];
   }
 
-  /** The store operations. Those still in flight are included with an unknown outcome. */
+  /**
+   * The store operations. Those still in flight are included with an unknown outcome. A key is left
+   * out if a command that the model lacks may have changed it.
+   */
   get ofStore(): readonly StoreOperation[] {
-    return this.#isStore ? [...this.#ofStore, ...this.#pendingOperations(toStoreOperation)] : [];
+    if (!this.#isStore) return [];
+    const operations = [...this.#ofStore, ...this.#pendingOperations(toStoreOperation)];
+    if (this.#unmodelledKeys.size === 0) return operations;
+    return operations.filter(
+      ({ line }) =>
+        parseLockLine(line) !== null || !this.#unmodelledKeys.has(`key ${splitWords(line)?.[1]}`),
+    );
   }
 
   /**
@@ -78,12 +90,19 @@ export class HistoryRecorder implements History {
   recordCall(client: string, message: SessionRequest, callMs: number): RecordOutcome {
     const request = { client, message, callMs };
     this.#pending.add(request);
+    if (this.#isStore && message.type === 'request') this.#noteUnmodelledKeys(message.value);
     return (endMs, result) => {
       if (!this.#pending.delete(request)) return null;
       return this.#isStore
         ? appendIfPresent(this.#ofStore, toStoreOperation(request, endMs, result))
         : appendIfPresent(this.#operations, toRegisterOperation(request, endMs, result));
     };
+  }
+
+  #noteUnmodelledKeys(command: string): void {
+    // The model of a lock covers the condition of a fenced write, but not its key.
+    if (isSingleKeyLine(command) && parseLockLine(command) === null) return;
+    for (const key of commandConflictKeys(command)) this.#unmodelledKeys.add(key);
   }
 
   #pendingOperations<T>(

@@ -1,90 +1,123 @@
 /**
- * Checks what a client concludes, which no trace shows. A request that has ended in a definite no
- * never takes effect. A change of members that is reported as done was in effect during the call.
- * `Clients` checks the same of a confirmed write.
+ * Checks that a definite answer is true. A request that has ended in a definite no never takes
+ * effect. One that has ended in a yes has taken effect, or has found its change of members made.
+ * This holds for a server's reply, and for what a client concludes from its replies.
  */
 import type { Membership } from '../../beyond/store/members-link.ts';
 import { isChangeInEffect } from '../../beyond/store/membership.ts';
 import type { ChangeMessage } from '../../beyond/store/messages.ts';
-import type { TraceEvent } from '../../beyond/trace/events.ts';
+import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import { EMPTY_CHAIN, type RequestId } from '../../chain.ts';
+import type { RequestMessage } from '../../client/messages.ts';
 import type { Outcome } from '../../client/session.ts';
-import type { ClientMessage } from '../../messages.ts';
+import type { ClientMessage, Message } from '../../messages.ts';
 import { chainAfter, effectsOf } from '../../trace/fold.ts';
 import { isDefiniteNo } from '../checker/history.ts';
 
-/** Called with the last message that a client has sent for a request, and with the outcome. */
-export type OnOutcome = (sent: ClientMessage, outcome: Outcome) => void;
+type Write = RequestMessage | ChangeMessage;
 
 export class AnswerCheck {
-  readonly #onWrongAnswer: (why: string) => void;
-  readonly #hasCurrentReads: boolean;
+  readonly #hasCurrentReads: () => boolean;
+  /** The writes that have reached a server, each with `#confirmedChange` at its first arrival. */
+  readonly #writes = new Map<RequestId, { write: Write; confirmedBefore: number }>();
   readonly #applied = new Set<RequestId>();
   /** What the client of each request was told, if that was a definite no. */
   readonly #refusals = new Map<RequestId, string>();
   readonly #memberships: Membership[] = [];
-  /** The instance of the latest change of members that a client has reported as done. */
+  /** The instance of the latest change of members that a server has confirmed. */
   #confirmedChange = 0;
   #chain = EMPTY_CHAIN;
   #openInstance = 1;
 
-  /** `hasCurrentReads` is false if faulty clocks may let a master read stale members. */
-  constructor(onWrongAnswer: (why: string) => void, hasCurrentReads: boolean) {
-    this.#onWrongAnswer = onWrongAnswer;
+  /** `hasCurrentReads` returns false if faulty clocks may let a master read stale members. */
+  constructor(hasCurrentReads: () => boolean) {
     this.#hasCurrentReads = hasCurrentReads;
   }
 
-  observe(event: TraceEvent): void {
-    if (event.event === 'apply' || event.event === 'done') {
-      for (const request of event.requests) if (request !== null) this.#recordEffect(request);
+  /** Processes the next event. Returns a description of the false answer, or null. */
+  findViolation(event: TraceEvent): string | null {
+    if (event.event === 'receive') this.#onReceive(event.message);
+    if (event.event === 'reply') return this.#onReply(event);
+    if (event.event === 'advance') return this.#recordEffects(this.#onAdvance(event));
+    const isApplied = event.event === 'apply' || event.event === 'done';
+    return isApplied ? this.#recordEffects(event.requests) : null;
+  }
+
+  /** Records an outcome if it is a definite no. Returns why it is false already, or null. */
+  checkNo(sent: ClientMessage, outcome: Outcome): string | null {
+    if (!isWrite(sent) || outcome.outcome === 'answered' || !isDefiniteNo(outcome)) return null;
+    const claim = `a client was told that ${describe(sent)} has no effect (${outcome.lastWord})`;
+    this.#refusals.set(sent.requestId, claim);
+    return this.#applied.has(sent.requestId) ? `${claim}, but it has taken effect` : null;
+  }
+
+  /** Returns why an outcome is a yes without an effect, or null. */
+  checkYes(sent: ClientMessage, outcome: Outcome): string | null {
+    if (!isWrite(sent) || outcome.outcome !== 'answered') return null;
+    if (this.#applied.has(sent.requestId) || this.#wasMadeAlready(sent)) return null;
+    const claim = `${outcome.server} told a client that ${describe(sent)} is done`;
+    return `${claim}, but it was not in effect while the client waited`;
+  }
+
+  #onReceive(message: Message): void {
+    if (!isWrite(message) || this.#writes.has(message.requestId)) return;
+    this.#writes.set(message.requestId, { write: message, confirmedBefore: this.#confirmedChange });
+  }
+
+  /** Invariant 9 and `StoreAnswerCheck` check the replies that confirm a value. */
+  #onReply({ server, message }: EventOf<'reply'>): string | null {
+    const { write } = this.#writes.get(message.requestId) ?? {};
+    if (write === undefined) return null;
+    if (message.type === 'refused' && message.isFinal && !message.isProvisional) {
+      return this.checkNo(write, {
+        outcome: 'refused',
+        lastWord: `${server} says: ${message.why}`,
+      });
     }
-    if (event.event !== 'advance' || event.instanceNumber <= this.#openInstance) return;
+    if (message.type !== 'changed') return null;
+    this.#confirmedChange = Math.max(this.#confirmedChange, message.instanceNumber);
+    return this.checkYes(write, { outcome: 'answered', server, reply: message });
+  }
+
+  /** Returns whether the members were as this change requests, at some time since it arrived. */
+  #wasMadeAlready(write: Write): boolean {
+    if (write.type !== 'change') return false;
+    const { confirmedBefore = 0 } = this.#writes.get(write.requestId) ?? {};
+    return this.#memberships
+      .filter(({ since }) => since >= confirmedBefore || !this.#hasCurrentReads())
+      .some((membership) => isChangeInEffect(membership, write));
+  }
+
+  /** Returns the requests that take effect, if this server is the first to reach the instance. */
+  #onAdvance(event: EventOf<'advance'>): RequestId[] {
+    if (event.instanceNumber <= this.#openInstance) return [];
     const before = this.#chain;
     this.#chain = chainAfter(before, event);
     this.#openInstance = event.instanceNumber;
-    const effects = event.link ? effectsOf(event.link, event.instanceNumber - 1, before) : [];
-    for (const effect of effects) if ('request' in effect) this.#recordEffect(effect.request);
     const { membership } = this.#chain;
-    if (membership === undefined || membership.since === before.membership?.since) return;
-    this.#memberships.push(membership);
-    this.#recordEffect(membership.by);
+    if (membership !== undefined && membership.since !== before.membership?.since) {
+      this.#memberships.push(membership);
+      return [membership.by];
+    }
+    const effects = event.link ? effectsOf(event.link, event.instanceNumber - 1, before) : [];
+    return effects.flatMap((effect) => ('request' in effect ? effect.request : []));
   }
 
-  /** Call this when a client begins a request, and call the result when the request ends. */
-  beginRequest(): OnOutcome {
-    const confirmedBefore = this.#confirmedChange;
-    return (sent, outcome) => {
-      if (sent.type !== 'request' && sent.type !== 'change') return;
-      if (outcome.outcome !== 'answered') {
-        if (!isDefiniteNo(outcome)) return;
-        const subject = sent.type === 'change' ? 'a change of members' : JSON.stringify(sent.value);
-        this.#refusals.set(sent.requestId, `${subject} has no effect (${outcome.lastWord})`);
-        return this.#checkRefusal(sent.requestId, 'it has taken effect');
-      }
-      if (sent.type !== 'change' || outcome.reply.type !== 'changed') return;
-      this.#confirmedChange = Math.max(this.#confirmedChange, outcome.reply.instanceNumber);
-      if (this.#wasInEffect(sent, confirmedBefore)) return;
-      const answer = `${outcome.server} told a client that its change of members is done`;
-      this.#onWrongAnswer(`${answer}, but it was never in effect while the client waited`);
-    };
+  #recordEffects(requests: readonly (RequestId | null)[]): string | null {
+    let claim: string | undefined;
+    for (const request of requests) {
+      if (request === null || this.#applied.has(request)) continue;
+      this.#applied.add(request);
+      claim ??= this.#refusals.get(request);
+    }
+    return claim === undefined ? null : `${claim}, but it takes effect`;
   }
+}
 
-  /** Returns whether this request has made its change, or has found it made from `since` on. */
-  #wasInEffect(change: ChangeMessage, since: number): boolean {
-    if (this.#applied.has(change.requestId)) return true;
-    return this.#memberships
-      .filter((membership) => membership.since >= since || !this.#hasCurrentReads)
-      .some((membership) => isChangeInEffect(membership, change));
-  }
+function isWrite(message: Message): message is Write {
+  return message.type === 'request' || message.type === 'change';
+}
 
-  #recordEffect(request: RequestId): void {
-    this.#applied.add(request);
-    this.#checkRefusal(request, 'it takes effect');
-  }
-
-  #checkRefusal(request: RequestId, fact: string): void {
-    const claim = this.#refusals.get(request);
-    if (claim === undefined || !this.#applied.has(request)) return;
-    this.#onWrongAnswer(`a client was told that ${claim}, but ${fact}`);
-  }
+function describe(write: Write): string {
+  return write.type === 'change' ? 'its change of members' : JSON.stringify(write.value);
 }

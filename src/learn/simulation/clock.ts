@@ -12,6 +12,7 @@ export class MachineClock {
   #sleptMs = 0;
   #sleepingSinceMs: number | null = null;
   #wallOffsetMs: number;
+  #wasSetBack = false;
 
   constructor(rate = 1, wallOffsetMs = DEFAULT_EPOCH_MS) {
     this.rate = rate;
@@ -30,6 +31,12 @@ export class MachineClock {
   /** Moves the wall clock forward, or back if `byMs` is negative. */
   shiftWallClock(byMs: number): void {
     this.#wallOffsetMs += byMs;
+    this.#wasSetBack ||= byMs < 0;
+  }
+
+  /** Whether the machine may have slept without either clock showing it. */
+  get mayHideSleep(): boolean {
+    return this.#wasSetBack && this.#sleptMs > 0;
   }
 
   /** Stops the monotonic clock. Does nothing if the machine is already asleep. */

@@ -10,6 +10,7 @@
  */
 import { commandConflictKeys } from '../../beyond/store/commands.ts';
 import { unbatchLink } from '../../beyond/store/links.ts';
+import { parseExpireCommand } from '../../beyond/store/locks.ts';
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import { isUpdate, type Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
@@ -17,6 +18,8 @@ import type { Uid } from '../../composable-paxos.ts';
 /** A value that a client has sent. */
 interface Write {
   readonly value: string;
+  /** Whether it has a request id. Otherwise equal values count as one. */
+  readonly hasId: boolean;
   /** For each server that it has reached, the positions of its first and last arrival. */
   readonly arrivals: Map<Uid, { readonly first: number; readonly last: number }>;
   /** The servers that have sent its client to another one. */
@@ -28,7 +31,7 @@ interface Write {
 }
 
 export class OrderCheck {
-  readonly #isLeaderless: boolean;
+  #isLeaderless = false;
   /** The number of events so far. A *position* is a value of this counter. */
   #position = 0;
   /** The writes, by request id, or by value if the client does not wait. */
@@ -39,14 +42,10 @@ export class OrderCheck {
   readonly #appliedAt = new Map<Write, Map<Uid, number>>();
   readonly #startedAt = new Map<Uid, number>();
 
-  constructor(isLeaderless: boolean) {
-    this.#isLeaderless = isLeaderless;
-  }
-
   /** Processes the next event. Returns a description of the violation, or null. */
   findViolation(event: TraceEvent): string | null {
     this.#position += 1;
-    if (event.event === 'start') this.#startedAt.set(event.server, this.#position);
+    if (event.event === 'start') this.#onStart(event);
     if (event.event === 'receive') this.#onReceive(event);
     if (event.event === 'forward') this.#onForward(event);
     if (event.event === 'reply') this.#onReply(event);
@@ -55,12 +54,19 @@ export class OrderCheck {
     return this.#onApplied(event.server, event.link);
   }
 
+  #onStart({ server, layers }: EventOf<'start'>): void {
+    this.#startedAt.set(server, this.#position);
+    this.#isLeaderless = layers.includes('Leaderless');
+  }
+
   #onReceive({ server, message }: EventOf<'receive'>): void {
     if (message.type !== 'propose' && message.type !== 'request') return;
     const { value } = message;
+    if (parseExpireCommand(value) !== null) return; // a server may propose the same text
     const key = message.type === 'request' ? message.requestId : value;
     const write: Write = this.#writes.get(key) ?? {
       value,
+      hasId: message.type === 'request',
       arrivals: new Map(),
       redirectedBy: new Set(),
     };
@@ -109,6 +115,8 @@ export class OrderCheck {
     const overtaker = this.#effects.find(
       (other) =>
         (other.arrivals.get(server)?.first ?? 0) > last &&
+        // Equal values at several servers may be separate writes, of which any has taken effect.
+        (other.hasId || other.arrivals.size === 1) &&
         this.#haveOrder(write, other) &&
         !this.#wasBeyondRecall(write, other, server),
     );

@@ -64,6 +64,19 @@ export function toStoreCommand(value: string): string {
   return `set "${pick(TEXT_KEYS, hash)}" ${JSON.stringify(`${value} é`)}`;
 }
 
+/** Translates a schedule's operation into a `set` or a `get` of this key. */
+export function toRequestForKey(
+  operation: RegisterOperation,
+  key: string,
+  seed: string,
+  hasQuorumReads: boolean,
+): SessionRequest {
+  if (operation.type === 'request') return { ...operation, value: `set ${key} ${operation.value}` };
+  const query = `get ${key}`;
+  if (hasQuorumReads && hashText(seed) % 2 === 0) return { type: 'quorum_query', query };
+  return { type: 'query', query, isLocal: false };
+}
+
 /**
  * Picks the condition of a write, so that some writes succeed and some fail: the key must exist
  * (`any`), must not exist (`none`), or must have one of the listed versions.

@@ -1,10 +1,7 @@
 /** A story that a search plays, command by command, to see what it ends in. */
-import type { Uid } from '../../../composable-paxos.ts';
 import { formatValue } from '../../../trace/event-text.ts';
 import type { Violation } from '../../checker/invariants/checker.ts';
 import { INVARIANT } from '../../checker/invariants/numbers.ts';
-import { hasLeaseLayer } from '../../checker/specification.ts';
-import { hasWildClock } from '../clock-assumptions.ts';
 import type { Datagram } from '../network.ts';
 import { ordinal } from '../story/grammar.ts';
 import { StoryInterpreter } from '../story/story.ts';
@@ -82,33 +79,8 @@ export class Attempt {
 
   /** The story's harm, unless the correct code could do it too. */
   get harm(): Violation | null {
-    const { harm } = this.story;
-    const mayBeStaleRead = harm?.invariant === INVARIANT.correctReplies;
-    return mayBeStaleRead && !this.#keepsAssumptionsOfLeases ? null : harm;
-  }
-
-  /**
-   * Whether a master may trust its lease: all clocks keep their bounds, and no server turns leases
-   * off while another one runs with them.
-   */
-  get #keepsAssumptionsOfLeases(): boolean {
-    const { events, world } = this.story;
-    const everWithLeases = new Set<Uid>();
-    const runningWithLeases = new Set<Uid>();
-    for (const event of events) {
-      const { server } = event;
-      if (['crash', 'fail', 'stop'].includes(event.event)) runningWithLeases.delete(server);
-      if (event.event !== 'start') continue;
-      if (hasLeaseLayer(event.layers)) {
-        everWithLeases.add(server);
-        runningWithLeases.add(server);
-      } else if (everWithLeases.has(server) && runningWithLeases.size > 0) return false;
-    }
-    const machines = [...(world?.machines.values() ?? [])];
-    const rates = Object.fromEntries(machines.map(({ uid, clock }) => [uid, clock.rate]));
-    const has = (pattern: RegExp) => this.commands.some((command) => pattern.test(command));
-    const mayHideSleep = has(/^set clock \w+ by -/) && has(/^sleep /);
-    return everWithLeases.size === 0 || !(hasWildClock(rates) || mayHideSleep);
+    const { harm, hasCurrentReads } = this.story;
+    return harm?.invariant === INVARIANT.correctReplies && !hasCurrentReads ? null : harm;
   }
 }
 

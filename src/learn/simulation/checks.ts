@@ -1,0 +1,111 @@
+/**
+ * All checks of a simulated run, whether a seed, a story, the playground or a search drives it.
+ * Add a new check here. Only liveness is left to each driver, which knows when the faults end.
+ *
+ * The checks of `npm run check` see a trace. The others need more: every event from the first
+ * start on, the true time, or the replicas themselves.
+ */
+import type { TraceEvent } from '../../beyond/trace/events.ts';
+import type { Outcome } from '../../client/session.ts';
+import type { Uid } from '../../composable-paxos.ts';
+import type { ClientMessage } from '../../messages.ts';
+import { causeOrHarm, HarmCheck, wrongAnswer } from '../checker/harm.ts';
+import { sentenceOf } from '../checker/invariants/all.ts';
+import type { Invariants, Violation } from '../checker/invariants/checker.ts';
+import { INVARIANT } from '../checker/invariants/numbers.ts';
+import { AnswerCheck } from './answer-check.ts';
+import { createInvariants, LeaseAssumptions } from './clock-assumptions.ts';
+import { CompactionCheck } from './compaction-check.ts';
+import { ForwardingCheck } from './forwarding-check.ts';
+import { LockDurationCheck } from './lock-duration-check.ts';
+import type { Machine } from './machine.ts';
+import { OrderCheck } from './order-check.ts';
+import { StoreAnswerCheck } from './store-answer-check.ts';
+
+export interface CheckOptions {
+  readonly uids: readonly Uid[];
+  readonly clockRates?: Readonly<Record<Uid, number>>;
+  /** The servers whose clocks are so faulty that they may act as master after their lease ends. */
+  readonly mayOutlastLease?: ReadonlySet<Uid>;
+  /** Whether to skip the rules, and look only for a harm. */
+  readonly checksOnlyHarm?: boolean;
+}
+
+/** What one event, or one outcome of a request, has shown. */
+export interface Findings {
+  /** The violations of invariants, which may or may not do harm. */
+  readonly violations: readonly Violation[];
+  readonly harm: Violation | null;
+}
+
+export class Checks {
+  readonly invariants: Invariants;
+  readonly harmCheck: HarmCheck;
+  readonly #checksOnlyHarm: boolean;
+  readonly #leaseAssumptions: LeaseAssumptions;
+  readonly #answers = new AnswerCheck(() => this.hasCurrentReads);
+  readonly #storeAnswers = new StoreAnswerCheck();
+  readonly #forwarding = new ForwardingCheck();
+  readonly #order = new OrderCheck();
+  readonly #lockDuration: LockDurationCheck;
+  readonly #compaction = new CompactionCheck();
+
+  constructor(options: CheckOptions) {
+    const { uids, clockRates = {}, mayOutlastLease = new Set(), checksOnlyHarm = false } = options;
+    this.invariants = createInvariants(uids, clockRates, mayOutlastLease);
+    this.harmCheck = new HarmCheck(uids);
+    this.#checksOnlyHarm = checksOnlyHarm;
+    this.#leaseAssumptions = new LeaseAssumptions(clockRates);
+    this.#lockDuration = new LockDurationCheck(clockRates);
+  }
+
+  /** False if the correct code could answer a read with a stale value in this run. */
+  get hasCurrentReads(): boolean {
+    return this.#leaseAssumptions.areKept;
+  }
+
+  /** Checks the next event. `machine` is that of its server. */
+  observe(event: TraceEvent, machine: Machine): Findings {
+    this.#leaseAssumptions.observe(event, machine.clock);
+    const falseAnswer = this.#answers.findViolation(event);
+    const harm =
+      this.harmCheck.observe(event) ??
+      (falseAnswer === null ? null : wrongAnswer(falseAnswer, event));
+    return { violations: this.#checksOnlyHarm ? [] : this.#checkRules(event, machine), harm };
+  }
+
+  #checkRules(event: TraceEvent, machine: Machine): Violation[] {
+    const first = this.invariants.observe(event);
+    const violations = first === null ? [] : [first];
+    const add = (invariant: number, why: string | null) => {
+      if (why !== null) violations.push(violationOf(invariant, why, event));
+    };
+    const compaction = this.#compaction.findViolation(event, machine);
+    if (compaction !== null) add(...compaction);
+    add(INVARIANT.correctReplies, this.#forwarding.findViolation(event));
+    add(INVARIANT.correctReplies, this.#storeAnswers.findViolation(event));
+    add(INVARIANT.correctReplies, this.#lockDuration.findViolation(event));
+    add(INVARIANT.bookkeeping, this.#order.findViolation(event));
+    return violations;
+  }
+
+  /** Checks what a client's session concludes. `sent` is the last message of its request. */
+  checkOutcome(sent: ClientMessage, outcome: Outcome): Findings {
+    const falseNo = this.#answers.checkNo(sent, outcome);
+    // A safe variant may confirm a write before any server has applied it, so this is no harm.
+    const earlyYes = this.#checksOnlyHarm ? null : this.#answers.checkYes(sent, outcome);
+    return {
+      violations: earlyYes === null ? [] : [violationOf(INVARIANT.correctReplies, earlyYes, null)],
+      harm: falseNo === null ? null : wrongAnswer(falseNo),
+    };
+  }
+}
+
+export function violationOf(invariant: number, why: string, event: TraceEvent | null): Violation {
+  return { invariant, sentence: sentenceOf(invariant), event, why };
+}
+
+/** Picks the violation with which a run ends, if it ends at the first one. */
+export function firstOf({ violations, harm }: Findings): Violation | null {
+  return causeOrHarm(violations[0] ?? null, harm);
+}
