@@ -16,6 +16,7 @@ import type { Message } from '../../messages.ts';
 import { formatId, type LineText } from '../../trace/event-text.ts';
 import { findResumedStates } from '../../trace/fold.ts';
 import { isHeartbeat } from '../../trace/heartbeats.ts';
+import { isPeriodic } from '../../trace/message-text.ts';
 import { invariantName } from '../checker/invariants/all.ts';
 import { Invariants, type Violation } from '../checker/invariants/checker.ts';
 import { type Caption, CaptionWriter, isRefusal } from './captions.ts';
@@ -401,7 +402,7 @@ export function invariantNameOf(invariant: number): string {
 /** Returns false for heartbeats, and for catch-up polls that get no answer: both are clutter. */
 function needsArrow({ message, ended, end }: Datagram): boolean {
   if (isHeartbeat(message)) return false;
-  if (message.type !== 'sync_request' && message.type !== 'progress') return true;
+  if (!isPeriodic(message)) return true;
   return end === 'arrived' && ended.events.some(({ event }) => event === 'send');
 }
 
