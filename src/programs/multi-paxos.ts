@@ -10,6 +10,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { closestName } from '../shell/config/typos.ts';
+import { exitIfOutputFails } from '../shell/output/redirected.ts';
 import { printFatalError, UsageError } from '../shell/runtime/failure.ts';
 import { canEcho, readPackageVersion, shellQuote } from '../shell/runtime/invocation.ts';
 import { canRunCompiled, compiledPath } from './common/compiled.ts';
@@ -28,6 +29,7 @@ function listPrograms(): ReadonlyMap<string, string> {
   return new Map(files.filter(([, file]) => file !== '' && existsSync(join(PROJECT_ROOT, file))));
 }
 
+exitIfOutputFails();
 const argv = process.argv.slice(2);
 const isProgramHelp = argv[0] === 'help' && argv.length === 2;
 const [name = '--help', ...args] = isProgramHelp ? [...argv.slice(1), '--help'] : argv;

@@ -4,6 +4,7 @@ import { Command } from 'commander';
 import type { Uid } from '../../composable-paxos.ts';
 import { type Cluster, formatAddress } from '../../shell/config/cluster.ts';
 import { classifyArguments } from '../../shell/config/typos.ts';
+import { checkLogIsComplete } from '../../shell/output/redirected.ts';
 import { exitCleanly, makeNonBlocking, wantsColour } from '../../shell/output/terminal.ts';
 import { flushOutput, onSignal, parseArguments, parseWholeNumber } from '../../shell/program.ts';
 import { describeError } from '../../shell/runtime/failure.ts';
@@ -119,6 +120,7 @@ async function runCluster(
   } finally {
     await cluster.close();
   }
+  checkLogIsComplete(); // unlike a server's log, this one has the answers to commands
   await flushOutput();
   exitCleanly(terminalDescriptors);
 }

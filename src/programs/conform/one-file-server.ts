@@ -261,6 +261,7 @@ socket.on('message', (datagram, { address, port }) => {
     else if (datagram[0] === STORAGE_QUERY) socket.send(STORAGE_REPLY_NO, port, address);
   }
 });
+process.stdout.on('error', () => {}); // a log that cannot be written must not stop the server
 socket.bind(...endpointOf(me), () => {
   console.log(`server ${me} listens on ${addresses[me]}`);
   requestChain(peers);

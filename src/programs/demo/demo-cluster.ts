@@ -43,6 +43,7 @@ export class DemoCluster {
     this.#directory = directory;
     this.#traces = new Map(uids.map((uid) => [uid, new TraceReader(this.#traceFile(uid))]));
     this.#waiter.watch(join(directory, 'traces'));
+    process.once('exit', this.#destroyNow);
   }
 
   /** Sets up a new cluster: allocates its ports and directory, but starts no server. */
@@ -140,8 +141,15 @@ export class DemoCluster {
     for (const child of this.#processes.keys()) child.kill('SIGKILL');
     await Promise.all(this.#processes.values());
     this.#waiter.close();
+    process.off('exit', this.#destroyNow);
     removeTree(this.#directory);
   }
+
+  /** Cleans up if the demo exits without `destroy`, as it does when its output fails. */
+  readonly #destroyNow = () => {
+    for (const child of this.#processes.keys()) child.kill('SIGKILL');
+    removeTree(this.#directory);
+  };
 
   #spawnProgram(file: string, ...args: readonly string[]): ChildProcess {
     if (this.#isStopped) throw new Failure(STOPPED_MESSAGE);

@@ -4,10 +4,11 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import type { Uid } from '../../composable-paxos.ts';
 import { type Cluster, isLoopback, readClusterFile } from '../../shell/config/cluster-file.ts';
+import { keepLoggingAfterFailure } from '../../shell/output/redirected.ts';
 import { printFatalError } from '../../shell/runtime/failure.ts';
 import { resolveStateDirectory } from '../../shell/storage/directories.ts';
 
-/** Returns the arguments, and creates the state directory. Exits if they are invalid. */
+/** Returns the arguments, or exits if they are invalid. Prepares the state directory and log. */
 export function readArguments(): { uid: Uid; cluster: Cluster; statePath: string } {
   try {
     const options = { cluster: { type: 'string' }, 'state-dir': { type: 'string' } } as const;
@@ -25,6 +26,7 @@ export function readArguments(): { uid: Uid; cluster: Cluster; statePath: string
     if (existsSync(join(directory, `${uid}.mark`))) {
       throw new Error(`a real ${uid} has voted in ${directory}: give all servers a new directory`);
     }
+    keepLoggingAfterFailure();
     return { uid, cluster, statePath: join(directory, `${uid}.small.json`) };
   } catch (error) {
     if (!process.argv.includes('--help')) printFatalError(error);

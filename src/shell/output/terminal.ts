@@ -11,6 +11,7 @@ import { NO_COLOURS, type TimeStyle } from '../../trace/console.ts';
 import { RetransmissionFilter } from '../../trace/retransmissions.ts';
 import type { Sink } from '../runtime/turns.ts';
 import { createColourScheme } from './colours.ts';
+import { keepLoggingAfterFailure } from './redirected.ts';
 
 export interface TerminalOptions {
   readonly isVerbose: boolean;
@@ -85,10 +86,11 @@ export class LineWriter {
 }
 
 /**
- * Makes terminal streams non-blocking, and ignores write errors on all the streams. Node
+ * Makes terminal streams non-blocking, and lets no write error on the streams end the program. Node
  * deliberately blocks on terminal writes and has no public API to change that, hence `_handle`.
  */
 export function makeNonBlocking(...streams: readonly NodeJS.WriteStream[]): void {
+  if (streams.includes(process.stdout)) keepLoggingAfterFailure();
   for (const stream of streams) {
     stream.on('error', () => {}); // the reader is gone, so there is nowhere to report it
     const { _handle } = stream as { _handle?: { setBlocking?(isBlocking: boolean): unknown } };

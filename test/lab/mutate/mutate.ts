@@ -206,11 +206,9 @@ await runProgram(async (args) => {
   if (settings.onlyShow) return console.log(mutants.map(formatMutant).join('\n\n'));
 
   const checks = new MutationChecks(settings.seeds, settings.isQuick);
+  process.once('exit', () => checks.end());
   for (const [signal, code] of Object.entries(EXIT_CODES)) {
-    process.once(signal, () => {
-      checks.end();
-      process.exit(code);
-    });
+    process.once(signal, () => process.exit(code));
   }
   try {
     await checks.prepare(settings.files);
