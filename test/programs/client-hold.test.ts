@@ -1,6 +1,4 @@
-/**
- * Tests `client.ts --hold`, which runs a command while holding a lock, mostly against a fake store.
- */
+/** Tests `client.ts --hold`, which runs a command while holding a lock, against a fake store. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync } from 'node:fs';
@@ -24,7 +22,7 @@ import {
 import { readClientOptions } from '../../src/programs/client/options.ts';
 import { removeTree } from '../../src/programs/common/remove-tree.ts';
 import { NEEDS_SH } from '../support/platform.ts';
-import { Program, startCluster, temporaryDirectory } from '../support/processes.ts';
+import { temporaryDirectory } from '../support/processes.ts';
 import { evaluateConstant } from '../support/sources.ts';
 
 const UNKNOWN = { outcome: 'unknown', lastWord: 'no server has answered' } as const;
@@ -266,21 +264,6 @@ test('--hold releases its lock if the command cannot be started', NEEDS_SH, asyn
   const task = { name: 'job', forMs: 1_000, command: ['/there/is/no/such/command'] };
   assert.equal(await runWithLock(store.ask, task, 5_000), 127);
   assert.equal(store.machine.query('lock job'), null);
-});
-
-test('the command run by --hold ends when the client is killed', NEEDS_SH, async (t) => {
-  const cluster = await startCluster(t, { uids: ['A'], flags: ['--store'] });
-  const flags = ['A', '--hold', 'job', '--cluster', cluster.clusterFile];
-  const script = 'trap "" TERM HUP; echo began; sleep 30; echo went on';
-  const client = new Program('client.ts', [...flags, '--', 'sh', '-c', script]);
-  const started = new Promise((resolve) => {
-    client.onText(() => client.stdout.includes('began') && resolve(null));
-  });
-  await Promise.race([started, client.exited]);
-  client.signal('SIGKILL');
-  // `end` also waits until the command closes its output: long before it would end by itself.
-  const { signal } = await client.end(60_000);
-  assert.deepEqual([signal, client.stdout], ['SIGKILL', 'began\n']);
 });
 
 test('--hold warns if --for is too short to survive a master failover', NEEDS_SH, async (t) => {

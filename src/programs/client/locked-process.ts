@@ -2,9 +2,8 @@
  * Runs a command while the client holds a distributed lock (`--hold`). The command is a child
  * process, and is killed if the lock is about to expire or the client dies.
  *
- * The command and its descendants form one process group, which is signalled as a whole. Timers
- * stop while the machine sleeps, so the deadline is enforced by polling a clock that keeps
- * counting.
+ * The command is signalled as a whole: its process group, and those of its descendants. Timers stop
+ * while the machine sleeps, so the deadline is also checked by polling a clock that keeps counting.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:os';
@@ -13,6 +12,8 @@ import type { Writable } from 'node:stream';
 import { onSignal } from '../../shell/program.ts';
 import { describeError, errorCodeOf } from '../../shell/runtime/failure.ts';
 import { SuspendAwareClock } from '../../time/suspend-aware-clock.ts';
+import { ProcessGroups } from './process-groups.ts';
+import { Watchdog } from './watchdog.ts';
 
 const CANNOT_RUN_EXIT_CODE = 126;
 const NOT_FOUND_EXIT_CODE = 127;
@@ -23,8 +24,13 @@ const FORWARDED_SIGNALS = ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP'] as const;
 export const MAX_GRACE_MS = 2_000;
 /** The grace period is at most a fifth of the lock's lifetime. */
 const LIFETIME_TO_GRACE_RATIO = 5;
+/** SIGKILL is due a quarter of the grace period before the deadline, and at most this long. */
+const MAX_MARGIN_MS = 200;
 const POLL_INTERVAL_MS = 100;
 const SHELL_VARIABLE_NAME = /^[A-Za-z_]\w*$/;
+const INCOMPLETE_WARNING =
+  "warning: ps is missing or too slow, so a process that has left the command's process group " +
+  'may still run: look for it, and stop it yourself';
 
 const clock = new SuspendAwareClock({ now: () => performance.now(), wallNow: () => Date.now() });
 
@@ -33,12 +39,6 @@ export function suspendAwareNow(): number {
   return clock.now();
 }
 
-/**
- * A watchdog shell script. It reads the process group id, then waits for a second line, which means
- * that the command has finished. If the client dies first, the operating system closes the pipe and
- * the watchdog kills the group.
- */
-const WATCHDOG_SCRIPT = 'read -r group && { read -r all_done || kill -s KILL -- "-$group"; }';
 /**
  * The shell script that starts the command. It waits for an `exec` line on file descriptor 3, and
  * runs that line. The client sends it only after writing the group id to the watchdog.
@@ -66,18 +66,26 @@ export interface LockedCommand {
 
 export class LockedProcess {
   readonly #child: ChildProcess;
-  readonly #watchdog: ChildProcess;
+  readonly #watchdog: Watchdog;
+  /** Null if the command could not be started, or has ended. */
+  #groups: ProcessGroups | null = null;
   /** The time that the command gets between SIGTERM and SIGKILL. */
   readonly graceMs: number;
+  /** How long before the deadline SIGKILL is due, because a timer can be late. */
+  readonly #marginMs: number;
+  /** The time limit of a search for the command's process groups. */
+  readonly #searchMs: number;
   /** The command's exit code. As in a shell: 128 + n for signal n, 126 or 127 if it cannot run. */
   readonly exitCode: Promise<number>;
   /** Why the command was stopped early, or null if it was not. */
   abortReason: string | null = null;
   /** The deadline by which the command must be dead. */
   #deadlineMs = Number.POSITIVE_INFINITY;
-  /** When to send SIGKILL. Set when SIGTERM is sent. */
+  /** When to send SIGKILL. */
   #killAtMs = Number.POSITIVE_INFINITY;
   readonly #pollTimer = setInterval(() => this.#checkDeadline(), POLL_INTERVAL_MS);
+  /** Fires when the next signal is due, if that is before the next poll. */
+  #signalTimer: NodeJS.Timeout | undefined;
   /** Reports a refused signal, unless the command exits first. */
   #warningTimer: NodeJS.Timeout | undefined;
 
@@ -85,48 +93,79 @@ export class LockedProcess {
   constructor({ name, forMs, command }: LockedCommand, token: number) {
     const env = { ...process.env, LOCK_NAME: name, LOCK_TOKEN: `${token}` };
     this.graceMs = Math.min(MAX_GRACE_MS, forMs / LIFETIME_TO_GRACE_RATIO);
-    this.#watchdog = spawn('sh', ['-c', WATCHDOG_SCRIPT], {
-      stdio: ['pipe', 'ignore', 'ignore'],
-      detached: true,
-    });
+    this.#marginMs = Math.min(MAX_MARGIN_MS, this.graceMs / 4);
+    this.#searchMs = this.graceMs / 2;
+    this.#watchdog = new Watchdog(this.#searchMs);
     const scriptName = 'hold'; // becomes `$0`, which the shell prints in its error messages
     this.#child = spawn('sh', ['-c', START_SCRIPT, scriptName, ...command], {
       stdio: ['inherit', 'inherit', 'inherit', 'pipe'],
       env,
       detached: true,
     });
-    const startPipe = this.#child.stdio[3] as Writable;
-    // Ignore write errors: they mean that the process that reads the pipe has exited.
-    for (const pipe of [this.#watchdog.stdin, startPipe]) pipe?.on('error', () => {});
-    this.#watchdog.once('error', () => {}); // without `sh` the child fails too, and reports it
-    this.#watchdog.stdin?.write(`${this.#child.pid}\n`, () => startPipe.end(buildExecLine(env)));
     this.exitCode = this.#waitForExit(name);
+    const { pid } = this.#child;
+    if (pid === undefined) return;
+    this.#groups = new ProcessGroups(pid, (groups) => this.#watchdog.watch(groups));
+    const startPipe = this.#child.stdio[3] as Writable;
+    startPipe.on('error', () => {}); // the shell has exited
+    this.#watchdog.watch([pid], () => startPipe.end(buildExecLine(env)));
   }
 
   /** Sets or moves the deadline by which the command is killed. */
   setKillDeadline(atMs: number): void {
     this.#deadlineMs = atMs;
+    if (this.abortReason === null) this.#killAtMs = atMs - this.#marginMs;
     this.#checkDeadline();
   }
 
-  /** Sends SIGTERM now, and SIGKILL after the grace period or at the deadline. */
+  /** Sends SIGTERM now, and SIGKILL after the grace period or just before the deadline. */
   abort(reason: string): void {
     if (this.abortReason !== null) return;
     this.abortReason = reason;
-    this.#kill('SIGTERM');
-    this.#killAtMs = Math.min(suspendAwareNow() + this.graceMs, this.#deadlineMs);
+    this.#killAtMs = Math.min(suspendAwareNow() + this.graceMs, this.#killAtMs);
+    this.#groups?.suspend(this.#searchMs);
+    this.#signal('SIGTERM');
+    if (suspendAwareNow() < this.#killAtMs) this.#groups?.resume();
     this.#checkDeadline();
   }
 
+  /** Sends the signal that is due, or sets the timer for it. */
   #checkDeadline(): void {
-    const nowMs = suspendAwareNow();
-    if (nowMs >= this.#deadlineMs - this.graceMs) this.abort('the lock was not renewed in time');
-    if (nowMs >= this.#killAtMs) this.#kill('SIGKILL');
+    if (this.#groups === null) return;
+    this.#groups.prune();
+    clearTimeout(this.#signalTimer);
+    const isAborted = this.abortReason !== null;
+    const leftMs = this.#killAtMs - (isAborted ? 0 : this.graceMs) - suspendAwareNow();
+    if (leftMs > POLL_INTERVAL_MS) return;
+    if (leftMs > 0) this.#signalTimer = setTimeout(() => this.#checkDeadline(), leftMs);
+    else if (isAborted) this.#kill();
+    else this.abort('the lock was not renewed in time');
+  }
+
+  /**
+   * Sends SIGKILL. An aborted command may have started children since SIGTERM, so it searches again,
+   * unless `ps` has just failed. That search must end well before the deadline.
+   */
+  #kill(): void {
+    if (this.abortReason !== null && this.#groups?.isIncomplete === false) {
+      this.#groups.suspend(Math.min(this.#searchMs, (this.#deadlineMs - suspendAwareNow()) / 2));
+    }
+    this.#signal('SIGKILL');
+  }
+
+  /**
+   * Passes a signal on to the command's own group, as a terminal would. The command may then end
+   * and orphan its other groups, so they are noted now, and killed when it ends.
+   */
+  #forward(signal: NodeJS.Signals): void {
+    this.#checkDeadline(); // the search must not delay a signal that is due
+    if (this.abortReason === null) this.#groups?.search(this.#searchMs);
+    this.#signal(signal, this.#groups?.known.slice(0, 1));
   }
 
   #waitForExit(name: string): Promise<number> {
     const listenerRemovers = FORWARDED_SIGNALS.map((signal) =>
-      onSignal(signal, () => this.#kill(signal)),
+      onSignal(signal, () => this.#forward(signal)),
     );
     // Ignore Ctrl-Z: it would suspend the client, which renews the lock, but not the command.
     const ignoreSuspend = () =>
@@ -136,9 +175,12 @@ export class LockedProcess {
     process.on('SIGTSTP', ignoreSuspend);
     return new Promise((resolve) => {
       const finish = (code: number) => {
+        if (this.#groups?.isIncomplete) console.error(INCOMPLETE_WARNING);
+        this.#groups = null;
         clearInterval(this.#pollTimer);
+        clearTimeout(this.#signalTimer);
         clearTimeout(this.#warningTimer);
-        this.#watchdog.stdin?.end('\n');
+        this.#watchdog.dismiss();
         for (const remove of listenerRemovers) remove();
         process.off('SIGTSTP', ignoreSuspend);
         resolve(code);
@@ -149,25 +191,25 @@ export class LockedProcess {
         finish(errorCodeOf(error) === 'ENOENT' ? NOT_FOUND_EXIT_CODE : CANNOT_RUN_EXIT_CODE);
       });
       this.#child.once('exit', (code, signal) => {
-        this.#kill('SIGKILL'); // no descendant may keep running without the lock
+        this.#kill(); // no descendant may keep running without the lock
         finish(code ?? SIGNAL_EXIT_CODE_BASE + constants.signals[signal ?? 'SIGKILL']);
       });
     });
   }
 
-  #kill(signal: NodeJS.Signals): void {
-    const { pid } = this.#child;
-    if (pid === undefined) return;
-    try {
-      process.kill(-pid, signal);
-    } catch (error) {
-      if (errorCodeOf(error) === 'ESRCH') return; // the group has already exited
-      if (errorCodeOf(error) !== 'EPERM') throw error;
-      // The command belongs to another user, or it has just exited: macOS also reports EPERM for a
-      // group of zombies. So warn only if the command keeps running.
-      const warning = `warning: no permission to send ${signal} to the command`;
-      const advice = `stop process group ${pid} yourself`;
-      this.#warningTimer ??= setTimeout(() => console.error(`${warning}: ${advice}`), this.graceMs);
+  #signal(signal: NodeJS.Signals, groups = this.#groups?.known ?? []): void {
+    for (const group of groups) {
+      try {
+        process.kill(-group, signal);
+      } catch (error) {
+        if (errorCodeOf(error) === 'ESRCH') continue; // the group has already exited
+        if (errorCodeOf(error) !== 'EPERM') throw error;
+        // The group belongs to another user, or it has just exited: macOS also reports EPERM for a
+        // group of zombies. So warn only if the command keeps running.
+        const warning = `warning: no permission to send ${signal} to the command`;
+        const warn = () => console.error(`${warning}: stop process group ${group} yourself`);
+        this.#warningTimer ??= setTimeout(warn, this.graceMs);
+      }
     }
   }
 }
