@@ -5,7 +5,7 @@ import { LeaderlessReplica } from '../../../src/beyond/leaderless/replicas.ts';
 import { rescueLeaderlessKeys } from '../../../src/beyond/leaderless/rescue.ts';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import type { ReplicaClass } from '../../../src/learn/simulation/machine.ts';
-import { RELIABLE_NETWORK } from '../../../src/learn/simulation/network.ts';
+import { type Datagram, RELIABLE_NETWORK } from '../../../src/learn/simulation/network.ts';
 import { Random } from '../../../src/learn/simulation/random.ts';
 import { SmallLeaderlessReplica } from '../../../src/learn/simulation/replicas.ts';
 import { World } from '../../../src/learn/simulation/world.ts';
@@ -45,23 +45,45 @@ class Cluster {
     this.world.sendFromClient(client, to, { type: 'request', requestId, value });
   }
 
-  /** Drops the `commit` messages that server `uid` sends for these instances. */
-  loseCommits(uid: Uid, instances: readonly number[]): void {
+  /** From now on, drops the datagrams that `isLost` selects. */
+  lose(isLost: (datagram: Datagram) => boolean): void {
     const deliver = this.world.carry.bind(this.world);
     this.world.carry = (datagram) => {
-      const { from, message } = datagram;
-      const isLost = message.type === 'commit' && instances.includes(message.instanceNumber);
-      if (from !== uid || !isLost) deliver(datagram);
+      if (!isLost(datagram)) deliver(datagram);
     };
+  }
+
+  /** Drops the `commit` messages that server `uid` sends for these instances. */
+  loseCommits(uid: Uid, instances: readonly number[]): void {
+    this.lose(({ from, message }) => {
+      return (
+        from === uid && message.type === 'commit' && instances.includes(message.instanceNumber)
+      );
+    });
+  }
+
+  /** Returns what these servers have saved by now. */
+  statesOf(uids: Iterable<Uid>): unknown[] {
+    return [...uids].map((uid) => this.world.machine(uid).disk.synced);
   }
 
   /** Returns the keys rescued from these servers' disks, and the note on what may be missing. */
   rescueFrom(...uids: readonly Uid[]) {
-    const { commands, doubt } = rescueLeaderlessKeys(
-      uids.map((uid) => this.world.machine(uid).disk.synced),
-    );
+    const { commands, doubt } = rescueLeaderlessKeys(this.statesOf(uids));
     return { keys: [...commands].sort(), warning: doubt };
   }
+}
+
+function keysIn(states: readonly unknown[]): string[] {
+  return [...rescueLeaderlessKeys(states).commands].sort();
+}
+
+/** Returns a cluster with these one-letter names, in which all servers have `set k old`. */
+function clusterWithOldValue(names: string): Cluster {
+  const cluster = new Cluster([...names], 'rescue', LeaderlessReplica as ReplicaClass);
+  cluster.ask('B', 'set k old');
+  cluster.run(500);
+  return cluster;
 }
 
 suite('Rescue from EPaxos disks', () => {
@@ -104,14 +126,50 @@ suite('Rescue from EPaxos disks', () => {
     const cluster = new Cluster(['A', 'B', 'C'], 'rescue', LeaderlessReplica as ReplicaClass);
     cluster.ask('B', 'set j one');
     cluster.run(200);
-    const deliver = cluster.world.carry.bind(cluster.world);
-    cluster.world.carry = (datagram) => {
-      if (datagram.from === null) deliver(datagram); // drop all messages between servers
-    };
+    cluster.lose(({ from }) => from !== null); // all messages between servers
     cluster.ask('A', 'set k one');
     cluster.run(50);
     assert.deepEqual(cluster.rescueFrom('A', 'B').keys, ['set j one']);
     assert.deepEqual(cluster.rescueFrom('A').keys, ['set j one', 'set k one']);
+  });
+
+  test('refuses the states of two clusters', () => {
+    const states = ['ABC', 'ABD'].flatMap((names) => clusterWithOldValue(names).statesOf('A'));
+    assert.throws(() => keysIn(states), /of different clusters, A B C and A B D$/);
+  });
+
+  for (const names of ['ABC', 'ABCDE']) {
+    test(`keeps a write that only B of ${names} has voted for, whatever backups are added`, () => {
+      const cluster = clusterWithOldValue(names);
+      cluster.loseCommits('A', [1]);
+      const earlier = cluster.statesOf(names);
+      cluster.ask('A', 'set k new');
+      while (cluster.statesOf('A')[0] === earlier[0]) cluster.run(0.1);
+      const inFlight = cluster.statesOf(names);
+      cluster.run(50);
+      assert.equal(cluster.acknowledged.at(-1), 'set k new');
+      for (const backups of [earlier, inFlight]) {
+        for (const added of [[], backups, backups.slice(0, 1), backups.slice(1)]) {
+          assert.deepEqual(keysIn([...cluster.statesOf('B'), ...added]), ['set k new']);
+        }
+      }
+    });
+  }
+
+  test('does not let a write that is stuck in a minority overwrite a confirmed one', () => {
+    const cluster = clusterWithOldValue('ABCDE');
+    const isInMinority = (uid: string) => 'AB'.includes(uid);
+    cluster.lose(({ from, to }) => {
+      return from !== null && isInMinority(from) !== isInMinority(to);
+    });
+    cluster.ask('A', 'set k stuck');
+    cluster.run(200);
+    cluster.ask('C', 'set k new');
+    cluster.run(1_000);
+    assert.deepEqual(cluster.acknowledged, ['set k old', 'set k new']);
+    for (const disks of ['ABCDE', 'ABC', 'BCD']) {
+      assert.deepEqual(cluster.rescueFrom(...disks).keys, ['set k new'], disks);
+    }
   });
 
   test('finds every acknowledged write on any quorum, whenever the power fails', () => {
