@@ -72,10 +72,13 @@ suite('LockedProcess', NEEDS_SH, () => {
   });
 
   test('leaves the other groups of a command alone if it exits by itself', async (t) => {
-    const job = 'trap "echo survived; kill 0" USR1; (echo $$; sleep 30) & wait';
-    const { child, output, firstOutput } = await start(t, `set -m; sh -c '${job}' &`);
+    const job = 'trap "echo survived; kill 0" USR1; (echo $PPID $$; sleep 30) & wait';
+    const script = `trap exit USR1; set -m; sh -c '${job}' & wait`;
+    const { child, output, firstOutput } = await start(t, script);
+    const [commandId, jobId] = firstOutput.split(' ').map(Number);
+    process.kill(commandId, 'SIGUSR1');
     await child.exitCode;
-    process.kill(Number(firstOutput), 'SIGUSR1');
+    process.kill(jobId, 'SIGUSR1');
     assert.match(await output, /survived/);
   });
 
