@@ -105,7 +105,8 @@ const SETUP_STEPS: Readonly<Record<string, Readonly<Record<string, readonly stri
 
 /** Returns the commands of a page that this test types. */
 function stepsOf(page: string): readonly Step[] {
-  if (page === 'src/docs/operations.adoc') return []; // `three-machines.long.ts` types that page
+  // `three-machines.long.ts` types these pages.
+  if (['src/docs/operations.adoc', 'src/docs/troubleshooting.adoc'].includes(page)) return [];
   // `broken-by-hand.long.ts` and `own-change.long.ts` cover the listings that need an edit.
   const needEdit = [...BREAK_IT_LISTINGS, ...OWN_CHANGE_LISTINGS];
   const listings = LISTINGS.filter(

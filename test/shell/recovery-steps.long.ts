@@ -1,6 +1,6 @@
 /** Follows the recovery steps of Troubleshooting and Operations, and checks the data. */
 import assert from 'node:assert/strict';
-import { copyFileSync, readFileSync, renameSync, unlinkSync, writeFileSync } from 'node:fs';
+import { copyFileSync, renameSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { removeTree } from '../../src/programs/common/remove-tree.ts';
@@ -104,30 +104,6 @@ test('A later state beside a .conflict file is refused, and can be recovered', a
   renameSync(conflictFile, a.stateFile);
   await a.start();
   await assertValue(old, a, 'earlier');
-});
-
-test("Resolving a split brain keeps A's data after B has run from an old copy", async (t) => {
-  const cluster = await prepareCluster(t);
-  const [a, b, c] = [cluster.server('A'), cluster.server('B'), cluster.server('C')];
-  await Promise.all([a.start(), b.start()]);
-  await write(cluster, a, 'shared');
-  const oldCopy = readFileSync(b.stateFile);
-  await write(cluster, a, 'confirmed');
-  await cluster.kill();
-  const firstState = readFileSync(b.stateFile);
-  writeFileSync(b.stateFile, oldCopy);
-  await Promise.all([b.start(), c.start()]);
-  for (const value of ['one', 'two']) await write(cluster, c, value);
-
-  await cluster.kill();
-  writeFileSync(b.stateFile, firstState);
-  await Promise.all([
-    a.start(),
-    b.start(),
-    c.start('--state-dir', temporaryDirectory(t), '--rejoin'),
-  ]);
-  await assertValue(cluster, a, 'confirmed');
-  await c.waitFor('the catch-up', () => c.program.stdout.includes('confirmed'));
 });
 
 test('rescue refuses a backup from before a reset, but not from before a rejoin', async (t) => {

@@ -1,5 +1,6 @@
 /**
- * Follows Operations on imitated machines. The paragraph before a listing says where to type it:
+ * Follows Operations and Troubleshooting on imitated machines. The paragraph before a listing says
+ * where to type it:
  *
  * - "on machine 1", "on every machine" or "on each server's machine": all its commands;
  * - "on machines 1, 2 and 3": one command on each.
@@ -15,7 +16,9 @@ import { parseListings, parseSteps, readBookFile, type Step } from './book.ts';
 import { Machines } from './machines.ts';
 import { findMissingOutput, type ShellCommand, WITHOUT_TSX } from './shell-session.ts';
 
-export const OPERATIONS = readBookFile('src/docs/operations.adoc');
+export const MANUAL = ['operations', 'troubleshooting']
+  .map((page) => readBookFile(`src/docs/${page}.adoc`))
+  .join('\n');
 const CHAPTER_1 = 'src/docs/tutorial/three-servers.adoc';
 const ALL_MACHINES = [1, 2, 3, 4];
 /** Captures a paragraph, and the listing after it. */
@@ -27,7 +30,7 @@ const CLIENT = `node ${shellQuote(scriptPath('client.ts'))} --timeout 90000 ${FL
 
 /** Returns the text from this anchor's heading to the next heading. */
 export function sectionOf(anchor: string): string {
-  return OPERATIONS.split(/^(?=\[#.+\]\n=)/m).find((text) => text.startsWith(`[#${anchor}]`)) ?? '';
+  return MANUAL.split(/^(?=\[#.+\]\n=)/m).find((text) => text.startsWith(`[#${anchor}]`)) ?? '';
 }
 
 /** Returns the listings of a section, each with its paragraph. */
@@ -51,6 +54,8 @@ export class Operator {
   /** The value that the cluster must have. In a store, it is that of the key `color`. */
   value = 'hello';
   isStore = false;
+  /** The output of all commands that have run to their end. */
+  transcript = '';
   /** The reader's own names and addresses, in place of those on the page. */
   readonly replacements = new Map<string, string>();
   readonly #servers = new Map<string, { machine: number; command: ShellCommand }>();
@@ -60,9 +65,13 @@ export class Operator {
     this.machines = machines;
   }
 
+  static async create(t: TestContext): Promise<Operator> {
+    return new Operator(await Machines.create(t, ALL_MACHINES.length));
+  }
+
   /** Creates the machines, and types chapter 1 on those that will run the first servers. */
   static async afterChapter1(t: TestContext): Promise<Operator> {
-    const operator = new Operator(await Machines.create(t, ALL_MACHINES.length));
+    const operator = await Operator.create(t);
     const steps = parseListings(CHAPTER_1).flatMap(({ text }) => parseSteps(text));
     for (const machine of operator.#serverMachines) {
       for (const step of steps) {
@@ -110,7 +119,9 @@ export class Operator {
   async #type(machine: number, { line, output }: Step): Promise<void> {
     const [, uid] = SERVER_COMMAND.exec(line) ?? [];
     if (uid === undefined && !line.includes('--watch')) {
-      const text = await this.machines.run(machine, line);
+      // `diff` exits with 1 if it finds a difference.
+      const text = await this.machines.run(machine, line.replace(/^diff .*/, '$& || [ $? = 1 ]'));
+      this.transcript += text;
       return assert.equal(findMissingOutput(text, output), null, `${line}\n${text}`);
     }
     const command = this.machines.start(machine, line.endsWith('&') ? followLog(line) : line);
@@ -121,6 +132,25 @@ export class Operator {
     assert.equal(command.hasEnded, false, `machine ${machine}: ${line}\n${command.text}`);
     if (uid === undefined) command.signal('SIGINT');
     else this.#servers.set(uid, { machine, command });
+  }
+
+  /** Starts A, B or C on its usual machine, with the function `server`. */
+  async start(...uids: string[]): Promise<void> {
+    await Promise.all(
+      uids.map(async (uid) => {
+        const machine = 1 + 'ABC'.indexOf(uid);
+        const command = this.machines.start(machine, `server ${uid}`);
+        this.#servers.set(uid, { machine, command });
+        await command.waitUntil(() => command.text.includes('listens on'));
+      }),
+    );
+  }
+
+  /** Waits until a server prints a match of `pattern`, and asserts that it has not ended without. */
+  async waitForOutput(uid: string, pattern: RegExp): Promise<void> {
+    const { command } = this.#servers.get(uid) ?? assert.fail(`${uid} does not run`);
+    await command.waitUntil(() => pattern.test(command.text));
+    assert.match(command.text, pattern);
   }
 
   /** Stops a server, if it runs. With `null` for a signal, waits until it exits by itself. */
