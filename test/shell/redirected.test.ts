@@ -16,7 +16,7 @@ import {
 
 const WRITE_ERROR = /^error: standard output cannot be written: .*\(EFBIG\)/;
 const LOG_WARNING = /^warning: the log cannot be written: .*\(EFBIG\).*\n/;
-/** The limit of a file's size. A block of `ulimit` has 512 or 1,024 bytes, depending on the shell. */
+/** The limit of a file's size. Depending on the shell, a block has 512 or 1,024 bytes. */
 const MAX_BLOCKS = 32_768;
 
 /**

@@ -146,7 +146,7 @@ export class Operator {
     );
   }
 
-  /** Waits until a server prints a match of `pattern`, and asserts that it has not ended without. */
+  /** Waits until a server prints a match of `pattern`. Fails if the server ends first. */
   async waitForOutput(uid: string, pattern: RegExp): Promise<void> {
     const { command } = this.#servers.get(uid) ?? assert.fail(`${uid} does not run`);
     await command.waitUntil(() => pattern.test(command.text));

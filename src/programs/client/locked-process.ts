@@ -143,8 +143,8 @@ export class LockedProcess {
   }
 
   /**
-   * Sends SIGKILL. An aborted command may have started children since SIGTERM, so it searches again,
-   * unless `ps` has just failed. That search must end well before the deadline.
+   * Sends SIGKILL. An aborted command may have started children since SIGTERM, so this searches
+   * again, unless `ps` has just failed. That search must end well before the deadline.
    */
   #kill(): void {
     if (this.abortReason !== null && this.#groups?.isIncomplete === false) {
