@@ -4,9 +4,10 @@
  */
 import { validateCommand } from '../../beyond/store/commands.ts';
 import { unbatchLink } from '../../beyond/store/links.ts';
-import { parseExpireCommand } from '../../beyond/store/locks.ts';
+import { parseExpireCommand, parseLockToken } from '../../beyond/store/locks.ts';
 import type { AnsweredReply, FoundReply } from '../../beyond/store/messages.ts';
 import { validateQuery } from '../../beyond/store/queries.ts';
+import { splitWords } from '../../beyond/store/state-machine.ts';
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import { isUpdate, type RequestId } from '../../chain.ts';
 import { StoreModel } from './store-clients.ts';
@@ -25,6 +26,7 @@ export class StoreAnswerCheck {
   #openInstance = 1;
   /** The command or query of each request. */
   readonly #texts = new Map<RequestId, string>();
+  readonly #createOnlyRequests = new Set<RequestId>();
   readonly #effects = new Map<RequestId, Effect>();
   readonly #executedInstances = new Set<number>();
 
@@ -37,6 +39,7 @@ export class StoreAnswerCheck {
     if (event.event !== 'receive' && event.event !== 'reply') return null;
     const { message } = event;
     if (message.type === 'request') this.#texts.set(message.requestId, message.value);
+    if ('isCreateOnly' in message) this.#createOnlyRequests.add(message.requestId);
     if ('query' in message) this.#texts.set(message.requestId, message.query);
     if (message.type === 'answered') return this.#checkAnswer(event.server, message);
     return message.type === 'found' ? this.#checkResult(event.server, message) : null;
@@ -59,11 +62,18 @@ export class StoreAnswerCheck {
     );
     if (link === null || instanceNumber !== position + 1 || isUnknown) this.#model = null;
     if (link === null || this.#model === null) return null;
+    const acquired = new Set<string | undefined>(); // the locks that this link has granted
     for (const command of this.#model.apply(link, position)) {
       if (!('request' in command)) continue;
       const answer = this.#model.answerTo(command.request);
       const why = this.#recordEffect(command.request, { position, answer });
       if (why !== null) return why;
+      const token = parseLockToken(answer ?? '');
+      if (token === null) continue;
+      const name = splitWords(command.update)?.[1];
+      if (this.#createOnlyRequests.has(command.request) && (token < position || acquired.has(name)))
+        return `the create-only command ${this.#quote(command.request)} renews its lock`;
+      acquired.add(name);
     }
     return null;
   }

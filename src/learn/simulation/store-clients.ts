@@ -119,7 +119,9 @@ export class StoreWorkload {
       const command = isLockOperation
         ? this.#lockCommand(owner, value)
         : this.#keyCommand(value, hash);
-      return { type: 'request', value: command };
+      // Half of the requests for a lock are create-only.
+      const isCreateOnly = command.startsWith('lock ') && hash % 10 === 7;
+      return { type: 'request', value: command, ...(isCreateOnly && { isCreateOnly }) };
     }
     const { isLocal } = operation;
     const isLockOperation = owner !== null && hash % 5 === 0;

@@ -131,6 +131,22 @@ test('Checks rejects what a session concludes without a reason', () => {
   assert.match(violations[0]?.why ?? '', /^A told a client that "x" is done, but it was not/);
 });
 
+test('a seed reports a create-only lock that a proposer renews', () => {
+  const ignoresField = (Base: ReplicaClass) =>
+    class extends Base {
+      override receiveFromClient(client: string, message: ClientMessage): void {
+        const { isCreateOnly: _, ...plain } = { isCreateOnly: false, ...message };
+        super.receiveFromClient(client, plain);
+      }
+    };
+  const variant = { leases: false, store: true, broken: ignoresField };
+  for (let seed = 1; seed <= 200; seed += 1) {
+    const { violation } = run(generateScheduleFor(variant, seed, 3, 20, ['rushes']), variant);
+    if (violation !== null) return assert.match(violation.why, /renews its lock$/);
+  }
+  assert.fail('no seed has renewed a lock');
+});
+
 test('a seed reports a server that stays behind in an idle cluster', () => {
   const ignoresPolls = (Base: ReplicaClass) =>
     class extends Base {
