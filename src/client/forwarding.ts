@@ -254,7 +254,7 @@ export class Forwarder {
 }
 
 function tooOldMessage(master: Uid | null): string {
-  if (master === null) return 'there has been no master for too long';
+  if (master === null) return 'I have known of no master for too long';
   return (
     `master ${master} has not confirmed it in ${MAX_VALUE_AGE_MS / 1_000} s; ` +
     `the load may be too high, or ${master} too old for forwarding, so send values to it directly`

@@ -56,10 +56,10 @@ async function sendWinningOrLosing(
   };
   for (;;) {
     const read = await queryStore(inTimeLeft(), `lock ${context.key}`).catch((error) => {
-      if (error instanceof HttpError) return null;
+      if (error instanceof HttpError) return error;
       throw error;
     });
-    if (read === null) return giveUp('no server could say who holds the lock');
+    if (read instanceof HttpError) return giveUp(read.message);
     const holder = parseLockHolder(read.result ?? '');
     const hasLost = holder?.owner === owner;
     // Without an id, no copy was sent and no retry can come. So the chain need not record the loss.

@@ -349,7 +349,7 @@ function captionLease(event: EventOf<'lease'>): Caption | null {
       return muted(isHolder ? 'its lease may be over' : `${holder} may be master: waits`);
     case 'over':
       if (isHolder) return strong('lease over: NO LONGER MASTER');
-      return muted('no master any more');
+      return muted('the lease was released');
     default:
       return null;
   }

@@ -22,5 +22,4 @@ export function formatRefusal(
   return `refused: ${result.lastWord}${warning}`;
 }
 
-export const COPY_WARNING =
-  'the request was sent more than once, so a copy may have taken effect, or may still do so';
+export const COPY_WARNING = 'another copy of the request may have taken effect, or may still do so';

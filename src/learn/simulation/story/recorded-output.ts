@@ -187,6 +187,8 @@ const REWORDED: readonly (readonly [old: string | RegExp, current: string])[] = 
   ['there is no master', 'I know of no master'],
   [/the lease of (\w+) is over/g, 'I saw no renewal by $1'],
   ['I ask for it', 'I ask for the lease'],
+  ['nobody holds the lease now', 'the lease was released'],
+  [/there\s+has\s+been\s+no\s+master/g, 'I have known of no master'],
   ['this cluster has no master:', 'this server elects no master:'],
   ['the members of this cluster never change:', 'this server has fixed members:'],
   ['late: I do not have this proposal', 'late: this instance is closed'],
