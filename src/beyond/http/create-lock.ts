@@ -48,7 +48,7 @@ async function sendWinningOrLosing(
   const deadlineMs = performance.now() + context.patienceMs;
   const inTimeLeft = () => ({
     ...context,
-    patienceMs: Math.max(1, deadlineMs - performance.now()),
+    patienceMs: Math.max(1, Math.ceil(deadlineMs - performance.now())),
   });
   let requestId = parseRequestIdHeader(context);
   const giveUp = (lastWord: string): PoolResult => {
@@ -59,7 +59,8 @@ async function sendWinningOrLosing(
       if (error instanceof HttpError) return error;
       throw error;
     });
-    if (read instanceof HttpError) return giveUp(read.message);
+    if (read instanceof HttpError)
+      return giveUp(`the lock's holder is unknown, because ${read.message}`);
     const holder = parseLockHolder(read.result ?? '');
     const hasLost = holder?.owner === owner;
     // Without an id, no copy was sent and no retry can come. So the chain need not record the loss.

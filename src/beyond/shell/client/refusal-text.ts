@@ -18,8 +18,9 @@ export function formatRefusal(
   advice = HOW_TO_CHECK[type],
 ): string {
   if (!result.isProvisional) return `refused permanently: ${result.lastWord}`;
-  const warning = result.wasResent && advice !== undefined ? `; ${COPY_WARNING}: ${advice}` : '';
-  return `refused: ${result.lastWord}${warning}`;
+  const text = `refused: ${result.lastWord}`;
+  if (!result.wasResent || advice === undefined) return text;
+  return `${text}; the client has sent the request more than once, so ${COPY_WARNING}: ${advice}`;
 }
 
-export const COPY_WARNING = 'another copy of the request may have taken effect, or may still do so';
+export const COPY_WARNING = 'a copy may have taken effect, or may still do so';
