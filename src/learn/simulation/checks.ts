@@ -48,7 +48,8 @@ export class Checks {
   readonly #forwarding = new ForwardingCheck();
   readonly #order = new OrderCheck();
   readonly #lockDuration: LockDurationCheck;
-  readonly #compaction = new CompactionCheck();
+  /** Null unless the servers are leaderless. */
+  #compaction: CompactionCheck | null = null;
 
   constructor(options: CheckOptions) {
     const { uids, clockRates = {}, mayOutlastLease = new Set(), checksOnlyHarm = false } = options;
@@ -75,18 +76,19 @@ export class Checks {
   }
 
   #checkRules(event: TraceEvent, machine: Machine): Violation[] {
-    const first = this.invariants.observe(event);
-    const violations = first === null ? [] : [first];
-    const add = (invariant: number, why: string | null) => {
-      if (why !== null) violations.push(violationOf(invariant, why, event));
-    };
-    const compaction = this.#compaction.findViolation(event, machine);
-    if (compaction !== null) add(...compaction);
-    add(INVARIANT.correctReplies, this.#forwarding.findViolation(event));
-    add(INVARIANT.correctReplies, this.#storeAnswers.findViolation(event));
-    add(INVARIANT.correctReplies, this.#lockDuration.findViolation(event));
-    add(INVARIANT.bookkeeping, this.#order.findViolation(event));
-    return violations;
+    if (event.event === 'start' && event.layers.includes('Leaderless')) {
+      this.#compaction ??= new CompactionCheck();
+    }
+    const compaction = this.#compaction?.findViolation(event, machine) ?? null;
+    const { correctReplies, bookkeeping } = INVARIANT;
+    return [
+      this.invariants.observe(event),
+      compaction && violationOf(...compaction, event),
+      violationIf(correctReplies, this.#forwarding.findViolation(event), event),
+      violationIf(correctReplies, this.#storeAnswers.findViolation(event), event),
+      violationIf(correctReplies, this.#lockDuration.findViolation(event), event),
+      violationIf(bookkeeping, this.#order.findViolation(event), event),
+    ].filter((violation) => violation !== null);
   }
 
   /** Checks what a client's session concludes. `sent` is the last message of its request. */
@@ -103,6 +105,10 @@ export class Checks {
 
 export function violationOf(invariant: number, why: string, event: TraceEvent | null): Violation {
   return { invariant, sentence: sentenceOf(invariant), event, why };
+}
+
+function violationIf(invariant: number, why: string | null, event: TraceEvent): Violation | null {
+  return why === null ? null : violationOf(invariant, why, event);
 }
 
 /** Picks the violation with which a run ends, if it ends at the first one. */
