@@ -79,6 +79,17 @@ test('check --store and diagram handle a rotated trace that is larger than the h
   assert.equal((await draw(512, '--to', '9')).code, 0);
 });
 
+test('check does not keep the values of old instances', async (t) => {
+  const trace = new TraceBuilder(['A']).startAll();
+  for (let n = 1; n <= 2_000; n += 1) {
+    const link = update(`${n}`.padEnd(10_000, 'x'), 'A', n);
+    trace.request('A', link).round(id(2, 'A'), link).recordUpdate('A', 'chosen', link, -1);
+  }
+  const events = trace.events.filter(({ event }) => event !== 'send'); // A has no peers
+  const { stdout, stderr } = await runInHeap(48, 'check/check.ts', ...writeFiles(t, events));
+  assert.match(stdout + stderr, /all safety invariants hold/);
+});
+
 test('a page with late rows has only the latest earlier state of each server', () => {
   const trace = new TraceBuilder().startAll();
   for (let n = 1; n <= 20; n += 1) {

@@ -23,7 +23,7 @@ test('check says what it has not checked in an EPaxos trace', async (t) => {
   const check = async (events: readonly unknown[]) =>
     (await run(CHECK, '--healed', ...writeFiles(t, events))).stdout;
   assert.match(await check(trace.events), /^3 events .* EPaxos .*; liveness was not checked\n$/);
-  assert.match(await check(trace.events.slice(1)), /order of execution are not checked/);
+  assert.match(await check(trace.events.slice(1)), /quorums are not checked/);
   for (let instanceNumber = 1; instanceNumber < 50_100; instanceNumber += 1) {
     trace.record('A', { event: 'promise', to: 'B', instanceNumber, proposalId: id(2, 'B') });
   }

@@ -9,21 +9,27 @@
  * Every other violation of a safety invariant is a broken *rule*, which a safe variant of Paxos may
  * break too. So this file counts no votes and reads no disks or proposal ids. It compares only what
  * clients send, what they are told, and what servers announce.
+ *
+ * The checks in this file find two events that contradict each other, so they hold even if other
+ * events are missing. Those in `writes.ts` need all events, which only a simulation has.
  */
 import { applyLink, chainOf, digestOf, unbatchLink } from '../../beyond/store/links.ts';
-import { parseExpireCommand } from '../../beyond/store/locks.ts';
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
-import { type ChainState, isUpdate, type Link, type RequestId } from '../../chain.ts';
+import type { ChainState, Link, RequestId } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
+import { FNV_OFFSET, mixText } from '../../digest.ts';
 import { formatValue } from '../../trace/event-text.ts';
 import { RecentMap } from '../../trace/recent.ts';
 import { sentenceOf } from './invariants/all.ts';
 import type { Violation } from './invariants/checker.ts';
+import { ExecutionChecker } from './invariants/executions.ts';
+import { MAX_INSTANCES } from './invariants/instances.ts';
+import type { Breach } from './invariants/invariant.ts';
 import { describeLink, isSameLink } from './invariants/links.ts';
 import { INVARIANT } from './invariants/numbers.ts';
-import { MAX_REMEMBERED_ENTRIES } from './invariants/observed-run.ts';
-import { comparableText, LeaderlessInvariants } from './invariants/one-order.ts';
+import { comparableText } from './invariants/one-order.ts';
 import { StoreStateChecker } from './invariants/store-states.ts';
+import { WriteCheck } from './writes.ts';
 
 /** Returns the harm of answers that are not linearizable. `why` is the contradiction in them. */
 export function wrongAnswer(why: string, event: TraceEvent | null = null): Violation {
@@ -40,87 +46,63 @@ function harmOf(invariant: number, why: string, event: TraceEvent | null): Viola
   return { invariant, sentence: sentenceOf(invariant), event, why, isHarm: true };
 }
 
-/** An invariant, and how its violation shows. */
-type Finding = readonly [invariant: number, why: string];
+/** Of a trace, whose values may be large, only this many instances are kept whole. */
+const WHOLE_INSTANCES_OF_TRACE = 16;
 
-interface Announcement {
+/** The first server to report a link or a state for an instance, and the digest of that report. */
+interface Report<Digest> {
   readonly server: Uid;
-  readonly link: Link;
-}
-
-/** The state with which a server has reached an instance. `chain` is null if it is unknown. */
-interface State {
-  readonly server: Uid;
-  readonly digest: string;
-  readonly chain: ChainState | null;
-}
-
-/** What has become of a value that clients have sent. */
-interface Fate {
-  /** The number of writes of this value. The retries of a request count as one. */
-  sent: number;
-  /** How often the replicated value has changed to this one. */
-  effects: number;
-  isAnnounced: boolean;
+  readonly digest: Digest;
 }
 
 /** Finds the first harm in the events of a run. The clients' answers need `wrongAnswer` too. */
 export class HarmCheck {
-  readonly #uids: readonly Uid[];
   #hasFoundHarm = false;
-  /** If false, events are missing, so a value may have been sent or announced unnoticed. */
-  #hasAllEvents = true;
-  readonly #unseenUids: Set<Uid>;
-  #isStore = false;
-  /** In EPaxos, checks the order of execution. It sees no votes. */
-  #executions: LeaderlessInvariants | null = null;
+  /** Null if events may be missing. */
+  #writes: WriteCheck | null;
+  /** Null unless the servers run EPaxos. */
+  #executions: ExecutionChecker | null = null;
   readonly #storeStates = new StoreStateChecker();
-  readonly #startedUids = new Set<Uid>();
-  /** The first announcement, and the first state, of each instance. */
-  readonly #links = new RecentMap<number, Announcement>(MAX_REMEMBERED_ENTRIES);
-  readonly #states = new RecentMap<number, State>(MAX_REMEMBERED_ENTRIES);
-  readonly #fates = new RecentMap<string, Fate>(MAX_REMEMBERED_ENTRIES);
-  /** The value of each request, and the instance in which a store has applied it. */
-  readonly #requests = new RecentMap<RequestId, { value: string; appliedIn?: number }>(
-    MAX_REMEMBERED_ENTRIES,
-  );
-  /** The writes that were confirmed for an instance whose value no server has announced yet. */
-  #earlyAnswers: EventOf<'reply'>[] = [];
+  readonly #unstartedUids: Set<Uid>;
+  readonly #announcements = new RecentMap<number, Report<number>>(MAX_INSTANCES);
+  readonly #states = new RecentMap<number, Report<string>>(MAX_INSTANCES);
+  /** The links and states behind the latest of those digests. */
+  readonly #links: RecentMap<number, Link>;
+  readonly #chains: RecentMap<number, ChainState>;
+  /** The instance in which a store has applied each request. */
+  readonly #appliedIn = new RecentMap<RequestId, number>(MAX_INSTANCES);
 
-  /** The `unseen` servers may be running without a trace, until an event shows their start. */
+  /**
+   * The `unseen` servers may at times run without a trace. That is true of every real server,
+   * because its trace does not show what it has done between two traced runs.
+   */
   constructor(uids: readonly Uid[], unseen: readonly Uid[] = []) {
-    this.#uids = uids;
-    this.#unseenUids = new Set(unseen);
+    const isTrace = unseen.length > 0;
+    const capacity = isTrace ? WHOLE_INSTANCES_OF_TRACE : MAX_INSTANCES;
+    this.#unstartedUids = new Set(uids);
+    this.#links = new RecentMap(capacity);
+    this.#chains = new RecentMap(capacity);
+    this.#writes = isTrace ? null : new WriteCheck((number) => this.#links.get(number));
   }
 
   /** Notes that clients may send values that no event shows. */
   missEvents(): void {
-    this.#hasAllEvents = false;
+    this.#writes = null;
   }
 
   /** Reads the next event. Returns the harm if this event is the first to show one, or null. */
   observe(event: TraceEvent): Violation | null {
-    const finding = this.#hasFoundHarm ? null : this.#check(event);
-    this.#hasFoundHarm ||= finding !== null;
-    return finding && harmOf(...finding, event);
+    if (this.#hasFoundHarm) return null;
+    const breach = this.#check(event) ?? this.#writes?.observe(event) ?? null;
+    this.#hasFoundHarm = breach !== null;
+    return breach && harmOf(...breach, event);
   }
 
-  get #knowsAllWrites(): boolean {
-    const hasEvicted = this.#fates.hasEvicted || this.#requests.hasEvicted;
-    return this.#hasAllEvents && this.#unseenUids.size === 0 && !hasEvicted;
-  }
-
-  #check(event: TraceEvent): Finding | null {
+  #check(event: TraceEvent): Breach | null {
     switch (event.event) {
       case 'start':
       case 'resume':
         return this.#onStart(event);
-      case 'receive':
-        return this.#onReceive(event);
-      case 'reply':
-        return this.#checkReply(event);
-      case 'update':
-        return event.what === 'chosen' ? this.#checkReportedAsChosen(event) : null;
       case 'chosen':
       case 'told':
         return this.#checkAnnouncement(event.server, event.instanceNumber, event.value);
@@ -128,168 +110,129 @@ export class HarmCheck {
         return this.#onAdvance(event);
       case 'apply':
         return this.#checkApply(event);
-      case 'snapshot':
       case 'done':
+        return this.#executions?.observe(event) ?? null;
+      case 'snapshot':
         if (this.#executions !== null) return this.#executions.observe(event);
-        return event.event === 'done' ? null : stateHarm(this.#storeStates.checkSnapshot(event));
+        return stateHarm(this.#storeStates.checkSnapshot(event, this.#writes !== null));
       default:
         return null;
     }
   }
 
-  #onStart(event: EventOf<'start' | 'resume'>): Finding | null {
+  #onStart(event: EventOf<'start' | 'resume'>): Breach | null {
     const { server, layers, state } = event;
-    const hasPast = event.event === 'resume' || (event.restored && !this.#startedUids.has(server));
+    const isFirst = this.#unstartedUids.delete(server);
+    const hasPast = event.event === 'resume' || (event.restored && isFirst);
     // A node of the library gets its commands from its own program, which no event shows.
     if (hasPast || layers.includes('Relay')) this.missEvents();
-    this.#startedUids.add(server);
-    this.#unseenUids.delete(server);
-    this.#isStore ||= layers.includes('Store');
     if (layers.includes('Leaderless')) {
-      this.#executions ??= new LeaderlessInvariants(this.#uids, this.#knowsAllWrites);
+      this.#executions ??= new ExecutionChecker();
       return this.#executions.observe(event);
     }
     const chain = chainOf(state);
-    return this.#checkState(state.instanceNumber, { server, digest: digestOf(chain), chain });
+    return this.#checkState(state.instanceNumber, { server, digest: digestOf(chain) }, chain);
   }
 
-  #onReceive({ from, message }: EventOf<'receive'>): null {
-    if (from !== null || (message.type !== 'propose' && message.type !== 'request')) return null;
-    const { value } = message;
-    if (message.type === 'request') {
-      if (this.#requests.has(message.requestId)) return null;
-      this.#requests.set(message.requestId, { value });
-    }
-    const fate = this.#fates.get(value) ?? { sent: 0, effects: 0, isAnnounced: false };
-    fate.sent += 1;
-    this.#fates.set(value, fate);
-    return null;
-  }
-
-  #onAdvance({ server, instanceNumber, link, chain, digest }: EventOf<'advance'>): Finding | null {
-    if (link === null) return this.#checkState(instanceNumber, { server, digest, chain });
-    const finding = this.#checkAnnouncement(server, instanceNumber - 1, link);
-    const first = this.#states.get(instanceNumber);
-    if (finding !== null || first?.digest === digest) return finding;
-    const before = this.#states.get(instanceNumber - 1)?.chain ?? null;
-    const after = before === null ? null : applyLink(before, link, instanceNumber - 1);
+  #onAdvance({ server, instanceNumber, link, chain, digest }: EventOf<'advance'>): Breach | null {
+    if (link === null) return this.#checkState(instanceNumber, { server, digest }, chain);
+    const breach = this.#checkAnnouncement(server, instanceNumber - 1, link);
+    if (breach !== null || this.#states.get(instanceNumber)?.digest === digest) return breach;
+    const before = this.#chains.get(instanceNumber - 1);
+    const applied = before && applyLink(before, link, instanceNumber - 1);
     // An edited server may do something else with a link than `applyLink`.
-    const state = { server, digest, chain: after && digestOf(after) === digest ? after : null };
-    return this.#checkState(instanceNumber, state) ?? this.#checkEffect(before, state);
+    const after = applied && digestOf(applied) === digest ? applied : null;
+    const stateBreach = this.#checkState(instanceNumber, { server, digest }, after);
+    if (stateBreach !== null || before === undefined || after === null) return stateBreach;
+    return this.#writes?.checkEffect(server, before.currentValue, after.currentValue) ?? null;
   }
 
-  #checkAnnouncement(server: Uid, instanceNumber: number, link: Link): Finding | null {
-    const first = this.#links.get(instanceNumber);
-    if (first !== undefined) return this.#compareLinks(instanceNumber, first, { server, link });
-    this.#links.set(instanceNumber, { server, link });
-    for (const { update } of unbatchLink(link).filter(isUpdate)) {
-      const fate = this.#fates.get(update);
-      if (fate !== undefined) fate.isAnnounced = true;
-      // Servers propose the expiry of a lock themselves.
-      else if (this.#knowsAllWrites && parseExpireCommand(update) === null) {
-        const why = `${server} announces ${quote(update)} as chosen, but no client has sent it`;
-        return [INVARIANT.validity, why];
-      }
-    }
-    const findings = this.#earlyAnswers.splice(0).map((answer) => this.#checkReply(answer));
-    return findings.find((finding) => finding !== null) ?? null;
+  #checkAnnouncement(server: Uid, instanceNumber: number, link: Link): Breach | null {
+    const first = this.#announcements.get(instanceNumber);
+    if (first !== undefined) return this.#compareLinks(instanceNumber, first, server, link);
+    this.#announcements.set(instanceNumber, { server, digest: this.#digestOfLink(link) });
+    this.#links.set(instanceNumber, link);
+    // An instance that is forgotten would count as new, if a server announced it again.
+    if (this.#announcements.hasEvicted) this.missEvents();
+    return this.#writes?.checkAnnouncement(server, link) ?? null;
   }
 
-  #compareLinks(instanceNumber: number, first: Announcement, second: Announcement): Finding | null {
+  #compareLinks(instanceNumber: number, first: Report<number>, server: Uid, link: Link) {
+    const firstLink = this.#links.get(instanceNumber);
     const isSame =
-      this.#executions === null
-        ? isSameLink(first.link, second.link)
-        : comparableText(first.link) === comparableText(second.link);
+      firstLink !== undefined && this.#executions === null
+        ? isSameLink(firstLink, link)
+        : first.digest === this.#digestOfLink(link);
     if (isSame) return null;
-    const texts = [first, second].map(({ link }) => formatValue(link, quote));
-    const describe = this.#executions === null ? describeLink : comparableText;
-    const [old, now] = texts[0] === texts[1] ? [first.link, second.link].map(describe) : texts;
+    const looksSame = firstLink && formatValue(firstLink, quote) === formatValue(link, quote);
+    const format = (one: Link) => (looksSame ? this.#describeLink(one) : formatValue(one, quote));
+    const old = firstLink === undefined ? 'another value' : format(firstLink);
     const earlier = `${first.server} announced ${old} as chosen in instance ${instanceNumber}`;
-    return [INVARIANT.agreement, `${earlier}, and now ${second.server} announces ${now}`];
+    return [
+      INVARIANT.agreement,
+      `${earlier}, and now ${server} announces ${format(link)}`,
+    ] as const;
   }
 
-  #checkState(instanceNumber: number, state: State): Finding | null {
+  #describeLink(link: Link): string {
+    return this.#executions === null ? describeLink(link) : comparableText(link);
+  }
+
+  #digestOfLink(link: Link): number {
+    return mixText(FNV_OFFSET, this.#describeLink(link));
+  }
+
+  /** `chain` is the state behind the digest, or null if it is unknown. */
+  #checkState(instanceNumber: number, state: Report<string>, chain: ChainState | null) {
     const first = this.#states.get(instanceNumber);
-    if (first === undefined) this.#states.set(instanceNumber, state);
+    if (first === undefined) {
+      this.#states.set(instanceNumber, state);
+      if (chain !== null) this.#chains.set(instanceNumber, chain);
+    }
     if (first === undefined || first.digest === state.digest) return null;
-    const [old, now] = describeDifference(first, state);
+    const [old, now] =
+      describeDifference(this.#chains.get(instanceNumber) ?? null, chain) ??
+      [first, state].map(({ digest }) => `the digest ${digest}`);
     const earlier = `${first.server} reached instance ${instanceNumber} with ${old}`;
     return stateHarm(`${earlier}, and now ${state.server} reaches it with ${now}`);
   }
 
-  /** Counts only changes of the value, because to write the current value again shows nowhere. */
-  #checkEffect(before: ChainState | null, { server, chain }: State): Finding | null {
-    const value = chain?.currentValue ?? null;
-    if (before === null || value === null || value === before.currentValue) return null;
-    const fate = this.#isStore || !this.#knowsAllWrites ? undefined : this.#fates.get(value);
-    if (fate === undefined) return null;
-    fate.effects += 1;
-    if (fate.effects <= fate.sent) return null;
-    const effect = `it takes effect again at ${server}, and replaces ${quote(before.currentValue)}`;
-    const times = fate.sent === 1 ? 'once' : `${fate.sent} times`;
-    return [INVARIANT.correctReplies, `${quote(value)} was written ${times}, but ${effect}`];
-  }
-
-  #checkApply(event: EventOf<'apply'>): Finding | null {
+  #checkApply(event: EventOf<'apply'>): Breach | null {
     const { server, instanceNumber, requests } = event;
     for (const id of requests) {
-      const request = id === null ? undefined : this.#requests.get(id);
-      if (request === undefined) continue;
-      request.appliedIn ??= instanceNumber;
-      if (request.appliedIn === instanceNumber) continue;
-      const first = `${quote(request.value)} took effect in instance ${request.appliedIn}`;
+      if (id === null) continue;
+      const firstInstance = this.#appliedIn.get(id) ?? instanceNumber;
+      this.#appliedIn.set(id, firstInstance);
+      if (firstInstance === instanceNumber) continue;
+      const request = this.#describeRequest(id, firstInstance);
+      const first = `${request} took effect in instance ${firstInstance}`;
       const again = `${server} applies it again in instance ${instanceNumber}`;
       return [INVARIANT.correctReplies, `${first}, and ${again}`];
     }
     return stateHarm(this.#storeStates.checkApply(event));
   }
 
-  #checkReportedAsChosen({ server, value }: EventOf<'update'>): Finding | null {
-    if (!this.#knowsAllWrites || this.#fates.get(value)?.isAnnounced !== false) return null;
-    const report = `${server} reports that ${quote(value)} is in the chain`;
-    return [
-      INVARIANT.correctReplies,
-      `${report}, but no instance has chosen it: the write is lost`,
-    ];
-  }
-
-  #checkReply(event: EventOf<'reply'>): Finding | null {
-    const { server, message } = event;
-    if (!this.#knowsAllWrites) return null;
-    if (message.type === 'value' && message.value !== null && !this.#fates.has(message.value)) {
-      const why = `${server} answers a read with ${quote(message.value)}, which no client has sent`;
-      return this.#isStore ? null : [INVARIANT.correctReplies, why];
-    }
-    if (message.type !== 'chosen' && message.type !== 'answered') return null;
-    const value = this.#requests.get(message.requestId)?.value;
-    if (value === undefined || this.#fates.get(value)?.isAnnounced !== false) return null;
-    // A variant may know that a value is chosen before any server announces it.
-    const announced = this.#links.get(message.instanceNumber)?.link;
-    if (announced === undefined) {
-      this.#earlyAnswers.push(event);
-      return null;
-    }
-    const answer = `${quote(value)} is chosen in instance ${message.instanceNumber}`;
-    const fact = `that instance has chosen ${formatValue(announced, quote)}: the write is lost`;
-    return [INVARIANT.correctReplies, `${server} told a client that ${answer}, but ${fact}`];
+  #describeRequest(id: RequestId, instanceNumber: number): string {
+    const link = this.#links.get(instanceNumber);
+    const command = link && unbatchLink(link).find((one) => 'request' in one && one.request === id);
+    return command ? formatValue(command, quote) : `request ${id}`;
   }
 }
 
-function stateHarm(why: string | null): Finding | null {
+function stateHarm(why: string | null): Breach | null {
   return why === null ? null : [INVARIANT.sameState, why];
 }
 
-/** Describes two states by the first field in which they differ, or else by their digests. */
-function describeDifference(a: State, b: State): readonly string[] {
-  const fields = a.chain && b.chain ? (Object.keys(a.chain) as (keyof ChainState)[]) : [];
-  const textOf = ({ chain }: State, name: keyof ChainState) => JSON.stringify(chain?.[name]);
-  const field = fields.find((name) => textOf(a, name) !== textOf(b, name));
-  return [a, b].map((state) => {
-    if (field === undefined) return `the digest ${state.digest}`;
-    return `${field === 'currentValue' ? 'the value' : field} ${textOf(state, field)}`;
-  });
+/** Describes two states by the first field in which they differ, or returns null. */
+function describeDifference(a: ChainState | null, b: ChainState | null): readonly string[] | null {
+  if (a === null || b === null) return null;
+  const fields = Object.keys(a) as (keyof ChainState)[];
+  const field = fields.find((name) => JSON.stringify(a[name]) !== JSON.stringify(b[name]));
+  if (field === undefined) return null;
+  const name = field === 'currentValue' ? 'the value' : field;
+  return [a, b].map((chain) => `${name} ${JSON.stringify(chain[field])}`);
 }
 
-function quote(value: string | null): string {
+function quote(value: string): string {
   return JSON.stringify(value);
 }

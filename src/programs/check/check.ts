@@ -33,8 +33,9 @@ With --store, the files are traces or state files of key-value servers, or direc
 files. All servers must have the same log entries, and the same state after each entry. The command
 changes no file.
 
-A trace does not show what is on a disk, or what a client concludes. So the simulator finds some
-violations that this command does not find in the trace of the same run.
+A trace does not show what is on a disk, what a client concludes, or whether its server has also run
+without --trace. So the simulator finds some violations that this command does not find in the trace
+of the same run, and this command may report a lost write only as a broken rule.
 
 The clocks of the machines must agree within half a second.
 

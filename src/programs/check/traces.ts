@@ -39,6 +39,9 @@ export interface TraceCheckResult {
   readonly isLeaderless?: boolean;
 }
 
+const UNTRACED_RUN =
+  'if a server has also run without --trace, the following violation may be a false alarm';
+
 /**
  * Checks traces against the invariants. `isHealed` means that all faults ended before the run did,
  * so the servers that are still running must have caught up.
@@ -51,9 +54,11 @@ export function checkTraces(run: RecordedRun, isHealed: boolean): TraceCheckResu
   let harm: Violation | null = null;
   let count = 0;
   let isPastCutoff = false;
+  let hasRestart = false;
   try {
     for (const event of events) {
       count += 1;
+      hasRestart ||= event.event === 'start' && event.restored;
       isPastCutoff ||= event === run.cutAt;
       if (isPastCutoff) continue;
       harm ??= harmCheck.observe(event);
@@ -65,11 +70,12 @@ export function checkTraces(run: RecordedRun, isHealed: boolean): TraceCheckResu
   violation ??= invariants.checkAtEnd(isHealed && !isPastCutoff);
   const { warnings, skippedChecks, isLeaderless } = invariants;
   const lacksEvents = isPastCutoff || resumed.length > 0 || traced.length < uids.length;
+  const mayBeFalseAlarm = hasRestart && violation !== null && harm === null;
   return {
     violation,
     harm,
     events: count,
-    remarks: [...warnings, ...skippedChecks],
+    remarks: [...warnings, ...skippedChecks, ...(mayBeFalseAlarm ? [UNTRACED_RUN] : [])],
     hasSkippedChecks: lacksEvents || skippedChecks.length > 0,
     isLeaderless,
   };

@@ -1,17 +1,22 @@
 /** Tests what counts as a harm, on stories of faulty servers and of safe variants. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { TraceEvent } from '../../../src/beyond/trace/events.ts';
 import type { Link } from '../../../src/chain.ts';
 import { type AcceptorState, Learner, PaxosInstance } from '../../../src/composable-paxos.ts';
+import { HarmCheck } from '../../../src/learn/checker/harm.ts';
 import type { ReplicaClass } from '../../../src/learn/simulation/machine.ts';
 import { executeStory } from '../../../src/learn/simulation/story/story.ts';
 import { formatVerdict } from '../../../src/learn/simulation/story/verdict.ts';
 import { checkTraces } from '../../../src/programs/check/traces.ts';
+import { id, TraceBuilder, UIDS, update } from '../../support/trace-builder.ts';
 
 const play = (commands: string, addBug?: (Base: ReplicaClass) => ReplicaClass) =>
   executeStory(commands.replaceAll('; ', '\n'), addBug);
 const withBug = (bug: string, commands: string) =>
   play(`cluster A B C; break ${bug}; start A B C; deliver all; ${commands}`);
+const check = (events: readonly TraceEvent[], traced = UIDS) =>
+  checkTraces({ uids: UIDS, traced, resumed: [], events }, false);
 /** A gets a value chosen with C, and only A learns that. */
 const ONLY_A_LEARNS = 'deliver A->C prepare; deliver C->A; deliver A->C accept; deliver C->A';
 
@@ -54,7 +59,6 @@ for (const [bug, commands, why] of [
 
 test('two chosen values are a harm only once both are announced, in a story and its trace', () => {
   const twoChosen = `submit A x; ${ONLY_A_LEARNS}; submit B y; deliver B->C`;
-  const uids = ['A', 'B', 'C'];
   for (const [commands, harm] of [
     [`cut C->B; cut B->C; ${twoChosen}`, undefined],
     [`${twoChosen}; deliver C->B accepted 2nd`, 1],
@@ -62,8 +66,7 @@ test('two chosen values are a harm only once both are announced, in a story and 
     const result = withBug('quorum-of-one', commands);
     assert.equal(result.violations[0]?.invariant, 12);
     assert.equal(result.harm?.invariant, harm);
-    const trace = { uids, traced: uids, resumed: [], events: result.events };
-    assert.deepEqual(checkTraces(trace, false).harm?.why, result.harm?.why);
+    assert.deepEqual(check(result.events).harm?.why, result.harm?.why);
   }
 });
 
@@ -78,12 +81,71 @@ test('a value that no client has sent is a harm', () => {
   assert.equal(harm?.why, 'A announces "x!" as chosen, but no client has sent it');
 });
 
-test('a value that was sent before a trace began is no harm', () => {
-  const { events } = play('cluster A B C; start A B C; submit A x; deliver all; crash A; start A');
-  const restart = events.findLastIndex(({ event }) => event === 'start');
-  const late = events.filter(({ server }, index) => server !== 'A' || index >= restart);
-  const uids = ['A', 'B', 'C'];
-  assert.equal(checkTraces({ uids, traced: uids, resumed: [], events: late }, false).harm, null);
+test('a value that was sent in a run without a trace is no harm, and check warns of that', () => {
+  const run = (value: string) => `submit A ${value}; deliver all; crash A; start A`;
+  const { events } = play(`cluster A B C; start A B C; ${run('x')}; ${run('y')}; read A c1`);
+  const starts = events.filter(({ event, server }) => event === 'start' && server === 'A');
+  for (const untraced of [0, 1]) {
+    const [from = 0, to = 0] = starts.slice(untraced).map((start) => events.indexOf(start));
+    const rest = events.filter(
+      ({ server }, index) => server !== 'A' || index < from || index >= to,
+    );
+    const { harm, remarks } = check(rest);
+    assert.equal(harm, null);
+    assert.match(remarks.join(), /run without --trace/);
+  }
+});
+
+test('a snapshot of commands that no trace shows violates nothing', () => {
+  const trace = new TraceBuilder().start('A', ['Store']);
+  const apply = { event: 'apply', instanceNumber: 1, answers: ['ok'], requests: [null] } as const;
+  trace.record('A', { ...apply, digest: '00000001' });
+  const install = (instanceNumber: number) => {
+    const snapshot = { event: 'snapshot', what: 'installed', from: 'B' } as const;
+    trace.record('A', { ...snapshot, instanceNumber, digest: '00000002' });
+    return check(trace.events, ['A']).violation;
+  };
+  assert.equal(install(9), null);
+  assert.equal(install(2)?.isHarm, true);
+});
+
+test('one request id with two values is no harm, in a trace or in a simulation', () => {
+  const requestId = `${'0'.repeat(16)}-1-1`;
+  const trace = new TraceBuilder();
+  for (const uid of UIDS) {
+    const state = trace.state(uid);
+    trace.record(uid, { event: 'start', uids: UIDS, layers: [], restored: false, state });
+    const message = { type: 'request', requestId, value: `for ${uid}` } as const;
+    trace.record(uid, { event: 'receive', from: null, seq: 0, message });
+  }
+  trace.round(id(2, 'B'), { ...update('for B', 'B'), request: requestId });
+  const message = { type: 'chosen', requestId, instanceNumber: 1 } as const;
+  trace.record('B', { event: 'reply', to: 'client', seq: 1, message });
+  for (const harmCheck of [new HarmCheck(UIDS), new HarmCheck(UIDS, UIDS)]) {
+    for (const event of trace.events) assert.equal(harmCheck.observe(event), null);
+  }
+});
+
+test('an EPaxos server that dies while it saves a commit may confirm the write later', () => {
+  const { violations, events } = play(
+    'cluster A B C without a leader with journals; start A B C; deliver all; ' +
+      'request A c1 set a 1; deliver all; request B c2 set b 2; deliver B->AC; ' +
+      'crash B at sync; deliver all; start B; request B c2 set b 2',
+  );
+  assert.ok(events.some(({ event, server }) => event === 'reply' && server === 'B'));
+  assert.deepEqual(violations, []);
+});
+
+test('check compares an announcement with one whose value it has forgotten', () => {
+  const trace = new TraceBuilder().startAll();
+  for (let n = 1; n <= 100; n += 1) {
+    const link = update(`${n}`, 'A', n);
+    trace.request('A', link).round(id(2, 'A'), link);
+  }
+  const chosen = trace.events.find((event) => event.event === 'chosen') ?? assert.fail();
+  assert.equal(check([...trace.events, chosen]).harm, null);
+  const { harm } = check([...trace.events, { ...chosen, value: update('other') }]);
+  assert.match(harm?.why ?? '', /announced another value .* instance 1, .* announces "other"$/);
 });
 
 test('a variant with other quorums breaks a rule, and does no harm', () => {

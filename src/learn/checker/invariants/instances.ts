@@ -8,7 +8,7 @@ import { compareIds } from '../specification.ts';
 import { isSameLink } from './links.ts';
 
 /** The maximum number of instances to remember, even if a lagging server still needs older ones. */
-const MAX_INSTANCES = 5_000;
+export const MAX_INSTANCES = 5_000;
 
 /** A link that servers were asked to accept. */
 export interface Proposal {

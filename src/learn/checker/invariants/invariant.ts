@@ -25,3 +25,6 @@ export interface Invariant {
   /** Creates the checks for one run. */
   readonly watch: (run: ObservedRun) => InvariantChecks;
 }
+
+/** Which invariant is violated, and how. */
+export type Breach = readonly [invariant: number, why: string];

@@ -11,7 +11,8 @@ export const SAME_STATE: Invariant = {
     'two servers at the same instance have the same chain digest and, ' +
     'if they are key-value stores, the same state',
   paper: '"Paxos Made Simple", §3: the same commands in the same order make the same state',
-  watch({ instances }) {
+  watch(run) {
+    const { instances } = run;
     const storeChecker = new StoreStateChecker();
     /** Checks that a server's digest at an instance is the result of all links chosen before it. */
     const checkDigest = (instanceNumber: number, digest: string) => {
@@ -32,7 +33,8 @@ export const SAME_STATE: Invariant = {
       },
       // Only key-value servers apply commands and take snapshots.
       apply: (event) => storeChecker.checkApply(event),
-      snapshot: (event) => storeChecker.checkSnapshot(event),
+      snapshot: (event) =>
+        storeChecker.checkSnapshot(event, run.areAllServersTraced && !run.hasTraceGap),
     };
   },
 };

@@ -4,9 +4,7 @@
  */
 import type { EventOf } from '../../../beyond/trace/events.ts';
 import { RecentMap } from '../../../trace/recent.ts';
-
-/** The maximum number of instances to remember. */
-const MAX_INSTANCES = 20_000;
+import { MAX_INSTANCES } from './instances.ts';
 
 export class StoreStateChecker {
   /** The digest of the state before each instance, if the previous instance had commands. */
@@ -28,13 +26,15 @@ export class StoreStateChecker {
 
   /**
    * Compares a snapshot's digest with the digest that the servers reported after the last command
-   * before the snapshot. Returns the difference, or null.
+   * before the snapshot. Returns the difference, or null. If that report may be missing, pass false
+   * as `hasAllEvents`: only a report of the very last instance counts then.
    */
-  checkSnapshot(event: EventOf<'snapshot'>): string | null {
+  checkSnapshot(event: EventOf<'snapshot'>, hasAllEvents = true): string | null {
     const { instanceNumber, digest } = event;
     if (digest === null || event.what === 'reading') return null;
     // An instance without commands does not change the state, so search back for the last digest.
-    for (let candidate = instanceNumber; candidate > 1; candidate -= 1) {
+    const earliest = hasAllEvents && !this.#digests.hasEvicted ? 2 : instanceNumber;
+    for (let candidate = instanceNumber; candidate >= earliest; candidate -= 1) {
       if (this.#digests.has(candidate)) return this.#checkDigest(candidate, digest);
     }
     return null;
