@@ -24,6 +24,7 @@ import { Program, run, temporaryDirectory } from '../support/processes.ts';
 import { runWithTwoValues, TraceBuilder, UIDS, update } from '../support/trace-builder.ts';
 import { splitByServer, toNdjson, writeFiles } from '../support/trace-files.ts';
 
+const NOT_JSON = 'is not JSON: expected one whole object on each line';
 const WATCH = 'src/programs/watch/watch.ts';
 
 /** A follower of trace files that records all notes, and the events since the last `begin`. */
@@ -228,7 +229,7 @@ suite('Followed trace files', () => {
 
   test('cause an error if all of them are invalid', (t) => {
     const reader = new RecordingFollower(t, writeFiles(t, 'hello\n', 'hello\n'));
-    assert.throws(() => reader.readOn(), { message: /^.+b\.ndjson:1 is not JSON$/ });
+    assert.throws(() => reader.readOn(), { message: /^.+b\.ndjson:1 is not JSON: / });
   });
 
   test('exclude a whole file that has an invalid line; the other files are still checked', (t) => {
@@ -239,7 +240,7 @@ suite('Followed trace files', () => {
     const paths = writeFiles(t, a, b, badTrace);
     const [, , path = ''] = paths;
     const reader = new RecordingFollower(t, paths).readOn();
-    const start = `c.ndjson:${half + 1} is not JSON: this whole trace is ignored`;
+    const start = `c.ndjson:${half + 1} ${NOT_JSON}: this whole trace is ignored`;
     assert.ok(reader.leftOut.length === 1 && reader.leftOut[0]?.includes(start), reader.leftOut[0]);
     assert.deepEqual(reader.events, mergeTraces([a, b]));
     assert.deepEqual(reader.servers, [UIDS, ['A', 'B']]);
@@ -489,7 +490,7 @@ suite('A live diagram', { concurrency: true }, () => {
     const [, badPath = ''] = paths;
     const { data } = await nextEvent(events, (event) => event.data.includes('data-uid="A"'));
     const [, reason] = /<p id="errors" role="status">(.+)\.<\/p>/.exec(data) ?? [];
-    assert.ok(reason?.startsWith(`${badPath}:1 is not JSON: this whole trace is ignored`), reason);
+    assert.ok(reason?.startsWith(`${badPath}:1 ${NOT_JSON}: this whole trace is ignored`), reason);
     writeFileSync(badPath, '');
     const rereadNote = `${badPath} was replaced: reading it again`;
     await nextEvent(events, (event) => extractStatusLine(event.data) === `${rereadNote}.`);
@@ -500,7 +501,7 @@ suite('A live diagram', { concurrency: true }, () => {
     const { paths, events, end } = await follow(t, '');
     await nextEvent(events);
     writeFileSync(paths[0] ?? '', 'hello\n');
-    const reason = /.+a\.ndjson:1 is not JSON/;
+    const reason = new RegExp(`.+a\\.ndjson:1 ${NOT_JSON}`);
     await assert.rejects(end, { message: reason });
     const { data } = await nextEvent(events, ({ name }) => name === 'end');
     assert.match(data, new RegExp(`^The live diagram stopped: ${reason.source}\\.$`));

@@ -102,7 +102,7 @@ test('readHistory accepts a JSON list with comments, and reports a truncated lin
   writeFileSync(file, `[\r${line},\r${line}\r]`);
   assert.equal(readHistory([file]).operations.length, 2, 'and its lines may end with a CR');
   writeFileSync(file, `${line}\nhello\n`);
-  assert.throws(() => readHistory([file]), /history.json:2 is not JSON$/);
+  assert.throws(() => readHistory([file]), /history.json:2 is not JSON: /);
 });
 
 test('parseJson accepts comments and trailing commas, and its errors name the line', () => {

@@ -2,8 +2,10 @@
  * Reads newline-delimited JSON (traces and histories) whose writer may have been killed in the
  * middle of a line. Works for finished files and for files that are still growing.
  */
+import { isUtf8 } from 'node:buffer';
 import { closeSync, fstatSync, openSync, readSync, type Stats } from 'node:fs';
-import { describeError, Failure } from '../../shell/runtime/failure.ts';
+import { describeError, errorCodeOf, Failure } from '../../shell/runtime/failure.ts';
+import { jsonPrefixError } from '../../shell/runtime/lenient-json.ts';
 import { ChunkDecoder, hasByteOrderMark } from '../../shell/runtime/text-file.ts';
 
 const CHUNK_BYTES = 64 * 1_024;
@@ -11,8 +13,12 @@ const CHUNK_BYTES = 64 * 1_024;
 const MAX_LINE_BYTES = 1_024 * 1_024;
 const NEWLINE = 10;
 const CARRIAGE_RETURN = 13;
-/** The prefix of every line of a trace. */
-const TRACE_LINE_PREFIX = '{"at":';
+/** The first byte of a byte order mark in UTF-8. */
+const UTF8_MARK = 0xef;
+const ONE_OBJECT_PER_LINE = 'expected one whole object on each line';
+const NOT_UTF8 = 'is not UTF-8: save the file as UTF-8';
+/** The codes with which a read at an offset fails in a pipe, and an `open` fails for a socket. */
+const PIPE_ERRORS: readonly unknown[] = ['ESPIPE', 'ENXIO'];
 
 /** A parsed line and its line number, counted from 1. */
 export interface JsonLine {
@@ -33,13 +39,15 @@ export interface JsonLinesFormat {
   readonly begins: ((value: unknown) => boolean) | null;
   /** Matches text to ignore in each line, such as comments in a hand-written file. */
   readonly passedOver?: RegExp;
+  /** Tests whether an unfinished line has so much that it is a typo, and must not be skipped. */
+  readonly isTypo?: (text: string) => boolean;
 }
 
 /**
  * A reader that tolerates torn (partly written) lines. A killed writer leaves a torn line at the
  * end of its file. After a restart the writer appends a newline, and may be killed again during its
  * first line. So several torn lines may follow each other, but the next complete line must be one
- * that the writer writes on startup. Invalid JSON anywhere else is an error.
+ * that the writer writes on startup. Any other line that is not a JSON value is an error.
  */
 export class JsonLinesReader {
   readonly path: string;
@@ -48,7 +56,7 @@ export class JsonLinesReader {
   readonly #format: JsonLinesFormat;
   #descriptor: number | null = null;
   #bytesRead = 0;
-  /** The decoder for a file that starts with a byte order mark, as some editors write. */
+  /** The decoder for a file in UTF-16, as some editors and shells write it. */
   #decoder: ChunkDecoder | null = null;
   /** Whether lines end with a lone CR, as on classic Mac OS. Each CR is then read as LF. */
   #hasCrLineEnds = false;
@@ -73,26 +81,27 @@ export class JsonLinesReader {
       const end = this.#bytes.indexOf(NEWLINE, this.#consumed);
       if ((end < 0 ? this.#bytes.length : end) - this.#consumed > MAX_LINE_BYTES) {
         const why = `is longer than the limit of ${MAX_LINE_BYTES} bytes`;
-        const expected = 'expected one JSON object on each line';
-        throw new Failure(`${this.path}:${this.#lineNumber + 1} ${why}: ${expected}`);
+        throw this.#lineError(this.#lineNumber + 1, `${why}: ${ONE_OBJECT_PER_LINE}`);
       }
       if (end < 0) {
         if (!this.#readChunk()) return null;
         continue;
       }
-      const text = this.#textUpTo(end);
+      const bytes = this.#bytes.subarray(this.#consumed, end);
       this.#consumed = end + 1;
-      const line = this.#parseLine(text);
+      const line = this.#parseLine(bytes, /* mayBeTorn */ this.#format.begins !== null);
       if (line !== null) return line;
     }
   }
 
-  /** Finishes a file that no longer grows. Returns its unterminated last line if that is valid. */
+  /**
+   * Finishes a file that no longer grows. Returns its unterminated last line, unless that is torn.
+   * Throws a `Failure` if it is invalid.
+   */
   end(): JsonLine | null {
-    const rest = this.#textUpTo(this.#bytes.length);
+    const rest = this.#bytes.subarray(this.#consumed);
     this.#consumed = this.#bytes.length;
-    const line = tryParseJson(rest) === undefined ? null : this.#parseLine(rest);
-    if (rest.trim() !== '' && line === null) this.#suspectLines.push(this.#lineNumber + 1);
+    const line = this.#parseLine(rest, /* mayBeTorn */ true);
     this.#noteTornLines();
     return line;
   }
@@ -132,7 +141,8 @@ export class JsonLinesReader {
     });
     if (chunk.length === 0) return false;
     const isFirst = this.#bytesRead === 0;
-    if (isFirst && hasByteOrderMark(chunk)) this.#decoder = new ChunkDecoder();
+    const isUtf16 = isFirst && hasByteOrderMark(chunk) && chunk[0] !== UTF8_MARK;
+    if (isUtf16) this.#decoder = new ChunkDecoder();
     this.#bytesRead += chunk.length;
     const decoded = Buffer.from(this.#withFile(() => this.#decoder?.decode(chunk) ?? chunk));
     if (isFirst)
@@ -151,52 +161,59 @@ export class JsonLinesReader {
       this.#descriptor ??= openSync(this.path, 'r');
       return action(this.#descriptor);
     } catch (error) {
-      throw new Failure(
-        `${this.#format.name} ${this.path} cannot be read: ${describeError(error)}`,
-      );
+      const why = PIPE_ERRORS.includes(errorCodeOf(error))
+        ? 'it is a pipe or a terminal, not a regular file: save its text to a file first'
+        : describeError(error);
+      throw new Failure(`${this.#format.name} ${this.path} cannot be read: ${why}`);
     }
   }
 
-  /** Returns the unconsumed text before `end`, without the parts that the format ignores. */
-  #textUpTo(end: number): string {
-    const text = this.#bytes.toString('utf8', this.#consumed, end);
-    const { passedOver = '' } = this.#format;
-    return text.replace(passedOver, '');
-  }
-
-  /** Parses a line. Returns null if it is blank or may be torn. */
-  #parseLine(text: string): JsonLine | null {
+  /** Parses a line. Returns null if it is blank, or if it `mayBeTorn` and looks so. */
+  #parseLine(bytes: Buffer, mayBeTorn: boolean): JsonLine | null {
     this.#lineNumber += 1;
-    const { begins } = this.#format;
-    if (text.trim() === '') return null;
+    const number = this.#lineNumber;
+    const { begins, passedOver = '', isTypo } = this.#format;
+    // `trimStart` removes a byte order mark too.
+    const text = bytes.toString().trimStart().replace(passedOver, '');
+    if (text === '') return null;
     const value = tryParseJson(text);
-    if (value === undefined) {
-      if (begins === null || !mayBeTorn(text)) throw this.#invalidJsonError(this.#lineNumber);
-      this.#suspectLines.push(this.#lineNumber);
+    if (value === undefined && mayBeTorn && looksTorn(text) && !isTypo?.(text)) {
+      this.#suspectLines.push(number);
       return null;
     }
+    // Each invalid byte has become U+FFFD, which would make different values equal. Zero bytes are
+    // a sign of UTF-16 without a byte order mark.
+    const isMisread = (text.includes('\ufffd') && !isUtf8(bytes)) || /\0[^\0]/.test(text);
+    if (isMisread) throw this.#lineError(number, NOT_UTF8);
+    if (value === undefined) throw this.#invalidJsonError(this.#suspectLines[0] ?? number);
+    if (Array.isArray(value)) throw this.#lineError(number, `is a list: ${ONE_OBJECT_PER_LINE}`);
     const [firstSuspect] = this.#suspectLines;
     if (firstSuspect !== undefined && begins?.(value) !== true)
       throw this.#invalidJsonError(firstSuspect);
     this.#noteTornLines();
-    return { value, number: this.#lineNumber };
+    return { value, number };
   }
 
   #noteTornLines(): void {
     for (const number of this.#suspectLines.splice(0)) {
-      const reason = `its ${this.#format.writer} was killed while writing it`;
-      this.remarks.push(`${this.path}:${number} is not a whole line: ${reason}`);
+      const reason = `its ${this.#format.writer} may have been killed while writing it`;
+      this.remarks.push(`${this.path}:${number} is not a whole line, and is skipped: ${reason}`);
     }
   }
 
   #invalidJsonError(number: number): Failure {
-    return new Failure(`${this.path}:${number} is not JSON`);
+    return this.#lineError(number, `is not JSON: ${ONE_OBJECT_PER_LINE}`);
+  }
+
+  #lineError(number: number, problem: string): Failure {
+    return new Failure(`${this.path}:${number} ${problem}`);
   }
 }
 
-/** Whether the text could be a prefix of a line of a trace. */
-function mayBeTorn(text: string): boolean {
-  return text.startsWith(TRACE_LINE_PREFIX) || TRACE_LINE_PREFIX.startsWith(text);
+/** Whether a JSON object may begin with this text. After a power cut, zero bytes may follow. */
+function looksTorn(text: string): boolean {
+  const written = text.replace(/(?<!\0)\0+$/, '');
+  return written === '' || (written.startsWith('{') && jsonPrefixError(written) === null);
 }
 
 /** Parses JSON. Returns undefined if the text is invalid. */

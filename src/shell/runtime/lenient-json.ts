@@ -117,8 +117,8 @@ function jsonError(text: string): string | null {
   }
 }
 
-/** Like `jsonError`, but also accepts a prefix of valid JSON. */
-function jsonPrefixError(text: string): string | null {
+/** Returns why a text is neither valid JSON nor a prefix of it, or null if it is. */
+export function jsonPrefixError(text: string): string | null {
   const why = jsonError(text);
   const [, position] = /at position (\d+)/.exec(why ?? '') ?? [];
   return /end of JSON input/.test(why ?? '') || Number(position) >= text.length ? null : why;
