@@ -152,7 +152,10 @@ test('a lease that counts from its result leads to a stale read', { skip }, asyn
   edit(readBookFile(file).replace(/return this.#remainingMs\(sent\) > 0 .*/, fromResult), file);
   const { stdout } = await start('npm run simulate -- --master').exited;
   const staleRead = /was told that .* is written\. After that, client c\d read.*This is a harm/s;
-  assert.match(stdout, /both act as master.*\nThis is a rule/);
+  assert.match(
+    stdout,
+    /^This is a rule.*^where that schedule violates invariant 8.*both act as master/ms,
+  );
   assert.match(stdout, staleRead);
   assert.ok(Number(/a story of (\d+) commands/.exec(stdout)?.[1]) <= 40, stdout);
 

@@ -34,9 +34,11 @@ test("simulate does not write its story over a user's file", async (t) => {
   assert.equal(readFileSync(join(cwd, 'violation.txt'), 'utf8'), 'my notes\n');
 });
 
-test('simulate says if neither a story nor the trace shows the violation', async (t) => {
+test('simulate reports a stall once, and says that no story or trace shows it', async (t) => {
   const cwd = temporaryDirectory(t);
-  const { stdout } = await simulate(cwd, '--break redirects-past-held-values');
+  const { stdout } = await simulate(cwd, '--break every-number --seconds 20');
+  assert.equal(stdout.match(/invariant 10 is violated/g)?.length, 1);
+  assert.match(stdout, /^where that run violates invariant 10.*\n {2}at .*\n.*\nno harm found/m);
   assert.match(stdout, /^no harm found in [\d,]+ stories and \d+ seeds/m);
   assert.match(stdout, /^note: npm run check does not find.*^no story reproduces/ms);
   assert.equal(existsSync(join(cwd, 'violation.txt')), false);

@@ -53,7 +53,8 @@
  */
 import { isRecord } from '../../checks/shapes.ts';
 import {
-  formatClientInterval,
+  formatClient,
+  type HistorySource,
   sortCallsAndReturns,
   type TimedOperation,
   UndecidedError,
@@ -91,13 +92,16 @@ const COMPARISONS_PER_ANSWER = 1_000;
  * linearizable, or else a sentence that names the conflicting operations. Throws `UndecidedError`
  * if the search is too large, which is possible only if a value is written more than once.
  */
-export function findContradiction(history: readonly Operation[]): string | null {
-  return new Sweep(history, formatClientInterval).run();
+export function findContradiction(
+  history: readonly Operation[],
+  source: HistorySource = 'file',
+): string | null {
+  return new Sweep(history, source).run();
 }
 
 /** Like `findContradiction`, but the sentence leaves out the times of the operations. */
 export function findUntimedContradiction(history: readonly Operation[]): string | null {
-  return new Sweep(history, ({ client }) => client).run();
+  return findContradiction(history, 'story');
 }
 
 /** A change of the register, forced by the return of `forcedBy` (null for the initial value). */
@@ -134,7 +138,7 @@ interface ValueStats {
 
 class Sweep {
   readonly #history: readonly Operation[];
-  readonly #who: (operation: Operation) => string;
+  readonly #source: HistorySource;
   /** The relevant operations: writes that may have had an effect, and answered reads. */
   readonly #operations: readonly Operation[];
   readonly #statsByValue = new Map<string | null, ValueStats>();
@@ -153,9 +157,9 @@ class Sweep {
   #comparisons = 0;
   #isExhaustive = true;
 
-  constructor(history: readonly Operation[], who: (operation: Operation) => string) {
+  constructor(history: readonly Operation[], source: HistorySource) {
     this.#history = history;
-    this.#who = who;
+    this.#source = source;
     const reads = history.filter(({ op, outcome }) => op === 'read' && outcome === 'ok');
     const valuesRead = new Set(reads.map(({ value }) => value));
     const writes = history.filter(
@@ -401,11 +405,20 @@ class Sweep {
   #explainStale(read: Operation, original: Operation | null, newer: Operation): string {
     const value = quote(newer.value);
     const news = newer.op === 'write' ? `was told that ${value} is written` : `read ${value}`;
-    const old = read.value === null ? 'that there is no value' : `the older ${quote(read.value)}`;
-    const later = `After that, client ${this.#who(read)} read ${old}`;
-    const text = `client ${this.#who(newer)} ${news}. ${later}`;
     const originalMs = original?.return ?? Number.NEGATIVE_INFINITY;
-    if (original === null || newer.call > originalMs) return text;
+    const writes =
+      newer.op === 'write'
+        ? [newer]
+        : this.#operations.filter(({ op, value }) => op === 'write' && value === newer.value);
+    // Otherwise the writes overlap, and the value that was read may well be the later one.
+    const isOlder = writes.every(({ call }) => call > originalMs);
+    const old =
+      read.value === null
+        ? 'that there is no value'
+        : `${isOlder ? 'the older ' : ''}${quote(read.value)}`;
+    const [first, second] = [newer, read].map((one) => formatClient(one, this.#source, 'client '));
+    const text = `${first} ${news}. After that, ${second} read ${old}`;
+    if (original === null || isOlder) return text;
     // The order of the two values is not obvious, so name the operations that prove it.
     const witness = this.#operations.find(
       ({ value, call }) => value === newer.value && call > originalMs,
@@ -416,7 +429,8 @@ class Sweep {
 
   /** Formats an operation, as in `the read of "v7" by c2 [12..13.5]`. */
   #format(operation: Operation): string {
-    return `the ${operation.op} of ${quote(operation.value)} by ${this.#who(operation)}`;
+    const client = formatClient(operation, this.#source);
+    return `the ${operation.op} of ${quote(operation.value)} by ${client}`;
   }
 }
 

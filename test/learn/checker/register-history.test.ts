@@ -78,7 +78,14 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
     [
       'reads that see two concurrent writes in opposite orders',
       'c1 1..9 write x; c2 1..9 write y; c3 2..3 read x; c3 4..5 read y; c4 6..7 read x',
-      'client c3 [4..5] read "y". After that, client c4 [6..7] read the older "x"',
+      'client c3 [4..5] read "y". After that, client c4 [6..7] read "x" ' +
+        '(the read of "x" by c3 [2..3] had ended, before the read of "y" by c3 [4..5] began)',
+    ],
+    [
+      'a read of the later value, after a stale read that a slow write might explain',
+      'c1 1..? write x; c2 2..3 write y; c3 4..5 read x; c3 6..7 read y',
+      'client c3 [4..5] read "x". After that, client c3 [6..7] read "y" ' +
+        '(the write of "y" by c2 [2..3] had ended, before the read of "x" by c3 [4..5] began)',
     ],
     [
       'an unanswered write that one read sees, and a later read does not',
@@ -89,7 +96,7 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
       'reads of y between two reads of x, with one write of each',
       'c1 1..9 write x; c2 1..9 write y; ' +
         'c3 2..3 read x; c4 2..5 read y; c4 6..7 read y; c3 8..9 read x',
-      'client c4 [2..5] read "y". After that, client c3 [8..9] read the older "x" ' +
+      'client c4 [2..5] read "y". After that, client c3 [8..9] read "x" ' +
         '(the read of "x" by c3 [2..3] had ended, before the read of "y" by c4 [6..7] began)',
     ],
     [
@@ -227,7 +234,7 @@ suite('The linearizability checker for registers', () => {
 
   test('reaches a verdict if the search space is small enough', () => {
     assert.equal(findContradiction(buildHardHistory(6, 5)), null);
-    assert.match(findContradiction(buildHardHistory(4, 4)) ?? '', /read the older "[ab]\d"/);
+    assert.match(findContradiction(buildHardHistory(4, 4)) ?? '', /After that, .* read "[ab]\d"/);
   });
 
   test('throws UndecidedError if the search space is too large', () => {

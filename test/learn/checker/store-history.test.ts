@@ -240,3 +240,13 @@ function mutate(random: Random, history: readonly StoreOperation[]): StoreOperat
   }
   return mutated;
 }
+
+test('a verdict identifies a client as the story or the output of the servers does', () => {
+  const lostSum = parseHistory('c 1..2 add n 1 = 1; c 6043..6050 add n 1 = 1');
+  assert.match(findStoreContradiction(lostSum, 'story') ?? '', / by c is impossible/);
+  const lostWrite = parseHistory('c 1..2 set k a = ok; c 6043..6050 get k = b');
+  assert.match(
+    findStoreContradiction(lostWrite, 'servers') ?? '',
+    / by a client \[00:06\.043\.\.00:06\.050\] is impossible/,
+  );
+});
