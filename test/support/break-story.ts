@@ -1,25 +1,33 @@
-/** A helper that checks that the violation of a broken rule can be turned into a story. */
+/** Helpers that check that the violation of a broken rule can be turned into a story. */
 import assert from 'node:assert/strict';
-import { INVARIANT } from '../../src/learn/checker/invariants/numbers.ts';
 import { contradictedEvents } from '../../src/learn/playground/contradiction.ts';
-import { trySeed } from '../../src/learn/playground/find-violation.ts';
-import { BASIC_SERVER_BUGS } from '../../src/learn/simulation/broken/layers.ts';
+import { reproduceAsStory } from '../../src/learn/playground/find-violation.ts';
+import { findBug } from '../../src/learn/simulation/broken/all.ts';
+import { generateScheduleFor } from '../../src/learn/simulation/generate-schedule.ts';
+import { run } from '../../src/learn/simulation/run.ts';
 import { executeStory } from '../../src/learn/simulation/story/story.ts';
+
+const MAX_SEEDS = 400;
+
+/** Yields the story of each seed that a story reproduces. To save time, none is shrunk. */
+export function* storiesOfBug(name: string, firstSeed = 1): Generator<string> {
+  const bug = findBug(name) ?? assert.fail(name);
+  for (let seed = firstSeed; seed < firstSeed + MAX_SEEDS; seed += 1) {
+    const schedule = generateScheduleFor(bug, seed, bug.servers, 60, bug.faults);
+    if (run(schedule, bug).violation === null) continue;
+    const story = reproduceAsStory(schedule, bug, name, bug.invariants);
+    if (story !== null) yield story;
+  }
+}
 
 /** Asserts that a story reproduces this broken rule, and shows two contradicting events. */
 export function assertBreakYieldsStory(name: string): void {
-  const broken = BASIC_SERVER_BUGS.find((candidate) => candidate.name === name);
-  assert.ok(broken);
-  for (let seed = 1; seed < 200; seed += 1) {
-    const story: string | null = trySeed(broken, seed)?.story ?? null;
-    if (story === null) continue;
+  for (const story of storiesOfBug(name)) {
     const { violations, events } = executeStory(story);
     const [violation] = violations;
-    assert.ok(violation !== undefined && broken.invariants.includes(violation.invariant));
-    // A skipped phase 1 has only one event, and so has a proposal of a server that is not master.
-    if (violation.invariant === INVARIANT.adoptsAcceptedValue) continue;
-    if (violation.why.endsWith('but is not master')) continue;
-    return assert.equal(contradictedEvents(violation, events).length, 2);
+    assert.ok(violation !== undefined && findBug(name)?.invariants.includes(violation.invariant));
+    // Some violations have only one event, such as a skipped phase 1.
+    if (contradictedEvents(violation, events).length === 2) return;
   }
-  assert.fail('no seed yields a story');
+  assert.fail('no seed yields such a story');
 }

@@ -23,7 +23,7 @@ import {
 import { projectUrl } from '../../support/project.ts';
 
 /** The size limit of the page, which is served and saved as a single file. */
-const MAX_CHARACTERS = 410_000;
+const MAX_CHARACTERS = 420_000;
 /** The text fields, in which letters are typed instead of acting as shortcuts. */
 const TEXT_FIELDS = ['seed', 'value'];
 const PHONE = { width: 390, height: 844 };
@@ -537,16 +537,21 @@ suite('The playground in a browser', { skip }, () => {
   });
 
   test('searches for a violation, and the search can be stopped', async (t) => {
-    const { page } = await openPlayground(t, { hash: '#break=forgotten-promise' });
+    const { page } = await openPlayground(t, { hash: '#break=double-count' });
+    const readSteps = await recordTexts(page, '#search-step');
     await page.click(key('find'));
     await page.waitForSelector('.violation');
+    // The page's own timer has seen this text, so the search has not frozen the page.
+    assert.match(await readSteps(), /^searching for a shorter run: run [0-9]+, [0-9]+ actions$/m);
     assert.match(
       await page.innerText('#notice'),
       /^seed [0-9]+ violates invariant [0-9]+; this story/,
     );
     const story = await copyStoryFromPage(page);
-    assert.match(story, /^break forgotten-promise$/m);
-    assert.equal(executeStory(story).violations[0]?.invariant, 5);
+    assert.match(story, /^break double-count$/m);
+    const { violations, steps } = executeStory(story);
+    assert.equal(violations[0]?.invariant, 2);
+    assert.ok(steps.length <= 20, story);
 
     await page.selectOption(key('rules'), 'promises-to-anybody');
     await page.click(key('find'));

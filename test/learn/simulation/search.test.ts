@@ -40,7 +40,7 @@ test('shorten removes what a harm does not need', () => {
   const budget = { left: 20_000 };
   const attempt = playUntil(endsInHarm, story, budget) ?? assert.fail();
   const expected = `cluster A B C; break stale-reads; start A B C; ${stale}`;
-  assert.equal(shorten(endsInHarm, attempt, budget).join('; '), expected);
+  assert.equal(shorten(endsInHarm, attempt, budget, () => {}).join('; '), expected);
 });
 
 test('a step still finds its datagram after an earlier request is removed', () => {

@@ -15,14 +15,14 @@ import { startWorker } from './worker.ts';
 export type SearchProgress =
   /** The worker is trying this seed. */
   | { readonly kind: 'seed'; readonly seed: number }
-  /** This seed violates an invariant, and the worker is minimising its schedule. */
-  | { readonly kind: typeof MINIMISING; readonly seed: number }
+  /** This seed violates an invariant, and the worker is shrinking its run. `step` says how. */
+  | { readonly kind: typeof MINIMISING; readonly seed: number; readonly step?: string }
   /** The search is over. If `found` is null, seeds 1 to `seeds` have all run without failing. */
   | { readonly kind: 'found'; readonly found: FoundViolation | null; readonly seeds: number }
   /** An error has ended the search. */
   | { readonly kind: 'failed'; readonly why: string };
 
-/** The `kind` of the report that the worker sends when it starts to minimise a failing run. */
+/** The `kind` of the report that the worker sends while it shrinks a failing run. */
 export const MINIMISING = 'fell';
 
 const MAX_SEEDS = 5_000;
@@ -33,6 +33,8 @@ const MAX_SEEDS = 5_000;
 const MAX_WITHOUT_STORY = 8;
 /** The number of seeds between two progress reports. */
 const SEEDS_PER_REPORT = 10;
+/** The least time between two reports on shrinking, because the page renders after each. */
+const REPORT_INTERVAL_MS = 250;
 
 /** Starts a search on servers with the bug `name`. Returns a function that cancels the search. */
 export function startViolationSearch(
@@ -57,7 +59,13 @@ export function runViolationSearch(name: string): void {
   const maxFailures = breaksOnlyLiveness ? 1 : MAX_WITHOUT_STORY;
   for (let seed = 1; seed <= MAX_SEEDS && failures < maxFailures; seed += 1) {
     if (seed % SEEDS_PER_REPORT === 1) report({ kind: 'seed', seed });
-    const violation = trySeed(bug, seed, () => report({ kind: MINIMISING, seed }));
+    let reportedAtMs = Number.NEGATIVE_INFINITY;
+    const show = (step: string) => {
+      if (performance.now() - reportedAtMs < REPORT_INTERVAL_MS) return;
+      reportedAtMs = performance.now();
+      report({ kind: MINIMISING, seed, step });
+    };
+    const violation = trySeed(bug, seed, () => report({ kind: MINIMISING, seed }), show);
     if (violation === null) continue;
     if (violation.story !== null) return report({ kind: 'found', found: violation, seeds: seed });
     withoutStory ??= violation;

@@ -25,8 +25,10 @@ export class ViolationSearch {
   progress: {
     /** The seed that the search reported last. It does not report every seed. */
     readonly seed: number;
-    /** True once this seed has violated an invariant, while its run is being minimised. */
+    /** True once this seed has violated an invariant, while its run is being shrunk. */
     readonly hasFallen: boolean;
+    /** How far the shrinking has come. */
+    readonly step?: string | undefined;
   } | null = null;
   #cancel = () => {};
 
@@ -57,7 +59,12 @@ export class ViolationSearch {
   #onProgress(progress: SearchProgress): void {
     // Only a search that is still running reports its current seed.
     if ('seed' in progress) {
-      this.progress = { seed: progress.seed, hasFallen: progress.kind === MINIMISING };
+      const hasFallen = progress.kind === MINIMISING;
+      this.progress = {
+        seed: progress.seed,
+        hasFallen,
+        step: hasFallen ? progress.step : undefined,
+      };
       return this.#app.changed();
     }
     this.stop();

@@ -12,6 +12,7 @@ import { Random } from '../random.ts';
 import { type Outcome, run, type Variant } from '../run.ts';
 import type { Action, Schedule } from '../schedule.ts';
 import type { Budget } from './attempt.ts';
+import type { ShowProgress } from './shorten.ts';
 
 /** The search ends after this many candidates in a row that are no better. */
 const MAX_FAILURES = 600;
@@ -32,14 +33,18 @@ export function condense(
   variant: Variant,
   hasStory: (schedule: Schedule) => boolean,
   budget: Budget,
+  show: ShowProgress,
 ): Schedule {
   const random = new Random(schedule.seed, 'condense');
   const first = run(schedule, variant);
   let best = { schedule, outcome: first, atMs: timeOf(first), hasStory: hasStory(schedule) };
+  let runs = 0;
   for (let failures = 0; failures < MAX_FAILURES && budget.left > 0; failures += 1) {
     const candidate = vary(best.schedule, best.atMs, variant.leases ? ELECTION_MS : 0, random);
     // A long run costs much of the budget, and seldom fails again.
     if (random.below(candidate.actions.length) > FEW_ACTIONS) continue;
+    runs += 1;
+    show(`searching for a shorter run: run ${runs}, ${best.schedule.actions.length} actions`);
     const outcome = run(candidate, variant);
     budget.left -= outcome.events;
     if (outcome.violation?.invariant !== first.violation?.invariant) continue;

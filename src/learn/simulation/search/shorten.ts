@@ -14,6 +14,9 @@ type Simplification = (part: Steps) => Steps;
 /** Tests whether a story has reached what it is to show. */
 export type Goal = (attempt: Attempt) => boolean;
 
+/** Called many times a second, with a few words on what a search is doing. */
+export type ShowProgress = (text: string) => void;
+
 /** Up to this length, a story names every delivery. */
 const SHORT_STORY = 25;
 /** Up to this length, the end of a story is tried alone, on a new cluster. */
@@ -35,7 +38,12 @@ export function playUntil(goal: Goal, steps: Steps, budget: Budget): Attempt | n
 }
 
 /** Returns the commands of a story that reaches the goal, as `original` has, and is no longer. */
-export function shorten(goal: Goal, original: Attempt, budget: Budget): readonly string[] {
+export function shorten(
+  goal: Goal,
+  original: Attempt,
+  budget: Budget,
+  show: ShowProgress,
+): readonly string[] {
   let best = original;
   const tried = new Set([best.steps.join('\n')]);
   // All servers keep their first start: a search that goes on from the story needs them.
@@ -45,6 +53,7 @@ export function shorten(goal: Goal, original: Attempt, budget: Budget): readonly
     const text = [...first, ...rest].join('\n');
     if (budget.left <= 0 || tried.has(text)) return;
     tried.add(text);
+    show(`shortening the story: attempt ${tried.size}, ${best.steps.length} commands`);
     const played = playUntil(goal, [...first, ...rest], budget);
     if (played === null || played.steps.length > best.steps.length) return;
     best = played;
