@@ -1,4 +1,4 @@
-/** Tests that a trace or history is read whole, apart from a torn line, or refused with the cause. */
+/** Tests that a trace or history is read whole, except a torn line, or refused with the cause. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';

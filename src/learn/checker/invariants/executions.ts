@@ -25,7 +25,7 @@ interface Place {
   next: Place | null;
 }
 
-/** What the first server to execute an instance has reported, and one place for each of its keys. */
+/** The result at the first server to execute an instance, and one place for each of its keys. */
 interface Execution {
   readonly result: string;
   readonly places: readonly Place[];
