@@ -6,6 +6,7 @@ import { commandConflictKeys } from '../../beyond/store/commands.ts';
 import type {} from '../../beyond/store/messages.ts'; // adds the store's requests
 import { splitWords } from '../../beyond/store/state-machine.ts';
 import type { Outcome, SessionRequest } from '../../client/session.ts';
+import type { HistorySource } from './linearizability.ts';
 import { parseLockLine } from './lock-history.ts';
 import { findContradiction, type Operation } from './register-history.ts';
 import { findStoreContradiction, isSingleKeyLine, type StoreOperation } from './store-history.ts';
@@ -22,8 +23,11 @@ export interface History {
  * Returns why the history is not linearizable, or null if it is. Throws `UndecidedError` if the
  * search is too large.
  */
-export function findHistoryContradiction({ operations, ofStore }: History): string | null {
-  return findContradiction(operations) ?? findStoreContradiction(ofStore);
+export function findHistoryContradiction(
+  { operations, ofStore }: History,
+  source: HistorySource = 'file',
+): string | null {
+  return findContradiction(operations, source) ?? findStoreContradiction(ofStore, source);
 }
 
 /** A request in flight. */

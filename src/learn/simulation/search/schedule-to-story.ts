@@ -220,6 +220,8 @@ class StoryWriter {
         // A local query has no effect on the protocol, so the story omits it.
         if (message.isLocal) return null;
         return `${commandFor('query', message)} ${escapeStoryValue(message.query)}`;
+      case 'quorum_query':
+        return `${commandFor('quorum-query', message)} ${escapeStoryValue(message.query)}`;
       case 'transfer':
         return `${commandFor('transfer', message)} to ${message.to}`;
       case 'change':
