@@ -1,15 +1,20 @@
 /** Tests recovering the keys of an EPaxos cluster from its surviving disks. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
+import { INITIAL_STATE } from '../../../src/beyond/leaderless/instances.ts';
+import { createNoOp } from '../../../src/beyond/leaderless/links.ts';
 import { LeaderlessReplica } from '../../../src/beyond/leaderless/replicas.ts';
 import { rescueLeaderlessKeys } from '../../../src/beyond/leaderless/rescue.ts';
+import { JournalFile } from '../../../src/beyond/shell/journal-file.ts';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import type { ReplicaClass } from '../../../src/learn/simulation/machine.ts';
 import { type Datagram, RELIABLE_NETWORK } from '../../../src/learn/simulation/network.ts';
 import { Random } from '../../../src/learn/simulation/random.ts';
 import { SmallLeaderlessReplica } from '../../../src/learn/simulation/replicas.ts';
 import { World } from '../../../src/learn/simulation/world.ts';
-import { quickOrLong } from '../../support/extent.ts';
+import type { ServerState } from '../../../src/state.ts';
+import { longTest, quickOrLong } from '../../support/extent.ts';
+import { run, temporaryDirectory } from '../../support/processes.ts';
 
 const SEEDS = 3;
 
@@ -62,6 +67,26 @@ class Cluster {
     });
   }
 
+  /** From now on, drops the datagrams between these servers and the others. */
+  cutOff(uids: string): void {
+    this.lose(({ from, to }) => {
+      const isBetweenServers = from !== null && this.world.machines.has(to);
+      return isBetweenServers && uids.includes(from) !== uids.includes(to);
+    });
+  }
+
+  /** Ends all losses of datagrams. */
+  heal(): void {
+    this.world.carry = World.prototype.carry;
+  }
+
+  /** Sends a command, and stops the time as soon as it is acknowledged. */
+  confirm(to: Uid, value: string): void {
+    this.ask(to, value);
+    for (let ms = 0; ms < 5_000 && !this.acknowledged.includes(value); ms += 1) this.run(1);
+    assert.ok(this.acknowledged.includes(value), `${value} is not acknowledged`);
+  }
+
   /** Returns what these servers have saved by now. */
   statesOf(uids: Iterable<Uid>): unknown[] {
     return [...uids].map((uid) => this.world.machine(uid).disk.synced);
@@ -78,9 +103,14 @@ function keysIn(states: readonly unknown[]): string[] {
   return [...rescueLeaderlessKeys(states).commands].sort();
 }
 
+function assertRescued(states: readonly unknown[], keys: string[], inDoubt: string[]): void {
+  const { commands, keysInDoubt } = rescueLeaderlessKeys(states);
+  assert.deepEqual([[...commands].sort(), keysInDoubt], [keys, inDoubt]);
+}
+
 /** Returns a cluster with these one-letter names, in which all servers have `set k old`. */
-function clusterWithOldValue(names: string): Cluster {
-  const cluster = new Cluster([...names], 'rescue', LeaderlessReplica as ReplicaClass);
+function clusterWithOldValue(names: string, replicaClass: unknown = LeaderlessReplica): Cluster {
+  const cluster = new Cluster([...names], 'rescue', replicaClass as ReplicaClass);
   cluster.ask('B', 'set k old');
   cluster.run(500);
   return cluster;
@@ -122,15 +152,15 @@ suite('Rescue from EPaxos disks', () => {
     );
   });
 
-  test('leaves out a write that no quorum can have chosen', () => {
-    const cluster = new Cluster(['A', 'B', 'C'], 'rescue', LeaderlessReplica as ReplicaClass);
-    cluster.ask('B', 'set j one');
-    cluster.run(200);
-    cluster.lose(({ from }) => from !== null); // all messages between servers
-    cluster.ask('A', 'set k one');
+  test('keeps a write that only its owner has, and reports only its key as in doubt', () => {
+    const cluster = clusterWithOldValue('ABC');
+    assert.deepEqual(rescueLeaderlessKeys(cluster.statesOf('AB')).keysInDoubt, []);
+    cluster.cutOff('A');
+    cluster.ask('A', 'set j one');
     cluster.run(50);
-    assert.deepEqual(cluster.rescueFrom('A', 'B').keys, ['set j one']);
-    assert.deepEqual(cluster.rescueFrom('A').keys, ['set j one', 'set k one']);
+    for (const disks of ['A', 'AB']) {
+      assertRescued(cluster.statesOf(disks), ['set j one', 'set k old'], ['j']);
+    }
   });
 
   test('refuses the states of two clusters', () => {
@@ -158,10 +188,7 @@ suite('Rescue from EPaxos disks', () => {
 
   test('does not let a write that is stuck in a minority overwrite a confirmed one', () => {
     const cluster = clusterWithOldValue('ABCDE');
-    const isInMinority = (uid: string) => 'AB'.includes(uid);
-    cluster.lose(({ from, to }) => {
-      return from !== null && isInMinority(from) !== isInMinority(to);
-    });
+    cluster.cutOff('AB');
     cluster.ask('A', 'set k stuck');
     cluster.run(200);
     cluster.ask('C', 'set k new');
@@ -170,6 +197,108 @@ suite('Rescue from EPaxos disks', () => {
     for (const disks of ['ABCDE', 'ABC', 'BCD']) {
       assert.deepEqual(cluster.rescueFrom(...disks).keys, ['set k new'], disks);
     }
+  });
+
+  /** Returns a cluster of five, and a backup in which C is cut off and has a stuck write. */
+  function clusterWithStuckWrite(replicaClass?: unknown) {
+    const cluster = clusterWithOldValue('ABCDE', replicaClass);
+    cluster.cutOff('C');
+    cluster.ask('C', 'set k stuck');
+    cluster.run(200);
+    return { cluster, backup: cluster.statesOf('ABCDE'), backupOfC: cluster.statesOf('C') };
+  }
+
+  test('prefers a write that B has voted for, or knows as committed, to a stuck one', () => {
+    const { cluster, backup, backupOfC } = clusterWithStuckWrite();
+    cluster.confirm('A', 'set k new');
+    for (const ms of [0, 500]) {
+      cluster.run(ms);
+      for (const added of [backup, backupOfC]) {
+        assertRescued([...added, ...cluster.statesOf('B')], ['set k new'], ['k']);
+      }
+    }
+  });
+
+  longTest('prefers a write in a snapshot to a stuck one, and a later vote to both', () => {
+    const { cluster, backupOfC } = clusterWithStuckWrite(SmallLeaderlessReplica);
+    cluster.confirm('A', 'set k new');
+    for (let count = 1; count <= 20; count += 1) cluster.confirm('A', `set j ${count}`);
+    cluster.run(500);
+    assertRescued([...cluster.statesOf('B'), ...backupOfC], ['set j 20', 'set k new'], ['k']);
+    cluster.confirm('A', 'set k newer');
+    assertRescued([...cluster.statesOf('B'), ...backupOfC], ['set j 20', 'set k newer'], ['k']);
+  });
+
+  test('keeps a vote that depends on the last write only through a barrier', () => {
+    const cluster = clusterWithOldValue('ABCDE');
+    const query = { type: 'query', requestId: `${'f'.repeat(16)}-1-1`, query: 'size' } as const;
+    cluster.world.addClient('reader', () => {});
+    cluster.world.sendFromClient('reader', 'A', { ...query, isLocal: false });
+    cluster.run(500);
+    cluster.confirm('A', 'set k new');
+    assertRescued(cluster.statesOf('B'), ['set k new'], ['k']);
+  });
+
+  test('keeps a vote that depends on the last write only through an unknown one', () => {
+    const cluster = clusterWithOldValue('ABCDE');
+    cluster.cutOff('B');
+    cluster.confirm('C', 'set k first');
+    cluster.run(500);
+    const backup = cluster.statesOf('ABCDE');
+    cluster.confirm('C', 'set k second');
+    cluster.run(500);
+    cluster.heal();
+    cluster.confirm('A', 'set k new');
+    assertRescued([...cluster.statesOf('B'), ...backup], ['set k new'], ['k']);
+  });
+
+  test('reports a key as in doubt if the disks cannot order two of its commits', () => {
+    const cluster = clusterWithOldValue('ABCDE');
+    // Of four writes, D learns only the commit of the second, and B only that of the fourth.
+    const heardOf: Record<string, number> = { D: 6, B: 16 };
+    cluster.lose(({ to, message }) => {
+      const isHeard = message.type === 'accepted' && message.instanceNumber === heardOf[to];
+      return to in heardOf && !isHeard;
+    });
+    for (let count = 1; count <= 4; count += 1) cluster.confirm('A', `set k ${count}`);
+    cluster.run(200);
+    assertRescued(cluster.statesOf('BD'), ['set k 4'], ['k']);
+  });
+
+  test('orders a fast-path commit by the dependencies of its owner, not by those of a dissenter', () => {
+    const cluster = clusterWithOldValue('ABCDE');
+    cluster.lose(({ from }) => from === 'A');
+    cluster.loseCommits('C', [3]);
+    cluster.ask('A', 'swap k old stuck');
+    cluster.run(10);
+    cluster.confirm('C', 'swap k old new');
+    cluster.heal();
+    cluster.cutOff('C');
+    cluster.lose(({ message }) => message.type === 'prepare' && message.instanceNumber === 3);
+    cluster.run(2_000);
+    assertRescued(cluster.statesOf('ABD'), ['set k new'], ['k']);
+  });
+
+  longTest('keeps the writes in a snapshot, although a backup has executed more no-ops', () => {
+    const cluster = clusterWithOldValue('ABC', SmallLeaderlessReplica);
+    const [backup] = cluster.statesOf('C') as [{ kept: { instances: object } }];
+    cluster.confirm('A', 'set k new');
+    for (let count = 1; count <= 20; count += 1) cluster.confirm('A', `set j ${count}`);
+    cluster.run(500);
+    const noOp = { ...INITIAL_STATE, chosen: createNoOp('C-0123abcd-1') };
+    const noOps = Object.fromEntries(Array.from({ length: 50 }, (_, index) => [100 + index, noOp]));
+    const kept = { ...backup.kept, instances: { ...backup.kept.instances, 2: noOps } };
+    assertRescued([...cluster.statesOf('B'), { ...backup, kept }], ['set j 20', 'set k new'], []);
+  });
+
+  longTest('npm run rescue lists the keys in doubt on stderr', async (t) => {
+    const cluster = clusterWithOldValue('ABC');
+    cluster.confirm('A', 'set "my key" new');
+    const directory = temporaryDirectory(t);
+    new JournalFile(directory, 'B').save(cluster.statesOf('B')[0] as ServerState);
+    const { code, stdout, stderr } = await run('src/programs/rescue.ts', directory, '--export');
+    assert.deepEqual([code, stdout.includes('set "my key" new\n')], [0, true]);
+    assert.match(stderr, /\nwarning: .* a guess.*\n {2}"my key"\n$/);
   });
 
   test('finds every acknowledged write on any quorum, whenever the power fails', () => {
