@@ -4,7 +4,7 @@
  * found before a signal ends that parent.
  */
 import { performance } from 'node:perf_hooks';
-import { groupsOfTree, signalGroup } from '../conform/process-tree.ts';
+import { groupsOfTree, signalGroup } from '../common/process-tree.ts';
 
 export class ProcessGroups {
   /** The command's own group. */
