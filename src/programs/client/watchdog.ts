@@ -19,17 +19,21 @@ const GROUPS_OF_TREE_AWK = `
   }`;
 
 /**
- * Reads lists of process groups until its input closes. Then it suspends the last list, as
- * `ProcessGroups.suspend` does, and kills it. The background job kills it if `ps` has not answered
- * within `$1` seconds. The final `0` is the watchdog's own group, with that job.
+ * Reads lists of process groups until its input closes. Then it suspends the last list, searches
+ * for more groups as `ProcessGroups.suspend` does, and kills them all.
+ *
+ * Each run of `ps` gets a timer of `$1` seconds, which kills the groups found so far. The timer is
+ * a subshell with a copy of `$groups`, so each round replaces it. To `kill`, the id 0 means the
+ * caller's own group: that ends the watchdog, its timer, and a `ps` that hangs.
  */
 const WATCHDOG_SCRIPT = `
   groups=
   while IFS= read -r line; do groups=$line; done
   [ -n "$groups" ] || exit
-  { sleep "$1"; kill -s KILL -- $groups; } &
   while
     kill -s STOP -- $groups
+    [ -z "$!" ] || kill "$!"
+    { sleep "$1"; kill -s KILL -- $groups 0; } &
     tree=$(ps -A -o pid= -o ppid= -o pgid= | awk -v groups="$groups" '${GROUPS_OF_TREE_AWK}')
     [ -n "$tree" ] && [ "$tree" != "$groups" ]
   do groups=$tree; done
@@ -38,7 +42,7 @@ const WATCHDOG_SCRIPT = `
 export class Watchdog {
   readonly #pipe: Writable;
 
-  /** `searchMs` is how long the suspended command may wait for `ps` before it is killed. */
+  /** `searchMs` limits each run of `ps`. The watchdog runs it again after each new group. */
   constructor(searchMs: number) {
     const shell = spawn('sh', ['-c', WATCHDOG_SCRIPT, 'watchdog', `${searchMs / 1_000}`], {
       stdio: ['pipe', 'ignore', 'ignore'],
