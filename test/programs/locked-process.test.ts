@@ -4,8 +4,14 @@ import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { createReadStream, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { performance } from 'node:perf_hooks';
 import { suite, type TestContext, test } from 'node:test';
-import { LockedProcess, suspendAwareNow } from '../../src/programs/client/locked-process.ts';
+import {
+  LockedProcess,
+  MAX_GRACE_MS,
+  suspendAwareNow,
+} from '../../src/programs/client/locked-process.ts';
+import { ProcessGroups } from '../../src/programs/client/process-groups.ts';
 import { longTest } from '../support/extent.ts';
 import { NEEDS_SH } from '../support/platform.ts';
 import { startCluster, startProgram, temporaryDirectory } from '../support/processes.ts';
@@ -29,68 +35,180 @@ async function start(t: TestContext, script: string) {
   execFileSync('mkfifo', [pipe]);
   const command = [...BASH, `exec > "$0" 2> /dev/null; ${script}`, pipe];
   const child = new LockedProcess({ name: 'job', forMs: 30_000, command }, 1);
+  t.after(() => child.abort('the test is over')); // a failed test may leave it suspended
   let text = '';
   const reader = createReadStream(pipe, 'utf8').on('data', (part) => {
     text += part;
   });
   const output = Promise.all([once(reader, 'end'), child.exitCode]).then(() => text);
   const [firstOutput] = await once(reader, 'data');
-  return { child, output, firstOutput };
+  return { child, output, firstOutput, reader };
 }
 
-/** Returns a `PATH` whose `ps` runs this script. */
-function pathWithPs(t: TestContext, script: string): string {
+/**
+ * Stops the client's clocks, and gives the real `ps` all the time that it needs, so that the
+ * machine's speed does not matter. Returns the controls of the imitated time.
+ */
+function stopTime(t: TestContext) {
+  const [startMs, wallStartMs] = [performance.now(), Date.now()];
+  let elapsedMs = 0;
+  t.mock.method(performance, 'now', () => startMs + elapsedMs);
+  t.mock.method(Date, 'now', () => wallStartMs + elapsedMs);
+  const { search } = ProcessGroups.prototype;
+  const time = {
+    advance: (ms: number) => {
+      elapsedMs += ms;
+    },
+    /** The time limit that each search was given. */
+    searchLimitsMs: [] as number[],
+    /** How long each search seems to take. One that exceeds its limit fails. */
+    psMs: 0,
+  };
+  t.mock.method(ProcessGroups.prototype, 'search', function (this: ProcessGroups, limitMs: number) {
+    time.searchLimitsMs.push(Math.round(limitMs));
+    time.advance(Math.min(time.psMs, limitMs));
+    return time.psMs <= limitMs && search.call(this, 60_000);
+  });
+  return time;
+}
+
+/** Returns a function that lists the signals since its last call, such as `STOP TERM`. */
+function recordSignals(t: TestContext): () => string {
+  const { mock } = t.mock.method(process, 'kill');
+  return () => {
+    const signals = mock.calls.map((call) => call.arguments[1]).filter((signal) => signal !== 0);
+    mock.resetCalls();
+    return signals.join(' ').replaceAll('SIG', '');
+  };
+}
+
+/** Returns a `PATH` in which these programs run these scripts. */
+function pathWith(t: TestContext, scripts: Record<string, string>): string {
   const directory = temporaryDirectory(t);
-  writeFileSync(join(directory, 'ps'), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  for (const [name, script] of Object.entries(scripts)) {
+    const text = `#!/bin/sh\nPATH=\${PATH#*:}\n${script}\n`;
+    writeFileSync(join(directory, name), text, { mode: 0o755 });
+  }
   return [directory, process.env['PATH']].join(delimiter);
 }
 
 function replacePs(t: TestContext, script: string): void {
   const { PATH } = process.env;
   t.after(() => Object.assign(process.env, { PATH }));
-  process.env['PATH'] = pathWithPs(t, script);
+  process.env['PATH'] = pathWith(t, { ps: script });
 }
 
 suite('LockedProcess', NEEDS_SH, () => {
   test('kills descendants in other groups, although SIGTERM ends their parents', async (t) => {
+    stopTime(t);
     const { child, output } = await start(t, inOtherGroup(inOtherGroup(JOB)));
     child.abort('lost');
     assert.equal(await output, 'ready\n');
   });
 
   test('lets a descendant in another group clean up after SIGTERM', async (t) => {
+    stopTime(t);
     const job = 'trap "echo cleaned up; exit" TERM; (echo ready; sleep 30) & wait';
     const { child, output } = await start(t, `trap wait TERM; ${inOtherGroup(job)}`);
     child.abort('lost');
     assert.equal(await output, 'ready\ncleaned up\n');
   });
 
-  test('kills the other groups of a command that a forwarded signal has ended', async (t) => {
-    const { output } = await start(t, inOtherGroup(JOB));
-    process.emit('SIGHUP');
-    assert.equal(await output, 'ready\n');
-  });
+  for (const [how, trap, cleanupMs] of [
+    ['dies of a forwarded signal', '', 0],
+    ['exits with 0 soon after a forwarded signal', 'trap "exit 0" HUP;', 0],
+    ['exits with 129 long after a forwarded signal', 'trap "exit 129" HUP;', 2 * MAX_GRACE_MS],
+  ] as const) {
+    test(`kills the other groups of a command that ${how}`, async (t) => {
+      const time = stopTime(t);
+      const { output } = await start(t, `${trap} ${inOtherGroup(JOB)}`);
+      process.emit('SIGHUP');
+      time.advance(cleanupMs);
+      assert.equal(await output, 'ready\n');
+      assert.deepEqual(time.searchLimitsMs, [250]);
+    });
+  }
 
-  test('leaves the other groups of a command alone if it exits by itself', async (t) => {
-    const job = 'trap "echo survived; kill 0" USR1; (echo $PPID $$; sleep 30) & wait';
-    const script = `trap exit USR1; set -m; sh -c '${job}' & wait`;
-    const { child, output, firstOutput } = await start(t, script);
-    const [commandId, jobId] = firstOutput.split(' ').map(Number);
-    process.kill(commandId, 'SIGUSR1');
-    await child.exitCode;
-    process.kill(jobId, 'SIGUSR1');
-    assert.match(await output, /survived/);
-  });
+  for (const isSignalled of [false, true]) {
+    const when = isSignalled ? 'long after a forwarded signal' : 'by itself';
+    test(`leaves the other groups of a command alone if it exits ${when}`, async (t) => {
+      const time = stopTime(t);
+      const job = 'trap "echo survived; kill 0" USR1; (echo $PPID $$; sleep 30) & wait';
+      const script = `trap "" HUP; trap "exit 1" USR1; set -m; sh -c '${job}' & wait`;
+      const { child, output, firstOutput } = await start(t, script);
+      const [commandId, jobId] = firstOutput.split(' ').map(Number);
+      if (isSignalled) process.emit('SIGHUP');
+      time.advance(2 * MAX_GRACE_MS);
+      process.kill(commandId, 'SIGUSR1');
+      await child.exitCode;
+      process.kill(jobId, 'SIGUSR1');
+      assert.match(await output, /survived/);
+    });
+  }
 
   test('sends SIGKILL before the deadline, and without waiting for a poll', async (t) => {
     t.mock.timers.enable({ apis: ['setInterval'] });
-    t.mock.method(console, 'error', () => {}); // so little time may be too little for `ps`
-    const [early, late] = [await start(t, JOB), await start(t, JOB)];
-    const kill = t.mock.method(process, 'kill');
-    early.child.setKillDeadline(suspendAwareNow() + 150);
-    assert.equal(kill.mock.calls.at(-1)?.arguments[1], 'SIGKILL');
-    late.child.setKillDeadline(suspendAwareNow() + 300);
-    assert.deepEqual([await early.output, await late.output], ['ready\n', 'ready\n']);
+    const time = stopTime(t);
+    const { child, output } = await start(t, JOB);
+    child.setKillDeadline(suspendAwareNow() + 250);
+    time.advance(100);
+    assert.equal(await output, 'ready\n');
+  });
+
+  /** Starts a job, with a slow `ps`. `signalsAfter` lets time pass, and lists the new signals. */
+  async function startWithSlowPs(t: TestContext, psMs: number, leftMs: number) {
+    t.mock.timers.enable({ apis: ['setInterval'] });
+    const time = Object.assign(stopTime(t), { psMs });
+    const { child, output } = await start(t, JOB);
+    const warnings = t.mock.method(console, 'error', () => {}).mock;
+    const signals = recordSignals(t);
+    child.setKillDeadline(suspendAwareNow() + leftMs);
+    const signalsAfter = (ms: number) => {
+      time.advance(ms);
+      t.mock.timers.tick(100); // one poll
+      return signals();
+    };
+    return { child, output, time, warnings, signalsAfter };
+  }
+
+  test('grants the whole grace period after an abort, although ps is slow', async (t) => {
+    const { child, output, signalsAfter } = await startWithSlowPs(t, 800, 30_000);
+    child.abort('lost');
+    assert.equal(signalsAfter(child.graceMs - 10), 'STOP TERM CONT');
+    assert.equal(signalsAfter(20), 'STOP KILL');
+    await output;
+  });
+
+  test('searches before SIGTERM is due, and does not warn if only a later search fails', async (t) => {
+    const { child, output, warnings, signalsAfter } = await startWithSlowPs(t, 800, 3_195);
+    assert.equal(signalsAfter(190), 'STOP');
+    assert.equal(signalsAfter(10), 'TERM CONT');
+    assert.equal(signalsAfter(child.graceMs - 10), '');
+    assert.equal(signalsAfter(10), 'STOP KILL');
+    await output;
+    assert.equal(warnings.callCount(), 0);
+  });
+
+  test('resumes the command if the lock is renewed after the search', async (t) => {
+    const { child, output, signalsAfter } = await startWithSlowPs(t, 800, 3_195);
+    child.setKillDeadline(suspendAwareNow() + 30_000);
+    assert.deepEqual([signalsAfter(0), child.abortReason], ['STOP CONT', null]);
+    signalsAfter(30_000);
+    await output;
+  });
+
+  test('gives up on ps before a deadline that is near', async (t) => {
+    const { output, time, warnings, signalsAfter } = await startWithSlowPs(t, 60_000, 300);
+    assert.deepEqual([signalsAfter(0), time.searchLimitsMs], ['STOP TERM KILL KILL', [150]]);
+    await output;
+    assert.equal(warnings.callCount(), 1);
+  });
+
+  test('kills the other groups although the client has slept past the deadline', async (t) => {
+    stopTime(t);
+    const { child, output } = await start(t, inOtherGroup(JOB));
+    child.setKillDeadline(suspendAwareNow() - 1_000);
+    assert.equal(await output, 'ready\n');
   });
 
   test('kills the first group, and warns, if ps fails', async (t) => {
@@ -103,10 +221,13 @@ suite('LockedProcess', NEEDS_SH, () => {
   });
 
   longTest('kills a descendant that the command has started after SIGTERM', async (t) => {
-    const script = `trap '${inOtherGroup('sleep 30 && echo went on')}' TERM; echo ready; sleep 30`;
-    const { child, output } = await start(t, script);
+    const time = stopTime(t);
+    const script = `trap '${inOtherGroup(JOB)}' TERM; (echo ready; sleep 30) & wait`;
+    const { child, output, reader } = await start(t, script);
     child.abort('lost');
-    assert.equal(await output, 'ready\n');
+    await once(reader, 'data');
+    time.advance(child.graceMs + 1);
+    assert.equal(await output, 'ready\nready\n');
   });
 
   longTest('gives up on a ps that hangs, and does not ask it again before SIGKILL', async (t) => {
@@ -122,8 +243,13 @@ suite('LockedProcess', NEEDS_SH, () => {
 });
 
 suite('When the client of --hold is killed, its watchdog', NEEDS_SH, () => {
+  /** Returns a script for `sleep`, with which the watchdog's timer runs `wait` instead. */
+  function sleepWithTimer(wait: string): string {
+    return `[ "$1" = ${MAX_GRACE_MS / 2 / 1_000} ] || exec sleep "$1"; ${wait}`;
+  }
+
   /** Returns all output of the script, which ends when its last process does. */
-  async function outputAfterKill(t: TestContext, script: string, PATH = process.env['PATH']) {
+  async function outputAfterKill(t: TestContext, script: string, PATH: string) {
     const cluster = await startCluster(t, { uids: ['A'], flags: ['--store'] });
     const flags = ['A', '--hold', 'job', '--cluster', cluster.clusterFile];
     const node = ['env', `PATH=${PATH}`, process.execPath];
@@ -135,12 +261,23 @@ suite('When the client of --hold is killed, its watchdog', NEEDS_SH, () => {
 
   test('kills the command, and its descendants in other groups', async (t) => {
     const script = inOtherGroup(inOtherGroup(`trap "" HUP; ${JOB}`));
-    assert.equal(await outputAfterKill(t, script), 'ready\n');
+    const PATH = pathWith(t, { sleep: sleepWithTimer('sleep 60') });
+    assert.equal(await outputAfterKill(t, script, PATH), 'ready\n');
+  });
+
+  longTest('kills the groups that it has found, although a later ps hangs', async (t) => {
+    // The watchdog's timer fires as soon as the second `ps` has begun.
+    const file = join(temporaryDirectory(t), 'ps');
+    const PATH = pathWith(t, {
+      ps: `[ -e '${file}1' ] && : > '${file}2' && exec sleep 60; : > '${file}1'; exec ps "$@"`,
+      sleep: sleepWithTimer(`until [ -e '${file}2' ]; do sleep 0.1; done`),
+    });
+    assert.equal(await outputAfterKill(t, inOtherGroup(`trap "" HUP; ${JOB}`), PATH), 'ready\n');
   });
 
   longTest('kills the command although ps hangs', async (t) => {
     const file = join(temporaryDirectory(t), 'ps-has-ended');
-    const PATH = pathWithPs(t, `sleep 30; touch '${file}'`);
+    const PATH = pathWith(t, { ps: `sleep 30; touch '${file}'` });
     assert.equal(await outputAfterKill(t, JOB, PATH), 'ready\n');
     assert.equal(existsSync(file), false);
   });

@@ -4,6 +4,10 @@
  *
  * The command is signalled as a whole: its process group, and those of its descendants. Timers stop
  * while the machine sleeps, so the deadline is also checked by polling a clock that keeps counting.
+ *
+ * As the deadline nears, the command is suspended while `ps` lists those groups. It gets SIGTERM
+ * and is resumed, and after the grace period it gets SIGKILL. A renewal that arrives before SIGTERM
+ * just resumes it. So the search shortens neither the grace period nor the time for a renewal.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:os';
@@ -26,6 +30,8 @@ export const MAX_GRACE_MS = 2_000;
 const LIFETIME_TO_GRACE_RATIO = 5;
 /** SIGKILL is due a quarter of the grace period before the deadline, and at most this long. */
 const MAX_MARGIN_MS = 200;
+/** The longest time for which `ps` may hold up a forwarded signal. */
+const MAX_FORWARD_DELAY_MS = 250;
 const POLL_INTERVAL_MS = 100;
 const SHELL_VARIABLE_NAME = /^[A-Za-z_]\w*$/;
 const INCOMPLETE_WARNING =
@@ -83,8 +89,12 @@ export class LockedProcess {
   #deadlineMs = Number.POSITIVE_INFINITY;
   /** When to send SIGKILL. */
   #killAtMs = Number.POSITIVE_INFINITY;
+  /** When a signal was last forwarded; null if none was. */
+  #forwardedAtMs: number | null = null;
+  /** False if `ps` has failed to list the groups before the latest signal. */
+  #isListed = true;
   readonly #pollTimer = setInterval(() => this.#checkDeadline(), POLL_INTERVAL_MS);
-  /** Fires when the next signal is due, if that is before the next poll. */
+  /** Fires when the next step is due, if that is before the next poll. */
   #signalTimer: NodeJS.Timeout | undefined;
   /** Reports a refused signal, unless the command exits first. */
   #warningTimer: NodeJS.Timeout | undefined;
@@ -122,45 +132,93 @@ export class LockedProcess {
   abort(reason: string): void {
     if (this.abortReason !== null) return;
     this.abortReason = reason;
-    this.#killAtMs = Math.min(suspendAwareNow() + this.graceMs, this.#killAtMs);
-    this.#groups?.suspend(this.#searchMs);
+    this.#suspend();
     this.#signal('SIGTERM');
+    this.#killAtMs = Math.min(suspendAwareNow() + this.graceMs, this.#killAtMs);
     if (suspendAwareNow() < this.#killAtMs) this.#groups?.resume();
     this.#checkDeadline();
   }
 
-  /** Sends the signal that is due, or sets the timer for it. */
+  /** Takes the step that is due, and sets the timer for the next one. */
   #checkDeadline(): void {
     if (this.#groups === null) return;
     this.#groups.prune();
     clearTimeout(this.#signalTimer);
-    const isAborted = this.abortReason !== null;
-    const leftMs = this.#killAtMs - (isAborted ? 0 : this.graceMs) - suspendAwareNow();
-    if (leftMs > POLL_INTERVAL_MS) return;
-    if (leftMs > 0) this.#signalTimer = setTimeout(() => this.#checkDeadline(), leftMs);
-    else if (isAborted) this.#kill();
-    else this.abort('the lock was not renewed in time');
+    if (this.abortReason !== null) {
+      if (this.#isDue(this.#killAtMs)) this.#kill();
+      return;
+    }
+    const abortAtMs = this.#killAtMs - this.graceMs;
+    if (!this.#isDue(abortAtMs - this.#searchMs)) return this.#groups.resume();
+    this.#suspend();
+    if (this.#isDue(abortAtMs)) this.abort('the lock was not renewed in time');
+  }
+
+  /** Whether this time has come. If it comes before the next poll, sets the timer for it. */
+  #isDue(atMs: number): boolean {
+    const leftMs = atMs - suspendAwareNow();
+    if (leftMs > 0 && leftMs <= POLL_INTERVAL_MS) {
+      this.#signalTimer = setTimeout(() => this.#checkDeadline(), leftMs);
+    }
+    return leftMs <= 0;
   }
 
   /**
-   * Sends SIGKILL. An aborted command may have started children since SIGTERM, so this searches
-   * again, unless `ps` has just failed. That search must end well before the deadline.
+   * The time that a search may take now: it must end well before the deadline. If the client has
+   * slept past the deadline, SIGKILL is late anyway, and it matters more to find every group.
+   */
+  get #searchLimitMs(): number {
+    const leftMs = this.#deadlineMs - suspendAwareNow();
+    return leftMs > 0 ? Math.min(this.#searchMs, leftMs / 2) : this.#searchMs;
+  }
+
+  #suspend(): void {
+    if (this.#groups?.isSuspended !== false) return;
+    this.#isListed = this.#groups.suspend(this.#searchLimitMs);
+  }
+
+  /**
+   * Sends SIGKILL. The command may have started children since SIGTERM, so this searches again,
+   * unless `ps` has failed before. There is often little time left, so a failure is not reported.
    */
   #kill(): void {
-    if (this.abortReason !== null && this.#groups?.isIncomplete === false) {
-      this.#groups.suspend(Math.min(this.#searchMs, (this.#deadlineMs - suspendAwareNow()) / 2));
-    }
+    const groups = this.#groups;
+    if (this.#isListed && groups?.isSuspended === false) groups.suspend(this.#searchLimitMs);
     this.#signal('SIGKILL');
   }
 
   /**
    * Passes a signal on to the command's own group, as a terminal would. The command may then end
-   * and orphan its other groups, so they are noted now, and killed when it ends.
+   * and orphan its other groups, so they are listed first.
    */
   #forward(signal: NodeJS.Signals): void {
     this.#checkDeadline(); // the search must not delay a signal that is due
-    if (this.abortReason === null) this.#groups?.search(this.#searchMs);
+    if (this.abortReason === null && this.#groups?.isSuspended === false) {
+      this.#isListed = this.#groups.search(Math.min(MAX_FORWARD_DELAY_MS, this.#searchMs));
+    }
+    this.#forwardedAtMs = suspendAwareNow();
     this.#signal(signal, this.#groups?.known.slice(0, 1));
+  }
+
+  /** Kills the processes that the command has left: after a normal exit, only its own group. */
+  #killRemainder(exitCode: number): void {
+    if (this.abortReason !== null) this.#kill();
+    else if (this.#wasEndedBySignal(exitCode)) this.#signal('SIGKILL');
+    else {
+      this.#signal('SIGKILL', this.#groups?.known.slice(0, 1));
+      return this.#groups?.resume();
+    }
+    if (!this.#isListed) console.error(INCOMPLETE_WARNING);
+  }
+
+  /**
+   * Whether a forwarded signal has ended the command. A handler may exit with any code, so an exit
+   * soon after the signal counts too.
+   */
+  #wasEndedBySignal(exitCode: number): boolean {
+    if (this.#forwardedAtMs === null) return false;
+    const isSoon = suspendAwareNow() - this.#forwardedAtMs < MAX_GRACE_MS;
+    return isSoon || exitCode > SIGNAL_EXIT_CODE_BASE;
   }
 
   #waitForExit(name: string): Promise<number> {
@@ -175,7 +233,6 @@ export class LockedProcess {
     process.on('SIGTSTP', ignoreSuspend);
     return new Promise((resolve) => {
       const finish = (code: number) => {
-        if (this.#groups?.isIncomplete) console.error(INCOMPLETE_WARNING);
         this.#groups = null;
         clearInterval(this.#pollTimer);
         clearTimeout(this.#signalTimer);
@@ -191,8 +248,9 @@ export class LockedProcess {
         finish(errorCodeOf(error) === 'ENOENT' ? NOT_FOUND_EXIT_CODE : CANNOT_RUN_EXIT_CODE);
       });
       this.#child.once('exit', (code, signal) => {
-        this.#kill(); // no descendant may keep running without the lock
-        finish(code ?? SIGNAL_EXIT_CODE_BASE + constants.signals[signal ?? 'SIGKILL']);
+        const exitCode = code ?? SIGNAL_EXIT_CODE_BASE + constants.signals[signal ?? 'SIGKILL'];
+        this.#killRemainder(exitCode);
+        finish(exitCode);
       });
     });
   }

@@ -12,8 +12,8 @@ export class ProcessGroups {
   readonly #onChange: (groups: readonly number[]) => void;
   /** The known groups. A parent's group comes before those of its children. */
   known: readonly number[];
-  /** Whether the latest search has failed, because `ps` is missing or was too slow. */
-  isIncomplete = false;
+  /** Whether `suspend` was called, and `resume` has not been since. */
+  isSuspended = false;
 
   constructor(first: number, onChange: (groups: readonly number[]) => void) {
     this.#first = first;
@@ -21,28 +21,34 @@ export class ProcessGroups {
     this.known = [first];
   }
 
-  /** Adds the groups of all descendants, within `timeoutMs`. Returns whether any was new. */
+  /** Adds the groups of all descendants. Returns false if `ps` fails or exceeds `timeoutMs`. */
   search(timeoutMs: number): boolean {
     const tree = groupsOfTree(this.known, timeoutMs);
-    this.isIncomplete = tree === null;
-    return this.#update(tree ?? this.known);
+    if (tree !== null) this.#update(tree);
+    return tree !== null;
   }
 
   /**
    * Sends SIGSTOP to all groups that it can find within `timeoutMs`. A suspended process does no
-   * more work, and cannot start a child that the search would miss.
+   * more work, and cannot start a child that the search would miss. Returns false if the groups
+   * could not be listed even once.
    */
-  suspend(timeoutMs: number): void {
+  suspend(timeoutMs: number): boolean {
+    this.isSuspended = true;
     const endMs = performance.now() + timeoutMs;
-    for (;;) {
-      const suspended = this.known.filter((group) => signalGroup(group, 'SIGSTOP'));
+    for (let isListed = false; ; isListed = true) {
+      const before = this.known;
+      if (before.filter((group) => signalGroup(group, 'SIGSTOP')).length === 0) return true;
       const leftMs = endMs - performance.now();
-      if (suspended.length === 0 || leftMs <= 0 || !this.search(leftMs)) return;
+      if (leftMs <= 0 || !this.search(leftMs)) return isListed;
+      if (this.known === before) return true;
     }
   }
 
   /** Undoes `suspend`. Children come first, or a shell with job control would see them stopped. */
   resume(): void {
+    if (!this.isSuspended) return;
+    this.isSuspended = false;
     for (const group of this.known.toReversed()) signalGroup(group, 'SIGCONT');
   }
 
@@ -51,11 +57,10 @@ export class ProcessGroups {
     this.#update(this.known.filter((group) => group === this.#first || signalGroup(group, 0)));
   }
 
-  /** Takes a list that only adds groups, or only removes them. Returns whether it differs. */
-  #update(groups: readonly number[]): boolean {
-    if (groups.length === this.known.length) return false;
+  /** Takes a list that only adds groups, or only removes them. */
+  #update(groups: readonly number[]): void {
+    if (groups.length === this.known.length) return;
     this.known = groups;
     this.#onChange(groups);
-    return true;
   }
 }
