@@ -179,7 +179,7 @@ suite('LockedProcess', NEEDS_SH, () => {
     await output;
   });
 
-  test('searches before SIGTERM is due, and does not warn if only a later search fails', async (t) => {
+  test('searches before SIGTERM is due, and is silent if a later search fails', async (t) => {
     const { child, output, warnings, signalsAfter } = await startWithSlowPs(t, 800, 3_195);
     assert.equal(signalsAfter(190), 'STOP');
     assert.equal(signalsAfter(10), 'TERM CONT');

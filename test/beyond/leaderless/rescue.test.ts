@@ -265,7 +265,7 @@ suite('Rescue from EPaxos disks', () => {
     assertRescued(cluster.statesOf('BD'), ['set k 4'], ['k']);
   });
 
-  test('orders a fast-path commit by the dependencies of its owner, not by those of a dissenter', () => {
+  test('gives a fast-path commit only the dependencies that its owner proposed', () => {
     const cluster = clusterWithOldValue('ABCDE');
     cluster.lose(({ from }) => from === 'A');
     cluster.loseCommits('C', [3]);
