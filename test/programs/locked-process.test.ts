@@ -119,7 +119,8 @@ suite('LockedProcess', NEEDS_SH, () => {
     ['exits with 0 soon after a forwarded signal', 'trap "exit 0" HUP;', 0],
     ['exits with 129 long after a forwarded signal', 'trap "exit 129" HUP;', 2 * MAX_GRACE_MS],
   ] as const) {
-    test(`kills the other groups of a command that ${how}`, async (t) => {
+    const declare = trap === '' ? test : longTest;
+    declare(`kills the other groups of a command that ${how}`, async (t) => {
       const time = stopTime(t);
       const { output } = await start(t, `${trap} ${inOtherGroup(JOB)}`);
       process.emit('SIGHUP');
@@ -189,7 +190,7 @@ suite('LockedProcess', NEEDS_SH, () => {
     assert.equal(warnings.callCount(), 0);
   });
 
-  test('resumes the command if the lock is renewed after the search', async (t) => {
+  longTest('resumes the command if the lock is renewed after the search', async (t) => {
     const { child, output, signalsAfter } = await startWithSlowPs(t, 800, 3_195);
     child.setKillDeadline(suspendAwareNow() + 30_000);
     assert.deepEqual([signalsAfter(0), child.abortReason], ['STOP CONT', null]);
@@ -204,7 +205,7 @@ suite('LockedProcess', NEEDS_SH, () => {
     assert.equal(warnings.callCount(), 1);
   });
 
-  test('kills the other groups although the client has slept past the deadline', async (t) => {
+  longTest('kills the other groups although the client has slept past the deadline', async (t) => {
     stopTime(t);
     const { child, output } = await start(t, inOtherGroup(JOB));
     child.setKillDeadline(suspendAwareNow() - 1_000);

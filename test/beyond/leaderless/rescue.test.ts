@@ -229,7 +229,7 @@ suite('Rescue from EPaxos disks', () => {
     assertRescued([...cluster.statesOf('B'), ...backupOfC], ['set j 20', 'set k newer'], ['k']);
   });
 
-  test('keeps a vote that depends on the last write only through a barrier', () => {
+  longTest('keeps a vote that depends on the last write only through a barrier', () => {
     const cluster = clusterWithOldValue('ABCDE');
     const query = { type: 'query', requestId: `${'f'.repeat(16)}-1-1`, query: 'size' } as const;
     cluster.world.addClient('reader', () => {});
@@ -265,7 +265,7 @@ suite('Rescue from EPaxos disks', () => {
     assertRescued(cluster.statesOf('BD'), ['set k 4'], ['k']);
   });
 
-  test('gives a fast-path commit only the dependencies that its owner proposed', () => {
+  longTest('gives a fast-path commit only the dependencies that its owner proposed', () => {
     const cluster = clusterWithOldValue('ABCDE');
     cluster.lose(({ from }) => from === 'A');
     cluster.loseCommits('C', [3]);
