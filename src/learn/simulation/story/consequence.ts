@@ -76,7 +76,9 @@ export function findConsequence(result: StoryResult): Consequence | null {
     invariant === INVARIANT.correctReplies && !REQUEST_ID.test(why);
   // It also says more than two digests that differ.
   const hasDiverged = violations.some(({ invariant }) => invariant === INVARIANT.sameState);
-  const mayBeWrongReply = violations.length === 0 || hasDiverged || violations.some(isAboutReply);
+  const mayBeWrongReply =
+    !movesCommands(result.harm ?? null) &&
+    (violations.length === 0 || hasDiverged || violations.some(isAboutReply));
   const findWrongReply = () => findWrongResult(lines, recorded) ?? findWrongAnswer(lines, recorded);
   return (
     (violations.every(isAboutReply) ? null : findDisagreement(lines, result)) ??
@@ -84,6 +86,12 @@ export function findConsequence(result: StoryResult): Consequence | null {
     findViolation(lines, result) ??
     findWrongState(result)
   );
+}
+
+/** A command that is repeated or out of order makes the recorded lines belong to other commands. */
+function movesCommands(harm: Violation | null): boolean {
+  const isRepeat = harm?.invariant === INVARIANT.correctReplies && harm.event?.event === 'apply';
+  return isRepeat || harm?.invariant === INVARIANT.sameExecutionOrder;
 }
 
 function listLearned(lines: readonly Line[]): Learned[] {
