@@ -5,6 +5,7 @@
 import type { RequestId } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { ClientMessage, Reply } from '../../messages.ts';
+import type {} from '../store/messages.ts'; // adds `isCreateOnly` to a request
 import { STORE_REASON } from '../store/reasons.ts';
 
 interface Host {
