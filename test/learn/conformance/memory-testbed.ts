@@ -162,7 +162,11 @@ class MemoryTestbed implements Testbed {
     const modules: Record<string, object> = this.#modules();
     return {
       require: (name: string) => modules[name],
-      process: { platform: 'linux', nextTick: (task: () => void) => this.#tasks.unshift(task) },
+      process: {
+        platform: 'linux',
+        stdout: { on: () => {} },
+        nextTick: (task: () => void) => this.#tasks.unshift(task),
+      },
       console: { log: () => {}, error: () => {} },
       Math: { floor, ceil, min, max, random: () => this.#random.next() },
       setTimeout,
