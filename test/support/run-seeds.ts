@@ -10,7 +10,7 @@ import type { Fault } from '../../src/learn/simulation/schedule.ts';
 import { seeds } from './seeds.ts';
 
 interface SeedOptions {
-  /** The number of seeds to run, starting at 1. `NEW_SEEDS=1` runs others: see `seeds.ts`. */
+  /** The number of seeds to run, starting at 1. `NEW_SEEDS=1` adds others: see `seeds.ts`. */
   readonly seeds: number;
   readonly seconds?: number;
   /** The faults to inject. With null, each seed draws its own mix. */

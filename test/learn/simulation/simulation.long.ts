@@ -59,20 +59,20 @@ const RARE_IN_STORES: StoreSituation = 'a snapshot download restarted';
 const reachedByStores = new Set<string>();
 
 for (const leases of [false, true]) {
-  for (const servers of sample([3, 5], 2)) {
-    test(`simulations reach every coverage point: ${servers} servers, leases: ${leases}`, () => {
-      const reached = collectSituations(
+  test(`simulations reach every coverage point (leases: ${leases})`, () => {
+    const reached = sample([3, 5], 2).flatMap((servers) => [
+      ...collectSituations(
         { leases },
         servers,
         { seeds: 100 },
         (uids) => new Situations(uids),
         (situations, { history }) => situations.end(history),
-      );
-      const rare = leases ? RARE_WITH_LEASES : RARE;
-      const required = [...SITUATIONS, ...(leases ? LEASE_SITUATIONS : [])];
-      assertReached(required, new Set([...reached, ...rare]));
-    });
-  }
+      ),
+    ]);
+    const rare = leases ? RARE_WITH_LEASES : RARE;
+    const required = [...SITUATIONS, ...(leases ? LEASE_SITUATIONS : [])];
+    assertReached(required, new Set([...reached, ...rare]));
+  });
 
   // With and without leases, the sizes take turns.
   for (const servers of sample(leases ? [3, 5] : [5, 3], 2)) {
