@@ -229,6 +229,21 @@ suite('Rescue from EPaxos disks', () => {
     assertRescued([...cluster.statesOf('B'), ...backupOfC], ['set j 20', 'set k newer'], ['k']);
   });
 
+  test('prefers a confirmed write to one that is stuck behind a read of all keys', () => {
+    const cluster = clusterWithOldValue('ABC');
+    cluster.cutOff('C');
+    const requestId = '00000000000000ff-1-1';
+    cluster.world.addClient('reader', () => {});
+    const read = { type: 'query', requestId, query: 'size', isLocal: false } as const;
+    cluster.world.sendFromClient('reader', 'C', read);
+    cluster.run(300);
+    cluster.ask('C', 'set k stuck');
+    cluster.run(5_000);
+    cluster.confirm('A', 'set k new');
+    cluster.run(5_000);
+    assertRescued(cluster.statesOf('ABC'), ['set k new'], ['k']);
+  });
+
   longTest('keeps a vote that depends on the last write only through a barrier', () => {
     const cluster = clusterWithOldValue('ABCDE');
     const query = { type: 'query', requestId: `${'f'.repeat(16)}-1-1`, query: 'size' } as const;
