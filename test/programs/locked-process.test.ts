@@ -193,7 +193,9 @@ suite('LockedProcess', NEEDS_SH, () => {
   longTest('resumes the command if the lock is renewed after the search', async (t) => {
     const { child, output, signalsAfter } = await startWithSlowPs(t, 800, 3_195);
     child.setKillDeadline(suspendAwareNow() + 30_000);
-    assert.deepEqual([signalsAfter(0), child.abortReason], ['STOP CONT', null]);
+    assert.deepEqual([signalsAfter(0), child.abortReason], ['STOP CONT CONT', null]);
+    // `script` stops itself when it learns that its child was stopped.
+    assert.deepEqual([signalsAfter(1_900), signalsAfter(200)], ['CONT', '']);
     signalsAfter(30_000);
     await output;
   });

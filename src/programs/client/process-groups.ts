@@ -6,6 +6,9 @@
 import { performance } from 'node:perf_hooks';
 import { groupsOfTree, signalGroup } from '../common/process-tree.ts';
 
+/** How long `resume` repeats SIGCONT. */
+const REPEAT_RESUME_MS = 2_000;
+
 export class ProcessGroups {
   /** The command's own group. */
   readonly #first: number;
@@ -14,6 +17,7 @@ export class ProcessGroups {
   known: readonly number[];
   /** Whether `suspend` was called, and `resume` has not been since. */
   isSuspended = false;
+  #resumeUntilMs = 0;
 
   constructor(first: number, onChange: (groups: readonly number[]) => void) {
     this.#first = first;
@@ -45,10 +49,14 @@ export class ProcessGroups {
     }
   }
 
-  /** Undoes `suspend`. Children come first, or a shell with job control would see them stopped. */
+  /**
+   * Undoes `suspend`. Children come first, or a shell with job control would see them stopped.
+   * `script` still notices, and then stops itself, so later calls repeat the signal for a while.
+   */
   resume(): void {
-    if (!this.isSuspended) return;
+    if (this.isSuspended) this.#resumeUntilMs = performance.now() + REPEAT_RESUME_MS;
     this.isSuspended = false;
+    if (performance.now() >= this.#resumeUntilMs) return;
     for (const group of this.known.toReversed()) signalGroup(group, 'SIGCONT');
   }
 
