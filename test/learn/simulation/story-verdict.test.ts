@@ -40,11 +40,11 @@ test('formatVerdict recognises the printed lines of a result and of an answer', 
   const add = 'cluster A of stores\nstart A\nrequest A c1 add n 1\nwait 1';
   assert.equal(
     verdictOn(add, /( apply .*)"1"/, '"2"'),
-    '✗ A applies "add n 1" with the result "1", but the correct result is "2".',
+    '✗ A applies "add n 1" with the result "1", but the story records "2" for this instance.',
   );
   assert.match(
     verdictOn(add, /(→cl .*)"1"/, '"2"') ?? '',
-    /^✗ A gives a client a wrong answer: “.*"1"” instead of “.*"2"”\.$/,
+    /^✗ A gives a client a different answer: “.*"1"” instead of “.*"2"”\.$/,
   );
 });
 
@@ -164,7 +164,7 @@ test('formatVerdict shows a difference from an old recording in today’s words'
   const [headline, , ...rest] = formatVerdict(executeStory(edited));
   assert.match(headline ?? '', / in 1 of \d+ steps$/);
   assert.equal(rest.length, 3, 'one removed line, one added line, and the consequence');
-  assert.match(rest.at(-1) ?? '', /wrong answer: “(.*)"blue"” instead of “\1"red"”/);
+  assert.match(rest.at(-1) ?? '', /different answer: “(.*)"blue"” instead of “\1"red"”/);
 });
 
 test('checkLesson accepts a question whose proof has the words of version 1.4', () => {

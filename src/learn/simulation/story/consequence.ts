@@ -79,7 +79,8 @@ export function findConsequence(result: StoryResult): Consequence | null {
   const mayBeWrongReply =
     !movesCommands(result.harm ?? null) &&
     (violations.length === 0 || hasDiverged || violations.some(isAboutReply));
-  const findWrongReply = () => findWrongResult(lines, recorded) ?? findWrongAnswer(lines, recorded);
+  const findWrongReply = () =>
+    findWrongResult(lines, recorded) ?? findWrongAnswer(lines, recorded, violations.length > 0);
   return (
     (violations.every(isAboutReply) ? null : findDisagreement(lines, result)) ??
     (mayBeWrongReply ? findWrongReply() : null) ??
@@ -239,20 +240,26 @@ function findWrongResult(lines: readonly Line[], recorded: readonly string[]): C
   const content = at.parts?.content;
   const learned = listLearned(lines).find((one) => one.instanceNumber === content?.instanceNumber);
   const preamble = content?.words.value === undefined ? '' : (content.words.before ?? '');
-  const [wrong, correct] = [words, recordedWords].map((text) => text.replace(preamble, ''));
-  const result = `with the result ${wrong}, but the correct result is ${correct}`;
+  const [now, before] = [words, recordedWords].map((text) => text.replace(preamble, ''));
+  const result = `with the result ${now}, but the story records ${before} for this instance`;
   const command = learned?.value ?? 'a command';
-  const servers = [{ uid, note: `${command} got ${wrong} instead of ${correct}` }];
+  const servers = [{ uid, note: `${command} got ${now} instead of ${before}` }];
   return { sentence: `${uid} applies ${command} ${result}.`, at, servers };
 }
 
-function findWrongAnswer(lines: readonly Line[], recorded: readonly string[]): Consequence | null {
+/** Without a violation, the answer may be right, and the recording old or just another run. */
+function findWrongAnswer(
+  lines: readonly Line[],
+  recorded: readonly string[],
+  hasViolation: boolean,
+): Consequence | null {
   const change = findChange(lines, recorded, 'reply');
   if (change === null) return null;
   const { uid, words, recordedWords, at } = change;
   const answers = `“${words}” instead of “${recordedWords}”`;
-  const servers = [{ uid, note: `wrong answer: ${words}` }];
-  return { sentence: `${uid} gives a client a wrong answer: ${answers}.`, at, servers };
+  const kind = hasViolation ? 'wrong' : 'different';
+  const servers = [{ uid, note: `${kind} answer: ${words}` }];
+  return { sentence: `${uid} gives a client a ${kind} answer: ${answers}.`, at, servers };
 }
 
 function parseState(text: string): ShownState {
