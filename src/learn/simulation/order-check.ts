@@ -26,6 +26,8 @@ interface Write {
   readonly redirectedBy: Set<Uid>;
   /** The position at which its server first forwarded it. */
   forwardedAt?: number;
+  /** How many writes had taken effect when it last arrived. None of those can have overtaken it. */
+  earlierEffects?: number;
   isAbandoned?: boolean;
   hasTakenEffect?: boolean;
 }
@@ -74,6 +76,7 @@ export class OrderCheck {
     if (write.hasTakenEffect) return;
     const first = write.arrivals.get(server)?.first ?? this.#position;
     write.arrivals.set(server, { first, last: this.#position });
+    write.earlierEffects = this.#effects.length;
   }
 
   #onForward({ what, value }: EventOf<'forward'>): void {
@@ -112,7 +115,7 @@ export class OrderCheck {
     const [arrival, ...atOtherServers] = write.arrivals;
     if (arrival === undefined || atOtherServers.length > 0) return null;
     const [server, { last }] = arrival;
-    const overtaker = this.#effects.find(
+    const overtaker = this.#effects.slice(write.earlierEffects).find(
       (other) =>
         (other.arrivals.get(server)?.first ?? 0) > last &&
         // Equal values at several servers may be separate writes, of which any has taken effect.
