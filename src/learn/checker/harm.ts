@@ -4,7 +4,7 @@
  *   - Servers announce different values for one instance, or hold different states.
  *   - A value appears that no client has sent.
  *   - A write is lost, or takes effect twice.
- *   - A client gets a wrong answer.
+ *   - A client gets a wrong answer, or loses its lock early.
  *
  * Every other violation of a safety invariant is a broken *rule*, which a safe variant of Paxos may
  * break too. So this file counts no votes and reads no disks or proposal ids. It compares only what

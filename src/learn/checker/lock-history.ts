@@ -81,9 +81,12 @@ export const LOCK_MODEL: Model<LockOperation> = {
   // No lock operation is an overwrite: every result depends on the previous state.
   overwrites: () => false,
 
-  nameOf({ line, answer, outcome }) {
-    const isAnswered = outcome === 'ok';
-    return isAnswered ? `the answer ${JSON.stringify(answer)} to ${JSON.stringify(line)}` : line;
+  nameOf({ line, answer, outcome, instanceNumber }) {
+    if (outcome !== 'ok') return line;
+    const name = `the answer ${JSON.stringify(answer)} to ${JSON.stringify(line)}`;
+    // A new token must be the number of its instance.
+    const hasToken = parseLockToken(answer ?? '') !== null && instanceNumber !== undefined;
+    return hasToken ? `${name} in instance ${instanceNumber}` : name;
   },
 
   nameOfState(stateJson) {
@@ -99,10 +102,13 @@ function applyAnswered(state: LockState, operation: LockOperation): LockState | 
   const answer = operation.answer ?? '';
   const instance = operation.instanceNumber ?? null;
   const holder = parseLockHolder(answer);
-  // An answer that names a holder must name the current one. Only a query can give that answer to
-  // the holder itself.
-  if (holder !== null)
-    return isHeldBy(state, holder) && !isFromHolder(state, operation) ? state : null;
+  // An answer that names a holder must name the current one. The holder itself gets that answer
+  // only to a query, or if it uses its token in the very instance that grants it.
+  if (holder !== null) {
+    const isTooEarly = verb !== 'lock' && instance === holder.token;
+    const mayBeRefused = isTooEarly || !isFromHolder(state, operation);
+    return isHeldBy(state, holder) && mayBeRefused ? state : null;
+  }
   // The answer names no holder, so the lock must be free. A `lock` command would have taken it.
   if (verb === 'find' || answer === 'the lock is not held') {
     return state.owner === null && verb !== 'lock' ? state : null;

@@ -68,14 +68,16 @@ export class Checks {
   /** Checks the next event. `machine` is that of its server. */
   observe(event: TraceEvent, machine: Machine): Findings {
     this.#leaseAssumptions.observe(event, machine.clock);
-    const falseAnswer = this.#answers.findViolation(event);
+    const earlyExpiry = this.#lockDuration.findViolation(event);
+    const falseAnswer = this.#answers.findViolation(event) ?? this.#lockDuration.findHarm(event);
     const harm =
       this.harmCheck.observe(event) ??
       (falseAnswer === null ? null : wrongAnswer(falseAnswer, event));
-    return { violations: this.#checksOnlyHarm ? [] : this.#checkRules(event, machine), harm };
+    if (this.#checksOnlyHarm) return { violations: [], harm };
+    return { violations: this.#checkRules(event, machine, earlyExpiry), harm };
   }
 
-  #checkRules(event: TraceEvent, machine: Machine): Violation[] {
+  #checkRules(event: TraceEvent, machine: Machine, earlyExpiry: string | null): Violation[] {
     if (event.event === 'start' && event.layers.includes('Leaderless')) {
       this.#compaction ??= new CompactionCheck();
     }
@@ -86,7 +88,7 @@ export class Checks {
       compaction && violationOf(...compaction, event),
       violationIf(correctReplies, this.#forwarding.findViolation(event), event),
       violationIf(correctReplies, this.#storeAnswers.findViolation(event), event),
-      violationIf(correctReplies, this.#lockDuration.findViolation(event), event),
+      violationIf(correctReplies, earlyExpiry, event),
       violationIf(bookkeeping, this.#order.findViolation(event), event),
     ].filter((violation) => violation !== null);
   }

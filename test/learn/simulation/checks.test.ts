@@ -75,14 +75,15 @@ const BUGS: readonly (readonly [what: string, commands: string, AddBug, expected
   ],
   [
     'a lock that ends too early',
-    `${STORES}; request A c1 lock job ann 5000; deliver all; wait 1000; submit A set k 1`,
+    `${STORES}; request A c1 lock job ann 5000; deliver all; wait 1000; submit A set k 1;
+      deliver all`,
     (Base) =>
       class extends Base {
         override submit(): void {
           this.proposeExpiry({ name: 'job', since: 1 });
         }
       },
-    /^server A proposes to end the lock job after 1000 of 5000 ms/,
+    /^server A proposes to end the lock job after 1000 of 5000 ms\nthe store ends the lock job /,
   ],
   [
     'a definite no that takes effect',
@@ -114,6 +115,11 @@ for (const [what, commands] of [
   [
     'a lock that is taken again after its expiry',
     `${STORES}; ${EXPIRY}; ${EXPIRY.replace('ann', 'bo')}`,
+  ],
+  [
+    'a refused token that is used in the batch that grants it',
+    `cluster A B C of stores; start A B C; request A c1 lock job ann 900;
+      request A c2 unlock job 1; deliver all`,
   ],
   [
     'equal values at several servers',
