@@ -542,7 +542,7 @@ suite('The playground in a browser', { skip }, () => {
     await page.click(key('find'));
     await page.waitForSelector('.violation');
     // The page's own timer has seen this text, so the search has not frozen the page.
-    assert.match(await readSteps(), /^searching for a shorter run: run [0-9]+, [0-9]+ actions$/m);
+    assert.match(await readSteps(), /^searching for a shorter run: run [0-9]+, actions: [0-9]+$/m);
     assert.match(
       await page.innerText('#notice'),
       /^seed [0-9]+ violates invariant [0-9]+; this story/,

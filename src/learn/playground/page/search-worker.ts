@@ -17,7 +17,7 @@ export type SearchProgress =
   | { readonly kind: 'seed'; readonly seed: number }
   /** This seed violates an invariant, and the worker is shrinking its run. `step` says how. */
   | { readonly kind: typeof MINIMISING; readonly seed: number; readonly step?: string }
-  /** The search is over. If `found` is null, seeds 1 to `seeds` have all run without failing. */
+  /** The search is over. If `found` is null, no seed up to `seeds` has failed. */
   | { readonly kind: 'found'; readonly found: FoundViolation | null; readonly seeds: number }
   /** An error has ended the search. */
   | { readonly kind: 'failed'; readonly why: string };
@@ -57,8 +57,9 @@ export function runViolationSearch(name: string): void {
   // No story can show a violation of liveness, so that search stops at the first failing seed.
   const breaksOnlyLiveness = bug.invariants.every((number) => number === INVARIANT.liveness);
   const maxFailures = breaksOnlyLiveness ? 1 : MAX_WITHOUT_STORY;
-  for (let seed = 1; seed <= MAX_SEEDS && failures < maxFailures; seed += 1) {
-    if (seed % SEEDS_PER_REPORT === 1) report({ kind: 'seed', seed });
+  const { firstSeed = 1 } = bug;
+  for (let seed = firstSeed; seed <= MAX_SEEDS && failures < maxFailures; seed += 1) {
+    if ((seed - firstSeed) % SEEDS_PER_REPORT === 0) report({ kind: 'seed', seed });
     let reportedAtMs = Number.NEGATIVE_INFINITY;
     const show = (step: string) => {
       if (performance.now() - reportedAtMs < REPORT_INTERVAL_MS) return;

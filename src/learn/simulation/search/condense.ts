@@ -44,7 +44,7 @@ export function condense(
     // A long run costs much of the budget, and seldom fails again.
     if (random.below(candidate.actions.length) > FEW_ACTIONS) continue;
     runs += 1;
-    show(`searching for a shorter run: run ${runs}, ${best.schedule.actions.length} actions`);
+    show(`searching for a shorter run: run ${runs}, actions: ${best.schedule.actions.length}`);
     const outcome = run(candidate, variant);
     budget.left -= outcome.events;
     if (outcome.violation?.invariant !== first.violation?.invariant) continue;

@@ -41,7 +41,7 @@ export function shrink(found: FailingRun, bugName: string | null, show: ShowProg
     playUntil(goal, scheduleToCommands(schedule, variant, bugName), budget);
   const reduce = (schedule: Schedule, maxEvents: number) => {
     const onRun = (runs: number, actions: number) =>
-      show(`minimising: run ${runs}, ${actions} actions`);
+      show(`minimising: run ${runs}, actions: ${actions}`);
     const minimal = minimise(schedule, variant, invariant, onRun, undefined, maxEvents);
     const violation = run(minimal, variant).violation ?? found.violation;
     return { schedule: minimal, variant, violation };
