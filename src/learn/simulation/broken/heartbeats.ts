@@ -118,7 +118,7 @@ const CHANGING_MEMBERS_BUGS = defineBugs(['leases', 'heartbeats', 'members'], {
   'no-wait-after-change': {
     description: 'new members elect a master without waiting for the grants of the old ones',
     invariants: [INVARIANT.oneMaster],
-    firstSeed: 8,
+    firstSeed: 2,
     replicaClass: class NoWaitAfterChange extends MembersHeartbeatReplica {
       protected override outlastOldGrants(): void {}
     },

@@ -72,7 +72,7 @@ export const LOCK_BUGS = defineBugs(['store'], {
   'end-of-any-lock': {
     description: 'a delayed expire command ends a lock that has since been renewed or reacquired',
     invariants: [INVARIANT.correctReplies],
-    firstSeed: 1_000, // earlier seeds do not expose the bug
+    firstSeed: 290, // earlier seeds do not expose the bug
     replicaClass: withRewrittenCommands(expireCurrentLock),
   },
   'token-not-checked': {
