@@ -17,7 +17,7 @@ export type SearchProgress =
   | { readonly kind: 'seed'; readonly seed: number }
   /** This seed violates an invariant, and the worker is shrinking its run. `step` says how. */
   | { readonly kind: typeof MINIMISING; readonly seed: number; readonly step?: string }
-  /** The search is over. If `found` is null, no seed up to `seeds` has failed. */
+  /** The search is over. If `found` is null, none that it tried, up to `seeds`, has failed. */
   | { readonly kind: 'found'; readonly found: FoundViolation | null; readonly seeds: number }
   /** An error has ended the search. */
   | { readonly kind: 'failed'; readonly why: string };
