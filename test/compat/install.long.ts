@@ -44,7 +44,7 @@ function createCheckout(t: TestContext, packages: readonly string[]) {
 
 test('an install in a checkout builds the package, even with a server.ts of version 1.3', (t) => {
   const { root, prepare } = createCheckout(t, BUILD_PACKAGES);
-  const oldServer = readSourceFile('test/earlier/copies/dc47437d-server.ts');
+  const oldServer = readSourceFile('test/earlier/dc47437d/server.ts');
   writeFileSync(join(root, 'server.ts'), oldServer.replaceAll('../../../', './'));
   const { status, stderr } = prepare({ TMPDIR: join(root, 'node_modules') }); // as pnpm sets it
   assert.deepEqual([status, stderr], [0, '']);

@@ -10,7 +10,7 @@ import { replaySharedRun } from '../../src/learn/playground/shared-run.ts';
 import { listDecisions } from '../support/decisions-of-run.ts';
 import { quickSample } from '../support/extent.ts';
 import { PROJECT } from '../support/project.ts';
-import { releasesSince } from '../support/release-names.ts';
+import { releasesWith } from '../support/release-names.ts';
 
 const LAST_WITHOUT_BIDS = 'f4f8c9cb';
 /** The index of a run of that release which goes differently with bids. */
@@ -32,7 +32,7 @@ function readRuns(commit: string) {
 const readChangedRun = async () =>
   (await readRuns(LAST_WITHOUT_BIDS))[CHANGED_BY_BIDS] ?? assert.fail();
 
-for (const commit of releasesSince('1.8')) {
+for (const commit of releasesWith('shared-runs.ndjson')) {
   test(`the shared runs of ${commit} fit, and choose the same links`, async () => {
     for (const [index, { story, decisions }] of quickSample(
       (await readRuns(commit)).entries(),

@@ -1,7 +1,6 @@
 /**
- * Records runs as the playground's Play and Share make them, for `test/compat/shared-runs.test.ts`:
- *
- *   node --import tsx test/lab/record-runs.ts > test/earlier/COMMIT/shared-runs.ndjson
+ * Prints runs as the playground's Play and Share make them. `record-release.ts` stores them for
+ * `test/compat/shared-runs.test.ts`.
  */
 import { Autopilot } from '../../src/learn/playground/autopilot.ts';
 import { formatScript } from '../../src/learn/playground/script.ts';

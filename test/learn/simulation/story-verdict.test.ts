@@ -6,10 +6,11 @@ import { test } from 'node:test';
 import { checkLesson } from '../../../src/learn/playground/lesson.ts';
 import { findConsequence } from '../../../src/learn/simulation/story/consequence.ts';
 import { executeStory } from '../../../src/learn/simulation/story/story.ts';
-import { formatVerdict } from '../../../src/learn/simulation/story/verdict.ts';
+import { describeChanges, formatVerdict } from '../../../src/learn/simulation/story/verdict.ts';
 import { listFiles } from '../../../src/programs/common/list-files.ts';
 import { run, temporaryDirectory } from '../../support/processes.ts';
 import { PROJECT } from '../../support/project.ts';
+import { releasesWith } from '../../support/release-names.ts';
 
 const HEALTHY = 'cluster A B C\nstart A B C\nsubmit A x\ndeliver all\nshow';
 const BROKEN = 'cluster A B C\nbreak quorum-of-one\nstart A B C\n\nsubmit A x\nshow';
@@ -138,22 +139,23 @@ test('formatVerdict accepts the layers of a story recorded by version 1.3', () =
 });
 
 const OLD_STORIES = join(PROJECT, 'test/earlier/1a6cdceb/stories');
-const STORIES_OF_1_13 = join(PROJECT, 'test/earlier/d48980db/stories');
 const readOldStory = (name: string) => readFileSync(join(OLD_STORIES, name), 'utf8');
 
 test('formatVerdict accepts the words of stories that earlier releases recorded', () => {
   const stories = [
     readFileSync(join(PROJECT, 'test/earlier/b0a1f58/story.txt'), 'utf8'),
     'cluster A\nstart A\nstop A\n----\n00:00.000 A ·   stop               in good order',
-    ...listFiles(OLD_STORIES, '.txt').map(readOldStory),
-    ...listFiles(STORIES_OF_1_13, '.txt').map((name) =>
-      readFileSync(join(STORIES_OF_1_13, name), 'utf8'),
-    ),
+    ...releasesWith('stories').flatMap((release) => {
+      const folder = join(PROJECT, 'test/earlier', release, 'stories');
+      return listFiles(folder, '.txt').map((name) => readFileSync(join(folder, name), 'utf8'));
+    }),
   ];
   const remedy = 'If you reworded a line, add its old words to recorded-output.ts.';
   for (const story of stories) {
     const withoutTimes = story.replaceAll(/(?<=^\d\d:)[\d.]+|[\d.]+(?= m?s\b)/gm, '…');
-    const verdict = formatVerdict(executeStory(withoutTimes));
+    const result = executeStory(withoutTimes);
+    // A story that breaks a rule on purpose has a verdict even if it matches.
+    const verdict = /^break /m.test(story) ? describeChanges(result.steps) : formatVerdict(result);
     assert.ok(verdict.length === 0, [remedy, ...verdict].join('\n'));
   }
 });

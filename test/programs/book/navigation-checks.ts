@@ -8,7 +8,7 @@ import { textOf } from '../../../src/programs/book/render/html.ts';
 import type { Redirects } from '../../../src/programs/book/site-data.ts';
 import { findAccessibilityViolations } from '../../support/playground-page.ts';
 import { PROJECT } from '../../support/project.ts';
-import { releasesSince } from '../../support/release-names.ts';
+import { releasesWith } from '../../support/release-names.ts';
 
 export type Open = (t: TestContext, url: string, viewport?: Viewport) => Promise<Page>;
 type Viewport = { width: number; height: number };
@@ -17,7 +17,7 @@ export type UrlOf = (path: string) => string;
 
 const TUTORIAL = 'src/docs/tutorial';
 /** Every page of the sites that these releases build, and every anchor in their text. */
-const RELEASED_URLS = ['dc47437d', ...releasesSince('1.5')].flatMap((release) =>
+const RELEASED_URLS = releasesWith('book-urls.txt').flatMap((release) =>
   readFileSync(join(PROJECT, 'test/earlier', release, 'book-urls.txt'), 'utf8')
     .trim()
     .split('\n'),
