@@ -14,6 +14,7 @@
  * `-` is a wrong answer, `+` the right one, and the text after `=>` explains it. `!` is what a
  * server prints in the next step: the proof that the answer is right.
  */
+import { wrapColumns } from '../../trace/wrap-columns.ts';
 
 export interface Answer {
   readonly text: string;
@@ -120,16 +121,6 @@ export function formatStoryParagraph({ text, isHeading, question }: Paragraph): 
 
 /** Word-wraps a comment, starting each line with the given prefix. */
 export function wrapComment(firstPrefix: string, continuationPrefix: string, text: string): string {
-  const lines: string[] = [];
-  let line = firstPrefix;
-  let isEmpty = true;
-  for (const word of text.split(/\s+/)) {
-    if (!isEmpty && line.length + 1 + word.length > MAX_COLUMNS) {
-      lines.push(line);
-      line = continuationPrefix;
-    }
-    line += ` ${word}`;
-    isEmpty = false;
-  }
-  return [...lines, line].join('\n');
+  const comment = `${firstPrefix} ${text.replaceAll(/\s+/g, ' ')}`;
+  return wrapColumns(comment, MAX_COLUMNS, { indent: `${continuationPrefix} ` }).join('\n');
 }

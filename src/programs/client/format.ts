@@ -13,13 +13,13 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { Reply } from '../../messages.ts';
 import { formatId } from '../../trace/line-content.ts';
 import { printable, shorten } from '../../trace/printable.ts';
-import { wrapColumns } from '../common/wrap-columns.ts';
+import { wrapColumns } from '../../trace/wrap-columns.ts';
 
 const VALUE_COLUMNS_IN_ERROR = 40;
 const VALUE_COLUMNS_IN_STATUS = 20;
 const REPORT_COLUMNS = 80;
 const REPORT_INDENT = ' '.repeat(12);
-const SPACE_AFTER_CLAUSE = /(?<=[,;]) /;
+const CLAUSE = /.+?(?:[,;](?= )|$)/g;
 
 /** The value of a key, and its version; both are null if there is no such key. */
 export interface KeyState {
@@ -162,7 +162,7 @@ export function formatStatusReport(
   );
   const textColumns = columns - REPORT_INDENT.length;
   const rows = lines.map(([name, text]) => {
-    const parts = name === 'value' ? [text] : wrapColumns(text, textColumns, SPACE_AFTER_CLAUSE);
+    const parts = name === 'value' ? [text] : wrapColumns(text, textColumns, { part: CLAUSE });
     return `  ${name}`.padEnd(REPORT_INDENT.length) + parts.join(`\n${REPORT_INDENT}`);
   });
   return [`server ${server}`, ...rows].join('\n');

@@ -1,5 +1,5 @@
 /** Converts the subset of AsciiDoc that the exercises use to plain text. */
-import { wrapColumns } from '../common/wrap-columns.ts';
+import { wrapColumns } from '../../trace/wrap-columns.ts';
 
 /** A line that opens or closes a block: `----`, `....`, `++++`, `====`, or a table's `|===`. */
 const FENCE = /^(?:-{4,}|\.{4,}|\+{4,}|={4,}|\|={3,})$/;

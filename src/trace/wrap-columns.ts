@@ -1,0 +1,28 @@
+/** Wraps prose for a terminal. */
+import { columnsOf } from './printable.ts';
+
+/** Matches a word with the spaces before it. A short quotation counts as one word. */
+const WORD = /\s*(?:"[^"]{0,40}"|\S)+/g;
+
+export interface WrapOptions {
+  /** The beginning of each row after the first. The default is the indentation of the text. */
+  readonly indent?: string;
+  /** Matches each part that stays on one row, with the spaces before it. The default is a word. */
+  readonly part?: RegExp;
+}
+
+/**
+ * Breaks a line between words into rows of at most `columns`, which may be `Infinity`. A longer
+ * word is not split. Do not pass a command: the reader could no longer copy it.
+ */
+export function wrapColumns(text: string, columns: number, options: WrapOptions = {}): string[] {
+  const { indent = /^ */.exec(text)?.[0] ?? '', part = WORD } = options;
+  const rows: string[] = [];
+  let row = '';
+  for (const word of text.match(part) ?? []) {
+    const isTooWide = row !== '' && columnsOf(row + word) > columns;
+    if (isTooWide) rows.push(row);
+    row = isTooWide ? indent + word.trimStart() : row + word;
+  }
+  return [...rows, row];
+}
