@@ -14,7 +14,8 @@ import type { Turn } from './turns.ts';
 
 /**
  * An icon. An acceptance is a square with the instance number (`accepted`), in the colour of the
- * proposer (`owner`). A star marks the first server to learn a chosen value, and a tick the others.
+ * proposer (`owner`). A star marks the first server to learn a chosen value. A `tick` marks the
+ * others, and is drawn as a hollow star, because the book's ✓ means chosen, not learned.
  */
 export type Icon = { readonly accepted: number; readonly owner: Uid } | 'star' | 'tick';
 

@@ -373,10 +373,9 @@ export function isBold(mood: CaptionEmphasis): boolean {
 
 const INSTANCE_ICON_STYLE: TextStyle = { sizePx: 10, isBold: true };
 
-/** Returns the width of an icon: a star, a tick, or a square with an instance number. */
+/** Returns the width of an icon: a star, or a square with an instance number. */
 export function iconWidth(icon: Icon): number {
-  if (icon === 'star') return 14;
-  if (icon === 'tick') return 11;
+  if (icon === 'star' || icon === 'tick') return 14;
   return Math.max(14, Math.ceil(measureText(String(icon.accepted), INSTANCE_ICON_STYLE)) + 6);
 }
 

@@ -461,7 +461,6 @@ function drawLabelLine(
 
 const STAR_PATH =
   'M0 -7L1.7 -2.3L6.7 -2.2L2.7 0.9L4.1 5.7L0 2.9L-4.1 5.7L-2.7 0.9L-6.7 -2.2L-1.7 -2.3Z';
-const TICK_PATH = 'M-4.5 0.5L-1.5 4L4.5 -4.5';
 
 /** Draws an icon centred on a point. */
 export function drawIcon(
@@ -475,8 +474,8 @@ export function drawIcon(
   const edge = `stroke="${palette.background}" stroke-width="1.5" paint-order="stroke"`;
   if (icon === 'star') return `<path d="${STAR_PATH}" fill="${palette.ink}" ${edge} ${transform}/>`;
   if (icon === 'tick') {
-    const stroke = `stroke="${palette.ink}" stroke-width="1.8"`;
-    return `<path d="${TICK_PATH}" fill="none" ${stroke} ${transform}/>`;
+    const stroke = `fill="${palette.background}" stroke="${palette.ink}"`;
+    return `<path d="${STAR_PATH}" ${stroke} ${transform}/>`;
   }
   const width = iconWidth(icon);
   const hue = hueOf(icon.owner, diagram, palette);
