@@ -18,14 +18,13 @@ import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import type { ChainState, Link, RequestId } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { FNV_OFFSET, mixText } from '../../digest.ts';
-import { formatValue } from '../../trace/event-text.ts';
 import { RecentMap } from '../../trace/recent.ts';
 import { sentenceOf } from './invariants/all.ts';
 import type { Violation } from './invariants/checker.ts';
 import { ExecutionChecker } from './invariants/executions.ts';
 import { MAX_INSTANCES } from './invariants/instances.ts';
 import type { Breach } from './invariants/invariant.ts';
-import { describeLink, isSameLink } from './invariants/links.ts';
+import { describeLink, formatLink, formatLinks, isSameLink } from './invariants/links.ts';
 import { INVARIANT } from './invariants/numbers.ts';
 import { comparableText } from './invariants/one-order.ts';
 import { StoreStateChecker } from './invariants/store-states.ts';
@@ -164,22 +163,16 @@ export class HarmCheck {
         ? isSameLink(firstLink, link)
         : first.digest === this.#digestOfLink(link);
     if (isSame) return null;
-    const looksSame = firstLink && formatValue(firstLink, quote) === formatValue(link, quote);
-    const format = (one: Link) => (looksSame ? this.#describeLink(one) : formatValue(one, quote));
-    const old = firstLink === undefined ? 'another value' : format(firstLink);
+    const [old, now] = firstLink
+      ? formatLinks(firstLink, link)
+      : ['another value', formatLink(link)];
     const earlier = `${first.server} announced ${old} as chosen in instance ${instanceNumber}`;
-    return [
-      INVARIANT.agreement,
-      `${earlier}, and now ${server} announces ${format(link)}`,
-    ] as const;
-  }
-
-  #describeLink(link: Link): string {
-    return this.#executions === null ? describeLink(link) : comparableText(link);
+    return [INVARIANT.agreement, `${earlier}, and now ${server} announces ${now}`] as const;
   }
 
   #digestOfLink(link: Link): number {
-    return mixText(FNV_OFFSET, this.#describeLink(link));
+    const text = this.#executions === null ? describeLink(link) : comparableText(link);
+    return mixText(FNV_OFFSET, text);
   }
 
   /** `chain` is the state behind the digest, or null if it is unknown. */
@@ -190,9 +183,7 @@ export class HarmCheck {
       if (chain !== null) this.#chains.set(instanceNumber, chain);
     }
     if (first === undefined || first.digest === state.digest) return null;
-    const [old, now] =
-      describeDifference(this.#chains.get(instanceNumber) ?? null, chain) ??
-      [first, state].map(({ digest }) => `the digest ${digest}`);
+    const [old, now] = describeDifference(this.#chains.get(instanceNumber) ?? null, chain);
     const earlier = `${first.server} reached instance ${instanceNumber} with ${old}`;
     return stateHarm(`${earlier}, and now ${state.server} reaches it with ${now}`);
   }
@@ -215,7 +206,7 @@ export class HarmCheck {
   #describeRequest(id: RequestId, instanceNumber: number): string {
     const link = this.#links.get(instanceNumber);
     const command = link && unbatchLink(link).find((one) => 'request' in one && one.request === id);
-    return command ? formatValue(command, quote) : `request ${id}`;
+    return command ? formatLink(command) : `request ${id}`;
   }
 }
 
@@ -223,16 +214,20 @@ function stateHarm(why: string | null): Breach | null {
   return why === null ? null : [INVARIANT.sameState, why];
 }
 
-/** Describes two states by the first field in which they differ, or returns null. */
-function describeDifference(a: ChainState | null, b: ChainState | null): readonly string[] | null {
-  if (a === null || b === null) return null;
+/** What the fields of a chain's state hold, apart from the value. */
+const FIELD_NAMES: Readonly<Partial<Record<string, string>>> = {
+  lease: 'record of the lease',
+  latestUpdateIds: 'record of each server’s latest value',
+  requests: 'record of the clients’ requests',
+  forgottenUpTo: 'record of the clients’ requests',
+  membership: 'list of members',
+};
+
+/** Describes two states by the first field in which they differ. A state is null if unknown. */
+function describeDifference(a: ChainState | null, b: ChainState | null): readonly string[] {
+  if (a === null || b === null) return ['one state', 'another'];
   const fields = Object.keys(a) as (keyof ChainState)[];
   const field = fields.find((name) => JSON.stringify(a[name]) !== JSON.stringify(b[name]));
-  if (field === undefined) return null;
-  const name = field === 'currentValue' ? 'the value' : field;
-  return [a, b].map((chain) => `${name} ${JSON.stringify(chain[field])}`);
-}
-
-function quote(value: string): string {
-  return JSON.stringify(value);
+  if (field !== 'currentValue') return [`one ${FIELD_NAMES[field ?? ''] ?? 'state'}`, 'another'];
+  return [a, b].map((chain) => `the value ${JSON.stringify(chain.currentValue)}`);
 }

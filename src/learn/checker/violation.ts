@@ -3,15 +3,52 @@
 import { formatId } from '../../trace/event-text.ts';
 import { instanceOf } from '../../trace/fold.ts';
 import { formatTime } from '../../trace/line.ts';
+import { shorten } from '../../trace/printable.ts';
 import { INVARIANTS, invariantName, sentenceOf } from './invariants/all.ts';
 import type { Violation } from './invariants/checker.ts';
 import { INVARIANT } from './invariants/numbers.ts';
+
+const MAX_REASON_COLUMNS = 400;
+export const REQUEST_ID = /[0-9a-f]{16}-\d+-\d+/;
+
+/** What is known of any violation. The explorer's have no event. */
+type Reason = Pick<Violation, 'why'> & Partial<Pick<Violation, 'event'>>;
 
 /** Formats the number, name and sentence of a violated invariant. */
 export function formatViolationHeadline(invariant: number): string {
   const subject = invariant > 0 ? `invariant ${invariant}` : 'a basic assumption';
   const name = INVARIANTS[invariant - 1]?.name ?? 'Fail-stop';
   return `${subject} is violated. ${name}: ${sentenceOf(invariant)}`;
+}
+
+/** Says which invariant is violated, as a clause. The evidence takes the place of a definition. */
+export function formatClaim(invariant: number): string {
+  if (invariant === INVARIANT.noServerFails) return 'a server fails';
+  return `invariant ${invariant} is violated, "${invariantName(invariant)}"`;
+}
+
+/** Formats the reason for a violation as indented lines. A crash has its stack in them. */
+export function formatEvidence(violation: Reason): string[] {
+  const [reason = '', ...stack] = formatReason(violation).split(/\n+/);
+  const line = shorten(stack.length > 0 ? reason : toSentence(reason), MAX_REASON_COLUMNS);
+  return [`  ${line}`, ...stack.map((frame) => `    ${frame.trim()}`)];
+}
+
+/** Formats a claim with its evidence. `place` begins the sentence, as in "At step 4". */
+export function formatFinding(place: string, violation: Reason & { invariant: number }): string[] {
+  return [`${place}, ${formatClaim(violation.invariant)}:`, ...formatEvidence(violation)];
+}
+
+/** Returns the reason for a violation with the name of its server, and without a request's id. */
+export function formatReason({ why, event }: Reason): string {
+  return why
+    .replace(/^(?:the|this) server\b/, event?.server ?? '$&')
+    .replace(new RegExp(`request ${REQUEST_ID.source}`), 'a client’s request');
+}
+
+/** Gives a clause a capital letter and a full stop. */
+export function toSentence(clause: string): string {
+  return `${clause.charAt(0).toUpperCase()}${clause.slice(1)}.`;
 }
 
 /** The invariants that a harm violates. `harm.ts` decides whether a violation of one is a harm. */

@@ -17,7 +17,7 @@ test('EPaxos orders two conflicting commands consistently under every delivery o
 
 for (const [name, expectedMessage] of [
   ['names-nothing', /^#1 and #2 write the same key, but neither depends on the other$/],
-  ['proposes-what-it-saw', / for #1 chosen: first \[\{"update":"set a A".*, then \[null,\[\]\]$/],
+  ['proposes-what-it-saw', /^two values are chosen in #1: first "set a A", and now a no-op$/],
 ] as const) {
   const bug = LEADERLESS_BUG_MIXINS.find((rule) => rule.name === name);
   test(`the EPaxos model checker finds a short counterexample if ${bug?.breaks}`, () => {

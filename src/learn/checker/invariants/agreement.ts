@@ -3,7 +3,7 @@ import type { Link } from '../../../chain.ts';
 import type { ProposalId } from '../../../composable-paxos.ts';
 import { findProposal } from './instances.ts';
 import type { Invariant } from './invariant.ts';
-import { describeLink, isSameLink } from './links.ts';
+import { formatLinks, isSameLink } from './links.ts';
 import { INVARIANT } from './numbers.ts';
 
 export const AGREEMENT: Invariant = {
@@ -20,7 +20,7 @@ export const AGREEMENT: Invariant = {
       if (id === null || link === null || chosen === null || isSameLink(chosen, link)) return null;
       const proposal = findProposal(instance, id, link);
       if (proposal === null || !run.isAcceptedByQuorum(proposal, instanceNumber)) return null;
-      const values = `${describeLink(chosen)} and now ${describeLink(link)}`;
+      const values = formatLinks(chosen, link).join(' and now ');
       return `in instance ${instanceNumber} a quorum accepted ${values}`;
     };
     return {

@@ -7,7 +7,7 @@
 import type { EventOf } from '../../../beyond/trace/events.ts';
 import { isUpdate } from '../../../chain.ts';
 import type { Invariant } from './invariant.ts';
-import { describeLink } from './links.ts';
+import { formatLink } from './links.ts';
 import { INVARIANT } from './numbers.ts';
 import { type ObservedRun, perServer, type Server } from './observed-run.ts';
 
@@ -31,7 +31,9 @@ export const BOOKKEEPING: Invariant = {
         return null;
       },
       choose: ({ link, isAgain }) =>
-        isAgain && isUpdate(link) ? `the id of ${describeLink(link)} was chosen before` : null,
+        isAgain && isUpdate(link)
+          ? `the link with ${formatLink(link)} is chosen a second time`
+          : null,
       update: (event, server) => {
         const problem = event.what === 'chosen' ? checkOwnLink(run, event, server) : null;
         return problem ?? checkWaitingCount(queueOf(server), event);
@@ -51,7 +53,7 @@ function checkOwnLink(
   const mayPredateTrace = run.hasTraceGap || requestCounts.hasEvicted;
   if (wasChosen === null || (id !== null && mayPredateTrace)) return null;
   const report = `${JSON.stringify(value)} leaves the queue as chosen`;
-  if (!wasChosen) return `${report}, but no chosen link has its id`;
+  if (!wasChosen) return `${report}, but its link is not in the chain`;
   const { chosen = 0, answered = 0 } = requestCounts.countsOfValue(value) ?? {};
   return answered <= chosen ? null : `${report} more often than its links were chosen`;
 }

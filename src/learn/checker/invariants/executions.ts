@@ -9,6 +9,7 @@ import type { EventOf, TraceEvent } from '../../../beyond/trace/events.ts';
 import type { RequestId } from '../../../chain.ts';
 import type { Uid } from '../../../composable-paxos.ts';
 import type { Breach } from './invariant.ts';
+import { formatLink } from './links.ts';
 import { INVARIANT } from './numbers.ts';
 
 /** Above this many instances the checker forgets them all, as if the trace began mid-run. */
@@ -51,26 +52,28 @@ export class ExecutionChecker {
       for (const map of [this.#executions, this.#instanceOfRequest, this.#lastPlaces]) map.clear();
     }
     const { server, instanceNumber } = event;
-    const result = `as version ${event.version}: ${event.answers.join(', ')}`;
+    const answers = JSON.stringify(event.answers.join(', '));
+    const result = `version ${event.version} and the answer ${answers}`;
     const first = this.#executions.get(instanceNumber) ?? { result, places: createPlaces(event) };
     this.#executions.set(instanceNumber, first);
     if (first.result !== result) {
       const why =
-        `instance ${instanceNumber} was first executed ${first.result}, ` +
-        `but server ${server} executes it ${result}`;
+        `${formatLink(event.value)} in instance ${instanceNumber} gets ${result} at ${server}, ` +
+        `but it got ${first.result} when a server first executed it`;
       return [INVARIANT.sameExecutionOrder, why];
     }
     return this.#checkRequests(event) ?? this.#checkOrder(server, first.places);
   }
 
-  #checkRequests({ instanceNumber, requests }: EventOf<'done'>): Breach | null {
+  #checkRequests({ instanceNumber, requests, value }: EventOf<'done'>): Breach | null {
     for (const request of requests) {
       if (request === null) continue;
       const firstInstance = this.#instanceOfRequest.get(request) ?? instanceNumber;
       this.#instanceOfRequest.set(request, firstInstance);
       if (firstInstance === instanceNumber) continue;
       const instances = `instances ${firstInstance} and ${instanceNumber}`;
-      return [INVARIANT.correctReplies, `request ${request} took effect twice, in ${instances}`];
+      const subject = `${requests.length > 1 ? 'a command in ' : ''}${formatLink(value)}`;
+      return [INVARIANT.correctReplies, `${subject} took effect twice, in ${instances}`];
     }
     return null;
   }

@@ -19,7 +19,7 @@ export const SAME_STATE: Invariant = {
       const expected = instances.at(instanceNumber).digest;
       if (expected === null || expected === digest) return null;
       const subject = `the server's chain before instance ${instanceNumber}`;
-      return `${subject} differs from the chosen links (digest ${digest}, not ${expected})`;
+      return `${subject} differs from the chosen links`;
     };
     return {
       start: ({ state }) => checkDigest(state.instanceNumber, digestOf(state)),

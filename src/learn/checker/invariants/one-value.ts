@@ -9,7 +9,7 @@ import type { ProposalId } from '../../../composable-paxos.ts';
 import { compareIds } from '../specification.ts';
 import { findProposalById } from './instances.ts';
 import type { Invariant } from './invariant.ts';
-import { describeLink, formatOptionalId, isSameLink } from './links.ts';
+import { formatLinks, formatOptionalId, isSameLink } from './links.ts';
 import { INVARIANT } from './numbers.ts';
 import { perServer } from './observed-run.ts';
 
@@ -29,7 +29,7 @@ export const ONE_VALUE_PER_ID: Invariant = {
       if (id === null || link === null) return null;
       const proposal = findProposalById(run.instances.at(instanceNumber), id);
       if (proposal === null || isSameLink(proposal.link, link)) return null;
-      const values = `${describeLink(proposal.link)} and for ${describeLink(link)}`;
+      const values = formatLinks(proposal.link, link).join(' and for ');
       const idText = formatOptionalId(id);
       return `in instance ${instanceNumber}, proposal id ${idText} is used both for ${values}`;
     };

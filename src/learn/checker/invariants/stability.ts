@@ -1,7 +1,7 @@
 /** Invariant 2: a server reports a value as chosen only if it is the chosen one. */
 import type { Link } from '../../../chain.ts';
 import type { Invariant } from './invariant.ts';
-import { describeLink, isSameLink } from './links.ts';
+import { formatLink, formatLinks, isSameLink } from './links.ts';
 import { INVARIANT } from './numbers.ts';
 
 export const STABILITY: Invariant = {
@@ -18,11 +18,12 @@ export const STABILITY: Invariant = {
       const { chosen, isForgotten } = instances.at(instanceNumber);
       if (chosen === null && isForgotten) return null;
       if (chosen === null) {
-        return `the server reports ${describeLink(link)} as chosen, but no quorum has accepted it`;
+        return `the server reports ${formatLink(link)} as chosen, but no quorum has accepted it`;
       }
       if (isSameLink(chosen, link)) return null;
-      const fact = `${describeLink(chosen)} was chosen in instance ${instanceNumber}`;
-      return `the server reports ${describeLink(link)}, but ${fact}`;
+      const [reported, actual] = formatLinks(link, chosen);
+      const fact = `${actual} was chosen in instance ${instanceNumber}`;
+      return `the server reports ${reported}, but ${fact}`;
     };
 
     /** Checks that a server enters an instance only after the previous one is decided. */

@@ -44,7 +44,7 @@ export class StoreStateChecker {
     const expected = this.#digests.get(instanceNumber) ?? digest;
     this.#digests.set(instanceNumber, expected);
     if (expected === digest) return null;
-    const details = `${digest}, but an earlier report had ${expected}`;
-    return `this server's state before instance ${instanceNumber} has the digest ${details}`;
+    const subject = `this server's state before instance ${instanceNumber}`;
+    return `${subject} differs from the state that a server had there earlier`;
   }
 }

@@ -6,7 +6,11 @@
  * first, so a counterexample has the fewest possible steps. To save memory, server states, messages
  * and sets of them are interned.
  */
+
 import type { Uid } from '../../../composable-paxos.ts';
+import type { Breach } from '../../checker/invariants/invariant.ts';
+import { INVARIANT } from '../../checker/invariants/numbers.ts';
+import { formatConflict } from '../../checker/invariants/one-order.ts';
 import type { LeaderlessBug } from '../broken/leaderless.ts';
 import { BreadthFirstSearch, type HasRoom } from './breadth-first-search.ts';
 import {
@@ -47,7 +51,11 @@ export interface LeaderlessExploration {
   readonly isComplete: boolean;
   /** The number of states in which at least one command was proposed, and all were executed. */
   readonly carriedOut: number;
-  readonly violation: { readonly why: string; readonly steps: readonly string[] } | null;
+  readonly violation: {
+    readonly invariant?: number;
+    readonly why: string;
+    readonly steps: readonly string[];
+  } | null;
 }
 
 /** What the servers have chosen and executed so far, and any violation that this shows. */
@@ -57,7 +65,7 @@ interface Facts {
    * store after executing that instance. All servers must agree on both.
    */
   readonly results: ReadonlyMap<string, string>;
-  readonly violation: string | null;
+  readonly violation: Breach | null;
 }
 
 /** A global state. */
@@ -149,7 +157,7 @@ class Exploration {
           states,
           isComplete: false,
           carriedOut,
-          violation: { why: violation, steps },
+          violation: { invariant: violation[0], why: violation[1], steps },
         };
       }
       // Each command yields two facts: it is chosen, and it is executed.
@@ -271,8 +279,7 @@ class Exploration {
       const [, subject = '', value = ''] = /^(#\d+ \w+) (.*)$/.exec(fact) ?? [];
       const before = merged.get(subject) ?? value;
       if (before !== value) {
-        const violation = `conflicting results for ${subject}: first ${before}, then ${value}`;
-        return this.#internFacts(merged, violation);
+        return this.#internFacts(merged, describeConflict(subject, before, value));
       }
       merged.set(subject, value);
     }
@@ -281,7 +288,7 @@ class Exploration {
       : this.#internFacts(merged, findMissingDependency(merged));
   }
 
-  #internFacts(results: ReadonlyMap<string, string>, violation: string | null = null): number {
+  #internFacts(results: ReadonlyMap<string, string>, violation: Breach | null = null): number {
     const text = `${[...results].map(String).sort().join(' ')} ${violation}`;
     return this.#facts.numberOf(text, () => ({ results, violation }));
   }
@@ -293,6 +300,17 @@ function keyOf({ servers, inboxes, facts, proposedMask, crashes, recoveries }: N
 
 function countBits(mask: number): number {
   return mask.toString(2).replaceAll('0', '').length;
+}
+
+/** Describes two facts that have one subject, such as `#1 chosen`, and different values. */
+function describeConflict(subject: string, first: string, second: string): Breach {
+  const [instance, kind] = subject.split(' ');
+  if (kind === 'chosen') {
+    const values = formatConflict(first, second);
+    return [INVARIANT.agreement, `two values are chosen in ${instance}: ${values}`];
+  }
+  const versions = `as version ${first}, and also as version ${second}`;
+  return [INVARIANT.sameExecutionOrder, `the command in ${instance} is executed ${versions}`];
 }
 
 /** The value chosen in an instance. */
@@ -307,7 +325,7 @@ interface ChosenValue {
  * Looks for two chosen commands that write the same key although neither depends on the other, even
  * transitively. Returns a description of that violation, or null.
  */
-function findMissingDependency(facts: ReadonlyMap<string, string>): string | null {
+function findMissingDependency(facts: ReadonlyMap<string, string>): Breach | null {
   const chosen = new Map<number, ChosenValue>();
   for (const [subject, value] of facts) {
     const [, number] = /^#(\d+) chosen$/.exec(subject) ?? [];
@@ -328,7 +346,8 @@ function findMissingDependency(facts: ReadonlyMap<string, string>): string | nul
       if (hasDependencyPath(chosen, first, second) || hasDependencyPath(chosen, second, first)) {
         continue;
       }
-      return `#${first} and #${second} write the same key, but neither depends on the other`;
+      const why = `#${first} and #${second} write the same key, but neither depends on the other`;
+      return [INVARIANT.sameExecutionOrder, why];
     }
   }
   return null;

@@ -5,7 +5,7 @@
 import type { ReplayedStep } from './replay.ts';
 
 /** Matches the list of layers that a server prints at startup: `Outer(Inner(Base))`, indented. */
-const LAYER_LIST = /^ +\w+\([\w()]*(?:\n +[\w()]+)*$/gm;
+export const LAYER_LIST = /^ +\w+\([\w()]*(?:\n +[\w()]+)*$/gm;
 const RENAMED_LAYERS = new Map([
   ['Pursuit', 'Recovery'],
   ['Forgetting', 'Compaction'],
@@ -192,6 +192,9 @@ const REWORDED: readonly (readonly [old: string | RegExp, current: string])[] = 
   ['this cluster has no master:', 'this server elects no master:'],
   ['the members of this cluster never change:', 'this server has fixed members:'],
   ['late: I do not have this proposal', 'late: this instance is closed'],
+
+  // Version 1.14 and earlier had link ids and digests in the reason for a violation.
+  [/^(✗ violates \d+\. [^:\n]*): .*/gm, '$1: …'],
 ];
 
 /** Replaces the words of earlier releases with today's. */
