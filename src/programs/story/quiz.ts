@@ -5,8 +5,12 @@
 import type { Answer, Paragraph } from '../../learn/playground/questions.ts';
 import { formatStoryComment, parseScript, type ScriptItem } from '../../learn/playground/script.ts';
 import { StorySession } from '../../learn/playground/story-session.ts';
+import { proseColumns } from '../../shell/output/prose-columns.ts';
 import { printable } from '../../trace/printable.ts';
+import { wrapColumns } from '../../trace/wrap-columns.ts';
+import { wrapProse } from '../common/print-prose.ts';
 import { Prompt } from '../common/prompt.ts';
+import { wrapComments, wrapReports } from './terminal-story.ts';
 
 /** An answer is one digit. A longer line is truncated, and rejected like any invalid answer. */
 const MAX_ANSWER_BYTES = 100;
@@ -27,31 +31,34 @@ function isQuestion(item: ScriptItem): item is Paragraph & Required<Pick<Paragra
 export async function runQuiz(
   story: string,
   input: NodeJS.ReadableStream & { readonly isTTY?: boolean },
-  output: NodeJS.WritableStream,
+  output: NodeJS.WritableStream & { readonly isTTY?: boolean },
 ): Promise<void> {
   const script = parseScript(story);
   const session = new StorySession(script);
   const prompt = new Prompt({ input, output, maxBytes: MAX_ANSWER_BYTES });
   // Ctrl-C ends the program, without showing the answers.
   prompt.interrupted.addEventListener('abort', () => process.kill(process.pid, 'SIGINT'));
-  const print = (...texts: readonly string[]) =>
-    prompt.write(`${texts.map(printable).join('\n')}\n\n`);
+  const columns = proseColumns(output);
+  const print = (rows: readonly string[]) => prompt.write(`${rows.join('\n')}\n\n`);
   // The feedback on an answer is held back until the commands that show the outcome have run.
   let pendingFeedback: string | null = null;
   for (const item of script) {
     const step = session.next();
     if (item.kind === 'command') {
-      print(item.text, '----', ...step.lines.map(({ text }) => text));
+      print(wrapReports([item.text, '----', ...step.lines.map(({ text }) => text)], columns));
       continue;
     }
-    if (pendingFeedback !== null) print(pendingFeedback);
+    if (pendingFeedback !== null) print(wrapProse([pendingFeedback], columns));
     pendingFeedback = null;
     if (!isQuestion(item)) {
-      print(...formatStoryComment(item.text).split('\n'));
+      print(wrapComments(formatStoryComment(item.text).split('\n'), columns));
       continue;
     }
     const choices = item.question.answers;
-    print(item.text, ...choices.map(({ text }, index) => `  ${index + 1}. ${text}`));
+    const rows = choices.flatMap(({ text }, index) =>
+      wrapColumns(`  ${index + 1}. ${printable(text)}`, columns, { indent: '     ' }),
+    );
+    print([...wrapProse([item.text], columns), ...rows]);
     const chosen = await readChoice(choices, prompt);
     if (chosen === null && input.isTTY === true && !prompt.isOpen) break;
     pendingFeedback = formatFeedback(chosen, choices);

@@ -45,7 +45,7 @@ for (const [bug, commands, why] of [
   [
     'catch-up-without-requests',
     'cut C; request A c1 x; deliver all; mend; crash C; start C; deliver all',
-    /^\w reached instance 2 with requests \[.+\], and now C reaches it with requests \[\]$/,
+    / instance 2 with one record of the clients’ requests, and now C reaches it with another$/,
   ],
 ] as const) {
   test(`a story of the bug ${bug} ends in a harm, which is said in plain words`, () => {
@@ -53,7 +53,9 @@ for (const [bug, commands, why] of [
     if (typeof why === 'string') assert.equal(result.harm?.why, why);
     else assert.match(result.harm?.why ?? '', why);
     const verdict = formatVerdict(result).join('\n');
-    assert.match(verdict, /^✗ invariant (?:9|11) .*^This is a harm/ms);
+    assert.ok([9, 11].includes(result.harm?.invariant ?? 0));
+    assert.match(verdict, /invariant \d+ is violated.*^This is a harm/ms);
+    assert.doesNotMatch(verdict, /[0-9a-f]{8}|[{}]/, 'no id, digest or JSON');
   });
 }
 
@@ -160,7 +162,7 @@ test('a variant with other quorums breaks a rule, and does no harm', () => {
   });
   assert.ok(result.violations.some(({ invariant }) => invariant === 9));
   assert.equal(result.harm, null);
-  assert.match(formatVerdict(result).at(-2) ?? '', /^This is a rule/);
+  assert.match(formatVerdict(result).at(-1) ?? '', /^This is a rule/);
 });
 
 test('to choose the current value once more is no harm', () => {

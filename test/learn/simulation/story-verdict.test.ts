@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { formatLinks } from '../../../src/learn/checker/invariants/links.ts';
 import { checkLesson } from '../../../src/learn/playground/lesson.ts';
+import { findBug } from '../../../src/learn/simulation/broken/all.ts';
 import { findConsequence } from '../../../src/learn/simulation/story/consequence.ts';
 import { executeStory } from '../../../src/learn/simulation/story/story.ts';
 import { describeChanges, formatVerdict } from '../../../src/learn/simulation/story/verdict.ts';
@@ -25,10 +27,10 @@ test('formatVerdict shows a diff if the output of a story differs from the recor
   const edited = executeStory(HEALTHY).text.replace('B #2 "x"', 'B #2 "y"');
   const line = edited.split('\n').indexOf('show') + 1;
   assert.deepEqual(formatVerdict(executeStory(edited)), [
-    '✗ the output differs from the story (- recorded, + now) in 1 of 5 steps',
-    `  first at step 5 (line ${line}): show`,
-    '    - B #2 "y"',
-    '    + B #2 "x"',
+    `At step 5 (line ${line}), show, the output differs:`,
+    'recorded: B #2 "y"',
+    '     now: B #2 "x"',
+    '',
     '✗ B ends with the value "x" instead of "y".',
   ]);
 });
@@ -43,9 +45,9 @@ test('formatVerdict recognises the printed lines of a result and of an answer', 
     verdictOn(add, /( apply .*)"1"/, '"2"'),
     '✗ A applies "add n 1" with the result "1", but the story records "2" for this instance.',
   );
-  assert.match(
-    verdictOn(add, /(→cl .*)"1"/, '"2"') ?? '',
-    /^✗ A gives a client a different answer: “.*"1"” instead of “.*"2"”\.$/,
+  assert.equal(
+    verdictOn(add, /(→cl .*)"1"/, '"2"'),
+    '✗ A gives a client a different answer: "1" instead of "2".',
   );
 });
 
@@ -66,13 +68,13 @@ test('findConsequence notes which command got which result instead of which', ()
 test('formatVerdict does not call a refusal a wrong answer', () => {
   const { text } = executeStory('cluster A B C with leases\nstart A\nread A c1');
   const verdict = formatVerdict(executeStory(text.replace(/(→cl +\S+ +).*/, '$1"x"')));
-  assert.match(verdict.at(-1) ?? '', /^ +\+ .*→cl/);
+  assert.match(verdict.join('\n'), /now: A →cl .*\n\n✗ The output differs in 1 of 3 steps/);
 });
 
 test('formatVerdict does not call a reworded result or answer wrong', () => {
   const { text } = executeStory('cluster A of stores\nstart A\nrequest A c1 add n 1\nwait 1');
   const verdict = formatVerdict(executeStory(text.replaceAll(' "1"', ' just "1"')));
-  assert.match(verdict.at(-1) ?? '', /^ +\+ /);
+  assert.match(verdict.at(-1) ?? '', /^✗ The output differs/);
 });
 
 test('formatVerdict lets a story run on before it says whether a server stays behind', () => {
@@ -124,7 +126,7 @@ test('npm run story prints a violation on stderr only, and still exits with 0', 
   assert.deepEqual([code, stdout], [0, executeStory(BROKEN).text]);
   assert.match(
     stderr,
-    /^✗ invariant \d+ is violated\. .*\n {2}at step 4 \(line 5\): submit A x\n {2}\S/m,
+    /^At step 4 \(line 5\), submit A x, invariant 12 is violated, "A majority.*":\n {2}A proposes/m,
   );
 });
 
@@ -163,10 +165,9 @@ test('formatVerdict accepts the words of stories that earlier releases recorded'
 test('formatVerdict shows a difference from an old recording in today’s words', () => {
   const { text } = executeStory(readOldStory('a-read-by-quorum.txt'));
   const edited = text.replace(/(→cl answer +#\d+ +).*"blue"$/m, '$1it is "red"');
-  const [headline, , ...rest] = formatVerdict(executeStory(edited));
-  assert.match(headline ?? '', / in 1 of \d+ steps$/);
-  assert.equal(rest.length, 3, 'one removed line, one added line, and the consequence');
-  assert.match(rest.at(-1) ?? '', /different answer: “(.*)"blue"” instead of “\1"red"”/);
+  const verdict = formatVerdict(executeStory(edited)).join('\n');
+  assert.match(verdict, /^recorded: .* found "red"\n +now: .* found "blue"\n\n/m);
+  assert.match(verdict, /different answer: "blue" instead of "red"/);
 });
 
 test('checkLesson accepts a question whose proof has the words of version 1.4', () => {
@@ -195,7 +196,7 @@ test("a story and its verdict print the stack of a layer's error on lines of its
       };
     });
     for (const lines of [result.text.split('\n'), formatVerdict(result)]) {
-      const index = lines.findIndex((line) => line.endsWith('server A failed: Error: oops'));
+      const index = lines.findIndex((line) => line.endsWith('A failed: Error: oops'));
       assert.match(lines[index + 1] ?? '', /^ +at .*story-verdict\.test\.\w+:\d+:\d+\)?$/, place);
     }
   }
@@ -210,4 +211,48 @@ test("a verdict has the message of a layer's error, which Firefox omits from the
     };
   });
   assert.match(formatVerdict(result).join('\n'), /A failed: Error: submit\n *submit@layer/);
+});
+
+test('a verdict has the first difference, the first violation and the harm, and no more', () => {
+  const story = readFileSync(join(PROJECT, 'test/stories/06-stale-promise.txt'), 'utf8');
+  const result = executeStory(story, () => findBug('careless-acceptor')?.replicaClass as never);
+  assert.ok(result.violations.length > 2);
+  assert.deepEqual(formatVerdict(result), [
+    'At step 25 (line 131), deliver A->B accept, the output differs:',
+    'recorded: B ←A  accept   2.A  #1   no: older than my promise 2.C',
+    '          B →A  nack     2.A  #1   refused: I promised 2.C',
+    '     now: B ←A  accept   2.A  #1   yes: "x" is on my disk',
+    '          B →AC accepted 2.A  #1   1 of 3: my own, on disk before I say it',
+    '',
+    'In the same step, invariant 5 is violated, "A promise is kept":',
+    '  B had saved the promise 2.C, but now remembers 2.A.',
+    '',
+    'At step 27 (line 144), deliver all:',
+    '          B ←A  accepted 3.A  #1   2 of 3: ★ "x" is CHOSEN',
+    '',
+    'This is a harm: a server or a client gets a wrong result.',
+    '✗ The servers disagree: C has learned that "y" is chosen in instance 1, and B learns "x".',
+  ]);
+});
+
+test('a verdict claims no difference if the violations are recorded, or nothing is', () => {
+  for (const story of [BROKEN, executeStory(BROKEN).text]) {
+    assert.match(formatVerdict(executeStory(story))[0] ?? '', /^At step 4 .*invariant 12/);
+  }
+});
+
+test('a verdict says which run lacks a line, and when only the time differs', () => {
+  const { text } = executeStory(HEALTHY);
+  const verdictOn = (old: RegExp, recorded: string) =>
+    formatVerdict(executeStory(text.replace(old, recorded))).join('\n');
+  const prepare = /^\S+( A →BC prepare.*\n)/m;
+  assert.match(verdictOn(prepare, ''), /now: A →BC prepare.*\nrecorded: \(this does not happen/);
+  assert.match(verdictOn(prepare, '$&$&'), /recorded: A →BC prepare.*\n +now: \(this does not/);
+  assert.match(verdictOn(prepare, '00:01.000$1'), /recorded: at 00:01.000\n +now: at 00:00.000/);
+});
+
+test('formatLinks adds ids only to links that look the same', () => {
+  const link = { update: 'x', id: 'A-1-1' };
+  assert.deepEqual(formatLinks(link, { update: 'y', id: 'A-1-2' }), ['"x"', '"y"']);
+  assert.deepEqual(formatLinks(link, { ...link, id: 'A-1-2' }), ['"x" (A-1-1)', '"x" (A-1-2)']);
 });

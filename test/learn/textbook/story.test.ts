@@ -46,7 +46,10 @@ for (const name of listFiles(STORIES, '.txt')) {
 
 test('a textbook story whose output has changed gets a verdict that shows the change', () => {
   const story = readStory('1-a-reported-value.txt').replace('I LEAD', 'I FOLLOW');
-  assert.match(executeTextbookStory(story).verdict.join('\n'), /- .*I FOLLOW\n.*\+ .*I LEAD/);
+  assert.match(
+    executeTextbookStory(story).verdict.join('\n'),
+    /recorded: .*I FOLLOW\n +now: .*I LEAD/,
+  );
 });
 
 test('the commit index in the grid waits at a gap, and then jumps', () => {

@@ -8,6 +8,7 @@ import type { Uid } from '../../../composable-paxos.ts';
 import { formatList } from '../../../trace/printable.ts';
 import type { Violation } from '../../checker/invariants/checker.ts';
 import { INVARIANT } from '../../checker/invariants/numbers.ts';
+import { formatReason, REQUEST_ID, toSentence } from '../../checker/violation.ts';
 import { eventOf, formatWholeValue, type Line, type ShownState } from './output-line.ts';
 import { upgradeRecording } from './recorded-output.ts';
 import { RUN_ON_MINUTES, runOn } from './run-on.ts';
@@ -23,6 +24,10 @@ export interface Consequence {
   readonly sentence: string;
   /** The output that shows it. */
   readonly at: Line;
+  /** The invariant whose violation the sentence or the evidence describes, if there is one. */
+  readonly invariant?: number;
+  /** Why an answer is wrong, if the sentence only compares it with the recorded one. */
+  readonly evidence?: Violation;
   /** Empty if the harm is in the chosen values, and no server shows it yet. */
   readonly servers: readonly HarmedServer[];
   /** True if a server has only broken a rule, and the story does not go on to show the harm. */
@@ -52,9 +57,6 @@ const COLUMNS = /^\S+ (?<uid>\w+) +(?<arrow>\S+) +(?<verb>\S+) +(?<instance>#\d+
 /** Captures the columns of a running server's line in the output of `show`. */
 const STATE_COLUMNS = /^(?<uid>\w+) #(?<instance>\d+) (?<value>".*")?/;
 const QUOTED_VALUE = /".*"/;
-const LINK_ID = / \(\w+-[0-9a-f]+-\d+\)/g;
-const REQUEST_ID = /[0-9a-f]{16}-\d+-\d+/;
-const REQUEST = new RegExp(`request ${REQUEST_ID.source}`);
 
 /** What a violation means, for the invariants whose own reason gives only the evidence. */
 const MEANINGS: Readonly<Partial<Record<number, string>>> = {
@@ -79,8 +81,10 @@ export function findConsequence(result: StoryResult): Consequence | null {
   const mayBeWrongReply =
     !movesCommands(result.harm ?? null) &&
     (violations.length === 0 || hasDiverged || violations.some(isAboutReply));
-  const findWrongReply = () =>
-    findWrongResult(lines, recorded) ?? findWrongAnswer(lines, recorded, violations.length > 0);
+  const findWrongReply = () => {
+    const answer = findWrongAnswer(lines, recorded, result);
+    return answer?.evidence ? answer : (findWrongResult(lines, recorded) ?? answer);
+  };
   return (
     (violations.every(isAboutReply) ? null : findDisagreement(lines, result)) ??
     (mayBeWrongReply ? findWrongReply() : null) ??
@@ -138,17 +142,14 @@ function findViolation(lines: readonly Line[], result: StoryResult): Consequence
   const violation =
     locateHarm(result) ?? all.find(({ invariant }) => invariant === INVARIANT.agreement) ?? all[0];
   if (violation === undefined || violation.invariant === INVARIANT.noServerFails) return null;
-  const { invariant, why, event, at } = violation;
+  const { invariant, at } = violation;
   const swap = invariant === INVARIANT.sameExecutionOrder ? findSwap(lines, at) : null;
-  if (swap !== null) return swap;
-  // The reason for a harm has link ids only if nothing else tells two links apart.
-  const reason = (violation.isHarm ? why : why.replaceAll(LINK_ID, ''))
-    .replace(REQUEST, 'a client’s request')
-    .replace(/^the server\b/, event?.server ?? '$&');
+  if (swap !== null) return { ...swap, invariant };
+  const reason = formatReason(violation);
   const meaning = MEANINGS[invariant];
-  const text = meaning === undefined ? reason : `${meaning}: ${reason}`;
-  const sentence = `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
-  return { sentence, at, servers: findViolators(violation), isRuleOnly: !violation.isHarm };
+  const sentence = toSentence(meaning === undefined ? reason : `${meaning}: ${reason}`);
+  const servers = findViolators(violation);
+  return { sentence, at, invariant, servers, isRuleOnly: !violation.isHarm };
 }
 
 /** Returns the harm with the line that reports it, or else with the last line up to its event. */
@@ -251,15 +252,22 @@ function findWrongResult(lines: readonly Line[], recorded: readonly string[]): C
 function findWrongAnswer(
   lines: readonly Line[],
   recorded: readonly string[],
-  hasViolation: boolean,
+  { violations, harm }: StoryResult,
 ): Consequence | null {
   const change = findChange(lines, recorded, 'reply');
   if (change === null) return null;
   const { uid, words, recordedWords, at } = change;
-  const answers = `“${words}” instead of “${recordedWords}”`;
-  const kind = hasViolation ? 'wrong' : 'different';
+  const preamble = at.parts?.content.words.before ?? '';
+  const values = [words, recordedWords].map((text) => text.replace(preamble, ''));
+  const areValues = values.every((text) => text.startsWith('"'));
+  const answers = areValues
+    ? values.join(' instead of ')
+    : `“${words}” instead of “${recordedWords}”`;
+  const kind = violations.length > 0 ? 'wrong' : 'different';
   const servers = [{ uid, note: `${kind} answer: ${words}` }];
-  return { sentence: `${uid} gives a client a ${kind} answer: ${answers}.`, at, servers };
+  const sentence = `${uid} gives a client a ${kind} answer: ${answers}.`;
+  const isProven = harm?.invariant === INVARIANT.correctReplies && harm.event === eventOf(at);
+  return { sentence, at, servers, ...(isProven && { invariant: harm.invariant, evidence: harm }) };
 }
 
 function parseState(text: string): ShownState {
@@ -267,8 +275,22 @@ function parseState(text: string): ShownState {
   return { uid, instanceNumber: Number(instance), value };
 }
 
+/** Returns null unless a value, given as JSON, still waits in a queue that others have passed. */
+function describeStarving(value: string | null, events: StoryResult['events']): string | null {
+  const index = events.findLastIndex(
+    (event) => event.event === 'update' && JSON.stringify(event.value) === value,
+  );
+  const [arrival, ...later] = index === -1 ? [] : events.slice(index);
+  if (arrival?.event !== 'update' || arrival.what !== 'queued') return null;
+  const own = later.filter(({ server }) => server === arrival.server);
+  const count = own.filter(({ event }) => event === 'chosen').length;
+  if (count < 2 || own.some(({ event }) => event === 'start' || event === 'crash')) return null;
+  const waiting = `${value} still waits at ${arrival.server} when the story ends`;
+  return `${waiting}, and ${count} other values have been chosen since it arrived.`;
+}
+
 /** Compares the servers' states at the story's last `show` with the recorded ones. */
-function findWrongState({ steps, outputs = [], rerun }: StoryResult): Consequence | null {
+function findWrongState({ steps, outputs = [], events, rerun }: StoryResult): Consequence | null {
   const index = outputs.findLastIndex((lines) => lines.some(({ state }) => state !== undefined));
   const step = steps[index];
   if (step === undefined) return null;
@@ -292,11 +314,8 @@ function findWrongState({ steps, outputs = [], rerun }: StoryResult): Consequenc
   if (state.instanceNumber >= expected.instanceNumber) {
     const value = state.value === null ? 'no value' : `the value ${state.value}`;
     const values = `${value} instead of ${expected.value ?? 'none'}`;
-    return {
-      sentence: `${formatList(uids)} ${isOne ? 'ends' : 'end'} with ${values}.`,
-      at,
-      servers,
-    };
+    const ending = `${formatList(uids)} ${isOne ? 'ends' : 'end'} with ${values}.`;
+    return { sentence: describeStarving(expected.value, events) ?? ending, at, servers };
   }
   const seen = `${formatList(uids)} ${isOne ? 'has' : 'have'} not learned ${expected.value}`;
   if (rerun === undefined) return { sentence: `${seen} when the story ends.`, at, servers };

@@ -41,3 +41,29 @@ export function eventOf({ stamp, parts }: Line): TraceEvent | null {
 export function formatWholeValue(value: Link | string): string {
   return formatValue(value, (text) => `"${printable(text)}"`);
 }
+
+/**
+ * Returns the line that shows a consequence. For a report of the checker, that is its event's. But
+ * a vote reads as harmless, so the line that announces its value as chosen is preferred.
+ */
+export function findHarmLine(
+  at: Line,
+  lines: readonly Line[],
+  events: readonly TraceEvent[],
+): Line | undefined {
+  if (at.violation === undefined) return at;
+  const earlier = new Set<unknown>(
+    events.slice(0, events.indexOf(at.violatedAt as TraceEvent) + 1),
+  );
+  const isEarlier = (line: Line) =>
+    line.parts !== undefined && earlier.has(line.stamp) && eventOf(line)?.event !== 'lost';
+  const announcement = lines.find((line) => !isEarlier(line) && announces(line, at.violatedAt));
+  return announcement ?? lines.findLast(isEarlier);
+}
+
+/** Whether `vote` is an acceptance, and the line says that its value is chosen. */
+function announces(line: Line, vote: TraceEvent | undefined): boolean {
+  const event = eventOf(line);
+  if (vote?.event !== 'accept' || event?.event !== 'chosen') return false;
+  return event.instanceNumber === vote.instanceNumber && event.value.id === vote.value.id;
+}

@@ -1,0 +1,101 @@
+/** Finds the first lines in which a run differs from the output that its story has recorded. */
+import { LAYER_LIST, upgradeRecording } from './recorded-output.ts';
+import type { ReplayedStep } from './replay.ts';
+
+/** Two entries show a decision and the message that follows it. The rest are its effects. */
+const MAX_ENTRIES = 2;
+/** A label takes the columns of the time, so that a labelled line still fits a terminal. */
+const LABEL_COLUMNS = 10;
+const TIME = /^\d\d:\d\d\.\d{3} /;
+
+export interface Difference {
+  readonly stepIndex: number;
+  /** The output of both runs, with labels. */
+  readonly evidence: readonly string[];
+}
+
+/** Groups lines into *entries*: a line, with the indented lines that continue it. */
+export function toEntries(lines: readonly string[]): string[] {
+  return lines.length === 0 ? [] : lines.join('\n').split(/\n(?! )/);
+}
+
+/** Whether a step has printed anything else than the story records. */
+export function hasChanged(step: ReplayedStep): boolean {
+  return upgradeRecording(step).join('\n') !== step.printed.join('\n');
+}
+
+/** Whether an entry is a report of the checker. In a server's line, a `✗` never comes first. */
+export function isReport(entry: string): boolean {
+  return entry.startsWith('✗ ');
+}
+
+/**
+ * Returns null if the servers have printed what was recorded. A new report does not count. A new
+ * layer shows at every start, so that counts only if the servers then act as before.
+ */
+export function findDifference(steps: readonly ReplayedStep[]): Difference | null {
+  const withoutLayers = (entry: string) => entry.replaceAll(LAYER_LIST, '').trimEnd();
+  return compareSteps(steps, withoutLayers) ?? compareSteps(steps, (entry) => entry);
+}
+
+function compareSteps(steps: readonly ReplayedStep[], simplify: (entry: string) => string) {
+  for (const [stepIndex, step] of steps.entries()) {
+    const recorded = toEntries(upgradeRecording(step)).map(simplify);
+    const printed = toEntries(step.printed)
+      .map(simplify)
+      .filter((entry) => !isReport(entry) || recorded.includes(entry));
+    const longer = recorded.length > printed.length ? recorded : printed;
+    const start = longer.findIndex((_, index) => recorded[index] !== printed[index]);
+    if (start === -1) continue;
+    const [before, now] = selectChanges(recorded.slice(start), printed.slice(start));
+    const context = formatContext(printed[start - 1], before, now);
+    return { stepIndex, evidence: [...context, ...formatSides(before, now)] };
+  }
+  return null;
+}
+
+/** Returns the first entries of each run that the other lacks, or that come in another order. */
+function selectChanges(recorded: string[], printed: string[]): [string[], string[]] {
+  const leadingEntries = (own: string[], other: string[]) => {
+    const end = own.findIndex((entry) => other.includes(entry));
+    return own.slice(0, end === -1 ? undefined : end).slice(0, MAX_ENTRIES);
+  };
+  const [before, now] = [leadingEntries(recorded, printed), leadingEntries(printed, recorded)];
+  if (before.length + now.length > 0) return [before, now];
+  return [recorded.slice(0, MAX_ENTRIES), printed.slice(0, MAX_ENTRIES)];
+}
+
+/** Shows the entry above the difference, if the server goes on from it. */
+function formatContext(common: string | undefined, before: string[], now: string[]): string[] {
+  const columnsOf = (entry = '') => entry.replace(TIME, '').split(/ +/);
+  const [uid, arrow = ''] = columnsOf(now[0] ?? before[0]);
+  if (common === undefined || columnsOf(common)[0] !== uid || arrow.startsWith('←')) return [];
+  return labelEntries('in both:', [common]);
+}
+
+function formatSides(before: string[], now: string[]): string[] {
+  const recorded = labelEntries('recorded:', before);
+  const current = labelEntries('now:', now);
+  if (now.length === 0) return [...recorded, ...labelEntries('now:', ['(this does not happen)'])];
+  if (before.length === 0) {
+    return [...current, ...labelEntries('recorded:', ['(this does not happen at this point)'])];
+  }
+  const [first = '', second = ''] = [before[0], now[0]];
+  if (first.replace(TIME, '') !== second.replace(TIME, '')) return [...recorded, ...current];
+  const timeOf = (entry: string) => [`at ${TIME.exec(entry)?.[0].trim()}`];
+  return [
+    ...labelEntries('in both:', [first]),
+    ...labelEntries('recorded:', timeOf(first)),
+    ...labelEntries('now:', timeOf(second)),
+  ];
+}
+
+/** Returns the rows of these entries without their times. The first row gets the label. */
+export function labelEntries(label: string, entries: readonly string[]): string[] {
+  return entries
+    .flatMap((entry) => entry.split('\n'))
+    .map((line, index) => {
+      const margin = (index === 0 ? `${label} ` : '').padStart(LABEL_COLUMNS);
+      return line.startsWith(' '.repeat(LABEL_COLUMNS)) ? line : margin + line.replace(TIME, '');
+    });
+}
