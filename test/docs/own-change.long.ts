@@ -23,7 +23,7 @@ import { Program } from '../support/processes.ts';
 const SOURCE = readBookFile(CORE);
 const { scripts } = JSON.parse(readBookFile('package.json'));
 const COPY_OF_ACCEPTANCES = '[...this.state.acceptances, { from, proposalId }];';
-const HARM = /^invariant 1 is violated\..*^This is a harm/ms;
+const HARM = /^At step \d+, invariant 1 is violated.*^This is a harm/ms;
 
 /** The tests share one copy, because tsx compiles every file of a new one again. */
 const root = realpathSync.native(mkdtempSync(join(tmpdir(), 'paxos-edits-')));
@@ -119,7 +119,7 @@ test('explore shows the schedule in which an edited proposer throws', async (t) 
   edit(applyBreak(SOURCE, 'Break it: delete the line with `if (leading &&`'));
   for (const flags of ['--crashes 0', '--invariant 1']) {
     const { stdout } = await start(`npm run explore -- --proposers 1 ${flags}`).exited;
-    assert.match(stdout, /^because A stops .*composable-paxos\.ts:\d+.*^This is a crash/ms);
+    assert.match(stdout, /^ {2}A stops .*composable-paxos\.ts:\d+.*^This is a crash/ms);
   }
 });
 
@@ -152,11 +152,8 @@ test('a lease that counts from its result leads to a stale read', { skip }, asyn
   edit(readBookFile(file).replace(/return this.#remainingMs\(sent\) > 0 .*/, fromResult), file);
   const { stdout } = await start('npm run simulate -- --master').exited;
   const staleRead = /was told that .* is written\. After that, client c\d read.*This is a harm/s;
-  assert.match(
-    stdout,
-    /^This is a rule.*^where that schedule violates invariant 8.*both act as master/ms,
-  );
-  assert.match(stdout, staleRead);
+  assert.match(stdout, /invariant 8 is violated, "One master":\n.*both act as master/);
+  assert.match(stdout, /^This is a harm.*\n✗ .*was told that .* is written\. After that, client/m);
   assert.ok(Number(/a story of (\d+) commands/.exec(stdout)?.[1]) <= 40, stdout);
 
   const page = await openPlayground(t, start('npm run play -- violation.txt --port 0'));
@@ -225,5 +222,5 @@ test('explore warns if no value is ever chosen, and reports a learner that throw
   edit(SOURCE.replace('new Learner(quorum)', 'new Learner(4)'));
   assert.match(await explore(), /^warning: no value is chosen/m);
   edit(SOURCE.replace(COPY_OF_ACCEPTANCES, 'this.missing();'));
-  assert.match(await explore(), /^because a learner .* stops with an error/m);
+  assert.match(await explore(), /^ {2}A learner .* stops with an error/m);
 });

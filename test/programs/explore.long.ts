@@ -8,7 +8,7 @@ const EXPLORE = 'src/programs/explore/explore.ts';
 test('explore finds a bug that needs second rounds without being given a size', async () => {
   const { code, stdout } = await run(EXPLORE, '--break', 'first-value');
   assert.equal(code, 1);
-  assert.match(stdout, /^invariant 1 is violated/m);
+  assert.match(stdout, /^At step \d+, invariant 1 is violated/m);
 });
 
 test('explore does not call a search complete if it gave up one size', async () => {
@@ -28,7 +28,7 @@ test('explore --invariant checks only that invariant, and says so', async () => 
 test('explore --deviations injects a bug of the disk', async () => {
   const { code, stdout } = await run(EXPLORE, '--deviations', '1', '--break', 'no-file-sync');
   assert.equal(code, 1);
-  assert.match(stdout, /^invariant 6 is violated.*^This is a rule/ms);
+  assert.match(stdout, / invariant 6 is violated.*^This is a rule/ms);
 });
 
 test('explore --deviations refers to the simulator if it misses an injected bug', async () => {

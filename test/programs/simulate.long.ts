@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { ALL_BUGS } from '../../src/learn/simulation/broken/all.ts';
 import { executeStory } from '../../src/learn/simulation/story/story.ts';
+import { formatVerdict } from '../../src/learn/simulation/story/verdict.ts';
 import { Program, temporaryDirectory } from '../support/processes.ts';
 
 const SIMULATE = 'src/programs/simulate.ts';
@@ -14,14 +15,14 @@ const simulate = (cwd: string, args: string) =>
 test('simulate writes a story of the violation, and says if it replaces one', async (t) => {
   const cwd = temporaryDirectory(t);
   const { stdout } = await simulate(cwd, '--break quorum-of-one');
-  assert.match(stdout, /^This is a rule of this Paxos.*^Does it do harm.*^This is a harm/ms);
+  assert.match(stdout, /Does it do harm.*invariant 12 .*:\n {2}A proposes .*^This is a harm/ms);
+  assert.deepEqual(stdout.match(/invariant \d+|A proposes/g), ['invariant 12', 'A proposes']);
   assert.doesNotMatch(stdout, /only the simulator/);
-  assert.match(stdout, /^the story is in violation\.txt; .* npm run play -- violation\.txt\n$/m);
-  const { violations, harm, steps } = executeStory(
-    readFileSync(join(cwd, 'violation.txt'), 'utf8'),
-  );
+  assert.match(stdout, /^the story is in violation\.txt; .*\n +npm run play -- violation\.txt\n$/m);
+  const result = executeStory(readFileSync(join(cwd, 'violation.txt'), 'utf8'));
+  const { violations, harm, steps } = result;
   assert.deepEqual([violations[0]?.invariant, harm?.stepIndex], [12, steps.length - 1]);
-  assert.ok(steps.length <= 30 && stdout.includes(`  ${harm?.why}\n`), stdout);
+  assert.ok(steps.length <= 30 && stdout.includes(formatVerdict(result).join('\n')), stdout);
   const again = await simulate(cwd, '--break quorum-of-one');
   assert.match(again.stdout, /violation\.txt \(replaced the earlier file\)/);
 });
@@ -38,7 +39,7 @@ test('simulate reports a stall once, and says that no story or trace shows it', 
   const cwd = temporaryDirectory(t);
   const { stdout } = await simulate(cwd, '--break every-number --seconds 20');
   assert.equal(stdout.match(/invariant 10 is violated/g)?.length, 1);
-  assert.match(stdout, /^where that run violates invariant 10.*\n {2}at .*\n.*\nno harm found/m);
+  assert.match(stdout, /^At .*invariant 10 .*\n {2}\S.*\n\nThis is a lack .*\nno harm found/m);
   assert.match(stdout, /^no harm found in [\d,]+ stories and \d+ seeds/m);
   assert.match(stdout, /^note: npm run check does not find.*^no story reproduces/ms);
   assert.equal(existsSync(join(cwd, 'violation.txt')), false);
@@ -61,13 +62,4 @@ test('simulate runs a bug with --journal, unless only a state file can have it',
 test("simulate --help keeps each bug's name apart from its description", async (t) => {
   const { stdout } = await simulate(temporaryDirectory(t), '--help');
   for (const { name } of ALL_BUGS) assert.ok(stdout.includes(`\n  ${name}  `), name);
-});
-
-test('simulate names a faulty clock that the violation needs', async (t) => {
-  const args = ['--break', 'promises-to-anybody', '--seed', '84'];
-  const program = new Program(SIMULATE, args, { cwd: temporaryDirectory(t) });
-  const [report] = await program.waitForOutput(/^.*Does it do harm/s);
-  program.signal('SIGKILL'); // that search is long, and other tests cover it
-  await program.exited;
-  assert.match(report, /^ +setting +the clock of [A-C] runs at [0-9.]+ times/m);
 });

@@ -3,7 +3,7 @@ import { performance } from 'node:perf_hooks';
 import type { Command } from 'commander';
 import type { Uid } from '../../composable-paxos.ts';
 import { INVARIANT } from '../../learn/checker/invariants/numbers.ts';
-import { formatViolationKind } from '../../learn/checker/violation.ts';
+import { formatFinding, formatViolationKind } from '../../learn/checker/violation.ts';
 import {
   LEADERLESS_BUG_MIXINS,
   type LeaderlessBug,
@@ -16,6 +16,7 @@ import { parseWholeNumber } from '../../shell/program.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
 import { findByName } from '../common/find-by-name.ts';
 import { HEAP_ADVICE, hasHeapRoom } from '../common/heap-room.ts';
+import { printProse } from '../common/print-prose.ts';
 
 /** The parsed flags. */
 export interface LeaderlessOptions {
@@ -85,19 +86,21 @@ export function exploreScenarios({ crashes, rule }: LeaderlessOptions): boolean 
       hasRoom: hasHeapRoom,
     });
     const seconds = ((performance.now() - startedMs) / 1_000).toFixed(1);
-    console.log(`${name}: ${states.toLocaleString('en')} states in ${seconds} s`);
+    printProse(`${name}: ${states.toLocaleString('en')} states in ${seconds} s`);
     if (isComplete) continue;
     if (violation === null) {
-      console.log(`note: this scenario has too many states; ${HEAP_ADVICE}`);
+      printProse(`note: this scenario has too many states; ${HEAP_ADVICE}`);
       console.log('not complete: the search ends here; no violation so far');
       return true;
     }
-    console.log(`\nviolation: ${violation.why}\n\na shortest schedule:`);
+    console.log('\na shortest schedule:');
     for (const [index, step] of violation.steps.entries()) {
       console.log(`${String(index + 1).padStart(4)}. ${step}`);
     }
     // Each violation that this explorer knows lets servers execute different commands or orders.
-    console.log(`\n${formatViolationKind(INVARIANT.sameExecutionOrder)}`);
+    const { invariant = INVARIANT.sameExecutionOrder, why } = violation;
+    const finding = formatFinding(`At step ${violation.steps.length}`, { invariant, why });
+    printProse('', ...finding, '', formatViolationKind(invariant));
     return false;
   }
   console.log('complete: there are no other states, and no invariant is violated');

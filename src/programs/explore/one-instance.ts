@@ -4,11 +4,7 @@
  */
 import { performance } from 'node:perf_hooks';
 import { INVARIANT } from '../../learn/checker/invariants/numbers.ts';
-import {
-  formatViolationHeadline,
-  formatViolationKind,
-  HARMS,
-} from '../../learn/checker/violation.ts';
+import { formatFinding, formatViolationKind, HARMS } from '../../learn/checker/violation.ts';
 import {
   type Exploration,
   Explorer,
@@ -20,6 +16,7 @@ import { ignoresLateReplies } from '../../learn/simulation/explorer/server.ts';
 import { describeError, UsageError } from '../../shell/runtime/failure.ts';
 import { rewriteCommandsForNpx } from '../../shell/runtime/invocation.ts';
 import { HEAP_ADVICE, hasHeapRoom } from '../common/heap-room.ts';
+import { printProse } from '../common/print-prose.ts';
 
 /** The size of a system. */
 export type Size = Pick<ExplorerOptions, 'servers' | 'proposers' | 'proposals' | 'crashes'>;
@@ -66,7 +63,7 @@ export function exploreOneInstance({ size, ...settings }: OneInstanceOptions): b
       ? `invariant ${invariants} is not violated`
       : 'no invariant is violated';
     const sizes = size ? 'this size' : 'these sizes';
-    console.log(
+    printProse(
       isComplete
         ? `complete: ${checked} in any state of ${sizes}`
         : `not complete: ${checked} so far, but ${sizes} ${size ? 'has' : 'have'} more states`,
@@ -90,7 +87,7 @@ function searchForHarm(sizes: readonly Size[], options: SearchOptions): void {
   if (violation?.invariant === INVARIANT.agreement) return printViolation(violation);
   const searched = sizes.length === 1 ? 'this size' : 'these sizes';
   const extent = isComplete ? `any state of ${searched}` : 'any explored state';
-  console.log(`no harm found: two values are not chosen in ${extent}. That is no proof of safety.`);
+  printProse(`no harm found: two values are not chosen in ${extent}. That is no proof of safety.`);
   printLimits();
 }
 
@@ -98,7 +95,7 @@ function printLimits(): void {
   const simulate = rewriteCommandsForNpx('npm run simulate');
   const limits =
     'explore runs one instance and no layers, and has only invariants 1, 2, 4, 5 and 6';
-  console.log(`note: ${limits}; ${simulate} has all`);
+  printProse(`note: ${limits}; ${simulate} has all`);
 }
 
 type SearchOptions = Omit<ExplorerOptions, keyof Size> & { readonly maxStates: number };
@@ -131,15 +128,15 @@ function search(sizes: readonly Size[], options: SearchOptions): SearchResult {
       failure ??= violation;
     } else if (violation !== null) return { violation, isComplete: false };
     if (hasGivenUp && states < options.maxStates)
-      console.log(`note: the heap is full; ${HEAP_ADVICE}`);
+      printProse(`note: the heap is full; ${HEAP_ADVICE}`);
     isComplete &&= !hasGivenUp;
   }
   if (failure !== null) return { violation: failure, isComplete: false };
   if (!isComplete && !ignoresLateReplies(options.rules)) {
-    console.log('note: the proposer differs from the original, so the search can skip no states');
+    printProse('note: the proposer differs from the original, so the search can skip no states');
   }
   if (isComplete && !isEverChosen) {
-    console.log('warning: no value is chosen in any state, so this search shows nothing');
+    printProse('warning: no value is chosen in any state, so this search shows nothing');
   }
   return { violation: null, isComplete };
 }
@@ -172,13 +169,13 @@ function exploreWithProgress(explorer: Explorer): Exploration {
 
 function printViolation({ invariant, why, schedule }: Violation): void {
   const steps = schedule.length === 1 ? '1 step' : `${schedule.length} steps`;
-  console.log(`\n${formatViolationHeadline(invariant)}`);
-  console.log(`because ${why}\n\na shortest schedule, ${steps}:`);
+  console.log(`\na shortest schedule, ${steps}:`);
   for (const [i, [first, ...others]] of schedule.entries()) {
     console.log(`${String(i + 1).padStart(4)}. ${first}`);
     for (const line of others) console.log(`        ${line}`);
   }
-  console.log(`\n${formatViolationKind(invariant)}`);
+  const finding = formatFinding(`At step ${schedule.length}`, { invariant, why });
+  printProse('', ...finding, '', formatViolationKind(invariant));
 }
 
 function formatCount(number: number): string {

@@ -5,6 +5,9 @@ import {
 } from '../../learn/simulation/leaderless-situations.ts';
 import { LEASE_SITUATIONS, SITUATIONS, type Situation } from '../../learn/simulation/situations.ts';
 import { STORE_SITUATIONS, type StoreSituation } from '../../learn/simulation/store-situations.ts';
+import { proseColumns } from '../../shell/output/prose-columns.ts';
+import { wrapColumns } from '../../trace/wrap-columns.ts';
+import { printProse } from '../common/print-prose.ts';
 import type { Options } from './options.ts';
 
 type AnySituation = Situation | StoreSituation | LeaderlessSituation;
@@ -46,7 +49,12 @@ export class Coverage {
       (situation) => this.#count(situation) >= WELL_COVERED_COUNT,
     ).length;
     for (const situation of isVerbose ? situations : MAIN_COUNTS) {
-      console.log(`${String(this.#count(situation)).padStart(10)}  ${situation}`);
+      const row = `${String(this.#count(situation)).padStart(10)}  ${situation}`;
+      const indent = ' '.repeat(12);
+      console.log(wrapColumns(row, proseColumns(process.stdout), { indent }).join('\n'));
+    }
+    if (!variant.leases && this.#count('a change of master') > 0) {
+      printProse('note: there were masters, because one fault switches the leases on for a while');
     }
     const total = situations.length;
     console.log(
