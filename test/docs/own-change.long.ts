@@ -222,5 +222,5 @@ test('explore warns if no value is ever chosen, and reports a learner that throw
   edit(SOURCE.replace('new Learner(quorum)', 'new Learner(4)'));
   assert.match(await explore(), /^warning: no value is chosen/m);
   edit(SOURCE.replace(COPY_OF_ACCEPTANCES, 'this.missing();'));
-  assert.match(await explore(), /^ {2}A learner .* stops with an error/m);
+  assert.match(await explore(), /^ {2}a learner .* stops with an error/m);
 });

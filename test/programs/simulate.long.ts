@@ -55,7 +55,10 @@ test('simulate warns of a mode that the injected bug lacks, and ignores it', asy
 test('simulate runs a bug with --journal, unless only a state file can have it', async (t) => {
   const withJournal = (bug: string) =>
     simulate(temporaryDirectory(t), `--break ${bug} --journal --seed 1`);
-  assert.match((await withJournal('no-file-sync')).stdout, /with journals.*invariant 6 is/s);
+  assert.match(
+    (await withJournal('no-file-sync')).stdout,
+    /with journals.*invariant 6 is.*the trace is/s,
+  );
   assert.match((await withJournal('no-checksum')).stderr, /^warning: --journal has no effect/);
 });
 

@@ -33,6 +33,11 @@ export interface Bug extends Variant {
  */
 type BugDefinition = Pick<Bug, 'invariants'> & Partial<Bug> & { readonly description?: string };
 
+/** Whether a server with a journal can have this bug. A journal always has its checksums. */
+export function worksWithJournal({ skippedSaveSteps }: Bug): boolean {
+  return !skippedSaveSteps.includes('checksum');
+}
+
 /** An empty list of optional features. Such a cluster replicates a single value. */
 export const BASIC_CLUSTER: readonly (keyof Kind)[] = [];
 
