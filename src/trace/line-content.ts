@@ -11,6 +11,8 @@ import {
   type StyledText,
 } from '../wire/text-providers.ts';
 
+export { formatId } from '../wire/text-providers.ts';
+
 /** The content of one line. */
 export interface LineContent {
   /** The message type or event name that the line shows. */
@@ -23,11 +25,6 @@ export interface LineContent {
   readonly mood: LineTone;
   /** Whether the line is routine, and so is shown only with `--verbose`. */
   readonly isChatter: boolean;
-}
-
-/** Formats a proposal id: `3.A` is proposal number 3 of server A. */
-export function formatId({ number, uid }: ProposalId): string {
-  return `${number}.${uid}`;
 }
 
 /** Builds a line's content, with defaults for the fields that are left out. */

@@ -3,17 +3,24 @@
  * their own messages and events. `trace/line.ts` lays the text out.
  */
 import type { Link } from '../chain.ts';
+import type { ProposalId } from '../composable-paxos.ts';
 import type { Message, PeerMessage, Reply } from '../messages.ts';
 import type { TraceEvent } from './events.ts';
 
 /**
- * A value that may be shortened to fit, with the text before and after it. Each of the three parts
- * is optional.
+ * A value that may be shortened to fit, with the text before and after it. Each part is optional.
  */
 export interface LineText {
   readonly before?: string;
   readonly value?: Link | string;
   readonly after?: string;
+  /** Further statements, such as the reason for a decision. Each begins a row of its own. */
+  readonly notes?: readonly string[];
+}
+
+/** Formats a proposal id: `3.A` is proposal number 3 of server A. */
+export function formatId({ number, uid }: ProposalId): string {
+  return `${number}.${uid}`;
 }
 
 /** Follows the result of a read that need not be linearizable. */
@@ -32,6 +39,8 @@ export interface StyledText {
   readonly mood?: LineTone;
   /** Whether the line is shown only in verbose output. */
   readonly isChatter?: boolean;
+  /** Whether the line leaves out the event's `instanceNumber`. */
+  readonly hasNoInstance?: boolean;
 }
 
 /**
@@ -42,8 +51,8 @@ export type OutcomeEvents = Partial<Record<Message['type'], readonly TraceEvent[
 
 /**
  * The display texts that one extension provides for its own messages, events and links. Each
- * function returns null if its argument belongs to another extension. To look up a text, use
- * `registered` below.
+ * function returns null if its argument belongs to another extension. `whenSent` and `ofEvent` may
+ * also replace a text of part I. To look up a text, use `registered` below.
  */
 export interface TextProvider {
   /** The verb that a line shows for each message type, if it differs from the type's name. */
@@ -64,10 +73,14 @@ export interface TextProvider {
   readonly ofMessage?: (message: Message) => LineText | null;
   /** The text on the sender's line of a message to a peer. */
   readonly whenSent: (message: PeerMessage) => LineText | null;
+  /** The text on the line of a received message, if its only outcome is that `answer` is sent. */
+  readonly whenAnswered?: (type: Message['type'], answer: PeerMessage) => LineText | null;
+  /** Whether the `instanceNumber` of a message is not an instance that the message is about. */
+  readonly hasNoInstance?: (message: Message, layers: readonly string[]) => boolean;
   /** The text of a reply to a client. */
   readonly ofReply?: (message: Reply) => LineText | null;
-  /** The text and style of an event. */
-  readonly ofEvent: (event: TraceEvent) => StyledText | null;
+  /** The text and style of an event, at a server with these layers. */
+  readonly ofEvent: (event: TraceEvent, layers?: readonly string[]) => StyledText | null;
   /** The text of a link. `format` formats the links inside it. */
   readonly ofLink: (link: Link, format: (link: Link) => string) => string | null;
 }
@@ -101,7 +114,12 @@ export const registered = {
   messageText: (message: Message) => queryTextProviders(({ ofMessage }) => ofMessage?.(message)),
   sentText: (message: PeerMessage) => queryTextProviders(({ whenSent }) => whenSent(message)),
   replyText: (message: Reply) => queryTextProviders(({ ofReply }) => ofReply?.(message)),
-  eventText: (event: TraceEvent) => queryTextProviders(({ ofEvent }) => ofEvent(event)),
+  outcomeText: (type: Message['type'], answer: PeerMessage) =>
+    queryTextProviders(({ whenAnswered }) => whenAnswered?.(type, answer)),
+  hasNoInstance: (message: Message, layers: readonly string[]) =>
+    TEXT_PROVIDERS.some(({ hasNoInstance }) => hasNoInstance?.(message, layers)),
+  eventText: (event: TraceEvent, layers: readonly string[] = []) =>
+    queryTextProviders(({ ofEvent }) => ofEvent(event, layers)),
   linkText: (link: Link, format: (link: Link) => string) =>
     queryTextProviders(({ ofLink }) => ofLink(link, format)),
 };

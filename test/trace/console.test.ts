@@ -509,6 +509,47 @@ test('no line is wider than 80 columns, whatever it contains', () => {
   }
 });
 
+test('a line that is too long for one row keeps its own words, and enough of its command', () => {
+  const command: Link = { update: 'set color turquoise', id: hello.id };
+  const long: Link = { update: `${command.update} ${'x'.repeat(200)}`, id: hello.id };
+  const batch: Link = { batch: [long, hello], id: hello.id };
+  const manyDependencies = Array.from({ length: 900 }, (_, index) => 100_000 + index);
+  const epaxosLinks = [command, long, batch].flatMap((placed) =>
+    [[], [1], manyDependencies].map((after): Link => ({ placed, after, id: hello.id })),
+  );
+  const longNames = ['2', '1234'].map((suffix) => [...'ABCDEFGHI'].map((uid) => uid + suffix));
+  const farRound = { instanceNumber: 1_234_567, proposalId: id(123, 'A') };
+  const values: readonly Link[] = [command, long, batch, ...epaxosLinks];
+  for (const uids of [...CLUSTERS, ...longNames]) {
+    for (const value of values) {
+      const accept = send(uids, { type: 'accept', ...farRound, proposalValue: value });
+      const cases: readonly (readonly [readonly EventBody[], RegExp])[] = [
+        [[chosenEvent(farRound, value)], /2 of 3: ★ .* is CHOSEN$/],
+        [
+          [{ event: 'lead', ...farRound, count: 2, servers: 3, bound: value }, accept],
+          /finish it$/,
+        ],
+        [[send(['B'], promised(value))], /I have accepted .* under 2\.C$/],
+      ];
+      for (const [events, ownWords] of cases) {
+        const rows = renderLines(events, { uids });
+        const text: string = rows.join(' ').replaceAll(/ +/g, ' ');
+        assert.match(text, ownWords);
+        assert.ok(value === batch || text.includes('"set color turquoise'), text);
+        for (const row of rows) assert.ok(columnsOf(row) <= 80, row);
+      }
+    }
+  }
+});
+
+test('the answer to a read names an instance only if the server has one log', () => {
+  const found = reply({ type: 'found', requestId, instanceNumber: 3, found: 'x', isCurrent: true });
+  const answerOf = (layer: string) =>
+    shortLines({ event: 'resume', uids: ['A'], layers: [layer], state }, found).at(-1);
+  assert.equal(answerOf('Store'), '→cl answer        #3   found "x"');
+  assert.equal(answerOf('Leaderless'), '→cl answer             found "x"');
+});
+
 test('a coloured line equals the plain one once its colour codes are removed', (t) => {
   const level = chalk.level;
   t.after(() => {

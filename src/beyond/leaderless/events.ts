@@ -1,10 +1,27 @@
 /** The trace events of EPaxos, as a table of field validators (see `replica-events.ts`). */
 
-import { isListOf, isUid, orNull, type Shape } from '../../checks/shapes.ts';
-import { isCount, isLargePositiveInteger, isLink, isRequestId } from '../../fields.ts';
-import { type EventsOf, isText } from '../../replica-events.ts';
+import {
+  isBoolean,
+  isListOf,
+  isObjectOf,
+  isOneOf,
+  isUid,
+  orMissing,
+  orNull,
+  type Shape,
+} from '../../checks/shapes.ts';
+import type { Uid } from '../../composable-paxos.ts';
+import {
+  isCount,
+  isLargePositiveInteger,
+  isLargeProposalId,
+  isLink,
+  isRequestId,
+} from '../../fields.ts';
+import type { Promised } from '../../messages.ts';
+import { type EventsOf, isText, REPLICA_EVENTS } from '../../replica-events.ts';
 import type { Command, EpaxosLink } from './links.ts';
-import './messages.ts'; // registers the validators of EPaxos's links
+import { addedDependencies } from './messages.ts'; // also registers the validators of links
 
 /** The name that each event has in trace files. The names are fixed by the trace format. */
 export const EPAXOS_EVENT = {
@@ -24,6 +41,8 @@ const instanceFields = { instanceNumber: isLargePositiveInteger };
 // `isLink` accepts a link of any kind. The casts narrow only the static type.
 const isEpaxosLinkField = isLink as Shape<never> as Shape<EpaxosLink>;
 const isCommandField = isLink as Shape<never> as Shape<Command>;
+/** The instance that this server must learn before it can execute the committed command. */
+const waitsFor = orMissing(isLargePositiveInteger);
 
 export const LEADERLESS_EVENT_SCHEMAS = {
   /** The server has answered a pre-accept. */
@@ -35,9 +54,22 @@ export const LEADERLESS_EVENT_SCHEMAS = {
     after: isListOf(isLargePositiveInteger),
   },
   /** This server's pre-accept has received `count` answers. `servers` is the cluster size. */
-  [EPAXOS_EVENT.preAcceptCounted]: { ...instanceFields, count: isCount, servers: isCount },
+  [EPAXOS_EVENT.preAcceptCounted]: {
+    ...instanceFields,
+    count: isCount,
+    servers: isCount,
+    /** How many of the answers added no dependency. */
+    unchanged: orMissing(isCount),
+    /** This server's promise in the instance, if it has made one. */
+    promisedId: orMissing(isLargeProposalId),
+  },
   /** The server has received a commit message. */
-  [EPAXOS_EVENT.commitReceived]: { ...instanceFields, from: isUid, value: isEpaxosLinkField },
+  [EPAXOS_EVENT.commitReceived]: {
+    ...instanceFields,
+    from: isUid,
+    value: isEpaxosLinkField,
+    waitsFor,
+  },
   /** The server has executed a command, or a batch of commands. */
   [EPAXOS_EVENT.executed]: {
     ...instanceFields,
@@ -48,12 +80,69 @@ export const LEADERLESS_EVENT_SCHEMAS = {
     requests: isListOf(orNull(isRequestId)),
     /** The results of those commands. For a barrier, the result is the digest of the state. */
     answers: isListOf<string>(isText),
+    /** If the command is the first of a cycle: the cycle's instances, in execution order. */
+    cycle: orMissing(isListOf(isLargePositiveInteger)),
   },
 };
 
+/** What the promise of the server `from` reports. */
+const isPromiseReport = isObjectOf({
+  from: isUid,
+  acceptedId: orNull(isLargeProposalId),
+  /** The dependencies that the server added to the pre-accept; null if it reports no answer. */
+  added: orNull(isListOf(isLargePositiveInteger)),
+});
+
+/** The events of part I to which EPaxos adds fields, with the reasons for its decisions. */
+export const EXTENDED_EVENT_SCHEMAS = {
+  /** `report` is null for a promise to a round that is over. */
+  count: { ...REPLICA_EVENTS.count, report: orMissing(orNull(isPromiseReport)) },
+  /** Phase 2 begins, either on the `slowPath` or in a `recovery`. */
+  lead: {
+    ...REPLICA_EVENTS.lead,
+    slowPath: orMissing(
+      isObjectOf({
+        unchanged: isCount,
+        /** `all have answered`: the owner has asked only some servers. See `thrifty.ts`. */
+        cause: isOneOf('answers differ', 'timeout', 'all have answered'),
+        /** True if the command has too many dependencies to be proposed. */
+        isNoOp: isBoolean,
+      }),
+    ),
+    recovery: orMissing(
+      isObjectOf({
+        /** The promise that has completed the quorum. */
+        report: isPromiseReport,
+        /** How many promises report an unchanged answer, and how many a fast quorum would cause. */
+        unchanged: isCount,
+        minUnchanged: isCount,
+        hasOwnerPromised: isBoolean,
+        /** Whether the server proposes a no-op, unless it is `bound` to an accepted value. */
+        isNoOp: isBoolean,
+      }),
+    ),
+  },
+  chosen: { ...REPLICA_EVENTS.chosen, isFastPath: orMissing(isBoolean), waitsFor },
+};
+
 type EventsByName = EventsOf<typeof LEADERLESS_EVENT_SCHEMAS>;
+type ExtendedEvents = EventsOf<typeof EXTENDED_EVENT_SCHEMAS>;
 declare module '../../replica-events.ts' {
-  interface ReplicaEvents extends EventsByName {}
+  interface ReplicaEvents extends EventsByName {
+    readonly count: ExtendedEvents['count'];
+    readonly lead: ExtendedEvents['lead'];
+    readonly chosen: ExtendedEvents['chosen'];
+  }
+}
+
+export type PromiseReport = NonNullable<ExtendedEvents['count']['report']>;
+export type SlowPathReason = NonNullable<ExtendedEvents['lead']['slowPath']>;
+export type RecoveryReason = NonNullable<ExtendedEvents['lead']['recovery']>;
+
+/** Summarizes a promise of the server `from`, for the trace. */
+export function reportOf(from: Uid, { lastAcceptedId, seen }: Promised): PromiseReport {
+  const added = seen ? addedDependencies(seen) : null;
+  return { from, acceptedId: lastAcceptedId, added };
 }
 
 export type LeaderlessEvent = EventsByName[keyof EventsByName];

@@ -33,7 +33,7 @@ import type {
   Promised,
 } from '../../messages.ts';
 import type { ReplicaEvent } from '../../replica-events.ts';
-import { EPAXOS_EVENT } from './events.ts';
+import { EPAXOS_EVENT, reportOf, type SlowPathReason } from './events.ts';
 import { type LeaderlessInstance, NEXT_STEP, type PreAcceptVerdict } from './instance.ts';
 import { Instances } from './instances.ts';
 import { ConflictIndex, conflictKeysOf, isBarrier } from './interference.ts';
@@ -43,6 +43,7 @@ import {
   createEpaxosLink,
   createNoOp,
   type EpaxosLink,
+  isNoOp,
   sortedUnique,
 } from './links.ts';
 import { MAX_DEPENDENCIES, type PreAccept, type PreAccepted } from './messages.ts';
@@ -87,7 +88,10 @@ export class Leaderless extends Instances {
     this.#order = new ExecutionOrder((number) => this.#isExecutedOrReady(number));
     for (const [number, { chosen }] of [...this.instancesInMemory]) {
       const isExecuted = this.executedInstances.has(number);
-      if (!isExecuted && chosen !== null) this.#executeWhenReady(number, chosen);
+      if (!isExecuted && chosen !== null) {
+        this.#addToGraph(number, chosen);
+        this.#executeReadyComponents();
+      }
       if (!isExecuted) continue;
       this.#removeFromUnexecuted(number);
       // The snapshot covers this instance, so this server need not learn its chosen value.
@@ -177,7 +181,8 @@ export class Leaderless extends Instances {
   #receivePreAccepted(from: Uid, { instanceNumber, after }: PreAccepted): void {
     const instance = this.getOrCreateInstance(instanceNumber);
     instance.receivePreAccepted(from, after);
-    this.#takeNextStep(instanceNumber, instance.decideNextStep(/* stopsWaiting */ false));
+    const nextStep = instance.decideNextStep(/* stopsWaiting */ false);
+    this.#takeNextStep(instanceNumber, nextStep, 'answers differ');
   }
 
   protected override receivePrepare(from: Uid, message: Prepare): void {
@@ -197,12 +202,19 @@ export class Leaderless extends Instances {
     const { promisesFrom, highestAcceptedValue } = instance.proposer.state;
     const count = promisesFrom.length;
     const tally = { instanceNumber, proposalId, count, servers: this.uids.length };
-    if (!isQuorum) return this.environment.trace({ event: 'count', of: 'promise', ...tally });
-    this.environment.trace({ event: 'lead', ...tally, bound: highestAcceptedValue });
+    const report = reportOf(from, message);
+    if (!isQuorum) {
+      const counted = { ...tally, report: instance.proposer.isCurrent(proposalId) ? report : null };
+      return this.environment.trace({ event: 'count', of: 'promise', ...counted });
+    }
     // The proposer is bound to an accepted value, if there is one. If there is none, it proposes
     // the owner's command if the fast path may have committed that command. Otherwise it proposes a
     // no-op.
-    this.#sendAccept(instanceNumber, instance.recoverValue(createNoOp(this.newLinkId())));
+    const proposal = instance.recoverValue(createNoOp(this.newLinkId()));
+    const { unchanged, ...evidence } = instance.fastPathEvidence();
+    const recovery = { report, ...evidence, unchanged: unchanged.length, isNoOp: isNoOp(proposal) };
+    this.environment.trace({ event: 'lead', ...tally, bound: highestAcceptedValue, recovery });
+    this.#sendAccept(instanceNumber, proposal);
   }
 
   protected override receiveNack(from: Uid, message: Nack): void {
@@ -268,10 +280,13 @@ export class Leaderless extends Instances {
    * Stops waiting for a fast quorum in one of this server's instances, and takes the slow path if a
    * quorum has answered. Does nothing if the instance was committed or compacted meanwhile.
    */
-  protected fallBackToSlowPath(instanceNumber: number): void {
+  protected fallBackToSlowPath(
+    instanceNumber: number,
+    cause: SlowPathReason['cause'] = 'timeout',
+  ): void {
     const instance = this.findInstance(instanceNumber);
-    if (instance?.chosen === null)
-      this.#takeNextStep(instanceNumber, instance.decideNextStep(/* stopsWaiting */ true));
+    if (instance?.chosen !== null) return;
+    this.#takeNextStep(instanceNumber, instance.decideNextStep(/* stopsWaiting */ true), cause);
   }
 
   /** Starts recovery of an instance whose owner is silent, by sending prepare. */
@@ -330,6 +345,11 @@ export class Leaderless extends Instances {
    */
   protected executeCommitted(_instanceNumber: number, _command: Command, _version: number): void {}
 
+  /** The strongly connected component whose commands `executeCommitted` is called for. */
+  protected get executingComponent(): GraphComponent {
+    return this.#readyComponents[0] ?? [];
+  }
+
   /** Called after each strongly connected component has been executed. */
   protected onComponentExecuted(): void {}
 
@@ -343,26 +363,36 @@ export class Leaderless extends Instances {
     return { number: RESERVED_NUMBER, uid: this.uid };
   }
 
-  /** Takes the owner's next step: waits, commits on the fast path, or starts the slow path. */
-  #takeNextStep(instanceNumber: number, nextStep: PreAcceptVerdict): void {
+  /**
+   * Takes the owner's next step: waits, commits on the fast path, or starts the slow path. `cause`
+   * is the reason that the trace gives for the slow path.
+   */
+  #takeNextStep(
+    instanceNumber: number,
+    nextStep: PreAcceptVerdict,
+    cause: SlowPathReason['cause'],
+  ): void {
     const instance = this.getOrCreateInstance(instanceNumber);
     const { count, same } = instance.tally;
     const servers = this.uids.length;
     const round = { instanceNumber, proposalId: this.#reservedProposalId, servers };
     if (nextStep === NEXT_STEP.wait) {
       const event = EPAXOS_EVENT.preAcceptCounted;
-      return this.environment.trace({ event, instanceNumber, count, servers });
+      const { promisedId } = instance.acceptor.state;
+      const tally = { count, servers, unchanged: same, ...(promisedId && { promisedId }) };
+      return this.environment.trace({ event, instanceNumber, ...tally });
     }
     if (nextStep === NEXT_STEP.fastPath && instance.preAcceptRecord !== null) {
       const { link } = instance.preAcceptRecord;
-      this.#commit(link, { event: 'chosen', ...round, count: same, value: link });
+      this.#commit(link, { event: 'chosen', ...round, count: same, value: link, isFastPath: true });
       return this.#sendCommit(this.peers, instanceNumber, link);
     }
-    this.environment.trace({ event: 'lead', ...round, count, bound: null });
-    instance.proposer.assumeLeadership();
     const proposal = instance.slowPathProposal();
-    if (proposal.after.length <= MAX_DEPENDENCIES)
-      return this.#sendAccept(instanceNumber, proposal);
+    const isTooLong = proposal.after.length > MAX_DEPENDENCIES;
+    const slowPath = { unchanged: same, cause, isNoOp: isTooLong };
+    this.environment.trace({ event: 'lead', ...round, count, bound: null, slowPath });
+    instance.proposer.assumeLeadership();
+    if (!isTooLong) return this.#sendAccept(instanceNumber, proposal);
     // Peers reject such a long dependency list. Only this server could have committed the command,
     // and it has not, so it may propose a no-op instead.
     this.onTooManyDependencies(); // proposes a barrier, which shortens later dependency lists
@@ -388,14 +418,17 @@ export class Leaderless extends Instances {
       commitEvent.event === 'chosen' && instance.learner.state.chosen === null;
     if (isFastPathCommit) this.save();
     else this.saveSoon();
-    this.environment.trace(commitEvent);
+    this.#addToGraph(instanceNumber, link);
+    const waitsFor = this.#order.blockerOf(instanceNumber);
+    this.environment.trace(waitsFor === undefined ? commitEvent : { ...commitEvent, waitsFor });
     const command = commandOf(link);
     if (command !== null) this.conflictIndex.addUnexecuted(instanceNumber, command);
     this.onInstanceCommitted(instanceNumber, link);
-    this.#executeWhenReady(instanceNumber, link);
+    this.#executeReadyComponents();
   }
 
-  #executeWhenReady(instanceNumber: number, link: EpaxosLink): void {
+  /** Adds a committed instance to the graph, and queues the components that are now ready. */
+  #addToGraph(instanceNumber: number, link: EpaxosLink): void {
     const dependencies = [...this.#dependenciesOf(instanceNumber, link)];
     // Track unknown dependencies, so that this server learns their outcomes.
     for (const number of dependencies) {
@@ -403,6 +436,9 @@ export class Leaderless extends Instances {
     }
     const node = graphNode(dependencies, isBarrier(commandOf(link)));
     for (const ready of this.#order.add(instanceNumber, node)) this.#readyComponents.push(ready);
+  }
+
+  #executeReadyComponents(): void {
     if (this.#isExecuting) return; // re-entered from a layer: the running loop executes it
     this.#isExecuting = true;
     for (

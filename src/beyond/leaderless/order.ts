@@ -139,6 +139,11 @@ export class ExecutionOrder {
     return components;
   }
 
+  /** Returns the uncommitted instance that an added instance waits for, if it waits. */
+  blockerOf(number: number): number | undefined {
+    return this.#blockedBy.get(number);
+  }
+
   /**
    * Runs Tarjan's algorithm from `first`, and appends each complete component to `components` and
    * its instances to `collected`. Stops at the first dependency that is not committed.

@@ -5,22 +5,35 @@
  * The `after` of a `LineText` is unrelated to the `after` that lists dependencies.
  */
 import type { Link } from '../../chain.ts';
-import type { Message } from '../../messages.ts';
+import { quorumOf, RESERVED_NUMBER, type Uid } from '../../composable-paxos.ts';
+import type { Message, PeerMessage } from '../../messages.ts';
 import { isReason } from '../../reasons.ts';
-import { type LineText, TEXT_PROVIDERS } from '../../wire/text-providers.ts';
+import type { EventOf, TraceEvent } from '../../wire/events.ts';
+import {
+  formatId,
+  type LineText,
+  type StyledText,
+  TEXT_PROVIDERS,
+} from '../../wire/text-providers.ts';
 import { explainAnswer } from '../store/terminal-text.ts';
 import {
   DOWNLOAD_NOTE,
   EPAXOS_EVENT,
   LEADERLESS_EVENT_SCHEMAS,
   type LeaderlessEvent,
+  type PromiseReport,
+  type RecoveryReason,
+  type SlowPathReason,
 } from './events.ts';
 import { type EpaxosLink, isBarrier, isEpaxosLink } from './links.ts';
+import { addedDependencies } from './messages.ts';
 
 const BARRIER_TEXT = 'a barrier';
 /** The printed result of a duplicate request, which is not executed again. */
 const DUPLICATE_TEXT = 'a duplicate, skipped';
 const NO_OP_TEXT = 'a no-op';
+/** A longer list of instances ends with the number of those that it leaves out. */
+const MAX_LIST_COLUMNS = 32;
 
 /** The verbs of messages, where they differ from the message type. */
 export const LEADERLESS_MESSAGE_NAMES: Partial<Record<Message['type'], string>> = {
@@ -35,6 +48,12 @@ const EVENT_VERBS = {
   [EPAXOS_EVENT.preAcceptCounted]: 'pre-accepted',
   [EPAXOS_EVENT.commitReceived]: 'commit',
   [EPAXOS_EVENT.executed]: 'execute',
+};
+
+const SLOW_PATH_CAUSES: Readonly<Record<SlowPathReason['cause'], string>> = {
+  'answers differ': 'because the answers differ',
+  timeout: 'because no fast quorum answered in time',
+  'all have answered': 'because the servers I asked are no fast quorum',
 };
 
 /** Returns the text for an EPaxos message, or null for any other message. */
@@ -62,6 +81,34 @@ export function describeLeaderlessMessage(message: Message): LineText | null {
   }
 }
 
+/** Returns the sender's text. A promise without an accepted value reports the pre-accept. */
+function describeSentMessage(message: PeerMessage): LineText | null {
+  if (message.type !== 'promise') return describeLeaderlessMessage(message);
+  const { seen, lastAcceptedId } = message;
+  if (seen === undefined || lastAcceptedId !== null) return null;
+  return { before: `I ${formatPreAcceptAnswer(seen && addedDependencies(seen), 'have')}` };
+}
+
+/** Says why a request is answered with something else than a vote. */
+function describeAnsweredRequest(type: Message['type'], answer: PeerMessage): LineText | null {
+  if (type !== 'pre_accept' && type !== 'prepare' && type !== 'accept') return null;
+  if (answer.type === 'commit') return { before: 'already chosen: I answer with a commit' };
+  if (answer.type === 'snapshot_chunk') return { before: 'compacted: I answer with my snapshot' };
+  return null;
+}
+
+/** A read has no instance. Its messages fill the field with an unrelated one, or with a version. */
+function hasNoInstance(message: Message, layers: readonly string[]): boolean {
+  const { type } = message;
+  if (type === 'answered') return message.isVersion === true;
+  if (type === 'found' || type === 'reached') return isLeaderless(layers);
+  return type === 'writers_request' || type === 'writers';
+}
+
+function isLeaderless(layers: readonly string[]): boolean {
+  return layers.includes('Leaderless');
+}
+
 export function isLeaderlessEvent(event: { readonly event: string }): event is LeaderlessEvent {
   return Object.hasOwn(LEADERLESS_EVENT_SCHEMAS, event.event);
 }
@@ -70,19 +117,133 @@ export function isLeaderlessEvent(event: { readonly event: string }): event is L
 export function describeLeaderlessEvent(event: LeaderlessEvent): LineText {
   switch (event.event) {
     case EPAXOS_EVENT.preAcceptAnswered:
-      return { before: formatDependencies(event.after) };
+      return { before: formatPreAccept(event) };
     case EPAXOS_EVENT.preAcceptCounted:
-      return { before: `${event.count} of ${event.servers} have answered` };
+      return { before: formatOwnerWaiting(event) };
     case EPAXOS_EVENT.commitReceived:
-      return { value: event.value, after: ' is chosen' };
+      return { value: event.value, after: ' is chosen', notes: explainWait(event) };
     case EPAXOS_EVENT.executed: {
+      const { value, cycle } = event;
       const texts = event.answers.map((answer) => explainAnswer(answer) ?? answer);
       const answers = texts.length === 0 ? DUPLICATE_TEXT : texts.join(', ');
-      if (isBarrier(event.value))
-        return { before: `${BARRIER_TEXT}: my state has the digest ${answers}` };
-      return { before: 'I execute ', value: event.value, after: `: ${answers}` };
+      const notes = cycle ? [`it is the first of the cycle ${formatInstances(cycle)}`] : [];
+      if (isBarrier(value))
+        return { before: `${BARRIER_TEXT}: my state has the digest ${answers}`, notes };
+      return { before: 'I execute ', value, after: `: ${answers}`, notes };
     }
   }
+}
+
+/** Says what a server adds to a pre-accept. An owner's own answer never adds anything. */
+function formatPreAccept(event: LeaderlessEvent & { event: 'seen'; server?: Uid }): string {
+  const { value, after, from, server } = event;
+  if (server === from) return formatDependencies(after);
+  const added = addedDependencies({ link: value, after });
+  if (added.length === 0) return 'unchanged: I have nothing to add';
+  const verb = added.length === 1 ? 'interferes' : 'interfere';
+  return `I add ${formatInstances(added)}, which ${verb}`;
+}
+
+/** Says why an owner takes neither the fast nor the slow path now. */
+function formatOwnerWaiting(event: LeaderlessEvent & { event: 'heard' }): string {
+  const { count, servers, unchanged, promisedId } = event;
+  if (promisedId?.number === RESERVED_NUMBER) return 'late: I have taken the slow path';
+  if (promisedId) return `late: my promise ${formatId(promisedId)} rules out the fast path`;
+  if (count === 0) return 'ignored: I have not asked since my start';
+  const tally = `${count} of ${servers}`;
+  if (count < quorumOf(servers)) return `${tally} have answered: no quorum yet`;
+  if (unchanged === undefined) return `${tally} have answered`;
+  return `${tally}, ${unchanged} unchanged: no fast quorum yet`;
+}
+
+function explainWait({ waitsFor }: { readonly waitsFor?: number | undefined }): string[] {
+  return waitsFor === undefined ? [] : [`I must learn #${waitsFor} before I execute it`];
+}
+
+/** Returns EPaxos's words for an event of part I, or null if those of part I are right. */
+function describeExtendedEvent(event: TraceEvent, layers: readonly string[]): StyledText | null {
+  switch (event.event) {
+    case 'count':
+      return event.report === undefined ? null : describePromiseCount(event, event.report);
+    case 'lead':
+      if (event.slowPath) return describeSlowPath(event, event.slowPath);
+      return event.recovery ? describeRecoveryDecision(event, event.recovery) : null;
+    case 'chosen':
+      return isEpaxosLink(event.value) ? describeChosen(event) : null;
+    case 'save': {
+      // The event has the votes of one instance, which an EPaxos server does not use.
+      const words = { before: 'on disk: my instances and my state' };
+      return isLeaderless(layers) ? { words, isChatter: true, hasNoInstance: true } : null;
+    }
+    default:
+      return null;
+  }
+}
+
+function describeChosen(event: EventOf<'chosen'>): StyledText {
+  const { count, servers, value, isFastPath } = event;
+  const path = isFastPath ? ['on the FAST PATH: these answers are unchanged'] : [];
+  const notes = [...path, ...explainWait(event)];
+  const words = { before: `${count} of ${servers}: ★ `, value, after: ' is CHOSEN', notes };
+  return { words, mood: 'quorum' };
+}
+
+function describeSlowPath(
+  { count, servers }: EventOf<'lead'>,
+  { unchanged, cause, isNoOp }: SlowPathReason,
+): StyledText {
+  const before = `${count} of ${servers}, ${unchanged} unchanged: I take the SLOW PATH`;
+  const notes = [SLOW_PATH_CAUSES[cause]];
+  if (isNoOp) notes.push('too many dependencies: I propose a no-op');
+  return { verb: 'propose', words: { before, notes }, mood: 'quorum' };
+}
+
+/** Describes a promise that completes no quorum. A server's own promise begins its recovery. */
+function describePromiseCount(event: EventOf<'count'>, report: PromiseReport | null): StyledText {
+  const verb = 'promise';
+  if (report !== null && event.count < quorumOf(event.servers)) {
+    return { verb, words: describePromise(event, report, []) };
+  }
+  const before = report === null ? 'late: that round is over' : 'late: I have proposed already';
+  return { verb, words: { before }, mood: 'dim' };
+}
+
+/** Describes the promise that completes the quorum, and what the server proposes because of it. */
+function describeRecoveryDecision(event: EventOf<'lead'>, recovery: RecoveryReason): StyledText {
+  const decision = explainProposal(event, recovery);
+  return { words: describePromise(event, recovery.report, [decision]), mood: 'quorum' };
+}
+
+/** Gives the row of `recoverValue`'s table that applies, and then what the server really does. */
+function explainProposal({ bound, count }: EventOf<'lead'>, recovery: RecoveryReason): string {
+  if (bound !== null) return 'I must propose the accepted value with the highest id';
+  const { unchanged, minUnchanged, hasOwnerPromised, isNoOp } = recovery;
+  const proposal = `I propose ${isNoOp ? NO_OP_TEXT : 'the command'}`;
+  if (hasOwnerPromised) return `the owner promised, so it took no fast path: ${proposal}`;
+  const conclusion =
+    unchanged < minUnchanged ? 'too few for the fast path' : 'so it may be chosen already';
+  return `${unchanged} of ${count} unchanged, ${conclusion}: ${proposal}`;
+}
+
+function describePromise(
+  { server, count, servers }: EventOf<'count' | 'lead'>,
+  { from, acceptedId, added }: PromiseReport,
+  notes: readonly string[],
+): LineText {
+  const [subject, have] = from === server ? ['I', 'have'] : [from, 'has'];
+  const fact = acceptedId
+    ? `${have} accepted a value under ${formatId(acceptedId)}`
+    : formatPreAcceptAnswer(added, have);
+  const before = `${count} of ${servers}: ${subject} ${fact}`;
+  if (from !== server) return { before, notes };
+  return { before: 'it is still open here: I start a RECOVERY', notes: [before, ...notes] };
+}
+
+/** Says how a server has answered a pre-accept. The caller puts the subject before it. */
+function formatPreAcceptAnswer(added: readonly number[] | null, have: string): string {
+  if (added === null) return `${have} answered no pre-accept`;
+  if (added.length === 0) return 'pre-accepted it unchanged';
+  return `pre-accepted it, but added ${formatInstances(added)}`;
 }
 
 /** Formats an instance's value: its command and its dependencies. */
@@ -105,7 +266,13 @@ export function formatDependencies(dependencies: readonly number[]): string {
 }
 
 function formatInstances(numbers: readonly number[]): string {
-  return numbers.map((number) => `#${number}`).join(' ');
+  let list = '';
+  for (const [index, number] of numbers.entries()) {
+    const longer = `${list} #${number}`.trimStart();
+    if (longer.length > MAX_LIST_COLUMNS) return `${list} and ${numbers.length - index} more`;
+    list = longer;
+  }
+  return list;
 }
 
 TEXT_PROVIDERS.push({
@@ -117,14 +284,16 @@ TEXT_PROVIDERS.push({
     commit: [EPAXOS_EVENT.commitReceived],
   },
   ofStart: (layers) =>
-    layers.includes('Leaderless') ? { before: 'from disk: my instances and my state' } : null,
+    isLeaderless(layers) ? { before: 'from disk: my instances and my state' } : null,
   ofMessage: describeLeaderlessMessage,
-  whenSent: describeLeaderlessMessage,
-  ofEvent(event) {
+  whenSent: describeSentMessage,
+  whenAnswered: describeAnsweredRequest,
+  hasNoInstance,
+  ofEvent(event, layers = []) {
     const { request, progress } = DOWNLOAD_NOTE;
     if (event.event === 'ignore' && isReason(event.why, request, progress))
       return { words: { before: event.why } };
-    if (!isLeaderlessEvent(event)) return null;
+    if (!isLeaderlessEvent(event)) return describeExtendedEvent(event, layers);
     return { verb: EVENT_VERBS[event.event], words: describeLeaderlessEvent(event) };
   },
   ofLink: (link, format) => (isEpaxosLink(link) ? formatEpaxosLink(link, format) : null),

@@ -13,6 +13,7 @@
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { PeerMessage, PrepareOrAccept } from '../../messages.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
+import type { SlowPathReason } from './events.ts';
 import { fastQuorumSlack } from './instance.ts';
 import type { Leaderless } from './leaderless.ts';
 import type { EpaxosLink } from './links.ts';
@@ -46,7 +47,7 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
         request !== undefined && this.#sentRequests.get(instanceNumber) === request;
       // No other answer will come, so waiting longer cannot complete a fast quorum.
       if (isStillPending && type === 'pre_accepted' && request.unanswered.size === 0) {
-        this.fallBackToSlowPath(instanceNumber);
+        this.fallBackToSlowPath(instanceNumber, 'all have answered');
       }
     }
 
@@ -83,9 +84,12 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
     }
 
     /** Gives up the fast path, and marks the servers that have not answered as silent. */
-    protected override fallBackToSlowPath(instanceNumber: number): void {
+    protected override fallBackToSlowPath(
+      instanceNumber: number,
+      cause?: SlowPathReason['cause'],
+    ): void {
       this.#markSilent(instanceNumber);
-      super.fallBackToSlowPath(instanceNumber);
+      super.fallBackToSlowPath(instanceNumber, cause);
     }
 
     /**

@@ -14,7 +14,7 @@ import { isCount } from '../../fields.ts';
 import { isMs, REPLICA_EVENTS } from '../../replica-events.ts';
 import { REJOIN_EVENTS } from '../../trouble/rejoin-strategy.ts';
 import { ENVIRONMENT_EVENTS, type TraceEvent } from '../../wire/events.ts';
-import { LEADERLESS_EVENT_SCHEMAS } from '../leaderless/events.ts';
+import { EXTENDED_EVENT_SCHEMAS, LEADERLESS_EVENT_SCHEMAS } from '../leaderless/events.ts';
 import { STORE_EVENT_SCHEMAS } from '../store/events.ts';
 
 export type { ReplicaEvent } from '../../replica-events.ts';
@@ -34,6 +34,7 @@ const EVENT_SCHEMAS: { readonly [Name in TraceEvent['event']]: Fields } = {
   ...REJOIN_EVENTS,
   ...STORE_EVENT_SCHEMAS,
   ...LEADERLESS_EVENT_SCHEMAS,
+  ...EXTENDED_EVENT_SCHEMAS,
   ...ENVIRONMENT_EVENTS,
 };
 

@@ -197,6 +197,42 @@ const REWORDED: readonly (readonly [old: string | RegExp, current: string])[] = 
   [/^(✗ violates \d+\. [^:\n]*): .*/gm, '$1: …'],
 ];
 
+/**
+ * The lines of EPaxos, and the words that they had up to version 1.14. Part I still prints those,
+ * so they cannot be in `REWORDED`. The patterns match a line as `normalize` returns it.
+ */
+const EPAXOS_UP_TO_1_14: readonly (readonly [current: RegExp, old: string])[] = [
+  [/ (?:I must learn #\d+ before I execute it|it is the first of the cycle .*)$/, ''],
+  [/ on the FAST PATH: .*/, ''],
+  [/(?<= pre-accept #\d+ )(?:unchanged: |I add #).*/, '…depend…'],
+  [/ propose (\S+ #\d+ .*SLOW PATH)/, ' lead $1'],
+  [/, \d+ unchanged: I take the SLOW PATH .*/, ': I LEAD'],
+  [/(?: have answered: no|, \d+ unchanged: no fast) quorum yet$/, ' have answered'],
+  [
+    /(?<= pre-accepted #\d+ )(?:late: I have taken|late: my promise|ignored: I have not) .*/,
+    '… have answered',
+  ],
+  [/it is still open here: I start a RECOVERY (\d+ of \d+): .*/, '$1: …'],
+  [
+    /: [A-Z]\d* .*(?:: I propose (?:the command|a no-op)| I must propose the accepted .*)$/,
+    ': I LEAD…',
+  ],
+  [
+    /(?<=\d+ of \d+: )\w+ (?:has answered no pre-accept|pre-accepted it|has accepted a value).*/,
+    'it has accepted …',
+  ],
+  [
+    /(?<=#\d+ I )(?:have answered no pre-accept|pre-accepted it).*/,
+    'have accepted nothing here yet',
+  ],
+  [/late: I have proposed already$/, 'late: I lead already'],
+  [/(?<= promise \S+ #\d+ )late: that round is over$/, '…'],
+  [/(?<=#\d+) (?:already chosen|compacted): I answer with .*/, '…'],
+  [/(?<=^\S+ \w+ \S+ writers\??) (?!#)/, ' #… '],
+  [/(?<=→cl answer) (?=found |not found|this is my open)/, ' #… '],
+  [/save on disk: my instances.*/, 'save #… on disk: …'],
+];
+
 /** Replaces the words of earlier releases with today's. */
 export function inTodaysWords(text: string): string {
   return REWORDED.reduce((result, [old, current]) => result.replaceAll(old, current), text);
@@ -213,15 +249,23 @@ export function upgradeRecording({ recorded, printed }: ReplayedStep): readonly 
     lines.filter((line) => !isViolation(line)).join('\n');
   const isGone = recorded.some(isViolation) && !printed.some(isViolation);
   if (!isGone && comparable(recorded) === comparable(printed)) return printed;
+  const entries = splitEntries(inTodaysWords(recorded.join('\n')));
+  // A recording that has any of today's EPaxos words is compared with today's words alone.
+  const mayBeOld = entries.map(normalize).every((key) => inOldEpaxosWords(key) === key);
   const unmatched = splitEntries(printed.join('\n')).map((text) => {
-    return { text, key: normalize(inTodaysWords(text)) };
+    const key = normalize(inTodaysWords(text));
+    return { text, key: mayBeOld ? inOldEpaxosWords(key) : key };
   });
-  return splitEntries(inTodaysWords(recorded.join('\n'))).flatMap((entry) => {
+  return entries.flatMap((entry) => {
     const key = normalize(entry);
-    const index = unmatched.findIndex((other) => covers(key, other.key) || covers(other.key, key));
+    const index = unmatched.findIndex((other) => saySame(key, other.key));
     const [match] = index === -1 ? [] : unmatched.splice(index, 1);
     return (match?.text ?? entry).split('\n');
   });
+}
+
+function inOldEpaxosWords(line: string): string {
+  return EPAXOS_UP_TO_1_14.reduce((result, [current, old]) => result.replace(current, old), line);
 }
 
 /** Splits output into entries: a line, with its `BUFFERED_LINE` and its indented lines. */
@@ -239,6 +283,14 @@ function normalize(entry: string): string {
   });
   // Spaces within a quoted value count.
   return text.replaceAll(/("[^"\n]*")|\s+/g, (_, quoted) => quoted ?? ' ');
+}
+
+/** Compares two entries. One may have a `…` in its time while the other has one in its words. */
+function saySame(a: string, b: string): boolean {
+  const match = (x = '', y = '') => covers(x, y) || covers(y, x);
+  if (match(a, b)) return true;
+  const [[aTime, aWords], [bTime, bWords]] = [a.split(/ (.*)/), b.split(/ (.*)/)];
+  return match(aTime, bTime) && match(aWords, bWords);
 }
 
 /** Returns whether `text` equals `shortened`, in which each `…` stands for any text. */

@@ -38,7 +38,7 @@ function figureTextOf(line: Line): string | undefined {
 
 function formatParts(uid: string, { direction, content }: LineParts): string {
   const { verb, proposalId, instanceNumber, words } = content;
-  const { before = '', value, after = '' } = words;
+  const { before = '', value, after = '', notes = [] } = words;
   const id = proposalId === null ? '' : formatId(proposalId);
   const instance = instanceNumber === null ? '' : `#${instanceNumber}`;
   const subject = id === '' ? verb : `${verb.padEnd('accepted'.length)} ${id}`;
@@ -50,7 +50,10 @@ function formatParts(uid: string, { direction, content }: LineParts): string {
   ].join(' ');
   const text = before + (value === undefined ? '' : formatWholeValue(value)) + after;
   const aligned = `${head} ${text}`.trimEnd();
-  return aligned.length <= FIGURE_COLUMNS ? aligned : `${head} `.replaceAll(/ +/g, ' ') + text;
+  const row = aligned.length <= FIGURE_COLUMNS ? aligned : `${head} `.replaceAll(/ +/g, ' ') + text;
+  const alignNote = (note: string) =>
+    note.padStart(Math.min(FIGURE_COLUMNS, head.length + 1 + note.length));
+  return [row, ...notes.map(alignNote)].join('\n');
 }
 
 /**
