@@ -134,6 +134,29 @@ test('A client that talks to a cluster without a master', async (t) => {
   });
 });
 
+test('The client names the version in a leaderless answer only if the key has got it', () => {
+  const cases = [
+    ['set a 1', 'ok', '"ok", version 6'],
+    ['swap a 1 2', 'ok', '"ok", version 6'],
+    ['set a 1', 'ok, as 6.2', '"ok, as 6.2"'],
+    ['set a 1 if 1', 'it was changed in 5', '"it was changed in 5"'],
+    ['add a 1', '2', '"2"'], // in a batch, the key may have got version 6.2
+    ['delete a', 'ok', '"ok"'],
+    ['unlock job 5', 'ok', '"ok"'],
+  ];
+  for (const [value = '', answer = '', expected] of cases) {
+    const reply: Reply = {
+      type: 'answered',
+      requestId,
+      instanceNumber: 6,
+      isVersion: true,
+      answer,
+    };
+    const text = formatClientReply('A', reply, { type: 'request', value });
+    assert.equal(text, `${expected}, answered by A`);
+  }
+});
+
 test('The client escapes special characters of a value in both text and JSON output', () => {
   const value = 'say "hi" \\ to\u2028all';
   const reply: Reply = { type: 'value', requestId, instanceNumber: 3, value, isCurrent: true };

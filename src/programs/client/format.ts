@@ -8,7 +8,10 @@ import type {
   MembersReply,
   StatusReply,
 } from '../../beyond/store/messages.ts';
+import { formatResult } from '../../beyond/store/results.ts';
+import { splitWords } from '../../beyond/store/state-machine.ts';
 import type { ChosenReply, MasterTermReport, ValueReply } from '../../client/messages.ts';
+import type { SessionRequest } from '../../client/session.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Reply } from '../../messages.ts';
 import { formatId } from '../../trace/line-content.ts';
@@ -31,12 +34,12 @@ export interface KeyState {
 /** A server and its status, which is null if the server did not answer. */
 export type ServerStatus = readonly [Uid, StatusReply | null];
 
-/** Formats the reply to a write, read, query, master transfer or membership change. */
-export function formatClientReply(server: Uid, reply: Reply): string {
+/** Formats the reply to `request`: a write, read, query, master transfer or membership change. */
+export function formatClientReply(server: Uid, reply: Reply, request?: SessionRequest): string {
   // Single-value servers reply `chosen` or `value`. Key-value servers reply `answered` or `found`.
   if (reply.type === 'chosen') return formatChosen(server, reply);
   if (reply.type === 'value') return formatValueReply(server, reply);
-  if (reply.type === 'answered') return formatCommandResult(server, reply);
+  if (reply.type === 'answered') return formatCommandResult(server, reply, request);
   if (reply.type === 'found') return formatQueryResult(server, reply);
   if (reply.type === 'transferred') {
     return `${server} is master, for ${formatDuration(reply.leaseLeftMs)} if it is not renewed`;
@@ -62,21 +65,28 @@ function formatChosen(server: Uid, { instanceNumber }: ChosenReply): string {
 }
 
 /**
- * Formats the result of a command to the key-value store. Leaderless servers report, instead of an
- * instance, the version that the command gave to the keys that it wrote.
+ * Formats the result of a command to the key-value store. Leaderless servers report a version
+ * instead of an instance. Only a plain "ok" to a `set` or a `swap` shows that the key got it:
+ * another command may have failed, written no key, or been the second on its key in a batch.
  */
-function formatCommandResult(server: Uid, reply: AnsweredReply): string {
+function formatCommandResult(server: Uid, reply: AnsweredReply, request?: SessionRequest): string {
   const { answer, instanceNumber, isVersion = false } = reply;
-  const position = isVersion ? `version ${instanceNumber}` : `chosen in instance ${instanceNumber}`;
-  return `${quote(answer)}, ${position}, answered by ${server}`;
+  const format = (...parts: string[]) =>
+    [quote(answer), ...parts, `answered by ${server}`].join(', ');
+  if (!isVersion) return format(`chosen in instance ${instanceNumber}`);
+  const [verb] = splitWords(request?.type === 'request' ? request.value : '') ?? [];
+  const hasVersion = answer === formatResult('done') && (verb === 'set' || verb === 'swap');
+  return hasVersion ? format(`version ${instanceNumber}`) : format();
 }
 
-/** Formats the result of a query to the key-value store. A key that does not exist gives null. */
-function formatQueryResult(server: Uid, reply: FoundReply): string {
-  const { found, isCurrent, instanceNumber } = reply;
+/**
+ * Formats the result of a query to the key-value store. A key that does not exist gives null. The
+ * reply's `instanceNumber` is left out: from a leaderless server it is no instance, and the reply
+ * does not say which kind of server has sent it.
+ */
+function formatQueryResult(server: Uid, { found, isCurrent }: FoundReply): string {
   const result = found === null ? 'there is nothing' : quote(found);
-  if (isCurrent) return `${result}, answered by ${server}`;
-  return `${result} at ${server}, in instance ${instanceNumber}; it may be stale`;
+  return isCurrent ? `${result}, answered by ${server}` : `${result} at ${server}; it may be stale`;
 }
 
 function formatValueReply(server: Uid, { value, isCurrent, instanceNumber }: ValueReply): string {

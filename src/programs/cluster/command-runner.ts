@@ -187,7 +187,8 @@ export class ClusterCommandRunner {
     timeoutText: string,
   ): Promise<string> {
     const result = await this.#sendRequest(request, options);
-    if (result.outcome === 'answered') return formatClientReply(result.server, result.reply);
+    if (result.outcome === 'answered')
+      return formatClientReply(result.server, result.reply, request);
     if (result.outcome === 'not asked') return 'no server has answered: the request was not sent';
     if (result.outcome === 'refused') return formatRefusal(request, result, 'check with read');
     return `after ${options.timeoutMs} ms ${timeoutText} (${result.lastWord})`;

@@ -14,7 +14,7 @@ test('a server with --store answers commands and queries, and explains invalid o
   const byQuorum = await client(cluster, 'C', '--read', '--quorum', 'get color');
   assert.match(byQuorum.stderr, /without --quorum/);
   const local = await client(cluster, 'C', '--read', 'keys', '--local');
-  assert.match(local.stdout, /^".*" at C, in instance [0-9]+; it may be stale\n$/);
+  assert.match(local.stdout, /^".*" at C; it may be stale\n$/);
 
   const invalid = await client(cluster, 'A', 'paint color blue', '--wait');
   assert.equal(invalid.code, 1);
