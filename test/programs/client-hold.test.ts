@@ -156,7 +156,21 @@ test('--hold kills a command that ignores SIGTERM if no server answers', NEEDS_S
   assert.equal(await outputUntilLockIsLost(t, store, 1_000, script), '');
   const tookMs = performance.now() - startedMs;
   assert.ok(tookMs > 700, `${tookMs}`);
-  assert.match(`${stderrLines.at(-1)}`, /the lock was not renewed in time$/);
+  assert.match(
+    `${stderrLines.at(-1)}`,
+    /^error: lock job may be lost, so the command was stopped: .* in time; a late renewal may /,
+  );
+});
+
+test('--hold does not say that it stopped a command that exits itself', NEEDS_SH, async (t) => {
+  const stderrLines = captureStderr(t);
+  const store = new FakeStore();
+  store.shouldTimeOut = (line) => {
+    if (line.startsWith('renew')) store.machine.apply(`unlock job 1`, 100);
+    return false;
+  };
+  await outputUntilLockIsLost(t, store, 3_000, 'trap "exit 0" TERM; sleep 60 & wait');
+  assert.match(`${stderrLines.at(-1)}`, /^error: lost lock job, and the command has exited with/);
 });
 
 test('a command whose lock has already expired gets no grace period', NEEDS_SH, async (t) => {

@@ -13,6 +13,7 @@ import type { Reply } from '../../src/messages.ts';
 import {
   formatClientReply,
   formatReplyJson,
+  formatStatusLine,
   formatStatusReport,
   type ServerStatus,
 } from '../../src/programs/client/format.ts';
@@ -361,6 +362,15 @@ async function watchUntil(pattern: RegExp, { clusterFile }: Cluster, ...uids: re
   program.onText(() => pattern.test(program.stdout) && program.signal('SIGINT'));
   assertPrints(await program.end(), pattern);
 }
+
+test('a status claims neither that a master is alive, nor that a server is stuck for good', () => {
+  const follower = { ...STATUS, hasLeases: true, master: 'B' };
+  assert.match(formatStatusReport('A', follower), /master +B, as far as it knows/);
+  assert.match(formatStatusLine(['A', follower], 80), /follows B/);
+  const stuck = { ...STATUS, rejoin: { votesFrom: 7, isStuck: true } };
+  assert.match(formatStatusReport('A', stuck), /unless the chain reaches instance 7/);
+  assert.match(formatStatusLine(['A', stuck], 100), /may be stuck/);
+});
 
 test('formatStatusReport wraps long rows at 80 columns, but never the value', () => {
   const heardMs = Object.fromEntries([...'BCDEFGHI'].map((uid) => [uid, 400]));

@@ -469,6 +469,15 @@ test('errors are shown completely, on as many lines as that takes', () => {
   ]);
 });
 
+test('a server that may be stuck says what would let it rejoin', () => {
+  const textFor = (votesFrom: number | null) =>
+    renderLines([
+      { event: 'rejoin', what: 'stuck', instanceNumber: 3, votesFrom, answers: 0, quorum: 2 },
+    ]).join(' ');
+  assert.match(textFor(null), /unless a quorum of peers answers$/);
+  assert.match(textFor(5), /unless the chain reaches #5$/);
+});
+
 test('a lost catch-up message is always printed, even without --verbose', () => {
   const lost = (seq: number): EventBody => ({ event: 'lost', to: ['B'], seq, why: 'too large' });
   const lines = shortLines(send(['B'], catchUp), lost(6));

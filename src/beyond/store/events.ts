@@ -41,7 +41,7 @@ export const STORE_EVENT_SCHEMAS = {
    * A step of a reconfiguration.
    *
    * - `changed`: `voters` and `others` are the members from this instance on.
-   * - `overtaken`: a client requested a change at this server, but another change was chosen first.
+   * - `overtaken`: a client requested a change at this server, but the latest change is another.
    * - `past`: a quorum of the new members has saved the change.
    * - `removed`: this server is no longer a member.
    * - `left`: this server was removed, and may now shut down.

@@ -182,7 +182,7 @@ function describeMembersEvent({ what, voters, others }: MembersEvent): StyledTex
     case 'changed':
       return colouredEventText(`voters: ${voters.join(' ')}${nonVoters}`, 'quorum');
     case 'overtaken':
-      return colouredEventText('another change came before mine', 'trouble');
+      return colouredEventText('another change is chosen: I drop mine', 'trouble');
     case 'past':
       return eventText(`a quorum of ${voters.join(' ')} has saved the change`);
     case 'removed':

@@ -350,7 +350,7 @@ function captionLease(event: EventOf<'lease'>): Caption | null {
       return muted(isHolder ? 'its lease may be over' : `${holder} may be master: waits`);
     case 'over':
       if (isHolder) return strong('lease over: NO LONGER MASTER');
-      return muted('the lease was released');
+      return muted(holder === null ? 'knows of no lease holder' : `the lease of ${holder} is over`);
     default:
       return null;
   }
@@ -368,7 +368,7 @@ function captionRejoin({ what, votesFrom, answers, quorum }: EventOf<'rejoin'>):
     case 'voting':
       return strong('has a VOTE again');
     case 'stuck':
-      return error('cannot rejoin: too many have lost their state');
+      return error('may be stuck: too many have lost their state');
   }
 }
 

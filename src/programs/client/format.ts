@@ -45,7 +45,9 @@ export function formatClientReply(server: Uid, reply: Reply, request?: SessionRe
     return `${server} is master, for ${formatDuration(reply.leaseLeftMs)} if it is not renewed`;
   }
   if (reply.type === 'changed') {
-    return `done in instance ${reply.instanceNumber}, and a quorum of the members has it on disk`;
+    // For a change that was in effect already, the reply names the latest change of any kind.
+    const { instanceNumber } = reply;
+    return `done as of instance ${instanceNumber}, and a quorum of the members has it on disk`;
   }
   throw new Error(
     `cannot format the "${reply.type}" reply of server ${server}: ` +
@@ -181,7 +183,11 @@ export function formatStatusReport(
 /** Explains why a server that has lost its state cannot vote yet. */
 function formatRejoin({ votesFrom, isStuck }: NonNullable<StatusReply['rejoin']>): string {
   if (isStuck) {
-    const why = 'too many servers have lost their state, so it cannot rejoin';
+    const need =
+      votesFrom === null
+        ? 'a quorum of the others answers'
+        : `the chain reaches instance ${votesFrom}`;
+    const why = `too many servers have lost their state, so it cannot rejoin unless ${need}`;
     return `none: ${why}; its terminal says how to rescue the data or start over`;
   }
   if (votesFrom === null) return 'none yet: it is rejoining, and waits for a quorum of the others';
@@ -213,8 +219,7 @@ export function formatStatusLine([server, report]: ServerStatus, columns: number
     `queue ${waiting}`.padEnd(7),
     `up ${formatDuration(uptimeMs)}`.padEnd(10),
   ];
-  if (report.rejoin !== undefined)
-    parts.push(report.rejoin.isStuck ? 'cannot rejoin' : 'rejoining');
+  if (report.rejoin !== undefined) parts.push(report.rejoin.isStuck ? 'may be stuck' : 'rejoining');
   const valueText = value === null ? 'no value' : quote(value);
   parts.push(report.log?.size ?? valueText);
   return shorten(`${server}  ${parts.join(' ')}`, columns);
@@ -261,11 +266,14 @@ function formatIdOr(id: StatusReply['promisedId'], otherwise: string): string {
   return id === null ? otherwise : formatId(id);
 }
 
-/** Describes the master, and for how long it has been master. */
+/** Describes the master and its term. A follower knows only whose lease it honours. */
 function formatMaster(server: Uid, { hasLeases, master, leaseLeftMs, reign }: StatusReply): string {
   if (!hasLeases) return 'none: any server proposes';
   if (master === null) return 'none that it knows of';
-  const masterName = master === server ? `itself, for ${formatDuration(leaseLeftMs)} more` : master;
+  const masterName =
+    master === server
+      ? `itself, for ${formatDuration(leaseLeftMs)} more`
+      : `${master}, as far as it knows`;
   return reign == null ? masterName : `${masterName}, ${formatTerm(reign)}`;
 }
 
@@ -278,7 +286,7 @@ function formatTerm({ since, forMs }: MasterTermReport): string {
 function formatMasterBriefly(server: Uid, { hasLeases, master, reign }: StatusReply): string {
   if (!hasLeases) return 'leases off';
   if (master === null) return 'no master';
-  const masterName = master === server ? 'master' : `master ${master}`;
+  const masterName = master === server ? 'master' : `follows ${master}`;
   return reign == null ? masterName : `${masterName} ${formatDuration(reign.forMs)}`;
 }
 

@@ -22,6 +22,11 @@ import { Watchdog } from './watchdog.ts';
 const CANNOT_RUN_EXIT_CODE = 126;
 const NOT_FOUND_EXIT_CODE = 127;
 const SIGNAL_EXIT_CODE_BASE = 128;
+/** The exit codes of a command that the signals of `abort` have ended. */
+export const STOPPED_EXIT_CODES = [constants.signals.SIGTERM, constants.signals.SIGKILL].map(
+  (signal) => SIGNAL_EXIT_CODE_BASE + signal,
+);
+export const NO_RENEWAL_REASON = 'no renewal was confirmed in time';
 const FORWARDED_SIGNALS = ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP'] as const;
 
 /** The longest grace period between SIGTERM and SIGKILL. */
@@ -83,7 +88,7 @@ export class LockedProcess {
   readonly #searchMs: number;
   /** The command's exit code. As in a shell: 128 + n for signal n, 126 or 127 if it cannot run. */
   readonly exitCode: Promise<number>;
-  /** Why the command was stopped early, or null if it was not. */
+  /** Why the command was told to stop, or null if it was not. */
   abortReason: string | null = null;
   /** The deadline by which the command must be dead. */
   #deadlineMs = Number.POSITIVE_INFINITY;
@@ -151,7 +156,7 @@ export class LockedProcess {
     const abortAtMs = this.#killAtMs - this.graceMs;
     if (!this.#isDue(abortAtMs - this.#searchMs)) return this.#groups.resume();
     this.#suspend();
-    if (this.#isDue(abortAtMs)) this.abort('the lock was not renewed in time');
+    if (this.#isDue(abortAtMs)) this.abort(NO_RENEWAL_REASON);
   }
 
   /** Whether this time has come. If it comes before the next poll, sets the timer for it. */

@@ -22,7 +22,7 @@ function waitUntilJoined(cluster: Cluster, { program }: { program: Program }): P
   return cluster.waitFor('the new server to join', () => program.stdout.includes('listens on'));
 }
 
-const DONE = /^done in instance [0-9]+, and a quorum/;
+const DONE = /^done as of instance [0-9]+, and a quorum/;
 
 test('--replace swaps a lost server C for a new server C2 in one step', async (t) => {
   const cluster = await startCluster(t, { flags: ['--members', '--store'] });
@@ -169,7 +169,7 @@ test('of two concurrent removals, one succeeds and the other succeeds or is refu
   for (const [index, uid] of ['D', 'E'].entries()) {
     const { code, stderr } = exits[index] as Exit;
     assert.equal(stdout.includes(`\n  ${uid} `), code !== 0, stderr);
-    if (code !== 0) assert.match(stderr, /the members have changed since you asked/);
+    if (code !== 0) assert.match(stderr, /the members may have changed since you asked/);
   }
   assert.ok(exits.some(({ code }) => code === 0));
 });

@@ -1,4 +1,4 @@
-/** Tests how `MemberChanges` measures the lag of a new voter. */
+/** Tests how `MemberChanges` measures the lag of a new voter, and what it does at a catch-up. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PROGRESS_POLL_INTERVAL_MS } from '../../../src/beyond/store/members.ts';
@@ -41,3 +41,19 @@ for (const [condition, change, steps, isProposed] of [
     assert.equal(replica['nextLink']() !== null, isProposed);
   });
 }
+
+test('a catch-up with a copy of the same members does not end a pending change', () => {
+  const server = new ReplicaHarness(MembersReplica, ['A', 'B', 'C']);
+  const { replica } = server;
+  const join = (requestId: string, uid: string) => {
+    const change = parseMembersChange(`join ${uid}`);
+    replica.receiveFromClient('client', { type: 'change', requestId, ...change });
+    return replica['nextLink']() ?? assert.fail('no join is proposed');
+  };
+  replica.start();
+  replica['applyChosenLinks']([join('0123456789abcdef-1-1', 'D')]);
+  const link = join('0123456789abcdef-1-2', 'E');
+  replica.receive('B', { type: 'catchup', instanceNumber: 9, ...structuredClone(replica.chain) });
+  assert.equal(replica.instanceNumber, 9);
+  assert.equal(replica['nextLink'](), link);
+});

@@ -18,8 +18,14 @@ test('a cluster keeps working after a join, the removal of its master, and a cra
   assertPrints(await client(cluster, 'A', 'add visits 1', '--wait'), /^"1", chosen/);
   const joiner = await startJoiningServer(t, cluster, 'D', '--master', '--store');
   await cluster.waitFor('D to be a member', () => joiner.program.stdout.includes('listens on'));
-  assertPrints(await client(cluster, 'B', '--add', 'D'), /^done in instance [0-9]+, and a quorum/);
-  assertPrints(await client(cluster, 'B', '--add', 'D'), /^done in instance [0-9]+, and a quorum/);
+  assertPrints(
+    await client(cluster, 'B', '--add', 'D'),
+    /^done as of instance [0-9]+, and a quorum/,
+  );
+  assertPrints(
+    await client(cluster, 'B', '--add', 'D'),
+    /^done as of instance [0-9]+, and a quorum/,
+  );
 
   // D has saved its role and its peers' addresses, so it need not join again.
   joiner.program.signal('SIGKILL');
@@ -37,7 +43,7 @@ test('a cluster keeps working after a join, the removal of its master, and a cra
   const master = await cluster.waitFor('a master', () => {
     return cluster.servers.find(({ events }) => isMasterAfter(events));
   });
-  assertPrints(await client(cluster, 'A', '--remove', master.uid), /^done in instance/);
+  assertPrints(await client(cluster, 'A', '--remove', master.uid), /^done as of instance/);
   const exit = await master.program.end();
   assert.deepEqual([exit.code, exit.stderr], [0, '']);
   assert.match(exit.stdout, new RegExp(`server ${master.uid} is no longer a member, and exits\n`));

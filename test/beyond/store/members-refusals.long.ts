@@ -57,7 +57,10 @@ test('a server that lost its disk can join again only if never a voter', async (
   await first.program.exited;
   const second = await joinWithEmptyDisk();
   await cluster.waitFor('D to join again', () => listens(second));
-  assertPrints(await client(cluster, 'B', '--add', 'D'), /^done in instance [0-9]+, and a quorum/);
+  assertPrints(
+    await client(cluster, 'B', '--add', 'D'),
+    /^done as of instance [0-9]+, and a quorum/,
+  );
   const forceAddArgs = ['--add', 'D2=127.0.0.1:9', '--force'];
   assertPrints(await client(cluster, 'B', ...forceAddArgs), /^done/);
   assertPrints(await client(cluster, 'B', '--remove', 'D2'), /^done/);

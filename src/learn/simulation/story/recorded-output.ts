@@ -193,6 +193,15 @@ const REWORDED: readonly (readonly [old: string | RegExp, current: string])[] = 
   ['the members of this cluster never change:', 'this server has fixed members:'],
   ['late: I do not have this proposal', 'late: this instance is closed'],
 
+  // Version 1.14 and earlier.
+  [/the\s+master\s+is\s+([A-Z]\d*)\b/g, '$1 is master as far as I know'],
+  ['the lease was released', 'I know of no lease holder'],
+  [/we\s+cannot\s+rejoin/g, 'I cannot rejoin unless …'],
+  ['so none of them can rejoin', 'so this one may be unable to rejoin'],
+  ['another change came before mine', 'another change is chosen: I drop mine'],
+  ['the members have just changed', 'I have just learned of a change of members'],
+  ['the members have changed since', 'the members may have changed since'],
+
   // Version 1.14 and earlier had link ids and digests in the reason for a violation.
   [/^(✗ violates \d+\. [^:\n]*): .*/gm, '$1: …'],
 ];
