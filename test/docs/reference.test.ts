@@ -7,6 +7,7 @@ import { listFiles } from '../../src/programs/common/list-files.ts';
 import {
   Failure,
   RECOVERY_GUIDE,
+  SPLIT_BRAIN_GUIDE,
   TROUBLESHOOTING_GUIDE,
   UsageError,
 } from '../../src/shell/runtime/failure.ts';
@@ -116,15 +117,41 @@ test('the timers page lists every timer and limit of the basic server', () => {
 
 // Operations.
 
+const headingsOf = (page: string): string[] => readBookFile(page).match(/(?<=^=+ ).+/gm) ?? [];
+
 test('each section that an error message quotes is a heading of its page', () => {
-  const source = ['src/shell', 'src/beyond/shell'].flatMap(sourcesIn).map(readBookFile).join('\n');
-  for (const [name, page] of Object.entries({ RECOVERY_GUIDE, TROUBLESHOOTING_GUIDE })) {
-    const titles = source.match(new RegExp(`(?<=")[^"]+(?=" in \\$\\{${name}\\})`, 'g')) ?? [];
-    const headings: readonly string[] = readBookFile(page).match(/(?<=^=+ ).+/gm) ?? [];
-    assert.notEqual(titles.length, 0);
-    assert.deepEqual(
-      titles.filter((title) => !headings.includes(title)),
-      [],
-    );
+  const pages: Record<string, string> = {
+    RECOVERY_GUIDE,
+    SPLIT_BRAIN_GUIDE,
+    TROUBLESHOOTING_GUIDE,
+  };
+  const folders = ['shell', 'shell/storage', 'programs', 'programs/common'];
+  const paths = [...folders, 'beyond/shell', 'beyond/library', 'beyond/store'];
+  const source = paths
+    .flatMap((path) => sourcesIn(`src/${path}`))
+    .map(readBookFile)
+    .join('\n');
+  const quotes = [...source.matchAll(/"([^"\n]+)" in (?:\$\{(\w+_GUIDE)\}|(src\S+\.adoc))/g)];
+  assert.notEqual(quotes.length, 0);
+  for (const [quote, title = '', constant = '', path] of quotes) {
+    assert.ok(headingsOf(path ?? pages[constant] ?? '').includes(title), quote);
+  }
+});
+
+test('each section that an earlier release quotes is a heading or a link on that page', () => {
+  for (const [name, title] of [
+    ['library', 'Back up and recover'],
+    ['library-recovery', 'Back up and recover'],
+    ['operations', 'Export and import keys'],
+    ['operations', 'Recover from a lost quorum'],
+    ['operations', 'Resolve a split brain'],
+    ['state-file', 'Files removed or replaced under a running server'],
+    ['troubleshooting', "A server's state differs from the others"],
+    ['troubleshooting', 'Files removed or replaced under a running server'],
+    ['troubleshooting', 'Resolve a split brain'],
+  ] as const) {
+    const page = `src/docs/${name}.adoc`;
+    const isLinked = readBookFile(page).includes(`[${title}]`);
+    assert.ok(isLinked || headingsOf(page).includes(title), `"${title}" in ${page}`);
   }
 });

@@ -1,7 +1,7 @@
 /** The commands that a refused server prints lead to a working cluster when typed as they are. */
 import assert from 'node:assert/strict';
-import { existsSync, renameSync, unlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, mkdirSync, renameSync, unlinkSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { Uid } from '../../src/composable-paxos.ts';
 import { removeTree } from '../../src/programs/common/remove-tree.ts';
@@ -37,13 +37,13 @@ async function runCommands(t: TestContext, commands: readonly string[][]) {
   const started = [];
   for (const [name, ...words] of commands) {
     const [file = '', ...args] = words.slice(2); // after `--import tsx`
-    if (name === 'rm') {
-      for (const path of words.filter((word) => word !== '-r')) {
-        assert.ok(existsSync(path), `rm would not find ${path}`);
-        removeTree(path);
-      }
+    if (name === 'mkdir') {
+      mkdirSync(words[0] ?? '');
     } else if (name === 'mv') {
-      renameSync(words[0] ?? '', words[1] ?? '');
+      const target = words.pop() ?? '';
+      const isDirectory = existsSync(target);
+      for (const path of words)
+        renameSync(path, isDirectory ? join(target, basename(path)) : target);
     } else if (name === 'echo') {
       writeFileSync(words[2] ?? '', words[0] ?? '', { flag: 'wx' }); // no advice may overwrite
     } else if (file === 'client.ts') {
@@ -103,8 +103,8 @@ test('a server that has only its state file prints shell commands that keep it',
   await cluster.server('B').kill();
   removeState(cluster, 'B', 'ids', 'mark');
   const refusal = await startAndExpectRefusal(cluster, 'B');
-  assert.match(refusal, /state is intact.*\n.*split brain.*\n(?:.*\n){3}To keep the data/);
-  await runCommands(t, commandsAfter(refusal, /^but only if/));
+  assert.match(refusal, /state is intact.*\n.*split brain.*\nTo keep the data/);
+  await runCommands(t, commandsAfter(refusal, /^To keep the data/));
   await cluster.server('C').kill();
   assert.match(await set(cluster, 'B', 'kept'), /instance 4/);
 });
@@ -117,8 +117,8 @@ test('a new cluster keeps its data if a server returns from the old one', async 
   await set(cluster, 'A', 'new');
   await cluster.server('C').start();
   const { stderr } = await cluster.server('A').program.end();
-  assert.match(stderr, /If that is A, keep the new data: leave the others alone/);
-  assert.match(stderr, /stop C, and move only its files.*--rejoin.*To start over/s);
+  assert.match(stderr, /If you missed A, leave the others alone/);
+  assert.match(stderr, /stop C, set aside only its files.*--rejoin.*To start over/s);
   await cluster.kill();
   removeState(cluster, 'C', 'json', 'mark', 'ids');
   await cluster.start();
@@ -143,7 +143,7 @@ test('if all servers wait to rejoin, they report it and explain how to start ove
   for (const uid of cluster.uids) removeState(cluster, uid, 'json');
   await cluster.start('--rejoin');
   const { program } = cluster.server('A');
-  await program.waitForOutput(/To start over.*\n.*\n.*\n/);
+  await program.waitForOutput(/To start over.*\n(?:.*\n)*.* server\.ts .*\n/);
   assert.match((await client(cluster, 'A', '--status')).stdout, /cannot rejoin/);
   await cluster.kill();
   await runCommands(t, commandsAfter(program.stdout, /^To start over/));

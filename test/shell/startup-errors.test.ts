@@ -13,7 +13,10 @@ import { selectReplicaClass } from '../../src/beyond/store/replicas.ts';
 import { offlineEnvironment } from '../../src/beyond/store/rescue.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
+import { wrapAdvice } from '../../src/shell/output/advice.ts';
+import { adviceToStartOver } from '../../src/shell/recovery-advice.ts';
 import { adviceOf } from '../../src/shell/runtime/failure.ts';
+import { shellQuote } from '../../src/shell/runtime/invocation.ts';
 import { adviceAfterStop, explainUnusableState } from '../../src/shell/startup-errors.ts';
 import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
 import { FilesTakenError } from '../../src/shell/storage/own-files.ts';
@@ -24,7 +27,7 @@ import { temporaryDirectory } from '../support/processes.ts';
 
 const UIDS = ['A', 'B', 'C'];
 /** Advice that would needlessly discard the server's votes. */
-const HARMFUL = /--rejoin|away|remove|take its place|replace it|new name/;
+const HARMFUL = /--rejoin|away|aside|remove|take its place|replace it|new name/;
 
 /** Starts a server with these flags. Returns the error message; empty if it starts. */
 function start(directory: string, flags: readonly string[], uids: readonly Uid[] = UIDS): string {
@@ -234,14 +237,23 @@ suite('The error of a server that cannot start from its saved state', () => {
     );
   });
 
-  test('never advises removing a directory that holds other files', (t) => {
+  test('sets aside only the files of servers, and deletes none', (t) => {
     const directory = temporaryDirectory(t);
-    mkdirSync(join(directory, 'photos'));
+    const options = readServerOptions(['A', '--state-dir', directory]);
     const names = ['A.mark', 'B.json', 'B.json.conflict', 'C.small.json', 'D.one-file.json'];
-    for (const name of [...names, 'Budget.json']) writeFileSync(join(directory, name), '');
-    const commands = adviceOf(failureOf(directory, [])).filter((line) => line.includes(' rm '));
-    assert.doesNotMatch(commands.join(), /rm -r/);
-    assert.deepEqual(commands.join(' ').match(/\w+\.[\w.-]*(?:mark|json|conflict)/g), names);
+    for (const name of names) writeFileSync(join(directory, name), '');
+    const commands = (isBehindLink = false) =>
+      adviceToStartOver({ ...options, isBehindLink })
+        .slice(1, -1)
+        .join('\n');
+    const movedNames = (text: string) => text.match(/\w+\.[\w.-]*(?:mark|json|conflict)/g);
+    assert.equal(commands(), `    mv ${shellQuote(directory)} ${shellQuote(`${directory}.old`)}`);
+    assert.deepEqual(movedNames(commands(true)), names);
+
+    mkdirSync(join(directory, 'photos'));
+    writeFileSync(join(directory, 'Budget.json'), '');
+    assert.match(commands(), /^ {4}mkdir .*(?:\n {4}mv .*)+$/);
+    assert.deepEqual(movedNames(commands()), names);
   });
 
   test('does not advise deleting a state file that a newer version wrote', (t) => {
@@ -273,7 +285,7 @@ for (const name of ['A.json', 'A.journal']) {
     assert.match(advise(), /move the files back/);
     writeFileSync(path, 'unreadable');
     assert.match(advise(), /no older copy.*start the server again/s);
-    assert.doesNotMatch(advise(), /\brm /);
+    assert.doesNotMatch(advise(), /To start over/);
     const inPlaceOfDirectory = { ...options, stateDirectory: path };
     assert.match(adviceAfterStop(new FilesTakenError(path), inPlaceOfDirectory).join(), /back, or/);
   });
@@ -300,6 +312,18 @@ suite('A server whose peer knows it by another storage id warns of a split brain
       }
     });
   }
+
+  test('on a screen of 80 by 24, which also shows the error and the next prompt', (t) => {
+    const directory = temporaryDirectory(t);
+    writeFileSync(join(directory, 'B.json'), '{}');
+    const error = new WrongStorageError('A');
+    const advice = adviceAfterStop(error, readServerOptions(['B', '--state-dir', directory]));
+    const rows = [`error: server B stops: ${error.message}`, ...advice].flatMap((paragraph) => {
+      return wrapAdvice(paragraph, 80);
+    });
+    assert.match(rows.join('\n'), /split brain/);
+    assert.ok(rows.length <= 23, rows.join('\n'));
+  });
 
   test('as a node, before the option rejoin, if it has a state', (t) => {
     const directory = temporaryDirectory(t);

@@ -1,9 +1,10 @@
 /**
- * Follows Operations and Troubleshooting on imitated machines. The paragraph before a listing says
+ * Follows Operations and Split brain on imitated machines. The paragraph before a listing says
  * where to type it:
  *
  * - "on machine 1", "on every machine" or "on each server's machine": all its commands;
- * - "on machines 1, 2 and 3": one command on each.
+ * - "on machines 1, 2 and 3": one command on each;
+ * - only "in the project's directory": all its commands, on machine 1.
  *
  * A server is stopped only if that paragraph says "stop B", "stop all servers" or "restart".
  */
@@ -16,7 +17,7 @@ import { parseListings, parseSteps, readBookFile, type Step } from './book.ts';
 import { Machines } from './machines.ts';
 import { findMissingOutput, type ShellCommand, WITHOUT_TSX } from './shell-session.ts';
 
-export const MANUAL = ['operations', 'troubleshooting']
+export const MANUAL = ['operations', 'split-brain']
   .map((page) => readBookFile(`src/docs/${page}.adoc`))
   .join('\n');
 const CHAPTER_1 = 'src/docs/tutorial/three-servers.adoc';
@@ -24,9 +25,8 @@ const ALL_MACHINES = [1, 2, 3, 4];
 /** Captures a paragraph, and the listing after it. */
 const INSTRUCTION = /((?:^(?!\+$|----$).+\n)+)\+?\n\[source,console\]\n----\n([\s\S]*?)\n----$/gm;
 const SERVER_COMMAND = /^(?:server|node (?:--import tsx )?server\.\w+) (\w+)/;
-const FLAGS = '--cluster ~/cluster.json --key-file ~/paxos.key';
 /** The client of the checks. It does not depend on the page's function. */
-const CLIENT = `node ${shellQuote(scriptPath('client.ts'))} --timeout 90000 ${FLAGS}`;
+const CLIENT = `node ${shellQuote(scriptPath('client.ts'))} --timeout 90000`;
 
 /** Returns the text from this anchor's heading to the next heading. */
 export function sectionOf(anchor: string): string {
@@ -54,6 +54,8 @@ export class Operator {
   /** The value that the cluster must have. In a store, it is that of the key `color`. */
   value = 'hello';
   isStore = false;
+  /** The flags with which the checks reach the cluster. */
+  clientFlags = '--cluster ~/cluster.json --key-file ~/paxos.key';
   /** The output of all commands that have run to their end. */
   transcript = '';
   /** The reader's own names and addresses, in place of those on the page. */
@@ -113,7 +115,9 @@ export class Operator {
     if (/on every machine/i.test(paragraph)) return ALL_MACHINES;
     if (/on each server's machine/i.test(paragraph)) return this.#serverMachines;
     const numbers = /on machines? [1-9](?:(?:,| and) [1-9])*/i.exec(paragraph)?.[0].match(/[1-9]/g);
-    return numbers?.map(Number) ?? assert.fail(`no machine is named in: ${paragraph}`);
+    if (numbers) return numbers.map(Number);
+    assert.match(paragraph, /in the project's directory/, 'no machine is named');
+    return [1];
   }
 
   async #type(machine: number, { line, output }: Step): Promise<void> {
@@ -136,14 +140,14 @@ export class Operator {
 
   /** Starts A, B or C on its usual machine, with the function `server`. */
   async start(...uids: string[]): Promise<void> {
-    await Promise.all(
-      uids.map(async (uid) => {
-        const machine = 1 + 'ABC'.indexOf(uid);
-        const command = this.machines.start(machine, `server ${uid}`);
-        this.#servers.set(uid, { machine, command });
-        await command.waitUntil(() => command.text.includes('listens on'));
-      }),
-    );
+    await Promise.all(uids.map((uid) => this.startWith(uid, `server ${uid}`)));
+  }
+
+  /** Starts A, B or C with this command, by default on its usual machine. */
+  async startWith(uid: string, line: string, machine = 1 + 'ABC'.indexOf(uid)): Promise<void> {
+    const command = this.machines.start(machine, line.replace(...WITHOUT_TSX));
+    this.#servers.set(uid, { machine, command });
+    await command.waitUntil(() => command.text.includes('listens on'));
   }
 
   /** Waits until a server prints a match of `pattern`. Fails if the server ends first. */
@@ -201,6 +205,6 @@ export class Operator {
 
   #ask(uid: string, request: string): Promise<string> {
     const { machine } = this.#servers.get(uid) ?? assert.fail(`${uid} does not run`);
-    return this.machines.run(machine, `${CLIENT} ${uid} ${request}`);
+    return this.machines.run(machine, `${CLIENT} ${this.clientFlags} ${uid} ${request}`);
   }
 }

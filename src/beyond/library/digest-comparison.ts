@@ -1,5 +1,5 @@
 /**
- * `DigestComparison`: finds out whether a user's `apply` is deterministic.
+ * `DigestComparison`: finds nodes whose states differ, as after a nondeterministic `apply`.
  *
  * `CatchUp` compares the digests of two servers that are in the same instance, and busy servers
  * rarely are. So a node remembers its digest in recent instances. While its chain grows, it sends
@@ -18,6 +18,11 @@ import type { UserMachine } from './user-machine.ts';
 const SEND_INTERVAL_MS = 500;
 /** The number of remembered digests: enough for several seconds at full speed. */
 const REMEMBERED_INSTANCES = 10_000;
+
+/** A majority proves nothing here: the node that differs may be the one that has lost no command. */
+export const ADVICE_FOR_TWO_STATES =
+  'Each side may have answered commands that the other lacks, so stop all nodes, move no files, ' +
+  'and see "If the nodes have different states" in src/docs/library-recovery.adoc';
 
 /** Compares digests with peers. The `sync_request` message carries them. */
 export function DigestComparison<TBase extends Constructor<UserMachine>>(Base: TBase) {
@@ -73,7 +78,8 @@ export function DigestComparison<TBase extends Constructor<UserMachine>>(Base: T
       this.#differingPeers.add(peer);
       this.#sendDigest(); // the peer must find out too, even if this node stops
       const peers = [...this.#differingPeers].sort().join(' and ');
-      const message = `the state of node ${this.uid} differs from that of ${peers}: ${CAUSES}`;
+      const why = `the state of node ${this.uid} differs from that of ${peers}: ${CAUSES}`;
+      const message = `${why}. ${ADVICE_FOR_TWO_STATES}`;
       if (this.uids.length - this.#differingPeers.size < this.quorum) {
         throw new NodeError('DIVERGED', message, { state: this.machineState });
       }
@@ -85,4 +91,6 @@ export function DigestComparison<TBase extends Constructor<UserMachine>>(Base: T
   };
 }
 
-const CAUSES = 'machine.apply is not deterministic, or is not the same on all nodes';
+const CAUSES =
+  'machine.apply is not deterministic or not the same on all nodes, or a node has run from an ' +
+  'old copy of its files';

@@ -99,4 +99,4 @@ const APPLY_CHANGED_MESSAGE =
   'the saved commands no longer lead to the saved state: machine.apply was edited, is not ' +
   'deterministic, or compares objects by identity. To keep the data, undo the edit, or raise ' +
   'machine.version and treat commands of earlier versions as before. During development, stop ' +
-  'all nodes and delete their stateDirectory, to begin again with the initial state';
+  'all nodes and give them a new stateDirectory, to begin again with the initial state';

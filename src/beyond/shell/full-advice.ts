@@ -29,8 +29,8 @@ export function adviceToExportKeys(options: AdviceOptions): string[] {
   const { uid } = options;
   return (
     adviceIfQuorumIsLost(options) ?? [
-      `If the state is lost, the others can go on without ${uid}, but cannot replace it. To move`,
-      `the keys to a new cluster, see "Export and import keys" in ${RECOVERY_GUIDE}.`,
+      `If the state is lost, the others can go on without ${uid}, but cannot replace it. To move ` +
+        `the keys to a new cluster, see "Export and import keys" in ${RECOVERY_GUIDE}.`,
     ]
   );
 }

@@ -4,6 +4,8 @@ import { Command } from 'commander';
 import type { Uid } from '../../composable-paxos.ts';
 import { type Cluster, formatAddress } from '../../shell/config/cluster.ts';
 import { classifyArguments } from '../../shell/config/typos.ts';
+import { wrapAdvice } from '../../shell/output/advice.ts';
+import { proseColumns } from '../../shell/output/prose-columns.ts';
 import { checkLogIsComplete } from '../../shell/output/redirected.ts';
 import { exitCleanly, makeNonBlocking, wantsColour } from '../../shell/output/terminal.ts';
 import { flushOutput, onSignal, parseArguments, parseWholeNumber } from '../../shell/program.ts';
@@ -106,7 +108,8 @@ async function runCluster(
       writeLine(printable(line)),
     );
     writeLine(`the diagram is at ${diagram.url}`);
-    writeLine(printable(formatConnectHint(cluster, wanted)));
+    const hint = printable(formatConnectHint(cluster, wanted));
+    for (const row of wrapAdvice(hint, proseColumns(process.stdout))) writeLine(row);
     await Promise.all(options.uids.map((uid) => cluster.start(uid)));
     const diagramUpdates = diagram.follow().catch((error) => {
       writeLine(printable(`the live diagram has stopped updating: ${describeError(error)}`));

@@ -5,7 +5,7 @@
 import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Uid } from '../../composable-paxos.ts';
-import { Failure, TROUBLESHOOTING_GUIDE } from '../../shell/runtime/failure.ts';
+import { Failure, SPLIT_BRAIN_GUIDE } from '../../shell/runtime/failure.ts';
 import { StorageIdFile } from '../../shell/storage/storage-id-file.ts';
 import type { ServerState } from '../../state.ts';
 import {
@@ -36,7 +36,7 @@ export function refuseMixedClusters(saved: readonly SavedState[]): void {
     throw new Failure(
       `${a.path} and ${b.path} are states of different clusters with the same names: ` +
         'leave out any backup from before a reset. If there was no reset, servers have run ' +
-        `without their files: see "Resolve a split brain" in ${TROUBLESHOOTING_GUIDE}. If all of ` +
+        `without their files: see "Resolve a split brain" in ${SPLIT_BRAIN_GUIDE}. If all of ` +
         'them lost only their .ids and .mark files, remove those from a copy of the older states',
     );
   }

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path';
 import type { Command } from 'commander';
-import { printable } from '../../trace/printable.ts';
+import { printAdvice } from '../output/advice.ts';
 import { UsageError } from '../runtime/failure.ts';
 import { resolveInputPath } from '../runtime/invocation.ts';
 
@@ -27,7 +27,7 @@ export function expandPath(input: string): string {
   const quoted = JSON.stringify(input);
   if (existsSync(input)) {
     const literal = JSON.stringify(resolve(input));
-    console.error(printable(`warning: ${quoted} is taken literally, because ${literal} exists`));
+    printAdvice(`warning: ${quoted} is taken literally, because ${literal} exists`);
     return input;
   }
   if (!HOME_OF_USER.test(path)) return expanded;

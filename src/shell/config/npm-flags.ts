@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command, Option } from 'commander';
 import { UID } from '../../checks/shapes.ts';
+import { printAdvice } from '../output/advice.ts';
 import { UsageError } from '../runtime/failure.ts';
 import { isScriptOfThisPackage, npmScript, suggestCommand } from '../runtime/invocation.ts';
 import { closestName, findOption } from './typos.ts';
@@ -71,7 +72,7 @@ export function checkNpmFlags(
         example.replace(/^, as in: npm/, '$&.cmd')
       : `${why}; all flags go after --${example}`;
   if (flags.some((flag) => !FLAGS_SHARED_WITH_NPM.includes(flag))) throw new UsageError(hint);
-  console.error(`warning: ${hint}`);
+  printAdvice(`warning: ${hint}`);
 }
 
 function swallowedFlags(command: Command): readonly SwallowedFlag[] {

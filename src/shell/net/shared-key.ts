@@ -1,6 +1,7 @@
 /** Loads the secret key that servers and clients share. The key is never printed. */
 import type { KeyObject } from 'node:crypto';
 import { existsSync, readFileSync, statSync } from 'node:fs';
+import { printAdvice } from '../output/advice.ts';
 import { describeError, UsageError } from '../runtime/failure.ts';
 import { shellQuote } from '../runtime/invocation.ts';
 import { decodeTextFile, hasByteOrderMark, readText } from '../runtime/text-file.ts';
@@ -32,7 +33,7 @@ export function loadSharedKey(file: string | undefined, env = process.env): KeyO
   // The value looks like a path if it starts with `~/`, or names an existing file.
   if (/^~[/\\]/.test(text) || existsSync(text)) {
     const advice = 'to read the key from a file, use --key-file';
-    console.error(`warning: PAXOS_KEY looks like a path, but is used as the key itself; ${advice}`);
+    printAdvice(`warning: PAXOS_KEY looks like a path, but is used as the key itself; ${advice}`);
   }
   return readKey('the key in PAXOS_KEY', () => Buffer.from(text));
 }
@@ -60,7 +61,7 @@ function readKey(source: string, read: () => Uint8Array): KeyObject {
     const bytes = read();
     const invisible = describeInvisibleCharacters(bytes);
     const why = 'which is part of the key: all servers and clients must have it too';
-    if (invisible !== null) console.error(`warning: ${source} has ${invisible}, ${why}`);
+    if (invisible !== null) printAdvice(`warning: ${source} has ${invisible}, ${why}`);
     return createSharedKey(bytes);
   } catch (error) {
     throw new UsageError(`${source} cannot be used: ${describeError(error)}`);

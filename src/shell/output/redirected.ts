@@ -8,6 +8,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { describeError, Failure, printFatalError } from '../runtime/failure.ts';
+import { printAdvice } from './advice.ts';
 
 /** The latest error that `keepLoggingAfterFailure` has survived, or null if there was none. */
 let logError: unknown = null;
@@ -37,7 +38,7 @@ export function keepLoggingAfterFailure(): void {
       gapNotice = '';
     } catch (error) {
       const why = `the log cannot be written: ${describeError(error)}`;
-      if (gapNotice === '') console.error(`warning: ${why}; lines are dropped until it can`);
+      if (gapNotice === '') printAdvice(`warning: ${why}; lines are dropped until it can`);
       // The notice begins a new line, because the last one may be cut.
       gapNotice = `\n-- lines are missing here: ${describeError(error)} --\n`;
       logError = error;

@@ -20,11 +20,11 @@ import type { Uid } from '../../composable-paxos.ts';
 import { encodeTraceEvent } from '../../trace/encode.ts';
 import { ResumeTracker } from '../../trace/fold.ts';
 import { HeartbeatFilter } from '../../trace/heartbeats.ts';
-import { printable } from '../../trace/printable.ts';
 import type { TraceEvent } from '../../wire/events.ts';
 import { describeError, Failure } from '../runtime/failure.ts';
 import type { Sink } from '../runtime/turns.ts';
 import { retryWhileLocked } from '../storage/retry-while-locked.ts';
+import { printAdvice } from './advice.ts';
 
 /** The suffix of a rotated trace file. */
 export const ROTATED_SUFFIX = '.1';
@@ -73,7 +73,7 @@ function readLastEvent(path: string): TraceEvent | null {
 }
 
 function warnOnStderr(message: string): void {
-  console.error(`warning: ${printable(message)}`);
+  printAdvice(`warning: ${message}`);
 }
 
 export class TraceFile implements Sink {

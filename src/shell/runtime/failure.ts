@@ -5,12 +5,14 @@
 import { getSystemErrorMap } from 'node:util';
 import { isError } from '../../checks/built-ins.ts';
 import { FatalStateError } from '../../checks/cluster-check.ts';
-import { printable } from '../../trace/printable.ts';
+import { printAdvice } from '../output/advice.ts';
 
 /** The documentation page on recovering from a lost disk, machine or quorum. */
 export const RECOVERY_GUIDE = 'src/docs/operations.adoc';
 /** The documentation page that explains error messages. */
 export const TROUBLESHOOTING_GUIDE = 'src/docs/troubleshooting.adoc';
+/** The documentation page on recovering a cluster whose servers have two different histories. */
+export const SPLIT_BRAIN_GUIDE = 'src/docs/split-brain.adoc';
 
 /**
  * A problem whose remedy is a setting. The code that finds it cannot name that setting, which is a
@@ -46,7 +48,7 @@ export class Failure extends Error {
   }
 }
 
-/** A failure with lines of advice, which are printed below its message. */
+/** A failure with advice, which is printed below its message: paragraphs, and indented commands. */
 export class FailureWithAdvice extends Failure {
   readonly advice: readonly string[];
 
@@ -80,12 +82,11 @@ export function settingProblemOf(error: unknown): SettingProblem | null {
   return (error instanceof Failure ? error.settingProblem : null) ?? settingProblemOf(error.cause);
 }
 
-/** Prints an error on stderr, in one line and with any advice below, and returns the exit code. */
+/** Prints an error on stderr, with any advice below it, and returns the exit code. */
 export function printFatalError(error: unknown): number {
   const problem = settingProblemOf(error);
   const remedy = problem === null ? '' : `; ${FLAG_ADVICE[problem]}`;
-  console.error(`error: ${printable(describeError(error))}${remedy}`);
-  for (const line of adviceOf(error)) console.error(printable(line));
+  printAdvice(`error: ${describeError(error)}${remedy}`, ...adviceOf(error));
   return error instanceof Failure ? error.exitCode : 1;
 }
 

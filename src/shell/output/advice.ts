@@ -1,0 +1,28 @@
+/** Fits errors, warnings and advice to a terminal, and keeps their commands whole. */
+import { printable } from '../../trace/printable.ts';
+import { wrapColumns } from '../../trace/wrap-columns.ts';
+import { proseColumns } from './prose-columns.ts';
+
+/** Matches a command that ends a sentence, as in "unknown option; try: npm start". */
+const FINAL_COMMAND =
+  /(?<=try:|as in:) .+|(?<=:|see) (?:npm (?:run|start|ci)|npx|node --|chmod \d).*/;
+/** Matches a word with the spaces before it. Text in backticks or a short quotation is one word. */
+const WORD = /\s*(?:`[^`]*`|"[^"]{0,40}"|\S)+/;
+const UNBROKEN_PART = new RegExp(`${FINAL_COMMAND.source}|${WORD.source}`, 'g');
+/** Shows where the next paragraph begins, without the cost of an empty row. */
+const HANGING_INDENT = '  ';
+
+/**
+ * Breaks a paragraph into rows of at most `columns`. An indented line is a command or an item of a
+ * list, and stays as it is.
+ */
+export function wrapAdvice(paragraph: string, columns: number): string[] {
+  if (columns === Number.POSITIVE_INFINITY || paragraph.startsWith(' ')) return [paragraph];
+  return wrapColumns(paragraph, columns, { indent: HANGING_INDENT, part: UNBROKEN_PART });
+}
+
+/** Prints paragraphs and indented commands on stderr. Escapes any control characters. */
+export function printAdvice(...paragraphs: readonly string[]): void {
+  const columns = proseColumns(process.stderr);
+  for (const text of paragraphs) console.error(wrapAdvice(printable(text), columns).join('\n'));
+}
