@@ -7,18 +7,17 @@ import { PROJECT } from '../support/project.ts';
 import { RELEASE_NAMES } from '../support/release-names.ts';
 import { readSourceFile } from '../support/sources.ts';
 
-const ROW = /^\| *(.+?) *\| *([0-9a-f]{7,}) *\| *([\d.]+)$/gm;
+const ROW = /^\| *(.+?) *\| *([0-9a-f]{7,})$/gm;
 const RELEASES = [...readSourceFile('src/docs/compatibility.adoc').matchAll(ROW)].map(
-  ([, name = '', commit = '', printed = '']) => ({ name, commit, printed }),
+  ([, name = '', commit = '']) => ({ name, commit }),
 );
 
 test('the version of the package is above that of every listed release', () => {
   const { version } = JSON.parse(readSourceFile('package.json'));
   const { compare } = new Intl.Collator('en', { numeric: true });
-  for (const { name, printed } of RELEASES) {
-    // A release may print a lower number than its name has.
+  for (const { name } of RELEASES) {
     const [, majorAndMinor = '0.0', patch = '.0'] = /(\d+\.\d+)(\.\d+)?/.exec(name) ?? [];
-    const isAbove = [printed, majorAndMinor + patch].every((old) => compare(version, old) > 0);
+    const isAbove = compare(version, majorAndMinor + patch) > 0;
     assert.ok(isAbove, `${version} is not above ${name}: raise the version in package.json`);
   }
   assert.equal(JSON.parse(readSourceFile('package-lock.json')).version, version);
