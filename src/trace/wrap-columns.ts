@@ -4,6 +4,16 @@ import { columnsOf } from './printable.ts';
 /** Matches a word with the spaces before it. A short quotation counts as one word. */
 const WORD = /\s*(?:"[^"]{0,40}"|\S)+/g;
 
+/** The width of a terminal whose size was never set, and which therefore reports 0 columns. */
+const DEFAULT_COLUMNS = 80;
+/** Longer rows are hard to read, even if they fit. */
+const MAX_COLUMNS = 100;
+
+/** Returns the width for `wrapColumns`. It is `Infinity` for a pipe or a file. */
+export function proseColumns({ isTTY, columns }: { isTTY?: boolean; columns?: number }): number {
+  return isTTY ? Math.min(columns || DEFAULT_COLUMNS, MAX_COLUMNS) : Number.POSITIVE_INFINITY;
+}
+
 export interface WrapOptions {
   /** The beginning of each row after the first. The default is the indentation of the text. */
   readonly indent?: string;

@@ -1,7 +1,7 @@
 /** Errors and advice fit a terminal, and their commands can still be copied. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { wrapAdvice } from '../../src/shell/output/advice.ts';
+import { wrapAdvice } from '../../src/shell/runtime/advice.ts';
 import { NEEDS_TERMINAL, startInTerminal } from '../support/pseudo-terminal.ts';
 
 test('wrapAdvice breaks a paragraph between words, and indents its later rows', () => {

@@ -1,8 +1,7 @@
 /** Tests the wrapping of prose. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { proseColumns } from '../../src/shell/output/prose-columns.ts';
-import { wrapColumns } from '../../src/trace/wrap-columns.ts';
+import { proseColumns, wrapColumns } from '../../src/trace/wrap-columns.ts';
 
 test('wrapColumns breaks between words, and keeps the indentation', () => {
   assert.deepEqual(wrapColumns('  one two three', 9), ['  one two', '  three']);

@@ -19,7 +19,7 @@ const SEND_INTERVAL_MS = 500;
 /** The number of remembered digests: enough for several seconds at full speed. */
 const REMEMBERED_INSTANCES = 10_000;
 
-/** A majority proves nothing here: the node that differs may be the one that has lost no command. */
+/** A majority proves nothing here: the node that differs may be the one with the better state. */
 export const ADVICE_FOR_TWO_STATES =
   'Each side may have answered commands that the other lacks, so stop all nodes, move no files, ' +
   'and see "If the nodes have different states" in src/docs/library-recovery.adoc';

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path';
 import type { Command } from 'commander';
-import { printAdvice } from '../output/advice.ts';
+import { printAdvice } from '../runtime/advice.ts';
 import { UsageError } from '../runtime/failure.ts';
 import { resolveInputPath } from '../runtime/invocation.ts';
 

@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command, Option } from 'commander';
 import { UID } from '../../checks/shapes.ts';
-import { printAdvice } from '../output/advice.ts';
+import { printAdvice } from '../runtime/advice.ts';
 import { UsageError } from '../runtime/failure.ts';
 import { isScriptOfThisPackage, npmScript, suggestCommand } from '../runtime/invocation.ts';
 import { closestName, findOption } from './typos.ts';

@@ -1,7 +1,7 @@
 /** Loads the secret key that servers and clients share. The key is never printed. */
 import type { KeyObject } from 'node:crypto';
 import { existsSync, readFileSync, statSync } from 'node:fs';
-import { printAdvice } from '../output/advice.ts';
+import { printAdvice } from '../runtime/advice.ts';
 import { describeError, UsageError } from '../runtime/failure.ts';
 import { shellQuote } from '../runtime/invocation.ts';
 import { decodeTextFile, hasByteOrderMark, readText } from '../runtime/text-file.ts';

@@ -7,8 +7,8 @@
  * An error on stderr ends no program.
  */
 import { writeFileSync } from 'node:fs';
+import { printAdvice } from '../runtime/advice.ts';
 import { describeError, Failure, printFatalError } from '../runtime/failure.ts';
-import { printAdvice } from './advice.ts';
 
 /** The latest error that `keepLoggingAfterFailure` has survived, or null if there was none. */
 let logError: unknown = null;

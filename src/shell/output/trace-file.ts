@@ -21,10 +21,10 @@ import { encodeTraceEvent } from '../../trace/encode.ts';
 import { ResumeTracker } from '../../trace/fold.ts';
 import { HeartbeatFilter } from '../../trace/heartbeats.ts';
 import type { TraceEvent } from '../../wire/events.ts';
+import { printAdvice } from '../runtime/advice.ts';
 import { describeError, Failure } from '../runtime/failure.ts';
 import type { Sink } from '../runtime/turns.ts';
 import { retryWhileLocked } from '../storage/retry-while-locked.ts';
-import { printAdvice } from './advice.ts';
 
 /** The suffix of a rotated trace file. */
 export const ROTATED_SUFFIX = '.1';

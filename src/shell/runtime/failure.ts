@@ -5,7 +5,7 @@
 import { getSystemErrorMap } from 'node:util';
 import { isError } from '../../checks/built-ins.ts';
 import { FatalStateError } from '../../checks/cluster-check.ts';
-import { printAdvice } from '../output/advice.ts';
+import { printAdvice } from './advice.ts';
 
 /** The documentation page on recovering from a lost disk, machine or quorum. */
 export const RECOVERY_GUIDE = 'src/docs/operations.adoc';

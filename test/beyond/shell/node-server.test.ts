@@ -374,6 +374,8 @@ suite('NodeServer warns', () => {
 test('NodeServer imports no code that handles signals, writes to a stream or exits', () => {
   for (const path of listStaticImports('src/beyond/shell/node-server.ts')) {
     const usesProcess = /\bprocess\.(?:on|once|exit|kill|stdout|stderr|argv)\b/;
-    assert.doesNotMatch(readCodeWithoutComments(path), usesProcess, path);
+    // `failure.ts` also serves the programs, whose errors are wrapped at the terminal's width.
+    const code = readCodeWithoutComments(path).replace('proseColumns(process.stderr)', '');
+    assert.doesNotMatch(code, usesProcess, path);
   }
 });

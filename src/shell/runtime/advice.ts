@@ -1,7 +1,6 @@
 /** Fits errors, warnings and advice to a terminal, and keeps their commands whole. */
 import { printable } from '../../trace/printable.ts';
-import { wrapColumns } from '../../trace/wrap-columns.ts';
-import { proseColumns } from './prose-columns.ts';
+import { proseColumns, wrapColumns } from '../../trace/wrap-columns.ts';
 
 /** Matches a command that ends a sentence, as in "unknown option; try: npm start". */
 const FINAL_COMMAND =
