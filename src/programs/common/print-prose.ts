@@ -1,7 +1,7 @@
 /** Prints a verdict or a report, and wraps it if it goes to a terminal. */
-import { proseColumns } from '../../shell/output/prose-columns.ts';
+
 import { printable } from '../../trace/printable.ts';
-import { wrapColumns } from '../../trace/wrap-columns.ts';
+import { proseColumns, wrapColumns } from '../../trace/wrap-columns.ts';
 
 /** Matches a line that stays whole: a command, a stack frame, or a quotation of a server. */
 const VERBATIM = /^ {4}/;

@@ -5,8 +5,7 @@ import {
 } from '../../learn/simulation/leaderless-situations.ts';
 import { LEASE_SITUATIONS, SITUATIONS, type Situation } from '../../learn/simulation/situations.ts';
 import { STORE_SITUATIONS, type StoreSituation } from '../../learn/simulation/store-situations.ts';
-import { proseColumns } from '../../shell/output/prose-columns.ts';
-import { wrapColumns } from '../../trace/wrap-columns.ts';
+import { proseColumns, wrapColumns } from '../../trace/wrap-columns.ts';
 import { printProse } from '../common/print-prose.ts';
 import type { Options } from './options.ts';
 

@@ -5,9 +5,8 @@
 import type { Answer, Paragraph } from '../../learn/playground/questions.ts';
 import { formatStoryComment, parseScript, type ScriptItem } from '../../learn/playground/script.ts';
 import { StorySession } from '../../learn/playground/story-session.ts';
-import { proseColumns } from '../../shell/output/prose-columns.ts';
 import { printable } from '../../trace/printable.ts';
-import { wrapColumns } from '../../trace/wrap-columns.ts';
+import { proseColumns, wrapColumns } from '../../trace/wrap-columns.ts';
 import { wrapProse } from '../common/print-prose.ts';
 import { Prompt } from '../common/prompt.ts';
 import { wrapComments, wrapReports } from './terminal-story.ts';

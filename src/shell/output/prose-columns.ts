@@ -1,1 +1,0 @@
-export { proseColumns } from '../../trace/wrap-columns.ts';
