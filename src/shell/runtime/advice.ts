@@ -5,9 +5,14 @@ import { proseColumns, wrapColumns } from '../../trace/wrap-columns.ts';
 /** Matches a command that ends a sentence, as in "unknown option; try: npm start". */
 const FINAL_COMMAND =
   /(?<=try:|as in:) .+|(?<=:|see) (?:npm (?:run|start|ci)|npx|node --|chmod \d).*/;
+/** Matches a flag with its value at the end of a sentence, as in "clients need --cluster FILE". */
+const FINAL_FLAG = / --[a-z-]+ (?:"[^"]*"|'[^']*'|\S+)$/;
 /** Matches a word with the spaces before it. Text in backticks or a short quotation is one word. */
 const WORD = /\s*(?:`[^`]*`|"[^"]{0,40}"|\S)+/;
-const UNBROKEN_PART = new RegExp(`${FINAL_COMMAND.source}|${WORD.source}`, 'g');
+const UNBROKEN_PART = new RegExp(
+  `${FINAL_COMMAND.source}|${FINAL_FLAG.source}|${WORD.source}`,
+  'g',
+);
 /** Shows where the next paragraph begins, without the cost of an empty row. */
 const HANGING_INDENT = '  ';
 

@@ -108,7 +108,7 @@ test('a founder that a misled joiner has stopped gives advice that keeps the dat
   const { stderr } = await run('server.ts', ...founder.commandLine());
   assert.match(
     stderr,
-    /split brain.*\n(?:.*\n){3}If D has only just joined, .*\n.*\nstop D, move only its files/,
+    /split brain.*\nIf D has only just joined, .* stop D, set aside only its files/,
   );
 
   misled.program.signal('SIGKILL');
