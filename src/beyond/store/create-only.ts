@@ -12,7 +12,8 @@
  * down.
  */
 import { type ClientLink, isUpdate } from '../../chain.ts';
-import { getValue, type Tree } from './sorted-map.ts';
+import { MAX_LOCKS } from './locks.ts';
+import { getValue, sizeOf, type Tree } from './sorted-map.ts';
 import { type Lock, splitWords } from './state-machine.ts';
 
 /** Returns whether this link of the queue may renew a lock, if it is proposed now. */
@@ -21,16 +22,29 @@ export function mayRenewLock(
   queue: readonly ClientLink[],
   locks: Tree<Lock>,
 ): boolean {
-  const wanted = parseLockCommand(link);
-  if (wanted === null) return false;
-  if (getValue(locks, wanted.name)?.owner === wanted.owner) return true;
-  const earlier = queue.slice(0, queue.indexOf(link)).map(parseLockCommand);
-  return earlier.some((other) => other?.name === wanted.name && other.owner === wanted.owner);
+  const [verb, name = '', owner] = wordsOf(link);
+  if (verb !== 'lock') return false;
+  const holder = getValue(locks, name)?.owner;
+  if (holder !== undefined && holder === owner) return true;
+  // While the lock cannot be acquired, all requests for it fail, so they can share a batch.
+  let mayBeAcquired = holder === undefined && sizeOf(locks) < MAX_LOCKS;
+  for (const earlier of queue.slice(0, queue.indexOf(link)).map(wordsOf)) {
+    const isSameLock = earlier[1] === name;
+    if (mayBeAcquired && earlier[0] === 'lock' && isSameLock && earlier[2] === owner) return true;
+    // The release of another lock helps only by making room.
+    if (isSameLock || holder === undefined) mayBeAcquired ||= mayRelease(earlier, locks);
+  }
+  return false;
 }
 
-function parseLockCommand(link: ClientLink): { name: string; owner: string } | null {
-  const [verb, name = '', owner = ''] = (isUpdate(link) && splitWords(link.update)) || [];
-  return verb === 'lock' ? { name, owner } : null;
+/** Returns whether a command may release one of these locks. */
+function mayRelease([verb, name = '', token = '']: readonly string[], locks: Tree<Lock>): boolean {
+  if (verb !== 'unlock') return verb === 'expire';
+  return Number(token) === getValue(locks, name)?.token;
+}
+
+function wordsOf(link: ClientLink): readonly string[] {
+  return (isUpdate(link) && splitWords(link.update)) || [];
 }
 
 /**

@@ -3,7 +3,9 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { decodeDatagram, encodeDatagram } from '../../../src/beyond/datagrams.ts';
+import { mayRenewLock } from '../../../src/beyond/store/create-only.ts';
 import { applyLink, isBatch, unbatchLink } from '../../../src/beyond/store/links.ts';
+import { MAX_LOCKS } from '../../../src/beyond/store/locks.ts';
 import {
   MAX_BATCH_BYTES,
   MAX_BATCH_LINKS,
@@ -14,6 +16,7 @@ import {
   MasterStoreReplica,
   StoreReplica,
 } from '../../../src/beyond/store/replicas.ts';
+import { withKey } from '../../../src/beyond/store/sorted-map.ts';
 import { Store } from '../../../src/beyond/store/store.ts';
 import { type ClientLink, EMPTY_CHAIN, type Link, type RequestId } from '../../../src/chain.ts';
 import { ClientAnswers, REQUEST_EXPIRY_MS } from '../../../src/client/answers.ts';
@@ -472,4 +475,49 @@ longTest('proposing an already chosen request again violates no invariant, even 
     batchesWithDuplicates > 10,
     `${batchesWithDuplicates} batches with links without effect`,
   );
+});
+
+suite('Create-only requests of one owner', () => {
+  const CREATE = 'lock job bob 60000';
+  /** Queues the commands while ann holds `held`. Returns the answers that the next link gives. */
+  function answersOfOneLink(held: readonly string[], ...commands: string[]) {
+    const server = new TestServer();
+    const batch = held.map((name, n) => ({ update: `lock ${name} ann 60000`, id: `B-1-${n}` }));
+    server.choose({ batch, id: 'B-1-0' } as Link);
+    for (const [index, value] of commands.entries()) {
+      const request = { type: 'request', requestId: `${clientId(index)}-1-1`, value } as const;
+      const message = value === CREATE ? { ...request, isCreateOnly: true as const } : request;
+      server.replica.receiveFromClient(`client ${index}`, message);
+    }
+    server.deliverPromise();
+    server.deliverAccepted();
+    return server.replies.flatMap((reply) => (reply.type === 'answered' ? [reply.answer] : []));
+  }
+  const HELD = 'held by ann, token 1';
+
+  test('share a batch while another owner keeps the lock', () => {
+    assert.deepEqual(answersOfOneLink(['job'], CREATE, CREATE, CREATE), [HELD, HELD, HELD]);
+    const otherReleases = ['unlock job 7', 'unlock other 1'];
+    const answers = answersOfOneLink(['job', 'other'], ...otherReleases, CREATE, CREATE);
+    assert.deepEqual(answers.slice(otherReleases.length), [HELD, HELD]);
+  });
+
+  test('have one winner if their batch unlocks the lock', () => {
+    const answers = answersOfOneLink(['job'], CREATE, CREATE, 'unlock job 1', CREATE, CREATE);
+    assert.deepEqual(answers, [HELD, HELD, 'ok', 'token 2']);
+  });
+
+  test('have one winner if their batch has the expiry of the lock', () => {
+    const queue = ['expire job 1', CREATE, CREATE].map((update, n) => ({ update, id: `C-1-${n}` }));
+    const locks = withKey(null, 'job', { owner: 'ann', token: 1, since: 1, forMs: 100 });
+    const mayRenew = queue.map((link) => mayRenewLock(link, queue, locks));
+    assert.deepEqual(mayRenew, [false, false, true]);
+  });
+
+  test('share a batch while there are too many locks, and then have one winner', () => {
+    const held = Array.from({ length: MAX_LOCKS }, (_, n) => `other${n}`);
+    const tooMany = `${MAX_LOCKS} locks are held already`;
+    const answers = answersOfOneLink(held, CREATE, CREATE, 'unlock other0 1', CREATE, CREATE);
+    assert.deepEqual(answers, [tooMany, tooMany, 'ok', 'token 2']);
+  });
 });
