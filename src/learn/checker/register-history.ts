@@ -53,6 +53,7 @@
  */
 import { isRecord } from '../../checks/shapes.ts';
 import {
+  budgetFor,
   formatClient,
   type HistorySource,
   sortCallsAndReturns,
@@ -60,6 +61,7 @@ import {
   UndecidedError,
   validateOperationTimes,
 } from './linearizability.ts';
+import type { SearchBudget } from './search-budget.ts';
 
 /** One operation of a history; in a file, one line of JSON. */
 export interface Operation extends TimedOperation {
@@ -79,13 +81,8 @@ export function validateRegisterOperation(operation: unknown): string | null {
   return validateOperationTimes(operation);
 }
 
-/** The maximum number of configurations that are tracked at once. */
-const MAX_CONFIGURATIONS = 500;
-/** Replaces `MAX_CONFIGURATIONS` after `MAX_COMPARISONS` dominance tests (a few seconds). */
-const REDUCED_MAX_CONFIGURATIONS = 20;
-const MAX_COMPARISONS = 10_000_000;
-/** Each answer gives this many tests back, so that length alone never narrows the search. */
-const COMPARISONS_PER_ANSWER = 1_000;
+/** The work of one dominance test, in the units of `SearchBudget`. */
+const COMPARISON_WORK = 3;
 
 /**
  * Checks the history of one register whose initial value is null. Returns null if it is
@@ -95,8 +92,9 @@ const COMPARISONS_PER_ANSWER = 1_000;
 export function findContradiction(
   history: readonly Operation[],
   source: HistorySource = 'file',
+  budget: SearchBudget = budgetFor(source),
 ): string | null {
-  return new Sweep(history, source).run();
+  return new Sweep(history, source, budget).run();
 }
 
 /** Like `findContradiction`, but the sentence leaves out the times of the operations. */
@@ -139,6 +137,7 @@ interface ValueStats {
 class Sweep {
   readonly #history: readonly Operation[];
   readonly #source: HistorySource;
+  readonly #budget: SearchBudget;
   /** The relevant operations: writes that may have had an effect, and answered reads. */
   readonly #operations: readonly Operation[];
   readonly #statsByValue = new Map<string | null, ValueStats>();
@@ -154,11 +153,11 @@ class Sweep {
       isDeadEnd: false,
     },
   ];
-  #comparisons = 0;
   #isExhaustive = true;
 
-  constructor(history: readonly Operation[], source: HistorySource) {
+  constructor(history: readonly Operation[], source: HistorySource, budget: SearchBudget) {
     this.#history = history;
+    this.#budget = budget;
     this.#source = source;
     const reads = history.filter(({ op, outcome }) => op === 'read' && outcome === 'ok');
     const valuesRead = new Set(reads.map(({ value }) => value));
@@ -221,7 +220,7 @@ class Sweep {
   }
 
   #onReturn(operation: Operation): void {
-    this.#comparisons = Math.max(0, this.#comparisons - COMPARISONS_PER_ANSWER);
+    this.#budget.creditAnswer();
     const successors = this.#configurations.flatMap((configuration) =>
       configuration.linearized.has(operation)
         ? [configuration]
@@ -328,8 +327,7 @@ class Sweep {
       best = best.filter((other) => !this.#dominates(candidate, other));
       best.push(candidate);
     }
-    const limit =
-      this.#comparisons < MAX_COMPARISONS ? MAX_CONFIGURATIONS : REDUCED_MAX_CONFIGURATIONS;
+    const limit = this.#budget.maxConfigurations;
     if (best.length <= limit) return best;
     this.#isExhaustive = false;
     return best.slice(0, limit);
@@ -337,7 +335,7 @@ class Sweep {
 
   /** Whether every continuation that fits `other` also fits `candidate`. */
   #dominates(candidate: Configuration, other: Configuration): boolean {
-    this.#comparisons += 1;
+    this.#budget.spend(COMPARISON_WORK);
     const isNeeded = this.#statsFor(other.value).readsNotYetCalled > 0;
     if (
       isNeeded &&

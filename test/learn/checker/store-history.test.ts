@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { KeyValue } from '../../../src/beyond/store/key-value.ts';
+import { SearchBudget } from '../../../src/learn/checker/search-budget.ts';
 import {
   findStoreContradiction,
   type StoreOperation,
@@ -249,4 +250,34 @@ test('a verdict identifies a client as the story or the output of the servers do
     findStoreContradiction(lostWrite, 'servers') ?? '',
     / by a client \[00:06\.043\.\.00:06\.050\] is impossible/,
   );
+});
+
+suite('findStoreContradiction, when its budget runs out,', () => {
+  const repeat = (make: (n: number) => string) => Array.from({ length: 8 }, (_, n) => make(n + 1));
+  const hardKey = [...repeat((n) => `c 1..? add n ${n}`), 'c 2..3 get n = 36'];
+  const hardLock = [
+    ...repeat((n) => `c 1..? lock a o${n} 1000; c 1..? unlock a ${n}`),
+    'c 2..3 unlock a 1 = the lock is not held; c 4..5 lock a = held by nobody, token 9',
+  ];
+  const check = (...operations: string[]) =>
+    findStoreContradiction(
+      parseHistory(operations.join('; ')),
+      'file',
+      () => new SearchBudget(100),
+    );
+
+  test('names the undecided keys and locks', () => {
+    assert.throws(() => check(...hardKey, ...hardLock), /history of key "n" and lock "a" is/);
+  });
+
+  test('still reports the contradiction of another key or lock', () => {
+    assert.match(`${check(...hardKey, 'c 4..5 get k = x')}`, /^for key "k"/);
+    assert.match(`${check(...hardKey, ...hardLock, 'c 6..7 unlock b 1 = ok')}`, /^for lock "b"/);
+  });
+});
+
+test('findStoreContradiction finds a stale read after 12 unanswered additions of a story', () => {
+  const additions = Array.from({ length: 12 }, (_, n) => `c 1..? add n ${n + 1}`);
+  const history = parseHistory([...additions, 'c 2..3 get n = 78; c 4..5 get n = 66'].join('; '));
+  assert.match(`${findStoreContradiction(history, 'story')}`, /the answer "66" .* is impossible/);
 });

@@ -465,6 +465,14 @@ suite('The playground in a browser', { skip }, () => {
     await page.waitForSelector('dialog .warning >> text=/without bids/');
   });
 
+  test('says that a shared run has an undecided history', async (t) => {
+    const additions = Array.from({ length: 16 }, (_, n) => `submit A add n ${n + 1}`);
+    const story = ['cluster A of stores', 'start A', ...additions, 'query A c1 get n'].join('\n');
+    const { page } = await openPlayground(t, { hash: `#story=${await compressText(story)}` });
+    await page.waitForSelector('.invariants >> text=/^. 9\\. .*: undecided$/');
+    await page.waitForSelector('#side >> text=/cannot decide whether the history of key "n"/');
+  });
+
   test('reports an invalid URL or story, and keeps the current run', async (t) => {
     const { page } = await openPlayground(t, { hash: '#story=eJwBAAD' });
     assert.match(await page.innerText('#notice'), /cut off or damaged/);

@@ -1,7 +1,9 @@
 /** Tests that the answers to the clients of a story are checked for linearizability. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
+import { SearchBudget, STORY_WORK } from '../../../src/learn/checker/search-budget.ts';
 import { contradictedEvents } from '../../../src/learn/playground/contradiction.ts';
+import { StoryClients } from '../../../src/learn/simulation/story/clients.ts';
 import { executeStory } from '../../../src/learn/simulation/story/story.ts';
 import { assertBreakYieldsStory } from '../../support/break-story.ts';
 
@@ -58,6 +60,63 @@ suite('The linearizability check of a story', () => {
       'read A c2',
     );
     assert.deepEqual(violations, []);
+  });
+});
+
+/** The clients of a store, whose answers the test supplies. */
+function createStoreClients() {
+  const contradictions: string[] = [];
+  const clients = new StoryClients(
+    () => 0,
+    (why) => contradictions.push(why),
+    true,
+  );
+  /** Sends a command or a `get`, and returns a function that answers it. */
+  const send = (client: string, line: string) => {
+    const requestId = clients.requestId(client, null);
+    const common = { requestId, instanceNumber: 1 };
+    if (line.startsWith('get ')) {
+      clients.recordRequest(client, { type: 'quorum_query', requestId, query: line });
+      return (found: string) => clients.recordReply({ type: 'found', ...common, found } as never);
+    }
+    clients.recordRequest(client, { type: 'request', requestId, value: line });
+    return (answer: string) => clients.recordReply({ type: 'answered', ...common, answer });
+  };
+  return { clients, contradictions, send };
+}
+
+suite('The linearizability check of a story with a store', () => {
+  test('accepts a value that looks like the result of a command', () => {
+    const lines = ['cluster A of stores', 'start A'];
+    for (const value of ['ok, as agreed', 'ok', 'there is no such key', '']) {
+      lines.push(`request A c1 set k "${value}"`, 'query A c1 get k', 'deliver all');
+    }
+    assert.deepEqual(executeStory(lines.join('\n')).violations, []);
+  });
+
+  test('pays once for a hard key, and still finds stale reads', (t) => {
+    let work = 0;
+    const { spend } = SearchBudget.prototype;
+    t.after(() => Object.assign(SearchBudget.prototype, { spend }));
+    SearchBudget.prototype.spend = function (amount) {
+      work += amount;
+      spend.call(this, amount);
+    };
+    const { clients, contradictions, send } = createStoreClients();
+    const additions = Array.from({ length: 16 }, (_, n) => send(`a${n}`, `add n ${n + 1}`));
+    for (let count = 0; count < 5; count += 1) send('c1', 'get n')('136');
+    send('c1', 'set k new')('ok');
+    assert.match(`${clients.whyUndecided}`, /history of key "n" is .* have no answer/);
+    assert.ok(work < 1.5 * STORY_WORK, `${work}`);
+
+    send('c1', 'get k')('old');
+    for (const [n, answer] of additions.entries()) answer(`${((n + 1) * (n + 2)) / 2}`);
+    assert.equal(clients.whyUndecided, null);
+    send('c1', 'get n')('120');
+    assert.deepEqual(
+      contradictions.map((why) => why.split(',')[0]),
+      ['for key "k"', 'for key "n"'],
+    );
   });
 });
 
