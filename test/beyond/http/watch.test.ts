@@ -228,6 +228,19 @@ suite('a watcher', () => {
     );
   });
 
+  test('is told the true reason for a 410', async (t) => {
+    const server = await startHttpFixture(t, { replicaClass: SmallWatchedStore });
+    await server.assertExchanges(['DELETE /kv/missing', 404]); // an instance without changes
+    const response = await server.open('GET', '/watch');
+    const [, id = ''] = /^id: (.*)/m.exec(`${await once(response, 'data')}`) ?? [];
+    response.destroy();
+    for (let count = 0; count < 20; count += 1) await server.set(['a', `${count}`]);
+    await server.assertExchanges(
+      ['GET /watch', { 'last-event-id': id }, /^410 .*no longer has instance 1, so it cannot/],
+      ['GET /watch?from=99', /^410 .*has not reached that instance/],
+    );
+  });
+
   test('of a key prefix gets 410 if it resumes with an event id of another cluster', async (t) => {
     const oldCluster = await startHttpFixture(t, { replicaClass: BatchingStore });
     oldCluster.turns.run(() => oldCluster.replica.submit('set n 1;set m 1'));
