@@ -11,7 +11,7 @@ import { parseArguments, runProgram } from '../../shell/program.ts';
 import { Failure, UsageError } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
 import { warnAboutIgnoredFlags } from '../common/ignored-flags.ts';
-import { TraceStream } from '../common/read-traces.ts';
+import { type TraceStream, withTraceStream } from '../common/read-traces.ts';
 import { checkHistory } from './history.ts';
 import { compareLogFiles } from './logs.ts';
 import { checkTraces, describeViolation, type TraceCheckResult } from './traces.ts';
@@ -81,19 +81,20 @@ await runProgram(async (args) => {
  * all faults ended before the run did, so every running server must have caught up.
  */
 function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
-  const traces = new TraceStream(paths);
+  const { traces, result } = withTraceStream(paths, (traces) => {
+    const run = {
+      uids: traces.uids,
+      traced: traces.tracedUids,
+      resumed: traces.resumedStates,
+      events: traces.events(),
+      // A getter, because the orphan is found only while the events are read.
+      get cutAt() {
+        return traces.firstOrphanEvent;
+      },
+    };
+    return { traces, result: checkTraces(run, isHealed) };
+  });
   const { uids, tracedUids } = traces;
-  const run = {
-    uids,
-    traced: tracedUids,
-    resumed: traces.resumedStates,
-    events: traces.events(),
-    // A getter, because the orphan is found only while the events are read.
-    get cutAt() {
-      return traces.firstOrphanEvent;
-    },
-  };
-  const result = checkTraces(run, isHealed);
   for (const remark of [...traces.remarks, ...result.remarks]) print(`note: ${remark}`);
   const { events, violation, harm } = result;
   if (events === 0) {

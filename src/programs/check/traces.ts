@@ -6,6 +6,7 @@ import { causeOrHarm, HarmCheck } from '../../learn/checker/harm.ts';
 import { Invariants, type Violation } from '../../learn/checker/invariants/checker.ts';
 import { formatViolationHeadline, formatViolationLocation } from '../../learn/checker/violation.ts';
 import type { ServerState } from '../../state.ts';
+import { LateServerError } from '../common/read-traces.ts';
 
 /** The events of a run, as an array or a stream, and the servers that they belong to. */
 export interface RecordedRun {
@@ -65,7 +66,8 @@ export function checkTraces(run: RecordedRun, isHealed: boolean): TraceCheckResu
       violation ??= causeOrHarm(invariants.observe(event), harm);
     }
   } catch (error) {
-    if (violation === null) throw error; // an unreadable line must not hide an earlier violation
+    // An unreadable line must not hide an earlier violation.
+    if (violation === null || error instanceof LateServerError) throw error;
   }
   violation ??= invariants.checkAtEnd(isHealed && !isPastCutoff);
   const { warnings, skippedChecks, isLeaderless } = invariants;
