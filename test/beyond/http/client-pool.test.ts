@@ -1,4 +1,4 @@
-/** Tests which servers `/health` counts. */
+/** Tests which servers `/health` counts, and which sessions the pool keeps. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ClientPool } from '../../../src/beyond/http/client-pool.ts';
@@ -34,3 +34,17 @@ for (const [condition, fields, isCounted] of [
     assert.ok(polls > 0);
   });
 }
+
+test('a pool neither keeps nor reuses a session whose write a full store has refused', async () => {
+  const refusal = { type: 'refused', why: 'full', master: null, isFinal: false, isFull: true };
+  const pool = new ClientPool(
+    () => UIDS,
+    () => 'A',
+    () => 1,
+    (to, message) => queueMicrotask(() => pool.receive(to, { ...message, ...refusal } as Reply)),
+  );
+  const write = () => pool.sendRequest({ type: 'request', value: 'set a 1' }, 60_000);
+  const clients = [await write(), await write()].map(({ requestId }) => requestId?.split('-')[0]);
+  assert.notEqual(clients[0], clients[1]);
+  assert.equal(pool.requestsInFlight, 0); // it counts every kept session that is not idle
+});

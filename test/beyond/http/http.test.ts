@@ -387,19 +387,21 @@ suite('The HTTP key-value API', () => {
     }
   });
 
-  test('a full store refuses writes with 507, but still accepts deletes', async (t) => {
+  test('a full store answers 507, and a retry succeeds after deletes', async (t) => {
     const server = await startHttpFixture(t, { memoryBytes: 1_000_000 });
     const statuses = new Set<number>();
     for (let key = 0; key < 8; key += 1) {
       statuses.add((await server.request('PUT', `/kv/k${key}`, {}, 'x'.repeat(30_000))).status);
     }
     assert.deepEqual([...statuses], [201, 507]);
+    const retry = { 'request-id': (await server.request('PUT', '/kv/b', {}, 'x')).json.requestId };
     await server.assertExchanges(
       ['POST /kv [{"key": "a", "value": "1"}]', /^507 .*"A says: the store is full/],
       ['GET /kv/k0', 200],
       ['DELETE /kv/k0', 200],
       ['DELETE /kv/k1', 200],
       ['POST /kv [{"key": "a", "value": "1"}]', 200],
+      ['PUT /kv/b x', retry, 201],
     );
   });
 });
@@ -476,11 +478,7 @@ suite('when the HTTP server cannot complete a request,', () => {
     const before = server.replica.digest;
     // The request of aa was applied earlier, and that of dd never was. Neither is applied now.
     await server.assertExchanges(
-      [
-        'PUT /kv/a aa',
-        requestIdOf('aa'),
-        /^503 .*unknown \(A says: too many later requests were chosen/,
-      ],
+      ['PUT /kv/a aa', requestIdOf('aa'), /^503 .*read the key or lock, and use a new/],
       [
         'PUT /kv/a dd',
         requestIdOf('dd'),
@@ -488,7 +486,12 @@ suite('when the HTTP server cannot complete a request,', () => {
       ],
     );
     assert.equal(server.replica.digest, before);
-    await server.assertExchanges(['PUT /kv/a cc', requestIdOf('cc'), 200]);
+    await server.assertExchanges(
+      ['PUT /kv/a cc', requestIdOf('cc'), 200],
+      // After a client's next request, the store has forgotten the earlier answer too.
+      ['PUT /kv/b x', { 'request-id': '00000000000000cc-1-2' }, 201],
+      ['PUT /kv/a cc', requestIdOf('cc'), /^503 .*read the key or lock, and use a new/],
+    );
   });
 
   test('a duplicate of a request in flight has an unknown outcome', async (t) => {

@@ -29,13 +29,10 @@ function isWrite(request: SessionRequest): request is Extract<SessionRequest, { 
   return request.type === 'request';
 }
 
-/**
- * Returns whether the caller may send this write again under its id. A full store is the exception:
- * it has refused the only copy that was sent.
- */
+/** Returns whether the caller may send this write again under its id. */
 function mayBeRetried(outcome: Outcome): boolean {
   if (outcome.outcome !== 'refused') return outcome.outcome === 'unknown';
-  return outcome.isProvisional === true && outcome.isFull !== true;
+  return outcome.isProvisional === true;
 }
 
 interface PooledSession {
