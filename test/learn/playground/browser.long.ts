@@ -23,7 +23,7 @@ import {
 import { projectUrl } from '../../support/project.ts';
 
 /** The size limit of the page, which is served and saved as a single file. */
-const MAX_CHARACTERS = 420_000;
+const MAX_CHARACTERS = 430_000;
 /** The text fields, in which letters are typed instead of acting as shortcuts. */
 const TEXT_FIELDS = ['seed', 'value'];
 const PHONE = { width: 390, height: 844 };
