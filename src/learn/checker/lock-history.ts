@@ -91,8 +91,8 @@ export const LOCK_MODEL: Model<LockOperation> = {
 
   nameOfState(stateJson) {
     const { owner, token, maxEarlierToken } = JSON.parse(stateJson ?? '') as LockState;
-    if (owner === null) return `no holder after token ${maxEarlierToken}`;
-    return `the holder ${owner}, token ${token ?? 'unknown'}`;
+    if (owner === null) return `"not held", after token ${maxEarlierToken}`;
+    return `"held by ${owner}, token ${token ?? 'unknown'}"`;
   },
 };
 
