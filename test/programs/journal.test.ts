@@ -69,16 +69,26 @@ suite('npm run journal', () => {
     const { code, stdout, stderr } = await run(PRINTER, path);
     assert.deepEqual([code, stderr], [0, '']);
     const lines = stdout.split('\n');
-    assert.match(lines[1] ?? '', /^ {5}1 +[0-9,]+ +#2 {2}- {9}- +a full state$/);
+    assert.match(lines[1] ?? '', /^ {5}1 +[0-9,]+ bytes {2}a checkpoint of the whole state$/);
     assert.match(
       lines[2] ?? '',
-      /^ {5}2 +[0-9]+ +#3 +requests \+1, kept\.(?:blocks|links) \+1, currentValue "set key2/,
+      /^ {5}2 +[0-9]+ bytes {2}moved on to #3; the log has links 1 to 2$/,
     );
     assert.match(
       stdout,
       /\n {2}log {7}a snapshot of everything before instance 1, links 1 to 5\n$/,
     );
-    for (const line of lines) assert.ok([...line].length <= 120, line);
+    for (const line of lines) assert.ok([...line].length <= 80, line);
+  });
+
+  test('describes the instances of a leaderless server, which has no single open one', async () => {
+    const { stdout } = await run(
+      PRINTER,
+      join(PROJECT, 'test/earlier/c3762df5/leaderless/A.journal'),
+    );
+    assert.match(stdout, /pre-accepted #16: "add n 4" after #4\n.*learned #16: /);
+    assert.match(stdout, /\n {2}instances 6 chosen, 0 open\n$/);
+    assert.doesNotMatch(stdout, /is open|clients|kept/);
   });
 
   test("prints the value of a server with a layer's own state, but none for a store", async (t) => {
