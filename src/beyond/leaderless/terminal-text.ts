@@ -53,7 +53,7 @@ const EVENT_VERBS = {
 const SLOW_PATH_CAUSES: Readonly<Record<SlowPathReason['cause'], string>> = {
   'answers differ': 'because the answers differ',
   timeout: 'because no fast quorum answered in time',
-  'all have answered': 'because the servers I asked are no fast quorum',
+  'all have answered': 'because I expect no more answers',
 };
 
 /** Returns the text for an EPaxos message, or null for any other message. */
