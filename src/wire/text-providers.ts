@@ -70,7 +70,7 @@ export interface TextProvider {
   /** What a server with these layers calls the chain's `currentValue`, if not "the value". */
   readonly valueName?: (layers: readonly string[]) => string | null;
   /** The summary of a message, used on both the sender's and the receiver's line. */
-  readonly ofMessage?: (message: Message) => LineText | null;
+  readonly ofMessage?: (message: Message, layers?: readonly string[]) => LineText | null;
   /** The text on the sender's line of a message to a peer. */
   readonly whenSent: (message: PeerMessage) => LineText | null;
   /** The text on the line of a received message, if its only outcome is that `answer` is sent. */
@@ -111,7 +111,8 @@ export const registered = {
   startText: (layers: readonly string[]) => queryTextProviders(({ ofStart }) => ofStart?.(layers)),
   valueName: (layers: readonly string[]) =>
     queryTextProviders(({ valueName }) => valueName?.(layers)),
-  messageText: (message: Message) => queryTextProviders(({ ofMessage }) => ofMessage?.(message)),
+  messageText: (message: Message, layers: readonly string[] = []) =>
+    queryTextProviders(({ ofMessage }) => ofMessage?.(message, layers)),
   sentText: (message: PeerMessage) => queryTextProviders(({ whenSent }) => whenSent(message)),
   replyText: (message: Reply) => queryTextProviders(({ ofReply }) => ofReply?.(message)),
   outcomeText: (type: Message['type'], answer: PeerMessage) =>

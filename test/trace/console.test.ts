@@ -559,6 +559,14 @@ test('the answer to a read names an instance only if the server has one log', ()
   assert.equal(answerOf('Leaderless'), '→cl answer             found "x"');
 });
 
+test('a store explains a local read without a key, which no user has asked for', () => {
+  const probe = receive(null, { type: 'read', requestId, isLocal: true });
+  const lineOf = (layer: string) =>
+    shortLines({ event: 'resume', uids: ['A'], layers: [layer], state }, probe).at(-1);
+  assert.match(lineOf('Store') ?? '', /probe/);
+  assert.equal(lineOf('CatchUp'), '←cl read');
+});
+
 test('a coloured line equals the plain one once its colour codes are removed', (t) => {
   const level = chalk.level;
   t.after(() => {

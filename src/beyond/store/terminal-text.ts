@@ -78,6 +78,15 @@ export function describeStoreMessage(message: Message): LineText | null {
   }
 }
 
+/**
+ * Explains a local `read` at a store, whose readers send a `query` instead. Before its first write,
+ * a client sends such reads until a server answers: see `InstanceProbe` in `client/session.ts`.
+ */
+function describeProbe(message: Message, layers: readonly string[]): LineText | null {
+  const isProbe = message.type === 'read' && message.isLocal && layers.includes('Store');
+  return isProbe ? { before: 'no key: probably a probe before a write' } : null;
+}
+
 /** Describes a message in the sender's voice; null if this file does not describe it. */
 export function describeSentStoreMessage(message: PeerMessage): LineText | null {
   switch (message.type) {
@@ -270,7 +279,8 @@ TEXT_PROVIDERS.push({
   tells: CATCH_UP_MESSAGES,
   consequences: EVENTS_ON_SAME_LINE,
   valueName: (layers) => (layers.includes('Store') ? 'the last command' : null),
-  ofMessage: describeStoreMessage,
+  ofMessage: (message, layers = []) =>
+    describeProbe(message, layers) ?? describeStoreMessage(message),
   whenSent: describeSentStoreMessage,
   ofReply: describeStoreReply,
   ofEvent: (event) => (isStoreEvent(event) ? describeStoreEvent(event) : null),

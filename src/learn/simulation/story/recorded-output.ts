@@ -201,6 +201,7 @@ const REWORDED: readonly (readonly [old: string | RegExp, current: string])[] = 
   ['another change came before mine', 'another change is chosen: I drop mine'],
   ['the members have just changed', 'I have just learned of a change of members'],
   ['the members have changed since', 'the members may have changed since'],
+  [/(?<= read) +no key: probably a probe before a write/g, ''],
 
   // Version 1.14 and earlier had link ids and digests in the reason for a violation.
   [/^(✗ violates \d+\. [^:\n]*): .*/gm, '$1: …'],
