@@ -69,9 +69,10 @@ export function describeChange(change: StateChange, state: ServerState): string 
 function listChangedFields(change: StateChange, path: Path): Path[] {
   if ('cut' in change || 'add' in change) return [path];
   const { move = {}, set = {}, unset = [] } = change as Exclude<StateChange, { cut?: unknown }>;
-  const replaced = [...Object.keys(move), ...Object.keys(set), ...unset];
+  const replaced = [...Object.keys(move), ...Object.keys(set)];
   return [
     ...replaced.map((key) => [...path, key]),
+    ...unset.map((key) => [...path, key]),
     ...Object.entries(change.in ?? {}).flatMap(([key, inner]) =>
       listChangedFields(inner, [...path, key]),
     ),
