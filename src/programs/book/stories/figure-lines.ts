@@ -18,6 +18,8 @@ import type { StoryLine } from './results.ts';
 
 /** The columns that fit beside the code pane. A longer line gives up its alignment. */
 const FIGURE_COLUMNS = 73;
+/** The page indents each further row of a line by this much: `--hanging` in `listings.css`. */
+const HANGING_COLUMNS = 4;
 /** The messages of the textbook log that are about the commit index. */
 const COMMIT_TOPICS = ['commit', 'behind'];
 
@@ -51,8 +53,11 @@ function formatParts(uid: string, { direction, content }: LineParts): string {
   const text = before + (value === undefined ? '' : formatWholeValue(value)) + after;
   const aligned = `${head} ${text}`.trimEnd();
   const row = aligned.length <= FIGURE_COLUMNS ? aligned : `${head} `.replaceAll(/ +/g, ' ') + text;
+  const noteStart = head.length + 1;
   const alignNote = (note: string) =>
-    note.padStart(Math.min(FIGURE_COLUMNS, head.length + 1 + note.length));
+    noteStart + note.length <= FIGURE_COLUMNS
+      ? ' '.repeat(noteStart - HANGING_COLUMNS) + note
+      : note;
   return [row, ...notes.map(alignNote)].join('\n');
 }
 
