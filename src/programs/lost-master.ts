@@ -8,9 +8,9 @@ import {
 import type { ReplicaClass } from '../learn/simulation/machine.ts';
 import { HeartbeatReplica, MasterReplica } from '../learn/simulation/replicas.ts';
 import { parseArguments, parseWholeNumber, runProgram } from '../shell/program.ts';
+import { printTable } from './common/print-table.ts';
 
 const CLUSTER_SIZES = [3, 4, 5];
-const COLUMN_WIDTH = 14;
 const MAX_RUNS = 10_000;
 
 /**
@@ -23,7 +23,7 @@ function measure(loss: MasterLoss, servers: number, runs: number, Replica: Repli
   );
   // An infinite time means that no failover happened: the old master kept its lease.
   if (times.includes(Number.POSITIVE_INFINITY)) return 'stays master';
-  return [Math.min(...times), Math.max(...times)].map((ms) => (ms / 1_000).toFixed(1)).join(' - ');
+  return [Math.min(...times), Math.max(...times)].map((ms) => (ms / 1_000).toFixed(1)).join('-');
 }
 
 await runProgram(async (args) => {
@@ -37,21 +37,9 @@ await runProgram(async (args) => {
   const Replica = command.opts()['heartbeats'] === true ? HeartbeatReplica : MasterReplica;
 
   // Each row's label completes the heading, as in "seconds without a master, if it is killed".
-  const labelWidth = Math.max(...MASTER_LOSSES.map(({ length }) => length));
-  const formatRow = (name: string, cells: readonly string[]) =>
-    name.padEnd(labelWidth) + cells.map((cell) => cell.padStart(COLUMN_WIDTH)).join('');
-  console.log(
-    formatRow(
-      'seconds without a master, if',
-      CLUSTER_SIZES.map((servers) => `${servers} servers`),
-    ),
-  );
-  for (const loss of MASTER_LOSSES) {
-    console.log(
-      formatRow(
-        loss,
-        CLUSTER_SIZES.map((servers) => measure(loss, servers, runs, Replica)),
-      ),
-    );
-  }
+  const sizes = CLUSTER_SIZES.map((servers) => `${servers} servers`);
+  printTable(['seconds without a master, if it', ...sizes], MASTER_LOSSES, (loss) => [
+    loss.replace(/^it /, ''),
+    ...CLUSTER_SIZES.map((servers) => measure(loss, servers, runs, Replica)),
+  ]);
 });
