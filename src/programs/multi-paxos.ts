@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { closestName } from '../shell/config/typos.ts';
 import { exitIfOutputFails } from '../shell/output/redirected.ts';
+import { writeHelp } from '../shell/program.ts';
 import { printFatalError, UsageError } from '../shell/runtime/failure.ts';
 import { canEcho, readPackageVersion, shellQuote } from '../shell/runtime/invocation.ts';
 import { canRunCompiled, compiledPath } from './common/compiled.ts';
@@ -42,10 +43,11 @@ if (file !== undefined) {
   if (!isCompiled) (await import('tsx/esm/api')).register();
   await import(pathToFileURL(isCompiled ? compiledPath(file) : path).href);
 } else if (['--help', '-h', 'help'].includes(name)) {
-  console.log(`Usage: multi-paxos PROGRAM [arguments], where PROGRAM is one of
-  ${[...programFiles.keys()].join(', ')}
+  writeHelp(`Usage: multi-paxos PROGRAM [arguments]
 
 An educational Multi-Paxos: run servers, send them values, and watch them agree.
+
+Programs:  ${[...programFiles.keys()].join(', ')}
 
 Examples:
   multi-paxos start
@@ -53,7 +55,8 @@ Examples:
   multi-paxos server A
   multi-paxos client A hello --wait
   multi-paxos server --help
-  multi-paxos --version`);
+  multi-paxos --version
+`);
 } else if (['--version', '-v', '-V', 'version'].includes(name)) {
   console.log(readPackageVersion());
 } else {

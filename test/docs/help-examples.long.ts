@@ -6,10 +6,10 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { LISTINGS, parseListingCommands, SCRIPTS } from '../support/book.ts';
 import { NEEDS_SH } from '../support/platform.ts';
-import { run } from '../support/processes.ts';
 import { NEEDS_TERMINAL } from '../support/pseudo-terminal.ts';
 import { onlyWeeklyUnless } from '../support/seeds.ts';
 import { ShellSession, WITHOUT_TSX } from '../support/shell-session.ts';
+import { assertFitsTerminal, runAsIfInTerminal } from '../support/terminal-width.ts';
 
 const IN_THE_BOOK = 'it is slow, and commands.long.ts runs it';
 /** Examples that this test does not run, and why. */
@@ -133,22 +133,34 @@ const COMMAND = /(?<=^ {2}|(?<!^Usage): )(?:\S.* \| )?(?:npm|npx|node|multi-paxo
 /** Matches any line in a list of examples, whichever program it calls. */
 const LISTED_LINE = /(?<=^Examples?:\n(?: .*\n)* {2})\S.*?(?= {2}|$)/gm;
 
-/** Returns the help of a program, followed by its full help if it has one. */
+/** Matches the arguments that another help text needs, as in "use --leaderless --help". */
+const OTHER_HELP = /--help all|--[\w-]+(?: \d+)? --help/g;
+
+/** Returns the help that a terminal shows, followed by the other help texts that it names. */
 async function readHelp(file: string): Promise<string> {
-  const { stdout, stderr } = await run(file, '--help');
+  const { stdout, stderr } = await runAsIfInTerminal(file, '--help');
   assert.match(stdout, /^Usage: /, `${file}: ${stderr}`);
-  if (!stdout.includes('--help all')) return stdout;
-  return `${stdout}\n${(await run(file, '--help', 'all')).stdout}`;
+  const texts = [stdout];
+  for (const args of stdout.match(OTHER_HELP) ?? []) {
+    texts.push((await runAsIfInTerminal(file, ...args.split(' '))).stdout);
+  }
+  return texts.join('\n');
 }
 
 const PROGRAMS = Object.values(SCRIPTS).flatMap((line) => /(?<=tsx )\S+\.ts/.exec(line) ?? []);
+const HELP_TEXTS: string[] = [];
 const EXAMPLES = new Set<string>();
 for (const file of [...PROGRAMS, BIN]) {
   const help = await readHelp(file);
   const examples = [COMMAND, LISTED_LINE].flatMap((pattern) => help.match(pattern) ?? []);
   assert.notDeepEqual(examples, [], `the help of ${file} has no example`);
+  HELP_TEXTS.push(help);
   for (const example of examples) EXAMPLES.add(example);
 }
+
+test('every help text fits 80 columns, apart from the commands of its examples', () => {
+  for (const help of HELP_TEXTS) assertFitsTerminal(help, (line) => EXAMPLES.has(line.trim()));
+});
 
 /** Runs a command, and asserts that it works. Only a `server.ts` keeps running. */
 async function assertWorks(shell: ShellSession, line: string): Promise<void> {

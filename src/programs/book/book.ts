@@ -17,11 +17,11 @@ const DEFAULT_PORT = 7_280;
 const REPOSITORY_URL = /^https?:\/\/[\w.:/~%-]+$/;
 
 const HELP = `
-While the book is served, edit a source file: the open page shows your change, reruns the story
+While the book is served, edit a source file: the open page shows your change, reruns the story \
 (scripted run) that it shows, and reports whether the output still matches.
 
-The files that --output writes need no server: open index.html in a browser. That build fails if a
-link is dead, or if a code excerpt or a story's output no longer matches the source. Without a
+The files that --output writes need no server: open index.html in a browser. That build fails if a \
+link is dead, or if a code excerpt or a story's output no longer matches the source. Without a \
 server, some browsers do not share the theme and your reading position between pages.
 
 Examples:

@@ -17,25 +17,25 @@ import { compareLogFiles } from './logs.ts';
 import { checkTraces, describeViolation, type TraceCheckResult } from './traces.ts';
 
 const HELP = `
-Pass the traces of all servers of one run, each with all its restarts. If some are missing, the
-command cannot check that each value reported as chosen was accepted by a quorum and requested by a
-client, or that each answered request is in the replicated log.
+Pass the traces of all servers of one run, each with all its restarts. If some are missing, the \
+command cannot check that each value reported as chosen was accepted by a quorum and requested by \
+a client, or that each answered request is in the replicated log.
 
-A history lists the requests of clients and the answers that they received. All its files together
-are checked for linearizability, as operations on one register that was empty at first.
-Each line of a history describes one operation:
-  {"client":"c1","op":"write","value":"x","call":12,"return":13.5,"outcome":"ok"}
-with op write or read, times in ms, and outcome ok, unknown (return: null) or refused. For a
+A history lists the requests of clients and the answers that they received. All its files together \
+are checked for linearizability, as operations on one register that was empty at first. Each line \
+of a history describes one operation:
+  {"client":"c1","op":"write","value":"x","call":1,"return":2,"outcome":"ok"}
+with op write or read, times in ms, and outcome ok, unknown (return: null) or refused. For a \
 key-value store, replace op and value with "line" (a command or query on one key) and "answer":
-  {"client":"c1","line":"add n 1","answer":"3","call":12,"return":13.5,"outcome":"ok"}
+  {"client":"c1","line":"get n","answer":"3","call":1,"return":2,"outcome":"ok"}
 
-With --store, the files are traces or state files of key-value servers, or directories with such
-files. All servers must have the same log entries, and the same state after each entry. The command
-changes no file.
+With --store, the files are traces or state files of key-value servers, or directories with such \
+files. All servers must have the same log entries, and the same state after each entry. The \
+command changes no file.
 
-A trace does not show what is on a disk, what a client concludes, or whether its server has also run
-without --trace. So the simulator finds some violations that this command does not find in the trace
-of the same run, and this command may report a lost write only as a broken rule.
+A trace does not show what is on a disk, what a client concludes, or whether its server has also \
+run without --trace. So the simulator finds some violations that this command does not find in the \
+trace of the same run, and this command may report a lost write only as a broken rule.
 
 The clocks of the machines must agree within half a second.
 

@@ -26,10 +26,10 @@ const CHAR_CODE_OF_A = 65;
 const STANDARD_DESCRIPTORS = [0, 1, 2];
 
 const HELP = `
-Each server runs as a separate process, and its output appears above the prompt. The URL that is
-printed first shows a live diagram of the run. Type "help" at the prompt for the
-commands; Tab completes them. Without --directory, everything that the servers write is removed at
-the end. If standard input is not a terminal, each of its lines is a command.
+Each server runs as a separate process, and its output appears above the prompt. The URL that is \
+printed first shows a live diagram of the run. Type "help" at the prompt for the commands; Tab \
+completes them. Without --directory, everything that the servers write is removed at the end. If \
+standard input is not a terminal, each of its lines is a command.
 
 Examples:
   npm run cluster
@@ -37,7 +37,7 @@ Examples:
   npm run cluster -- --directory run --port 8080
   printf 'set A hello\\nkill B\\nset C there\\n' | npm run cluster`;
 const START_HELP = `
-  npm start                 uses the addresses in config.ts, where clients look by default
+  npm start    uses the addresses in config.ts, where clients look by default
   npm start -- --master`;
 
 /**

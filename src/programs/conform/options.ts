@@ -19,11 +19,10 @@ const MAX_TIMEOUT_SECONDS = 3_600;
 const HELP = `
 For each stage (test case), your command is started with the extra arguments
   C --cluster FILE --state-dir DIR
-where C is your server's name. This program simulates the other servers over UDP
-on 127.0.0.1, and stops at the first failed check. The exit code is 0 if all
-stages pass, 1 after a failed check, and 2 if the command line is wrong or your
-command cannot be started.
-The tutorial is src/docs/tutorial/build-it.adoc.
+where C is your server's name. This program simulates the other servers over UDP on 127.0.0.1, and \
+stops at the first failed check. The exit code is 0 if all stages pass, 1 after a failed check, \
+and 2 if the command line is wrong or your command cannot be started. The tutorial is \
+src/docs/tutorial/build-it.adoc.
 
 Examples:
   npm run conform -- --init

@@ -15,10 +15,10 @@ const DEFAULT_FILE = 'my-paxos.ts';
 const SEPARATOR_COLUMNS = 80;
 
 const HELP = `
-Writes four short functions into ${DEFAULT_FILE}, unless that file exists. At first they grant every
-request. Whenever you save the file, or a file that it imports, a model checker searches for
-a schedule in which two values are chosen, or in which one crash blocks the other servers.
-The verdicts and their bounds are described in src/programs/README.adoc.
+Writes four short functions into ${DEFAULT_FILE}, unless that file exists. At first they grant \
+every request. Whenever you save the file, or a file that it imports, a model checker searches for \
+a schedule in which two values are chosen, or in which one crash blocks the other servers. The \
+verdicts and their bounds are described in src/programs/README.adoc.
 
 Examples:
   npm run invent

@@ -32,9 +32,9 @@ const PAGE_PATHS = ['/', `/${PLAYGROUND_PAGE}`];
 const DEFAULT_PORT = 7_270;
 
 const HELP = `
-In a terminal, the page opens in your browser. In a checkout, the book is served with it.
-A story opens at its harm, or else where it first violates an invariant, or else at its start.
-The page needs no server: the file that --output writes works from the disk, without a network.
+In a terminal, the page opens in your browser. In a checkout, the book is served with it. A story \
+opens at its harm, or else where it first violates an invariant, or else at its start. The page \
+needs no server: the file that --output writes works from the disk, without a network.
 
 Examples:
   npm run play

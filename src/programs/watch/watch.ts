@@ -7,11 +7,10 @@ import { addListenOptions, parseListenOptions } from '../common/page-server.ts';
 import { LiveDiagram } from './live-diagram.ts';
 
 const HELP = `
-Pass the traces of all servers of one run (server.ts --trace FILE). They may still be growing, or
-not exist yet. Or pass the trace of a simulated run, which has all servers in one file. Open the URL
-that the command prints: the page follows the run, and scrolls along unless you have scrolled up.
-Invariants are checked as the events arrive. The page keeps only the latest part of a long run. To
-draw an earlier part, use npm run diagram -- --from 20s --to 25s.
+Pass the traces of all servers of one run (server.ts --trace FILE), which need not exist yet, or \
+the one trace of a simulated run. Open the URL that the command prints: the page follows the run, \
+and scrolls along unless you have scrolled up. Invariants are checked as the events arrive. The \
+page keeps only the end of a long run. To draw an earlier part, use "npm run diagram".
 
 Examples:
   npm run watch -- a.ndjson b.ndjson c.ndjson

@@ -14,8 +14,9 @@ import { STRATEGIES_TABLE } from './strategies-table.ts';
 import { TIMERS_PAGE } from './timers.ts';
 
 const HELP = `
-If a story violates an invariant, or never learns the value in its last "show", nothing is written.
-Read the diff afterwards: a story's comments and the text around a listing may no longer hold.
+If a story violates an invariant, or never learns the value in its last "show", nothing is \
+written. Read the diff afterwards: a story's comments and the text around a listing may no longer \
+hold.
 
 Example:
   npm run rewrite && git diff`;
