@@ -5,10 +5,11 @@
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
 import { parseArguments, runProgram } from '../../shell/program.ts';
+import { printAdvice } from '../../shell/runtime/advice.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
-import { printable } from '../../trace/printable.ts';
 import { addOpenOption, openBrowser } from '../common/open-browser.ts';
 import { addListenOptions, parseListenOptions, startHttpServer } from '../common/page-server.ts';
+import { printProse } from '../common/print-prose.ts';
 import { findCheckoutProblem, PROJECT } from './checkout.ts';
 import { checkOutputDirectory, writeOutputDirectory } from './output-directory.ts';
 
@@ -64,7 +65,7 @@ async function serve(command: Command): Promise<void> {
   const listenOptions = parseListenOptions(command);
   const { createBookServer } = await import('./serve.ts');
   const server = createBookServer(PROJECT, listenOptions, (problem) => {
-    console.error(printable(`warning: ${problem}`));
+    printAdvice(`warning: ${problem}`);
   });
   const url = await startHttpServer('the book', server, listenOptions);
   // There is nothing to save, so this does not wait for a build or a story that is running.
@@ -87,5 +88,5 @@ async function write(
   });
   const note = writeOutputDirectory(directory, files) ? ' (replaced the earlier build)' : '';
   const index = join(directory, 'index.html');
-  console.log(printable(`the book begins at ${index}: ${files.size} files${note}`));
+  printProse(`the book begins at ${index}: ${files.size} files${note}`);
 }

@@ -1,5 +1,6 @@
 /** Tells the user about flags that have no effect in the selected mode of a program. */
 import type { Command } from 'commander';
+import { printAdvice } from '../../shell/runtime/advice.ts';
 
 /**
  * Prints a warning for each of `flags` that is on the parsed command line. `condition` completes
@@ -14,7 +15,7 @@ export function warnAboutIgnoredFlags(
   for (const option of command.options) {
     const isGiven = command.getOptionValueSource(option.attributeName()) === 'cli';
     if (isGiven && flags.includes(option.long ?? '')) {
-      console.error(`warning: ${option.long} has no effect ${condition}`);
+      printAdvice(`warning: ${option.long} has no effect ${condition}`);
     }
   }
 }

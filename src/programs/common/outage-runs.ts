@@ -10,6 +10,7 @@ import { describeKind, type Kind } from '../../beyond/kinds.ts';
 import { flagsForKind } from '../../beyond/shell/kind-flags.ts';
 import { generateOutage, type Outage, runOutage } from '../../learn/simulation/outage.ts';
 import { rewriteCommandsForNpx } from '../../shell/runtime/invocation.ts';
+import { printProse } from './print-prose.ts';
 
 export interface OutageOptions {
   readonly firstSeed: number;
@@ -27,24 +28,24 @@ export function simulateOutages(options: OutageOptions): boolean {
   const endMs = performance.now() + timeLimitSeconds * 1_000;
   let seeds = 0;
   let slowestMs = 0;
-  console.log(
+  printProse(
     `${servers} ${describeKind(clusterKind)}, an outage at half load, from seed ${firstSeed}`,
   );
   for (let seed = firstSeed; seed <= lastSeed && performance.now() < endMs; seed += 1) {
     const outage = generateOutage(clusterKind, seed, servers);
-    console.log(`seed ${seed}: ${describeOutage(outage)}`);
+    printProse(`seed ${seed}: ${describeOutage(outage)}`);
     const recovery = runOutage(outage, clusterKind);
     if ('failure' in recovery) {
       const flags = [`--seed ${seed} --servers ${servers}`, ...flagsForKind(clusterKind)];
       const command = rewriteCommandsForNpx(`npm run simulate -- --outage ${flags.join(' ')}`);
-      console.log(`  FAILED: ${recovery.failure}`);
-      console.log(`to repeat this run: ${command}`);
+      printProse(`  FAILED: ${recovery.failure}`);
+      printProse('to repeat this run:', `    ${command}`);
       return false;
     }
     // Both times count from the end of the outage. `resumedMs` ends with the first confirmation of
     // a write that was submitted after the outage began.
     const { capacity, resumedMs, drainedMs } = recovery;
-    console.log(
+    printProse(
       `  capacity ${Math.round(capacity)}/s; first write after ${formatSeconds(resumedMs)}, ` +
         `backlog gone after ${formatSeconds(drainedMs)}`,
     );
@@ -52,7 +53,7 @@ export function simulateOutages(options: OutageOptions): boolean {
     slowestMs = Math.max(slowestMs, resumedMs);
   }
   const seedCount = seeds === 1 ? '1 seed' : `${seeds} seeds`;
-  console.log(`${seedCount}, no failure: the slowest first write took ${formatSeconds(slowestMs)}`);
+  printProse(`${seedCount}, no failure: the slowest first write took ${formatSeconds(slowestMs)}`);
   return true;
 }
 

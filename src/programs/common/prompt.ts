@@ -3,6 +3,7 @@ import { clearScreenDown, cursorTo, moveCursor } from 'node:readline';
 import type { Interface } from 'node:readline/promises';
 import { ReadStream } from 'node:tty';
 import { columnsOf } from '../../trace/printable.ts';
+import { proseColumns } from '../../trace/wrap-columns.ts';
 import { createLineReader } from './line-input.ts';
 
 const EXIT_WORDS = ['exit', 'quit'];
@@ -61,6 +62,11 @@ export class Prompt {
   /** Whether the user can still type. `readLine` returns the earlier lines even if not. */
   get isOpen(): boolean {
     return this.#isOpen;
+  }
+
+  /** The width at which to wrap prose for `write`. */
+  get columns(): number {
+    return proseColumns(this.#options.output);
   }
 
   /** Shows `label`, and returns the next line. Returns null after Ctrl-C, Ctrl-D, exit or quit. */

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { npmScript, shellQuote } from '../../shell/runtime/invocation.ts';
-import { printable } from '../../trace/printable.ts';
+import { printProse } from './print-prose.ts';
 
 /** The directory in which the user typed the command. `npm run` changes to the package root. */
 export const USER_DIRECTORY =
@@ -13,7 +13,7 @@ export const USER_DIRECTORY =
 export function noteIfGitIgnores(path: string): void {
   if (!isIgnored(dirname(path), basename(path))) return;
   const command = `git add --force ${shellQuote(relative(USER_DIRECTORY, path))}`;
-  console.log(printable(`Git ignores this file. To commit it, first run: ${command}`));
+  printProse('Git ignores this file. To commit it, first run:', `    ${command}`);
 }
 
 function isIgnored(directory: string, name: string): boolean {

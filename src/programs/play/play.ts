@@ -6,8 +6,8 @@ import { createServer, type Server } from 'node:http';
 import { Command } from 'commander';
 import { PLAYGROUND_PAGE, SAME_DIRECTORY_BOOK_URL } from '../../learn/playground/site-paths.ts';
 import { parseArguments, runProgram } from '../../shell/program.ts';
+import { printAdvice } from '../../shell/runtime/advice.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
-import { printable } from '../../trace/printable.ts';
 import { findCheckoutProblem, PROJECT } from '../book/checkout.ts';
 import { warnAboutIgnoredFlags } from '../common/ignored-flags.ts';
 import { addOpenOption, openBrowser } from '../common/open-browser.ts';
@@ -17,6 +17,7 @@ import {
   parseListenOptions,
   startHttpServer,
 } from '../common/page-server.ts';
+import { printProse } from '../common/print-prose.ts';
 import { checkOutput, type OutputKind, writeOutput } from '../common/write-output.ts';
 import { buildPlayground } from './build.ts';
 import { readStoryToOpen } from './story-to-open.ts';
@@ -67,7 +68,7 @@ await runProgram(async (args) => {
   const toOpen = file === undefined ? null : await readStoryToOpen(file);
   const bookUrl = book ?? (hasBook ? SAME_DIRECTORY_BOOK_URL : null);
   const page = await buildPlayground(picture, bookUrl, toOpen?.story);
-  if (toOpen !== null) console.log(printable(toOpen.note));
+  if (toOpen !== null) printProse(toOpen.note);
   if (output !== undefined) return writePage(output, page);
   const url = await serveUntilInterrupted(page, hasBook, listenOptions);
   openBrowser(url, command);
@@ -76,14 +77,14 @@ await runProgram(async (args) => {
 function writePage(output: string, page: string): void {
   const replacedNote = writeOutput(PLAYGROUND, output, page);
   const size = `${Math.round(Buffer.byteLength(page) / 1_000)} kB`;
-  console.log(printable(`the playground is in ${output}: ${size}${replacedNote}`));
+  printProse(`the playground is in ${output}: ${size}${replacedNote}`);
 }
 
 /** Creates the book's server, to pass requests to it. The playground starts faster without it. */
 async function loadBookServer(listenOptions: ListenOptions): Promise<Server> {
   const { createBookServer } = await import('../book/serve.ts');
   return createBookServer(PROJECT, listenOptions, (problem) => {
-    console.error(printable(`warning: ${problem}`));
+    printAdvice(`warning: ${problem}`);
   });
 }
 
