@@ -15,7 +15,7 @@ import { CLUSTER_SIZES, type QuorumSizes, quorumSizes } from './quorums.ts';
 /** The range of the proposal ids on which the protocol is compared with Paxos. */
 const COMPARED_RANGE = `${COMPARED_IDS[0]} to ${COMPARED_IDS.at(-1)?.toLocaleString('en')}`;
 
-/** Returns the lines of the verdict. `comparison` is the result of `compareWithPaxos`. */
+/** Returns the verdict's paragraphs. `comparison` is the result of `compareWithPaxos`. */
 export function formatVerdict(protocol: Protocol, comparison: Comparison): string[] {
   const sizes = CLUSTER_SIZES.toSorted((a, b) => a - b).map((n) => quorumSizes(protocol, n));
   const areMajorities = sizes.every(({ servers, prepare, accept }) => {
@@ -23,24 +23,22 @@ export function formatVerdict(protocol: Protocol, comparison: Comparison): strin
   });
   if (comparison.kind === 'same' && areMajorities) {
     return [
-      'This is Paxos: your quorums are majorities of 1 to 9 servers, and your functions decided as',
-      `Paxos does on every compared input, with sample ids from ${COMPARED_RANGE}`,
-      `and up to ${MAX_COMPARED_PROMISES} promises.`,
+      'This is Paxos: your quorums are majorities of 1 to 9 servers, and your functions decided ' +
+        `as Paxos does on every compared input, with sample ids from ${COMPARED_RANGE} ` +
+        `and up to ${MAX_COMPARED_PROMISES} promises.`,
       '',
-      'For the proof, see src/docs/tutorial/algorithm.adoc. To try other quorums,',
-      'or to run real servers with your rules, see src/docs/tutorial/own-rules.adoc.',
+      'For the proof, see src/docs/tutorial/algorithm.adoc. To try other quorums, ' +
+        'or to run real servers with your rules, see src/docs/tutorial/own-rules.adoc.',
     ];
   }
   const checkedConfigurations =
     comparison.kind === 'same'
-      ? ['3 servers with up to 4 rounds, and quorum sizes for 1 to 9 servers.']
-      : [
-          '3 servers with up to 4 rounds, 4 and 5 servers with 3 rounds (safety only),',
-          'and quorum sizes for 1 to 9 servers. A larger cluster or a longer run may still fail.',
-        ];
+      ? '3 servers with up to 4 rounds, and quorum sizes for 1 to 9 servers.'
+      : '3 servers with up to 4 rounds, 4 and 5 servers with 3 rounds (safety only), ' +
+        'and quorum sizes for 1 to 9 servers. A larger cluster or a longer run may still fail.';
   return [
-    'Verdict: no violation found. That is not a proof. The checks above cover at most',
-    ...checkedConfigurations,
+    'Verdict: no violation found. That is not a proof. The checks above cover at most ' +
+      checkedConfigurations,
     '',
     ...describeDifference(comparison, sizes),
   ];
@@ -54,8 +52,9 @@ function describeDifference(comparison: Comparison, sizes: readonly QuorumSizes[
   if (comparison.kind === 'incomplete') {
     const limit = MAX_ACCEPTOR_STATES.toLocaleString('en');
     return [
-      `The comparison with Paxos found no difference, but stopped after ${limit} states of one`,
-      'server. Does your Memory type have a field that keeps growing, such as a counter or a list?',
+      `The comparison with Paxos found no difference, but stopped after ${limit} states of one ` +
+        'server. Does your Memory type have a field that keeps growing, such as a counter or a ' +
+        'list?',
     ];
   }
   const isFlexible = sizes.some(({ prepare, accept }) => prepare !== accept);

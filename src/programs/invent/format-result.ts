@@ -2,9 +2,13 @@
 import { formatSchedule } from '../../learn/invent/transcript.ts';
 import type { ProtocolCheckResult } from './results.ts';
 
-/** Returns the lines to print: the user's console output, and then the result. */
+/** Returns the lines to print: the result, and the user's console output. */
 export function formatResult(result: ProtocolCheckResult, file: string): string[] {
-  return [...(result.output ?? []), ...describeResult(result, file)];
+  const { output = [] } = result;
+  const lines = describeResult(result, file);
+  if (output.length === 0 || result.kind === 'error') return [...output, ...lines];
+  // A schedule can fill the screen, so any output above it would have scrolled away.
+  return [...lines, '', 'Your console output:', ...output];
 }
 
 function describeResult(result: ProtocolCheckResult, file: string): string[] {

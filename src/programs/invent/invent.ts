@@ -4,7 +4,8 @@ import { basename, resolve } from 'node:path';
 import { Command } from 'commander';
 import { parseArguments, runProgram } from '../../shell/program.ts';
 import { describeError, errorCodeOf, Failure } from '../../shell/runtime/failure.ts';
-import { printable } from '../../trace/printable.ts';
+import { proseColumns } from '../../trace/wrap-columns.ts';
+import { printProse } from '../common/print-prose.ts';
 import { noteIfGitIgnores } from '../common/user-files.ts';
 import { checkProtocolInWorker } from './check-in-worker.ts';
 import { formatResult } from './format-result.ts';
@@ -33,15 +34,15 @@ await runProgram(async (args) => {
     .addHelpText('after', HELP);
   const [file = DEFAULT_FILE] = parseArguments(command, args);
   const isNew = writeTemplate(file);
-  print(isNew ? `created ${file}: open it in your editor` : `${file} already exists`);
+  printProse(isNew ? `created ${file}: open it in your editor` : `${file} already exists`);
   const path = resolve(file);
   if (isNew) noteIfGitIgnores(path);
   if (command.opts()['once'] === true) {
-    print('');
+    printProse('');
     process.exitCode = (await check(path, new AbortController().signal)) ? 0 : 1;
     return;
   }
-  print('Checking it on every save (Ctrl-C to quit).');
+  printProse('Checking it on every save (Ctrl-C to quit).');
   await checkAtEverySave(path);
 });
 
@@ -63,12 +64,13 @@ async function checkAtEverySave(path: string): Promise<void> {
   const restartCheck = (changedPath: string) => {
     controller.abort();
     controller = new AbortController();
-    print('');
+    printProse('');
     if (!existsSync(path))
-      return print(`${basename(path)} was deleted: waiting for it to be created again`);
+      return printProse(`${basename(path)} was deleted: waiting for it to be created again`);
     checks += 1;
     const cause = checks === 1 ? basename(path) : `${basename(changedPath)} has changed`;
-    print(`── check ${checks}: ${cause} `.padEnd(SEPARATOR_COLUMNS, '─'));
+    const columns = Math.min(SEPARATOR_COLUMNS, proseColumns(process.stdout));
+    printProse(`── check ${checks}: ${cause} `.padEnd(columns, '─'));
     void check(path, controller.signal);
   };
   const watcher = new SourceWatcher(path, restartCheck);
@@ -96,13 +98,9 @@ async function check(path: string, signal: AbortSignal): Promise<boolean> {
       // of message delivery.
       const isLastStage = result.kind === 'explored';
       hasPassed = isLastStage && result.wrong === null;
-      for (const line of formatResult(result, basename(path))) print(line);
+      printProse(...formatResult(result, basename(path)));
     },
     signal,
   );
   return hasPassed;
-}
-
-function print(line: string): void {
-  console.log(printable(line));
 }

@@ -83,11 +83,12 @@ export async function checkFile(
 ): Promise<void> {
   const globals = new UserGlobals();
   const restoreGlobals = globals.install();
-  /** Console output that has yet to be shown. At first, this is what the file prints on loading. */
-  let pendingOutput = globals.startCapture().lines;
+  const outputOnLoading = globals.startCapture().lines;
   const report = (result: ProtocolCheckResult) => {
-    const output = [...pendingOutput, ...(result.output ?? [])];
-    pendingOutput = [];
+    // Only the last result is sure to stay on the screen.
+    if (result.kind === 'tried' && result.wrong === null) return onResult(result);
+    const labelled = outputOnLoading.map((line) => `  on loading: ${line}`);
+    const output = [...labelled, ...(result.output ?? [])];
     onResult(output.length === 0 ? result : { ...result, output });
   };
   let file: UserFile | null = null;

@@ -59,7 +59,7 @@ const CASES: readonly VerdictCase[] = [
       accept: `if (id !== memory.promised) return null;
         return { promised: id, accepted: { id, value } };`,
     },
-    /^ {2}step \d+, prepare: forgetting\n\n✗ two rounds with every message/m,
+    /^✗ two rounds with every message.*\n {2}step \d+, prepare: forgetting$/ms,
   ],
 ];
 

@@ -104,7 +104,7 @@ test('npm run invent reports a global variable in a CommonJS protocol file', asy
   assert.match(await checkText(t, text, 'mine.cts'), /propose keeps hidden state/);
 });
 
-test('npm run invent prints the console output of a counterexample only once', async (t) => {
+test('npm run invent prints the console output of a counterexample once, and last', async (t) => {
   const text = paxosWith({
     top: 'console.log("loaded");',
     prepare: 'console.log("id", id); return memory;',
@@ -112,17 +112,17 @@ test('npm run invent prints the console output of a counterexample only once', a
     quorum: 'console.log(phase); return 1;',
     propose: 'return own;',
   });
-  assert.deepEqual((await checkText(t, text)).split('\n').slice(0, 10), [
-    'loaded',
-    'Console output in the schedule below:',
+  assert.deepEqual((await checkText(t, text)).split('\n').slice(-10), [
+    'Which of your four functions let it happen?',
+    '',
+    'Your console output:',
+    '  on loading: loaded',
     '  quorum: 1',
     '  quorum: 2',
     '  step 1, prepare: id 2',
     "  step 2, accept: { value: 'plum' }",
     '  step 3, prepare: id 3',
     "  step 4, accept: { value: 'pear' }",
-    '',
-    '✗ two rounds: "plum" is chosen, and then "pear"',
   ]);
 });
 
@@ -137,7 +137,8 @@ test('npm run invent reports a liveness failure if phase 1 needs every server', 
     quorum: 'return phase === 1 ? servers : 1;',
   });
   const output = await checkText(t, text);
-  assert.match(output, /^✓ two rounds.*\nConsole.*\n( {2}step 1, prepare: 4\n){2}\n✗ a server is/);
+  assert.match(output, /^✓ two rounds.*\n✗ a server is/);
+  assert.match(output, /\nYour console output:(\n {2}step 1, prepare: 4){2}$/);
   assert.match(output, /2 said yes, 3 must/);
   assert.match(output, /intersect \(3 \+ 1 > 3\).*\nBut phase 1 needs all 3 servers/);
 });
