@@ -92,5 +92,5 @@ test('after the last stage, the tester prints the last commands of "Build it"', 
   const shown = listings.slice(-2).flatMap(({ text }) => parseListingCommands(text));
   const server = ['node', '--import', 'tsx', 'src/programs/conform/one-file-server.ts'];
   const lines = formatNextSteps(server, STAGES.at(-1) ?? assert.fail(), 1, PACKAGE_DIRECTORY);
-  assert.deepEqual(lines.join('\n').match(/(?<=^ {2}).+/gm), shown);
+  assert.deepEqual(lines.join('\n').match(/(?<=^ {4})node .+/gm), shown);
 });

@@ -83,9 +83,9 @@ export const REQUIRED_STAGES = STAGES.filter(({ topic }) => topic !== 'optional'
 /** What a server can get wrong and still pass every stage. */
 export const BLIND_SPOTS: readonly string[] = [
   'a missing fsync, or a save that is not atomic: kill -9 is not a power cut',
-  'whether it polls its peers to catch up, or finishes the round of a dead proposer',
-  'a race between threads, or an order of messages that no stage and no seed produces',
+  "whether it polls its peers to catch up, or finishes a dead proposer's round",
+  'a race between threads, or an order of messages that no test has produced',
   'a leak that shows only under a long load',
   'whether it ignores messages of another cluster',
-  'whether it answers a rejoin_request, which a peer sends after losing its disk',
+  'whether it answers a rejoin_request, which a peer sends after a disk loss',
 ];

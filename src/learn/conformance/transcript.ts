@@ -124,7 +124,7 @@ const TIME_COLUMNS = 10;
 
 /** Formats an entry as a line of a server's terminal, without the time. */
 export function formatEntry(entry: TranscriptEntry, colours: ColourScheme = NO_COLOURS): string {
-  const [line = ''] = formatLine(
+  const rows = formatLine(
     { at: 0, server: TESTED_UID, turn: 0 },
     directionOf(entry),
     { ...contentOf(entry), mood: 'plain' },
@@ -135,7 +135,7 @@ export function formatEntry(entry: TranscriptEntry, colours: ColourScheme = NO_C
       directionColumns: 3,
     },
   );
-  return line.slice(TIME_COLUMNS);
+  return rows.map((row) => row.slice(TIME_COLUMNS).trim()).join(' ');
 }
 
 function directionOf(entry: TranscriptEntry): string {

@@ -13,6 +13,8 @@ import { runProgram } from '../../shell/program.ts';
 import { describeError, errorCodeOf, Failure, UsageError } from '../../shell/runtime/failure.ts';
 import { rewriteCommandsForNpx, shellQuote } from '../../shell/runtime/invocation.ts';
 import { printable } from '../../trace/printable.ts';
+import { proseColumns } from '../../trace/wrap-columns.ts';
+import { printProse, printProseOnStderr } from '../common/print-prose.ts';
 import { noteIfGitIgnores, USER_DIRECTORY } from '../common/user-files.ts';
 import { PYTHON_COMMAND } from './launch.ts';
 import { readOptions, type TestOptions } from './options.ts';
@@ -22,6 +24,7 @@ import {
   formatStage,
   formatSuccess,
   PACKAGE_DIRECTORY,
+  quoteOutput,
   toJson,
 } from './report.ts';
 import { runStage, type StageOptions, type StageResult } from './run-stage.ts';
@@ -58,25 +61,28 @@ async function testServer(options: TestOptions): Promise<boolean> {
     const result = await runStage(stage, stageOptionsFor(options));
     clearProgress();
     results.push(result);
-    const lines = formatResult(result, createColourScheme(stage.uids), USER_DIRECTORY);
+    const colours = createColourScheme(stage.uids);
+    const lines = formatResult(result, colours, USER_DIRECTORY, proseColumns(process.stdout));
     if (!isJson) console.log(lines.join('\n'));
     if (result.mistake !== null) break;
   }
   const hasPassed = results.every(({ mistake }) => mistake === null);
   if (isJson) console.log(JSON.stringify(toJson(stages, results), null, 2));
   if (isJson || !hasPassed) return hasPassed;
-  console.log(formatSuccess(stages, results).join('\n'));
+  printProse(...formatSuccess(stages, results));
   const lastStage = REQUIRED_STAGES.at(-1);
   if (lastStage !== undefined && stages.includes(lastStage)) {
-    console.log(formatNextSteps(serverArgv, lastStage, seed, USER_DIRECTORY).join('\n'));
+    printProse(...formatNextSteps(serverArgv, lastStage, seed, USER_DIRECTORY));
   }
   return true;
 }
 
 function stageOptionsFor(options: TestOptions): StageOptions {
   const { serverArgv, timeoutMs, failsFast = false, seed = DEFAULT_SEED, isVerbose } = options;
+  const columns = proseColumns(process.stderr);
   const printOutput = (text: string) => {
-    for (const line of text.trimEnd().split(/\r?\n/)) console.error(`    | ${printable(line)}`);
+    for (const line of text.trimEnd().split(/\r?\n/))
+      console.error(quoteOutput(line, columns).join('\n'));
   };
   return {
     command: {
@@ -93,8 +99,8 @@ function stageOptionsFor(options: TestOptions): StageOptions {
     },
     onSlowWait: (description, limitMs, diagnosis) => {
       clearProgress();
-      console.error(`still waiting, up to ${limitMs / 1_000} s, for ${description}`);
-      if (diagnosis !== '') console.error(`  ${printable(diagnosis)}`);
+      printProseOnStderr(`still waiting, up to ${limitMs / 1_000} s, for ${description}`);
+      if (diagnosis !== '') printProseOnStderr(`  ${diagnosis}`);
     },
   };
 }
@@ -134,7 +140,7 @@ function writeStarter(file: string): void {
   }
   const conformCommand = rewriteCommandsForNpx('npm run conform --');
   const test = `${conformCommand} ${starter.interpreter} ${shellQuote(file)}`;
-  console.log(printable(`Wrote ${file}. Implement its receive() function, and test it with:`));
+  printProse(`Wrote ${file}. Implement its receive() function, and test it with:`);
   console.log(printable(`  ${test}`));
   noteIfGitIgnores(resolve(USER_DIRECTORY, file));
   if (starter !== PYTHON) console.log(`For Python instead: ${conformCommand} --init my_server.py`);

@@ -12,6 +12,8 @@ import { formatEntry } from '../../learn/conformance/transcript.ts';
 import { commandLine, rewriteCommandsForNpx, shellQuote } from '../../shell/runtime/invocation.ts';
 import type { ColourScheme } from '../../trace/line.ts';
 import { printable, shorten } from '../../trace/printable.ts';
+import { wrapColumns } from '../../trace/wrap-columns.ts';
+import { wrapProse } from '../common/print-prose.ts';
 import type { StageResult } from './run-stage.ts';
 
 export const PACKAGE_DIRECTORY = join(import.meta.dirname, '..', '..', '..');
@@ -20,6 +22,8 @@ const MAX_OUTPUT_LINES = 20;
 /** Unless the server has ended or never started, its stdout is only a log, and needs less room. */
 const MAX_LOG_LINES = 6;
 const MAX_OUTPUT_COLUMNS = 200;
+/** Matches a word, or a part of it up to a comma, because JSON may have no spaces. */
+const JSON_PART = /\s*(?:[^\s,]+,?|,)/g;
 /** The cluster in which a finished server joins A and B. */
 const CLUSTER_FILE = join(PACKAGE_DIRECTORY, 'src/docs/cluster.json');
 
@@ -33,13 +37,16 @@ export function formatResult(
   result: StageResult,
   colours: ColourScheme,
   directory: string,
+  columns = Number.POSITIVE_INFINITY,
 ): string[] {
   const { stage, uids, mistake, excerpt, generated } = result;
-  if (mistake === null) return [`✓ ${formatStage(stage)}`, ...formatShortfall(result)];
+  if (mistake === null) {
+    return wrapProse([`✓ ${formatStage(stage)}`, ...formatShortfall(result)], columns);
+  }
   const output = (['stdout', 'stderr'] as const).flatMap((stream) => {
     const lines = lastLines(result[stream])
       .slice(stream === 'stdout' && mistake.rule !== 'program' ? -MAX_LOG_LINES : 0)
-      .map((line) => `    | ${printable(line)}`);
+      .flatMap((line) => quoteOutput(line, columns));
     return lines.length === 0 ? [] : [`  The end of the server's ${stream}:`, ...lines];
   });
   return [
@@ -48,10 +55,18 @@ export function formatResult(
       ? []
       : [`  With --seed ${generated.seed}, in a cluster of ${uids.length} servers:`]),
     ...excerpt.map((entry) => `    ${formatEntry(entry, colours)}`),
-    ...mistake.message.split('\n').map((line) => `  ${printable(line)}`),
+    ...wrapProse(
+      mistake.message.split('\n').map((line) => `  ${line}`),
+      columns,
+    ),
     ...output,
     `  See ${docPathOf(mistake.rule, directory)}`,
   ];
+}
+
+/** Returns the rows that quote a line of the server's output. */
+export function quoteOutput(line: string, columns: number): string[] {
+  return wrapColumns(`    | ${printable(line)}`, columns, { indent: '    |   ', part: JSON_PART });
 }
 
 /** Returns a line that says so if a server has passed only a part of the generated stage. */
@@ -94,15 +109,16 @@ export function formatNextSteps(
   const cluster = `--cluster ${formatPath(relative(directory, CLUSTER_FILE))}`;
   const state = '--state-dir state/build-it';
   const otherSeed = ['--stage', String(stage.number), '--seed', String(seed + 1), ...serverArgv];
-  const ownCommand = (line: string) => `  ${rewriteCommandsForNpx(`node --import tsx ${line}`)}`;
+  const ownCommand = (line: string) => `    ${rewriteCommandsForNpx(`node --import tsx ${line}`)}`;
   return [
-    `Other schedules: ${commandLine('conform', otherSeed)}`,
+    'To try other schedules:',
+    `    ${commandLine('conform', otherSeed)}`,
     '',
-    'Now let your server vote beside the real A and B. Stop any servers that are running, and',
-    'run each of these commands in a terminal of its own:',
+    'Now let your server vote beside the real A and B. Stop any servers that are running, ' +
+      'and run each of these commands in a terminal of its own:',
     ownCommand(`server.ts A ${cluster} ${state}`),
     ownCommand(`server.ts B ${cluster} ${state}`),
-    `  ${[formatPath(program), ...args.map(shellQuote)].join(' ')} C ${cluster} ${state}`,
+    `    ${[formatPath(program), ...args.map(shellQuote)].join(' ')} C ${cluster} ${state}`,
     ownCommand(`client.ts C hello ${cluster}`),
   ].map((line) => printable(line));
 }
