@@ -9,16 +9,17 @@ import {
   run,
   startProgram,
 } from '../support/processes.ts';
+import { AS_IF_IN_TERMINAL, assertFitsTerminal } from '../support/terminal-width.ts';
 
 const DEMO = 'src/programs/demo/demo.ts';
 
-test('the store demo ends with the same log and state on all three disks', async (t) => {
-  const { code, stdout, stderr } = await startProgram(t, DEMO, ['--store']).end(
-    LONG_TEST_TIMEOUT_MS,
-  );
+test('the store demo fits a terminal, and ends with three equal logs and states', async (t) => {
+  const { code, stdout, stderr } = await startProgram(t, DEMO, ['--store'], {
+    node: AS_IF_IN_TERMINAL,
+  }).end(LONG_TEST_TIMEOUT_MS);
   assert.deepEqual([code, stderr], [0, ''], stdout);
-  const last = stdout.trimEnd().split('\n').at(-1) ?? '';
-  assert.match(last, /^A, B, C have the same log and the same state: .*, digest [0-9a-f]{8}\.$/);
+  assertFitsTerminal(stdout, (line) => /^ {2}\S+$/.test(line)); // the path of a state file
+  assert.match(stdout, /\nA, B, C have the same log and the same state: .*\n.*[0-9a-f]{8}\.\n$/);
   assert.equal(stdout.match(/^== [0-9]+\. .* ==$/gm)?.length, 8);
   assert.match(stdout, /^-- \$ curl http:.*\/kv\/color\ndark blue$/m);
   assert.match(stdout, /^-- \$ curl http:.*\/kv\/color\ngreen$/m);

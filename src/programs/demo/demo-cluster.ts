@@ -18,7 +18,7 @@ import { freePorts, LOOPBACK } from '../common/free-port.ts';
 import { removeTree } from '../common/remove-tree.ts';
 import { spawnProgram } from '../common/server-process.ts';
 import { ConditionWaiter, TraceReader } from '../common/trace-reader.ts';
-import { colourEnvironment, demoOutput, narrate } from './narration.ts';
+import { colourEnvironment, demoOutput, printCommand } from './narration.ts';
 
 const TIMEOUT_MS = 120_000;
 const STOPPED_MESSAGE = 'the demo has already stopped';
@@ -95,7 +95,9 @@ export class DemoCluster {
     const quote = (arg: string) => (arg.includes('"') ? `'${arg}'` : JSON.stringify(arg));
     const quotedArgs = args.map((arg) => (arg.startsWith('-') ? arg : quote(arg)));
     // In an installed package, the command is shown as `npx multi-paxos client …`.
-    narrate(rewriteCommandsForNpx(`$ node --import tsx client.ts ${uid} ${quotedArgs.join(' ')}`));
+    printCommand(
+      rewriteCommandsForNpx(`node --import tsx client.ts ${uid} ${quotedArgs.join(' ')}`),
+    );
     const client = this.#spawnProgram('client.ts', ...this.#clusterFlags(), uid, ...args);
     await this.#processes.get(client);
     if (client.exitCode !== 0) {

@@ -7,7 +7,7 @@
 import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { DemoCluster } from './demo-cluster.ts';
-import { bold, demoOutput, narrate, printHeading } from './narration.ts';
+import { narrate, printConclusion, printHeading } from './narration.ts';
 
 /** The message types that each cost a round trip to the peers before a client is answered. */
 const ROUND_TRIP_MESSAGES = ['pre_accept', 'prepare', 'accept'];
@@ -58,7 +58,7 @@ export class LeaderlessDemo {
     const formatCounts = (counts: RoundTrips) =>
       uids.map((uid) => `${uid} ${counts.get(uid)}`).join(', ');
     const comparison = `${formatCounts(roundTrips)}; with a master: ${formatCounts(withMaster)}`;
-    demoOutput.print(bold(`Round trips without a leader: ${comparison}.`));
+    printConclusion(`Round trips without a leader: ${comparison}.`);
   }
 }
 

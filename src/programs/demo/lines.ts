@@ -6,6 +6,7 @@
 import type { Readable } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
 import { createLineReader, MAX_OUTPUT_BYTES } from '../common/line-input.ts';
+import { wrapChildOutput } from '../common/print-prose.ts';
 
 /** How long a line is buffered. A write to disk takes less, unless the machine is very busy. */
 const BUFFER_MS = 300;
@@ -39,7 +40,7 @@ export class TimestampOrderedWriter {
     let atMs = Date.now();
     for await (const text of createLineReader({ input: stream }, MAX_OUTPUT_BYTES)) {
       atMs = Math.max(atMs, parseTimestamp(text, Date.now()) ?? atMs);
-      this.print(text, atMs);
+      this.print(wrapChildOutput(text).join('\n'), atMs);
     }
   }
 

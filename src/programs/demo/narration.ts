@@ -2,6 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import chalk from 'chalk';
 import { wantsColour } from '../../shell/output/terminal.ts';
+import { proseColumns } from '../../trace/wrap-columns.ts';
+import { wrapProse } from '../common/print-prose.ts';
 import { TimestampOrderedWriter } from './lines.ts';
 
 /** The pause before each heading, so that the viewer can follow. */
@@ -16,11 +18,24 @@ let headingCount = 0;
 export async function printHeading(text: string): Promise<void> {
   await sleep(PAUSE_MS);
   headingCount += 1;
-  demoOutput.print(`\n${bold(`== ${headingCount}. ${text} ==`)}`);
+  demoOutput.print(`\n${bold(wrap(`== ${headingCount}. ${text} ==`))}`);
 }
 
 export function narrate(text: string): void {
-  demoOutput.print(`-- ${text}`);
+  demoOutput.print(wrap(`-- ${text}`));
+}
+
+/** Prints a command that the demo runs. It is not wrapped, so that it can be copied. */
+export function printCommand(command: string): void {
+  demoOutput.print(`-- $ ${command}`);
+}
+
+export function printConclusion(sentence: string): void {
+  demoOutput.print(bold(wrap(sentence)));
+}
+
+function wrap(line: string): string {
+  return wrapProse([line], proseColumns(process.stdout)).join('\n');
 }
 
 /** Whether the terminal and the environment allow colour. The demo has no `--no-color` flag. */
@@ -28,7 +43,7 @@ function supportsColour(): boolean {
   return wantsColour({ isColoured: true });
 }
 
-export function bold(text: string): string {
+function bold(text: string): string {
   return supportsColour() ? chalk.bold(text) : text;
 }
 

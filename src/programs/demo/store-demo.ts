@@ -14,7 +14,7 @@ import { Failure } from '../../shell/runtime/failure.ts';
 import { compareLogFiles } from '../check/logs.ts';
 import { freePort, LOOPBACK } from '../common/free-port.ts';
 import type { DemoCluster } from './demo-cluster.ts';
-import { bold, demoOutput, narrate, printHeading } from './narration.ts';
+import { demoOutput, narrate, printCommand, printConclusion, printHeading } from './narration.ts';
 
 /**
  * The servers' flags. The log is kept so short that catching up on thousands of writes needs a
@@ -50,7 +50,7 @@ export class StoreDemo {
     await this.#cluster.runClient('B', 'swap color red green', '--wait');
     await this.#cluster.runClient('C', '--read', 'keys');
 
-    await printHeading('The same over HTTP: every server serves reads and writes on its HTTP port');
+    await printHeading('The same over HTTP: every server serves reads and writes');
     await this.#http('A', 'GET', 'color');
     await this.#http('B', 'PUT', 'color', 'green');
     await this.#http('C', 'GET', 'color');
@@ -85,7 +85,7 @@ export class StoreDemo {
   /** Prints the equivalent `curl` command, sends the request, and prints the response. */
   async #http(uid: Uid, method: 'GET' | 'PUT', key: string, body?: string): Promise<void> {
     const url = `http://${LOOPBACK}:${await this.#httpPortOf(uid)}/kv/${key}`;
-    narrate(`$ curl ${body === undefined ? '' : `-X ${method} -d ${body} `}${url}`);
+    printCommand(`curl ${body === undefined ? '' : `-X ${method} -d ${body} `}${url}`);
     const reply = await fetch(url, body === undefined ? { method } : { method, body });
     const text = (await reply.text()).trim();
     if (!reply.ok)
@@ -161,7 +161,7 @@ export class StoreDemo {
     const { isLevel, sentence } = comparison;
     await this.#cluster.destroy();
     if (!isLevel) throw new Failure(`the servers have not converged: ${sentence}`);
-    demoOutput.print(bold(`${sentence}.`));
+    printConclusion(`${sentence}.`);
   }
 }
 
