@@ -527,7 +527,7 @@ suite('npm run watch', { concurrency: true }, () => {
     writeFileSync(path, toNdjson(run.events));
     await waitForOutput(
       program,
-      /^invariant 2 is violated\. Stability.*\n {2}server B, instance 1, /m,
+      /^invariant 2 is violated, "Stability":\n {2}server B, instance 1, /m,
     );
     assert.equal(program.stderr, '');
   });

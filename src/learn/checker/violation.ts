@@ -39,6 +39,14 @@ export function formatFinding(place: string, violation: Reason & { invariant: nu
   return [`${place}, ${formatClaim(violation.invariant)}:`, ...formatEvidence(violation)];
 }
 
+/** Formats a claim, the event that shows it, and the evidence. `source` is the event's line. */
+export function formatFindingInTrace(violation: Violation, source?: string): string[] {
+  const prefix = source === undefined ? '' : `${source}: `;
+  const place =
+    violation.event === null ? [] : [`  ${prefix}${formatViolationLocation(violation)}`];
+  return [`${formatClaim(violation.invariant)}:`, ...place, ...formatEvidence(violation)];
+}
+
 /** Returns the reason for a violation with the name of its server, and without a request's id. */
 export function formatReason({ why, event }: Reason): string {
   return why

@@ -9,8 +9,8 @@ import { INVARIANT } from '../../learn/checker/invariants/numbers.ts';
 import { formatViolationKind, otherCausesOf } from '../../learn/checker/violation.ts';
 import { parseArguments, runProgram } from '../../shell/program.ts';
 import { Failure, UsageError } from '../../shell/runtime/failure.ts';
-import { printable } from '../../trace/printable.ts';
 import { warnAboutIgnoredFlags } from '../common/ignored-flags.ts';
+import { printProse } from '../common/print-prose.ts';
 import { type TraceStream, withTraceStream } from '../common/read-traces.ts';
 import { checkHistory } from './history.ts';
 import { compareLogFiles } from './logs.ts';
@@ -95,38 +95,38 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
     return { traces, result: checkTraces(run, isHealed) };
   });
   const { uids, tracedUids } = traces;
-  for (const remark of [...traces.remarks, ...result.remarks]) print(`note: ${remark}`);
+  for (const remark of [...traces.remarks, ...result.remarks]) printProse(`note: ${remark}`);
   const { events, violation, harm } = result;
   if (events === 0) {
     const advice = 'start the servers with --trace FILE, and pass those files';
     throw new Failure(`nothing was checked: there is no event in ${paths.join(', ')}; ${advice}`);
   }
-  for (const path of traces.emptyTracePaths) print(`note: there is no event in ${path}`);
+  for (const path of traces.emptyTracePaths) printProse(`note: there is no event in ${path}`);
   const untracedUids = uids.filter((uid) => !tracedUids.includes(uid));
   if (untracedUids.length > 0) {
     const consequence = `invariants ${INVARIANTS_NEEDING_ALL_TRACES} are only partly checked`;
-    print(`note: no trace of ${untracedUids.join(', ')}: ${consequence}`);
+    printProse(`note: no trace of ${untracedUids.join(', ')}: ${consequence}`);
   }
   if (violation !== null) {
     printViolation(violation, traces);
     if (harm && !violation.isHarm) {
-      print('The trace goes on to a harm:');
+      printProse('The trace goes on to a harm:');
       printViolation(harm, traces);
     }
     return false;
   }
   // Liveness can be checked only with complete traces of a Multi-Paxos run whose faults have ended.
   const isLivenessChecked = isHealed && traces.firstOrphanEvent === null && !result.isLeaderless;
-  print(
+  printProse(
     `${events} events of ${tracedUids.join(', ')}: ${formatVerdict(result, isLivenessChecked)}`,
   );
   return true;
 }
 
 function printViolation(violation: Violation, traces: TraceStream): void {
-  for (const line of describeViolation(violation, (event) => traces.locationOf(event))) print(line);
-  for (const cause of otherCausesOf(violation)) print(`note: ${cause}`);
-  print(formatViolationKind(violation));
+  printProse(...describeViolation(violation, (event) => traces.locationOf(event)));
+  for (const cause of otherCausesOf(violation)) printProse(`note: ${cause}`);
+  printProse(formatViolationKind(violation));
 }
 
 /** Says what a check without a violation has established. */
@@ -140,7 +140,7 @@ function formatVerdict(result: TraceCheckResult, isLivenessChecked: boolean): st
 
 function checkLogFiles(paths: readonly string[], isHealed: boolean): boolean {
   const { isSame, isLevel, sentence } = compareLogFiles(paths);
-  print(sentence);
+  printProse(sentence);
   return isSame && (isLevel || !isHealed);
 }
 
@@ -150,11 +150,7 @@ function checkHistoryFiles(paths: readonly string[]): boolean {
     const why = `there is no operation in ${paths.join(', ')}`;
     throw new Failure(`nothing was checked: ${why}; see --help for the format of a history`);
   }
-  for (const line of lines) print(line);
-  if (!isRight) print(formatViolationKind(INVARIANT.correctReplies));
+  printProse(...lines);
+  if (!isRight) printProse(formatViolationKind(INVARIANT.correctReplies));
   return isRight;
-}
-
-function print(line: string): void {
-  console.log(printable(line));
 }

@@ -3,7 +3,7 @@
 import { findHistoryContradiction, type History } from '../../learn/checker/history.ts';
 import { INVARIANT } from '../../learn/checker/invariants/numbers.ts';
 import type { Operation } from '../../learn/checker/register-history.ts';
-import { formatViolationHeadline } from '../../learn/checker/violation.ts';
+import { formatClaim } from '../../learn/checker/violation.ts';
 import { readHistory } from '../common/read-history.ts';
 
 /** A history and its verdict. */
@@ -28,7 +28,7 @@ export function checkHistory(paths: readonly string[]): CheckedHistory {
     ...remarks.map((remark) => `note: ${remark}`),
     `${summarizeHistory([...operations, ...ofStore])}: ${verdict}`,
   ];
-  if (!isRight) lines.push(formatViolationHeadline(INVARIANT.correctReplies), `  ${contradiction}`);
+  if (!isRight) lines.push(`${formatClaim(INVARIANT.correctReplies)}:`, `  ${contradiction}`);
   return { operations, ofStore, isRight, lines };
 }
 

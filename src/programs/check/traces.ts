@@ -4,7 +4,7 @@ import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { causeOrHarm, HarmCheck } from '../../learn/checker/harm.ts';
 import { Invariants, type Violation } from '../../learn/checker/invariants/checker.ts';
-import { formatViolationHeadline, formatViolationLocation } from '../../learn/checker/violation.ts';
+import { formatFindingInTrace } from '../../learn/checker/violation.ts';
 import type { ServerState } from '../../state.ts';
 import { LateServerError } from '../common/read-traces.ts';
 
@@ -91,9 +91,6 @@ export function describeViolation(
   violation: Violation,
   locate: (event: TraceEvent) => string,
 ): readonly string[] {
-  const { event, why } = violation;
-  const positionInRun = formatViolationLocation(violation);
-  const lines = [formatViolationHeadline(violation.invariant)];
-  if (event !== null) lines.push(`  ${locate(event)}: ${positionInRun}`);
-  return [...lines, `  ${why}`];
+  const { event } = violation;
+  return formatFindingInTrace(violation, event === null ? undefined : locate(event));
 }

@@ -2,8 +2,8 @@
 import { Command } from 'commander';
 import { parseArguments, runProgram } from '../../shell/program.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
-import { printable } from '../../trace/printable.ts';
 import { addListenOptions, parseListenOptions } from '../common/page-server.ts';
+import { printProse } from '../common/print-prose.ts';
 import { LiveDiagram } from './live-diagram.ts';
 
 const HELP = `
@@ -28,9 +28,7 @@ await runProgram(async (args) => {
     throw new UsageError(`the trace file ${duplicate} is given twice: pass each file once`);
   }
 
-  const diagram = await LiveDiagram.open(paths, listenOptions, (line) =>
-    console.log(printable(line)),
-  );
+  const diagram = await LiveDiagram.open(paths, listenOptions, printProse);
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.once(signal, () => diagram.close());
   }
