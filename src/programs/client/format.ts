@@ -23,6 +23,8 @@ const VALUE_COLUMNS_IN_STATUS = 20;
 const REPORT_COLUMNS = 80;
 const REPORT_INDENT = ' '.repeat(12);
 const CLAUSE = /.+?(?:[,;](?= )|$)/g;
+/** Matches a word with the spaces before it. A quoted value is one word, however long it is. */
+const WORD_OR_VALUE = /\s*(?:"(?:[^"\\]|\\.)*"|\S)+/g;
 
 /** The value of a key, and its version; both are null if there is no such key. */
 export interface KeyState {
@@ -53,6 +55,11 @@ export function formatClientReply(server: Uid, reply: Reply, request?: SessionRe
     `cannot format the "${reply.type}" reply of server ${server}: ` +
       'expected the result of a write, read, query, master transfer or membership change',
   );
+}
+
+/** Breaks an answer into rows of at most `columns`. A value stays whole, so it can be copied. */
+export function wrapAnswer(answer: string, columns: number): string[] {
+  return wrapColumns(answer, columns, { indent: '  ', part: WORD_OR_VALUE });
 }
 
 /**

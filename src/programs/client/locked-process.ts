@@ -14,6 +14,7 @@ import { constants } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import type { Writable } from 'node:stream';
 import { onSignal } from '../../shell/program.ts';
+import { printAdvice } from '../../shell/runtime/advice.ts';
 import { describeError, errorCodeOf } from '../../shell/runtime/failure.ts';
 import { SuspendAwareClock } from '../../time/suspend-aware-clock.ts';
 import { ProcessGroups } from './process-groups.ts';
@@ -213,7 +214,7 @@ export class LockedProcess {
       this.#signal('SIGKILL', this.#groups?.known.slice(0, 1));
       return this.#groups?.resume();
     }
-    if (!this.#isListed) console.error(INCOMPLETE_WARNING);
+    if (!this.#isListed) printAdvice(INCOMPLETE_WARNING);
   }
 
   /**
@@ -232,7 +233,7 @@ export class LockedProcess {
     );
     // Ignore Ctrl-Z: it would suspend the client, which renews the lock, but not the command.
     const ignoreSuspend = () =>
-      console.error(
+      printAdvice(
         `Ctrl-Z is ignored while the lock ${name} is held: a suspended client cannot renew it`,
       );
     process.on('SIGTSTP', ignoreSuspend);
@@ -249,7 +250,7 @@ export class LockedProcess {
       };
       this.#child.once('error', (error) => {
         if (this.#child.pid !== undefined) return;
-        console.error(`error: cannot start sh to run the command: ${describeError(error)}`);
+        printAdvice(`error: cannot start sh to run the command: ${describeError(error)}`);
         finish(errorCodeOf(error) === 'ENOENT' ? NOT_FOUND_EXIT_CODE : CANNOT_RUN_EXIT_CODE);
       });
       this.#child.once('exit', (code, signal) => {
@@ -270,7 +271,7 @@ export class LockedProcess {
         // The group belongs to another user, or it has just exited: macOS also reports EPERM for a
         // group of zombies. So warn only if the command keeps running.
         const warning = `warning: no permission to send ${signal} to the command`;
-        const warn = () => console.error(`${warning}: stop process group ${group} yourself`);
+        const warn = () => printAdvice(`${warning}: stop process group ${group} yourself`);
         this.#warningTimer ??= setTimeout(warn, this.graceMs);
       }
     }

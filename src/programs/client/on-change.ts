@@ -12,8 +12,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { formatRefusal } from '../../beyond/shell/client/refusal-text.ts';
 import { quoteWord, splitWords } from '../../beyond/store/state-machine.ts';
 import type { SessionRequest } from '../../client/session.ts';
+import { printAdvice } from '../../shell/runtime/advice.ts';
 import { describeError, Failure } from '../../shell/runtime/failure.ts';
-import { printable } from '../../trace/printable.ts';
 import type { KeyState } from './format.ts';
 import type { SendRequest } from './hold.ts';
 import { whenAborted } from './watch.ts';
@@ -54,7 +54,7 @@ export async function watchKey(
     const reply =
       result.outcome === 'answered' && result.reply.type === 'found' ? result.reply : null;
     if (result.outcome !== 'answered' && !isUnreachable)
-      console.error(printable(`cannot read the current value of ${key}: ${result.lastWord}`));
+      printAdvice(`cannot read the current value of ${key}: ${result.lastWord}`);
     isUnreachable = reply === null;
     if (reply !== null && reply.found !== lastEntry) {
       lastEntry = reply.found;
@@ -83,7 +83,7 @@ function runCommand(
   const { KEY_VALUE: _inheritedValue, KEY_VERSION: _inheritedVersion, ...inherited } = process.env;
   const valueEnv = value === null ? {} : { KEY_VALUE: value, KEY_VERSION: `${version}` };
   const env = { ...inherited, KEY_NAME: key, ...valueEnv };
-  const printError = (why: string) => console.error(`error: ${program} ${why}`);
+  const printError = (why: string) => printAdvice(`error: ${program} ${why}`);
   return new Promise((resolve) => {
     if (`${key}${value}`.includes('\0')) {
       printError(

@@ -1,5 +1,6 @@
 /** The client's interactive prompt: sends each typed line as a value and prints the outcome. */
 import { MAX_VALUE_BYTES } from '../../fields.ts';
+import { wrapAdvice } from '../../shell/runtime/advice.ts';
 import { Failure } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
 import { checkLineLength } from '../common/line-input.ts';
@@ -13,7 +14,7 @@ const PROMPT = 'value> ';
 const HELP = [
   'Each line is a value. Ctrl-D, exit and quit wait for the answers first; Ctrl-C exits at once.',
   'To set exit, quit or help as a value, pass it as an argument: client.ts A help',
-].join('\n');
+];
 
 /** Sets a value and returns the outcome as text. Throws a `Failure` unless it is confirmed. */
 type SetValue = (value: string) => Promise<string>;
@@ -61,7 +62,7 @@ class ValuePrompt {
       const value = await this.#prompt.readLine(PROMPT);
       if (value === null) break;
       const word = value.trim();
-      if (word === 'help') this.#print(HELP);
+      if (word === 'help') this.#say(...HELP);
       else if (word !== '') await this.#submit(value);
     }
     const problems = this.#failure === null ? [] : [this.#failure.message];
@@ -77,10 +78,11 @@ class ValuePrompt {
     }
     try {
       const refusal = checkLineLength(value, MAX_VALUE_BYTES) ?? validateValue(value);
-      this.#print(refusal ?? (await this.#setUnlessInterrupted(value)));
+      if (refusal !== null) this.#say(refusal);
+      else this.#prompt.write(`${await this.#setUnlessInterrupted(value)}\n`);
     } catch (error) {
       if (!(error instanceof Failure)) throw error;
-      if (this.#prompt.isOpen) this.#print(printable(error.message));
+      if (this.#prompt.isOpen) this.#say(printable(error.message));
       else this.#failure = error;
     }
   }
@@ -91,7 +93,8 @@ class ValuePrompt {
     return outcome;
   }
 
-  #print(text: string): void {
-    this.#prompt.write(`${text}\n`);
+  #say(...paragraphs: readonly string[]): void {
+    const rows = paragraphs.flatMap((text) => wrapAdvice(text, this.#prompt.columns));
+    this.#prompt.write(`${rows.join('\n')}\n`);
   }
 }

@@ -8,6 +8,8 @@ import { clearLine, cursorTo } from 'node:readline';
 import type {} from '../../client/messages.ts'; // adds the request types to `ClientMessage`
 import type { Uid } from '../../composable-paxos.ts';
 import type { ClientMessage } from '../../messages.ts';
+import { wrapAdvice } from '../../shell/runtime/advice.ts';
+import { proseColumns } from '../../trace/wrap-columns.ts';
 import type { Prompt } from '../common/prompt.ts';
 
 const LONG_WAIT_MS = 3_000;
@@ -37,8 +39,9 @@ export class WaitIndicator {
   /** Prints a line that stays on the screen. */
   printLine(line: string): void {
     if (this.#isShown) this.clear();
-    if (this.#prompt === null) this.#output.write(`${line}\n`);
-    else this.#prompt.write(`${line}\n`, this.#output);
+    const text = `${wrapAdvice(line, proseColumns(this.#output)).join('\n')}\n`;
+    if (this.#prompt === null) this.#output.write(text);
+    else this.#prompt.write(text, this.#output);
   }
 
   /** Shows the request that the client has just sent. */

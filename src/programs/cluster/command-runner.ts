@@ -8,13 +8,17 @@ import type { Uid } from '../../composable-paxos.ts';
 import { addressOf } from '../../shell/config/cluster-file.ts';
 import { fireAndForget } from '../../shell/net/fire-and-forget.ts';
 import { NO_AUTHENTICATION } from '../../shell/net/hmac-envelope.ts';
+import { formatHelpList, wrapHelp } from '../../shell/program.ts';
+import { wrapAdvice } from '../../shell/runtime/advice.ts';
 import { Failure } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
+import { proseColumns } from '../../trace/wrap-columns.ts';
 import {
   formatClientReply,
   formatStatusLine,
   formatStatusReport,
   formatUnknownOutcome,
+  wrapAnswer,
 } from '../client/format.ts';
 import {
   type ClusterCommand,
@@ -111,8 +115,7 @@ export class ClusterCommandRunner {
       case 'wait':
         return sleep(command.ms, undefined, { ref: false });
       case 'help':
-        for (const [usage, description] of COMMANDS)
-          this.#print(`${usage.padEnd(14)} ${description}`);
+        for (const line of formatHelpList(COMMANDS)) this.#print(line, wrapHelp);
     }
   }
 
@@ -148,6 +151,7 @@ export class ClusterCommandRunner {
     const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true };
     this.#print(
       `${value}: ${await this.#requestAndFormat(request, options, formatUnknownOutcome(value))}`,
+      wrapAnswer,
     );
   }
 
@@ -155,7 +159,7 @@ export class ClusterCommandRunner {
   async #read(server: Uid, isLocal: boolean): Promise<void> {
     const request = { type: 'read', isLocal } as const;
     const options = { server, timeoutMs: TIMEOUT_MS, mayMove: !isLocal };
-    this.#print(await this.#requestAndFormat(request, options, 'the value is unknown'));
+    this.#print(await this.#requestAndFormat(request, options, 'the value is unknown'), wrapAnswer);
   }
 
   async #status(uids: readonly Uid[]): Promise<void> {
@@ -206,7 +210,8 @@ export class ClusterCommandRunner {
     return outcome;
   }
 
-  #print(text: string): void {
-    this.#writeLine(printable(PREFIX + text));
+  #print(text: string, wrap = wrapAdvice): void {
+    const rows = wrap(printable(text), proseColumns(process.stdout) - PREFIX.length);
+    for (const row of rows) this.#writeLine(PREFIX + row);
   }
 }

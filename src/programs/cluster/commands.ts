@@ -63,7 +63,7 @@ const COMMAND_SPECS: readonly CommandSpec[] = [
   },
   {
     names: ['read'],
-    help: [['read A', 'reads the latest value (read A local: what A has, possibly stale)']],
+    help: [['read A', 'reads the latest value (read A local: what A has, maybe stale)']],
     parse: parseRead,
     completions: (uids) => [...uids, ...uids.map((uid) => `${uid} local`)],
   },

@@ -13,6 +13,7 @@ import { rewriteCommandsForNpx, shellQuote } from '../../shell/runtime/invocatio
 import { printable } from '../../trace/printable.ts';
 import { proseColumns } from '../../trace/wrap-columns.ts';
 import { addListenOptions, type ListenOptions, parseListenOptions } from '../common/page-server.ts';
+import { wrapProse } from '../common/print-prose.ts';
 import { LiveDiagram } from '../watch/live-diagram.ts';
 import { ClusterCommandRunner } from './command-runner.ts';
 import { completeClusterCommand, isServerAction } from './commands.ts';
@@ -98,21 +99,22 @@ async function runCluster(
   makeNonBlocking(process.stdout, process.stderr);
   const prompt = createPrompt(options.uids);
   const writeLine = (line: string) => prompt.printLine(line);
+  const writeProse = (line: string) => {
+    for (const row of wrapProse([line], proseColumns(process.stdout))) writeLine(row);
+  };
   const cluster = await LocalCluster.prepare(options, writeLine);
   process.once('exit', () => cluster.closeNow());
   process.on('SIGCONT', () => cluster.restorePauses());
   const shutdown = abortOnSignal();
   shutdown.signal.addEventListener('abort', () => cluster.expectExits());
   try {
-    const diagram = await LiveDiagram.open(cluster.traceFiles, listenOptions, (line) =>
-      writeLine(printable(line)),
-    );
+    const diagram = await LiveDiagram.open(cluster.traceFiles, listenOptions, writeProse);
     writeLine(`the diagram is at ${diagram.url}`);
     const hint = printable(formatConnectHint(cluster, wanted));
     for (const row of wrapAdvice(hint, proseColumns(process.stdout))) writeLine(row);
     await Promise.all(options.uids.map((uid) => cluster.start(uid)));
     const diagramUpdates = diagram.follow().catch((error) => {
-      writeLine(printable(`the live diagram has stopped updating: ${describeError(error)}`));
+      writeProse(`the live diagram has stopped updating: ${describeError(error)}`);
     });
     // The runner connects as a client, and executes the typed commands until the user quits.
     const runner = await ClusterCommandRunner.connect(cluster, writeLine);

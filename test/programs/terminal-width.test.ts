@@ -1,0 +1,67 @@
+/** Tests that what the programs print fits a terminal of 80 columns and 24 rows. */
+import assert from 'node:assert/strict';
+import { PassThrough, Readable } from 'node:stream';
+import { text as textOf } from 'node:stream/consumers';
+import { test } from 'node:test';
+import { REQUIRED_STAGES } from '../../src/learn/conformance/stages.ts';
+import { formatEntry } from '../../src/learn/conformance/transcript.ts';
+import { wrapAnswer } from '../../src/programs/client/format.ts';
+import { wrapProse } from '../../src/programs/common/print-prose.ts';
+import { formatNextSteps, formatSuccess, quoteOutput } from '../../src/programs/conform/report.ts';
+import { promptForCommands } from '../../src/programs/story/prompt.ts';
+import { PROJECT } from '../support/project.ts';
+import { assertFitsTerminal, runAsIfInTerminal } from '../support/terminal-width.ts';
+import { id, TraceBuilder, update } from '../support/trace-builder.ts';
+import { splitByServer, writeFiles } from '../support/trace-files.ts';
+
+test('wrapProse hangs the further rows from a mark, and keeps an indented command whole', () => {
+  const rows = wrapProse(['-- one two', '  - one two', '    npm run demo'], 8);
+  assert.deepEqual(rows, ['-- one', '   two', '  - one', '    two', '    npm run demo']);
+});
+
+test('wrapAnswer keeps a value whole, however long it is', () => {
+  const value = `"${'a word '.repeat(15)}\\" and more"`;
+  assert.deepEqual(wrapAnswer(`${value} is the value`, 80), [value, '  is the value']);
+});
+
+test('the story prompt wraps its help, its errors and the reports of the checker', async () => {
+  const output = Object.assign(new PassThrough(), { isTTY: true, columns: 80 });
+  const printed = textOf(output);
+  const story = ['cluster A B C', 'break quorum-of-one', 'start A B C', 'submit A x'];
+  await promptForCommands(Readable.from(`help\n${story.join('\n')}\ncrash A at no\n`), output);
+  output.end();
+  assert.match(await printed, /lists the commands.*✗ violates 12.*unknown crash point/s);
+  assertFitsTerminal(await printed);
+});
+
+test('npm run check wraps its notes and its verdict', async (t) => {
+  const [x, y] = [update('x'), update('y'.repeat(30))];
+  const { events } = new TraceBuilder()
+    .startAll()
+    .request('A', x)
+    .round(id(2, 'A'), x)
+    .request('B', y)
+    .recordUpdate('B', 'chosen', y, -1);
+  const paths = writeFiles(t, ...splitByServer(events));
+  const { stdout } = await runAsIfInTerminal('src/programs/check/check.ts', ...paths);
+  assert.match(stdout, /^invariant 14 is violated/m);
+  assertFitsTerminal(stdout, (line) => paths.some((path) => line.includes(path)));
+});
+
+test('after a full pass of npm run conform, the verdict is on the last screen', () => {
+  const server = ['node', '--import', 'tsx', 'my-paxos-server.ts'];
+  const nextSteps = formatNextSteps(server, REQUIRED_STAGES.at(-1) ?? assert.fail(), 1, PROJECT);
+  const text = wrapProse([...formatSuccess(REQUIRED_STAGES), ...nextSteps], 80).join('\n');
+  assertFitsTerminal(text);
+  const rows = text.split('\n').flatMap((line) => line.match(/.{1,80}/g) ?? ['']);
+  assert.match(rows.slice(-21).join('\n'), /^Passed all/); // a prompt may take three rows
+});
+
+test("npm run conform loses nothing of a long entry, or of a server's long line", () => {
+  const text = 'many words '.repeat(9).trim();
+  assert.ok(formatEntry({ kind: 'bytes', text }).endsWith(text));
+  assert.deepEqual(quoteOutput('{"seq":23,"type":"prepare"}', 26), [
+    '    | {"seq":23,',
+    '    |   "type":"prepare"}',
+  ]);
+});
