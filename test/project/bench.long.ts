@@ -52,7 +52,7 @@ const MODES: readonly (readonly [what: string, flags: string, lines: readonly Re
     '--long-run --links 2000',
     [
       /^ +[0-9.]+ MB in use at +1000 links$/m,
-      /^one update after +2000 links +[0-9.]+ µs of the processor, 99 % within/m,
+      /^one update after +2000 links +[0-9.]+ µs of CPU time, 99 % within/m,
       /^CPU time after 2000 links \/ after 1000: [0-9.]+$/m,
     ],
   ],
@@ -105,7 +105,7 @@ test('the store benchmark reports latency, throughput, memory and restart time',
   for (const line of [
     /^memory of the master while it made 300 more updates: [0-9]+, [0-9]+, [0-9]+ MB$/m,
     /^a store killed at instance [0-9]+ has answered [0-9]+ ms after /m,
-    /^one update after +1000 links +[0-9.]+ µs of the processor, /m,
+    /^one update after +1000 links +[0-9.]+ µs of CPU time, /m,
     /^\| `propose` at all three +\| [0-9,]+ \(.+\) +\| [0-9.]+ \(too few rounds\) \| 33, 33, 34$/m,
   ]) {
     assert.match(stdout, line);

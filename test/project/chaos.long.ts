@@ -70,7 +70,7 @@ suite('A chaos run that fails or is interrupted', () => {
     appendFileSync(history, `${JSON.stringify({ ...impossibleEntry, outcome: 'ok' })}\n`);
     const { code, stdout } = await chaos.end();
     assert.equal(code, 1);
-    assert.match(stdout, /: the store's history is not linearizable\ninvariant 9 is violated\. /);
+    assert.match(stdout, /: the store's history is not linearizable\ninvariant 9 is violated, /);
     assert.match(
       stdout,
       /\n {2}for key "n0", the answer "-7" to "add n0 1" by liar .* is impossible: /,
@@ -100,10 +100,10 @@ suite('A chaos run that fails or is interrupted', () => {
     assert.equal(code, 1);
     assert.match(
       stdout,
-      /\ninvariant 7 is violated\. The chain only grows: .*\n.*A\.ndjson:[0-9]+: /,
+      /\ninvariant 7 is violated, "The chain only grows":\n.*A\.ndjson:[0-9]+: /,
     );
     assert.match(stdout, /\n {2}.*\.ndjson:[0-9]+: server A, instance [0-9]+, at .*: start\n/);
-    assert.match(stdout, new RegExp(`kept in ${directory}; .* --seed ${seed} `));
+    assert.match(stdout, new RegExp(`kept in ${directory}; .*\\n.* --seed ${seed} `));
     assert.ok(existsSync(join(directory, 'A.ndjson')));
   });
 
@@ -123,10 +123,7 @@ suite('A chaos run that fails or is interrupted', () => {
     appendFileSync(history, `${JSON.stringify(impossibleEntry)}\n`);
     const { code, stdout } = await chaos.end();
     assert.equal(code, 1);
-    assert.match(
-      stdout,
-      /: the register's history is not linearizable\ninvariant 9 is violated\. /,
-    );
+    assert.match(stdout, /: the register's history is not linearizable\ninvariant 9 is violated, /);
     assert.match(stdout, / After that, client liar .* read that there is no value/);
     assert.doesNotMatch(stdout, /no violation/);
 

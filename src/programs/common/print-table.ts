@@ -12,7 +12,10 @@ const GAP = '  ';
  * Returns the lines of a table. Cells that do not fit into `columns` continue in another table
  * below it, which repeats the labels.
  */
-export function formatTable(rows: readonly Row[], columns: number): string[] {
+export function formatTable(
+  rows: readonly Row[],
+  columns = proseColumns(process.stdout),
+): string[] {
   const [labels = [], ...cellColumns] = (rows[0] ?? []).map((_, column) => {
     const texts = rows.map((row) => row[column] ?? '');
     const width = Math.max(...texts.map(columnsOf));
@@ -28,7 +31,7 @@ export function formatTable(rows: readonly Row[], columns: number): string[] {
     }
     lines = lines.map((line, index) => line + cells[index]);
   }
-  return [...finished, ...lines];
+  return [...finished, ...lines].map((line) => line.trimEnd());
 }
 
 /** Measures a row for each subject, and then prints the table. A terminal shows the progress. */
@@ -43,5 +46,5 @@ export function printTable<T>(
     return measure(subject);
   });
   progress.end();
-  console.log(formatTable([heading, ...rows], proseColumns(process.stdout)).join('\n'));
+  console.log(formatTable([heading, ...rows]).join('\n'));
 }

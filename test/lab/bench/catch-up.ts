@@ -8,6 +8,7 @@
  */
 import { performance } from 'node:perf_hooks';
 import type { Uid } from '../../../src/composable-paxos.ts';
+import { formatTable } from '../../../src/programs/common/print-table.ts';
 import { fillWithKeys, InMemoryStorage, InProcessCluster } from './in-process-cluster.ts';
 
 const BYTES_PER_MEGABYTE = 1_000_000;
@@ -24,22 +25,20 @@ export async function* benchCatchUp(settings: CatchUpSettings): AsyncGenerator<s
   const { keys, valueLength, delayMs } = settings;
   const keysText = keys.toLocaleString('en');
   yield `${keysText} keys of ${valueLength} characters, ${delayMs} ms from one server to another:`;
-  yield formatRow('a store catches up', ['MB', 's', 'MB/s', 'beside one', 'longest turn']);
+  const rows = [['a store catches up', 'MB', 's', 'MB/s', 'beside one', 'longest turn']];
   for (const method of ['links', 'a snapshot'] as const) {
     const stopAndWait = await measure(settings, method, 1);
     const windowed = await measure(settings, method, null);
     const speedup = stopAndWait.seconds / windowed.seconds;
-    yield formatRow(`by ${method}, one datagram at a time`, [
+    rows.push([
+      `by ${method}, one datagram at a time`,
       ...stopAndWait.cells,
       '',
       stopAndWait.longest,
     ]);
-    yield formatRow(`by ${method}`, [
-      ...windowed.cells,
-      `${speedup.toFixed(1)} times`,
-      windowed.longest,
-    ]);
+    rows.push([`by ${method}`, ...windowed.cells, `${speedup.toFixed(1)} times`, windowed.longest]);
   }
+  yield* formatTable(rows);
 }
 
 async function measure(
@@ -68,8 +67,4 @@ async function measure(
   for (const uid of ['A', 'B']) network.stop(uid);
   const cells = [megabytes, seconds, megabytes / seconds].map((figure) => figure.toFixed(2));
   return { seconds, cells, longest: `${longestMs.toFixed(1)} ms` };
-}
-
-function formatRow(name: string, cells: readonly string[]): string {
-  return name.padEnd(40) + cells.map((cell) => cell.padStart(14)).join('');
 }

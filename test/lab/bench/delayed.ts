@@ -6,6 +6,7 @@
  * waits for its reply before it sends the next request, so it completes at most one update per
  * round trip. This bound holds for every quorum-based protocol.
  */
+import { formatTable } from '../../../src/programs/common/print-table.ts';
 import { BenchProcesses } from './processes.ts';
 import { median, quantile } from './report.ts';
 
@@ -32,7 +33,7 @@ export async function* benchDelayed(
   try {
     const maxPerSecond = CLIENTS / ((2 * delayMs) / 1_000);
     yield `${CLIENTS} clients, and ${delayMs} ms from one server to another:`;
-    yield formatRow('', ['updates/s', 'links/s', 'updates/link', 'p50 ms', 'bound / it']);
+    const rows = [['', 'updates/s', 'links/s', 'updates/link', 'p50 ms', 'bound / it']];
     for (const [kind, name, requestsPerClient] of SUBJECTS) {
       const clients = await processes.startCluster(kind, ['--delay', `${delayMs}-${delayMs}`]);
       const buildUpdate = (requestId: string) =>
@@ -62,7 +63,8 @@ export async function* benchDelayed(
       }
       const medianOf = (field: 'perSecond' | 'linksPerSecond' | 'p50Ms') =>
         median(results.map((result) => result[field]));
-      yield formatRow(name, [
+      rows.push([
+        name,
         medianOf('perSecond').toFixed(0),
         medianOf('linksPerSecond').toFixed(1),
         (medianOf('perSecond') / medianOf('linksPerSecond')).toFixed(1),
@@ -70,12 +72,8 @@ export async function* benchDelayed(
         (maxPerSecond / medianOf('perSecond')).toFixed(2),
       ]);
     }
-    yield formatRow('the bound, with however many open', [maxPerSecond.toFixed(0)]);
+    yield* formatTable([...rows, ['the bound, with however many open', maxPerSecond.toFixed(0)]]);
   } finally {
     await processes.end();
   }
-}
-
-function formatRow(name: string, cells: readonly string[]): string {
-  return name.padEnd(36) + cells.map((cell) => cell.padStart(13)).join('');
 }

@@ -15,6 +15,7 @@ import { RELIABLE_NETWORK } from '../../../src/learn/simulation/network.ts';
 import { Random } from '../../../src/learn/simulation/random.ts';
 import { MasterReplica, PlainReplica } from '../../../src/learn/simulation/replicas.ts';
 import { World } from '../../../src/learn/simulation/world.ts';
+import { formatTable } from '../../../src/programs/common/print-table.ts';
 
 /** The replicas to compare. The numerals are the parts of the tutorial; part III is EPaxos. */
 const VARIANTS: readonly (readonly [name: string, replicaClass: ReplicaClass])[] = [
@@ -221,7 +222,7 @@ const CLIENTS = 63;
 
 /** Yields the lines of the latency and throughput tables. */
 export function* leaderlessTables(): Generator<string> {
-  yield 'Milliseconds until a client has its answer: next to the master, or A / next to the others';
+  yield 'Milliseconds until a client has its answer: at the master, or A / at the others';
   for (const [servers, wayMs] of [
     [3, 20],
     [3, 50],
@@ -236,37 +237,30 @@ export function* leaderlessTables(): Generator<string> {
   yield `\nThe same room with ${CLIENTS} clients: changes a second`;
   const clientsEach = CLIENTS / BASE_SETTING.servers;
   const variants = [...VARIANTS, ['III, thrifty', ThriftyReplica] as const];
-  yield formatRow(
-    '',
-    variants.map(([name]) => name),
-  );
   const throughputs = variants.map(([, replicaClass]) => {
     return measureSimulated(replicaClass, { ...BASE_SETTING, ...LAN, clientsEach }).aSecond.toFixed(
       0,
     );
   });
-  yield formatRow('', throughputs);
+  yield* formatTable([
+    ['', ...variants.map(([name]) => name)],
+    ['', ...throughputs],
+  ]);
 }
 
 function* latencyTable(base: LoadSetting): Generator<string> {
-  yield formatRow(
-    '',
-    VARIANTS.map(([name]) => name),
-  );
+  const rows = [['', ...VARIANTS.map(([name]) => name)]];
   for (const [name, setting] of SCENARIOS) {
     const cells = VARIANTS.map(([, replicaClass]) => {
       const { firstMs, othersMs } = measureSimulated(replicaClass, { ...base, ...setting });
       return [firstMs, othersMs].map((ms) => formatLatency(ms, base.wayMs < 1 ? 1 : 0)).join(' / ');
     });
-    yield formatRow(name, cells);
+    rows.push([`  ${name}`, ...cells]);
   }
+  yield* formatTable(rows);
 }
 
 /** Formats a latency. It is NaN if duelling proposers kept a server from answering any client. */
 function formatLatency(ms: number, digits: number): string {
   return Number.isNaN(ms) ? '-' : ms.toFixed(digits);
-}
-
-function formatRow(name: string, cells: readonly string[]): string {
-  return `  ${name.padEnd(26)}${cells.map((cell) => cell.padStart(14)).join('')}`;
 }

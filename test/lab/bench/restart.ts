@@ -8,6 +8,7 @@ import { performance } from 'node:perf_hooks';
 import { JournalFile } from '../../../src/beyond/shell/journal-file.ts';
 import { keeping, StoreReplica } from '../../../src/beyond/store/replicas.ts';
 import type { Environment } from '../../../src/environment.ts';
+import { formatTable } from '../../../src/programs/common/print-table.ts';
 import { removeTree } from '../../../src/programs/common/remove-tree.ts';
 import type { ServerState } from '../../../src/state.ts';
 import { StandaloneStore } from './long-log.ts';
@@ -33,15 +34,17 @@ export function* benchRestarts(parentDirectory: string, size: number): Generator
     { label: `${sizeText} links kept, 1,000 keys`, keys: 1_000, keepLinks: size },
     { label: `${sizeText} keys`, keys: size, keepLinks: null },
   ];
-  yield formatRow('a store starts again with', ['journal', 'read in', 'made again in', 'together']);
-  for (const scenario of scenarios) yield measure(parentDirectory, size, scenario);
+  yield* formatTable([
+    ['a store starts again with', 'journal', 'read in', 'made again in', 'together'],
+    ...scenarios.map((scenario) => measure(parentDirectory, size, scenario)),
+  ]);
 }
 
 function measure(
   parentDirectory: string,
   size: number,
   { label, keys, keepLinks }: Scenario,
-): string {
+): string[] {
   mkdirSync(parentDirectory, { recursive: true });
   const directory = mkdtempSync(join(parentDirectory, 'restart-'));
   try {
@@ -55,12 +58,13 @@ function measure(
     const endMs = performance.now();
     if (replica.instanceNumber !== links + 1) throw new Error('the log was not fully replayed');
     const megabytes = statSync(file.path).size / BYTES_PER_MEGABYTE;
-    return formatRow(label, [
+    return [
+      label,
       `${megabytes.toFixed(1)} MB`,
       ...[loadedAtMs - startMs, endMs - loadedAtMs, endMs - startMs].map(
         (ms) => `${ms.toFixed(0)} ms`,
       ),
-    ]);
+    ];
   } finally {
     removeTree(directory);
   }
@@ -92,8 +96,4 @@ function stubEnvironment(state: unknown): Environment {
     storage: { load: () => state, save: () => {} },
     trace: () => {},
   };
-}
-
-function formatRow(name: string, cells: readonly string[]): string {
-  return name.padEnd(36) + cells.map((cell) => cell.padStart(15)).join('');
 }

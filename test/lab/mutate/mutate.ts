@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { Random } from '../../../src/learn/simulation/random.ts';
 import { listFiles } from '../../../src/programs/common/list-files.ts';
+import { printProse } from '../../../src/programs/common/print-prose.ts';
 import { parseArguments, parseWholeNumber, runProgram } from '../../../src/shell/program.ts';
 import { Failure, UsageError } from '../../../src/shell/runtime/failure.ts';
 import { MutationChecks, PROJECT } from './checks.ts';
@@ -93,7 +94,7 @@ function readMutantList(path: string, advice: string): readonly Survivor[] {
   const texts = new Map(listSourceFiles().map((file) => [file, readProjectFile(file)]));
   const { found, lost } = locateMutants(parseSurvivors(readProjectFile(path)), texts);
   if (lost.length > 0) {
-    console.log(`${path} lists mutants whose lines no longer exist; ${advice}:`);
+    printProse(`${path} lists mutants whose lines no longer exist; ${advice}:`);
     console.log(`\n${lost.map(formatMutant).join('\n\n')}\n`);
   }
   return found;

@@ -1,6 +1,7 @@
 /** `npm run rewrite`: regenerates every file that is derived from the code. */
 import { writeFileSync } from 'node:fs';
 import { Command } from 'commander';
+import { printProse } from '../../../src/programs/common/print-prose.ts';
 import { parseArguments, runProgram } from '../../../src/shell/program.ts';
 import { describeError, FailureWithAdvice } from '../../../src/shell/runtime/failure.ts';
 import { projectUrl } from '../../support/project.ts';
@@ -45,7 +46,7 @@ function write(planned: Plan): Plan {
   for (const { path, text, warnings } of planned.changes) {
     writeFileSync(projectUrl(path), text);
     console.log(`rewrote ${path}`);
-    for (const warning of warnings) console.log(`  warning: ${warning}`);
+    for (const warning of warnings) printProse(`  warning: ${warning}`);
   }
   return planned;
 }
@@ -71,7 +72,7 @@ await runProgram(async (args) => {
     write(plan(listQuotingPages())),
     write(plan(listPictures())),
   ];
-  for (const problem of findStoriesWithoutTheirBug()) console.log(`warning: ${problem}`);
+  for (const problem of findStoriesWithoutTheirBug()) printProse(`warning: ${problem}`);
   const problems = done.flatMap((stage) => stage.problems);
   if (problems.length > 0) {
     throw new FailureWithAdvice('correct these by hand, and run npm run rewrite again', problems);
