@@ -60,6 +60,8 @@ export const LEADERLESS_EVENT_SCHEMAS = {
     servers: isCount,
     /** How many of the answers added no dependency. */
     unchanged: orMissing(isCount),
+    /** How many unchanged answers the fast path needs. */
+    fastQuorum: orMissing(isCount),
     /** This server's promise in the instance, if it has made one. */
     promisedId: orMissing(isLargeProposalId),
   },

@@ -379,8 +379,9 @@ export class Leaderless extends Instances {
     if (nextStep === NEXT_STEP.wait) {
       const event = EPAXOS_EVENT.preAcceptCounted;
       const { promisedId } = instance.acceptor.state;
-      const tally = { count, servers, unchanged: same, ...(promisedId && { promisedId }) };
-      return this.environment.trace({ event, instanceNumber, ...tally });
+      const fastQuorum = servers - instance.fastQuorumSlack;
+      const tally = { instanceNumber, count, servers, unchanged: same, fastQuorum };
+      return this.environment.trace({ event, ...tally, ...(promisedId && { promisedId }) });
     }
     if (nextStep === NEXT_STEP.fastPath && instance.preAcceptRecord !== null) {
       const { link } = instance.preAcceptRecord;

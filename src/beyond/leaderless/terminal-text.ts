@@ -51,7 +51,7 @@ const EVENT_VERBS = {
 };
 
 const SLOW_PATH_CAUSES: Readonly<Record<SlowPathReason['cause'], string>> = {
-  'answers differ': 'because the answers differ',
+  'answers differ': 'because too many differ from my own list',
   timeout: 'because no fast quorum answered in time',
   'all have answered': 'because I expect no more answers',
 };
@@ -71,8 +71,8 @@ export function describeLeaderlessMessage(message: Message): LineText | null {
       return {
         before:
           message.after.length === 0
-            ? 'the read need not wait'
-            : `the read must wait for ${formatInstances(message.after)}`,
+            ? 'no write that the read must see'
+            : `the read must see ${formatInstances(message.after)}`,
       };
     case 'progress':
       return { before: 'have I missed anything?' };
@@ -126,7 +126,7 @@ export function describeLeaderlessEvent(event: LeaderlessEvent): LineText {
       const { value, cycle } = event;
       const texts = event.answers.map((answer) => explainAnswer(answer) ?? answer);
       const answers = texts.length === 0 ? DUPLICATE_TEXT : texts.join(', ');
-      const notes = cycle ? [`it is the first of the cycle ${formatInstances(cycle)}`] : [];
+      const notes = cycle ? [explainCycle(cycle)] : [];
       if (isBarrier(value))
         return { before: `${BARRIER_TEXT}: my state has the digest ${answers}`, notes };
       return { before: 'I execute ', value, after: `: ${answers}`, notes };
@@ -146,18 +146,25 @@ function formatPreAccept(event: LeaderlessEvent & { event: 'seen'; server?: Uid 
 
 /** Says why an owner takes neither the fast nor the slow path now. */
 function formatOwnerWaiting(event: LeaderlessEvent & { event: 'heard' }): string {
-  const { count, servers, unchanged, promisedId } = event;
+  const { count, servers, unchanged, fastQuorum, promisedId } = event;
   if (promisedId?.number === RESERVED_NUMBER) return 'late: I have taken the slow path';
   if (promisedId) return `late: my promise ${formatId(promisedId)} rules out the fast path`;
   if (count === 0) return 'ignored: I have not asked since my start';
   const tally = `${count} of ${servers}`;
   if (count < quorumOf(servers)) return `${tally} have answered: no quorum yet`;
-  if (unchanged === undefined) return `${tally} have answered`;
-  return `${tally}, ${unchanged} unchanged: no fast quorum yet`;
+  if (fastQuorum === undefined) return `${tally} have answered`;
+  return `${tally}, ${unchanged} unchanged: the fast path needs ${fastQuorum}`;
+}
+
+/** Says why a command is the first of its cycle, whose instances are in the order of execution. */
+function explainCycle(cycle: readonly number[]): string {
+  const isLowest = cycle.every((number) => number >= (cycle[0] ?? 0));
+  const rank = isLowest ? 'has the lowest number in' : 'is the first of';
+  return `it ${rank} the cycle ${formatInstances(cycle)}`;
 }
 
 function explainWait({ waitsFor }: { readonly waitsFor?: number | undefined }): string[] {
-  return waitsFor === undefined ? [] : [`I must learn #${waitsFor} before I execute it`];
+  return waitsFor === undefined ? [] : [`it cannot execute until I learn #${waitsFor}`];
 }
 
 /** Returns EPaxos's words for an event of part I, or null if those of part I are right. */
@@ -211,18 +218,20 @@ function describePromiseCount(event: EventOf<'count'>, report: PromiseReport | n
 /** Describes the promise that completes the quorum, and what the server proposes because of it. */
 function describeRecoveryDecision(event: EventOf<'lead'>, recovery: RecoveryReason): StyledText {
   const decision = explainProposal(event, recovery);
-  return { words: describePromise(event, recovery.report, [decision]), mood: 'quorum' };
+  return { words: describePromise(event, recovery.report, decision), mood: 'quorum' };
 }
 
 /** Gives the row of `recoverValue`'s table that applies, and then what the server really does. */
-function explainProposal({ bound, count }: EventOf<'lead'>, recovery: RecoveryReason): string {
-  if (bound !== null) return 'I must propose the accepted value with the highest id';
+function explainProposal({ bound, count }: EventOf<'lead'>, recovery: RecoveryReason): string[] {
+  if (bound !== null) return ['I must adopt the value with the highest id'];
   const { unchanged, minUnchanged, hasOwnerPromised, isNoOp } = recovery;
-  const proposal = `I propose ${isNoOp ? NO_OP_TEXT : 'the command'}`;
-  if (hasOwnerPromised) return `the owner promised, so it took no fast path: ${proposal}`;
-  const conclusion =
-    unchanged < minUnchanged ? 'too few for the fast path' : 'so it may be chosen already';
-  return `${unchanged} of ${count} unchanged, ${conclusion}: ${proposal}`;
+  const slack = count - minUnchanged;
+  const evidence = hasOwnerPromised
+    ? 'the owner has promised, and sent no commit'
+    : `${unchanged} unchanged, ${count - unchanged} not; a fast quorum may omit ${slack}`;
+  const isRuledOut = hasOwnerPromised || unchanged < minUnchanged;
+  const conclusion = isRuledOut ? 'it took no fast path' : 'it may be chosen';
+  return [evidence, `so ${conclusion}: I propose ${isNoOp ? NO_OP_TEXT : 'the command'}`];
 }
 
 function describePromise(
@@ -236,7 +245,7 @@ function describePromise(
     : formatPreAcceptAnswer(added, have);
   const before = `${count} of ${servers}: ${subject} ${fact}`;
   if (from !== server) return { before, notes };
-  return { before: 'it is still open here: I start a RECOVERY', notes: [before, ...notes] };
+  return { before: 'I have seen no commit: I start a RECOVERY', notes: [before, ...notes] };
 }
 
 /** Says how a server has answered a pre-accept. The caller puts the subject before it. */

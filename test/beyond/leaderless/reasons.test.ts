@@ -72,6 +72,11 @@ function hasUnchangedPromises(facts: Facts, unchanged = '', total = ''): boolean
   return isCounted && count === Number(unchanged) && promises.size === Number(total);
 }
 
+function mayBeChosenFast({ promises, instance }: Facts): boolean {
+  const outside = [...promises.values()].filter(({ seen }) => !isUnchanged(seen));
+  return !promises.has(instance.owner) && outside.length <= 1;
+}
+
 /** Each statement of a line, and when it is true. */
 const STATEMENTS: readonly (readonly [RegExp, (facts: Facts, ...groups: string[]) => boolean])[] = [
   [/^unchanged: /, ({ instance }) => isUnchanged(instance.state.seen)],
@@ -84,8 +89,9 @@ const STATEMENTS: readonly (readonly [RegExp, (facts: Facts, ...groups: string[]
     /^(\d) of \d, (\d) unchanged/,
     (f, n, same) => `${f.answers} ${f.unchanged}` === `${n} ${same}` && f.unchanged < f.servers - 1,
   ],
+  [/the fast path needs (\d)/, (f, size) => Number(size) === f.servers - 1],
   [/FAST PATH/, (f) => f.unchanged >= f.servers - 1 && f.instance.state.promisedId === null],
-  [/the answers differ/, (f) => f.answers - f.unchanged > 1],
+  [/too many differ/, (f) => f.answers - f.unchanged > 1],
   [/no fast quorum answered in time/, ({ arrival }) => arrival === undefined],
   [/I have taken the slow path/, (f) => f.instance.state.acceptedId?.uid === f.server],
   [
@@ -103,21 +109,20 @@ const STATEMENTS: readonly (readonly [RegExp, (facts: Facts, ...groups: string[]
     (f, name, list = '') => listsAdded(list, promiseOf(f, name)?.seen),
   ],
   [/(\w+) ha(?:s|ve) accepted a value/, (f, name) => !!promiseOf(f, name)?.lastAcceptedId],
-  [/I must propose the accepted value/, (f) => !hasNoVote(f)],
-  [/the owner promised.*a no-op/, (f) => hasNoVote(f) && f.promises.has(f.instance.owner)],
+  [/I must adopt the value/, (f) => !hasNoVote(f)],
+  [/the owner has promised/, (f) => hasNoVote(f) && f.promises.has(f.instance.owner)],
   [
-    /(\d) of (\d) unchanged, so .*the command/,
-    (f, same, n) => hasUnchangedPromises(f, same, n) && Number(same) >= Number(n) - 1,
+    /(\d) unchanged, (\d) not; a fast quorum may omit 1$/,
+    (f, same, others) => hasUnchangedPromises(f, same, `${Number(same) + Number(others)}`),
   ],
-  [
-    /(\d) of (\d) unchanged, too few.*a no-op/,
-    (f, same, n) => hasUnchangedPromises(f, same, n) && Number(same) < Number(n) - 1,
-  ],
+  [/so it may be chosen: I propose the command/, (f) => mayBeChosenFast(f)],
+  [/so it took no fast path: I propose a no-op/, (f) => !mayBeChosenFast(f)],
   [/I answer with a commit/, ({ instance }) => instance.chosen !== null],
   [
-    /I must learn #(\d+)/,
+    /until I learn #(\d+)/,
     (f, other) => f.find(Number(other))?.chosen === null && reaches(f, f.number, Number(other)),
   ],
+  [/lowest number in the cycle #\d+ #(\d+)/, (f, other) => f.number < Number(other)],
   [
     /the cycle #\d+ #(\d+)/,
     (f, other) => reaches(f, f.number, Number(other)) && reaches(f, Number(other), f.number),

@@ -202,6 +202,8 @@ const REWORDED: readonly (readonly [old: string | RegExp, current: string])[] = 
   ['the members have just changed', 'I have just learned of a change of members'],
   ['the members have changed since', 'the members may have changed since'],
   [/(?<= read) +no key: probably a probe before a write/g, ''],
+  ['the read need not wait', 'no write that the read must see'],
+  ['the read must wait for', 'the read must see'],
 
   // Version 1.14 and earlier had link ids and digests in the reason for a violation.
   [/^(✗ violates \d+\. [^:\n]*): .*/gm, '$1: …'],
@@ -212,21 +214,18 @@ const REWORDED: readonly (readonly [old: string | RegExp, current: string])[] = 
  * so they cannot be in `REWORDED`. The patterns match a line as `normalize` returns it.
  */
 const EPAXOS_UP_TO_1_14: readonly (readonly [current: RegExp, old: string])[] = [
-  [/ (?:I must learn #\d+ before I execute it|it is the first of the cycle .*)$/, ''],
+  [/ it (?:cannot execute until|has the lowest number in|is the first of) .*/, ''],
   [/ on the FAST PATH: .*/, ''],
   [/(?<= pre-accept #\d+ )(?:unchanged: |I add #).*/, '…depend…'],
   [/ propose (\S+ #\d+ .*SLOW PATH)/, ' lead $1'],
   [/, \d+ unchanged: I take the SLOW PATH .*/, ': I LEAD'],
-  [/(?: have answered: no|, \d+ unchanged: no fast) quorum yet$/, ' have answered'],
+  [/ have answered: no quorum yet$|, \d+ unchanged: the fast path needs \d+$/, ' have answered'],
   [
     /(?<= pre-accepted #\d+ )(?:late: I have taken|late: my promise|ignored: I have not) .*/,
     '… have answered',
   ],
-  [/it is still open here: I start a RECOVERY (\d+ of \d+): .*/, '$1: …'],
-  [
-    /: [A-Z]\d* .*(?:: I propose (?:the command|a no-op)| I must propose the accepted .*)$/,
-    ': I LEAD…',
-  ],
+  [/I have seen no commit: I start a RECOVERY (\d+ of \d+): .*/, '$1: …'],
+  [/: [A-Z]\d* .*(?:: I propose (?:the command|a no-op)| I must adopt the value .*)$/, ': I LEAD…'],
   [
     /(?<=\d+ of \d+: )\w+ (?:has answered no pre-accept|pre-accepted it|has accepted a value).*/,
     'it has accepted …',
