@@ -21,14 +21,14 @@ test('a story that matches its recording is printed whole, and fits the terminal
   assert.ok(layOut(result).every((row) => row.length <= 80));
 });
 
-test('a run that differs is labelled, names one violation, and stops at its harm', () => {
+test('a run that differs is labelled, marks one violation, and stops at its harm', () => {
   const rows = layOut(
     executeStory(STORY, () => findBug('careless-acceptor')?.replicaClass as never),
   );
   assert.equal(rows[0], CHANGED_RUN);
   assert.deepEqual(
     rows.filter((row) => row.startsWith('✗')),
-    ['✗ violates 5. A promise is kept'],
+    ['✗ the first violation is here: see the verdict below'],
   );
   assert.match(rows.slice(-2).join('\n'), /B ←A .*"x" is CHOSEN\n\(The run goes on/);
 });
@@ -46,4 +46,18 @@ test('wrapComments reflows paragraphs, and keeps items and listings apart', () =
 test('wrapProse indents the rest of a verdict, and leaves commands and stacks whole', () => {
   const lines = ['✗ one two three', '    npm run story', '    at f (file.ts:1)'];
   assert.deepEqual(wrapProse(lines, 10), ['✗ one two', '  three', ...lines.slice(1)]);
+});
+
+test('a story without a recording stops at its harm too, but gets no label', () => {
+  const commands = executeStory(STORY).steps.map(({ command }) => command);
+  const story = commands.toSpliced(1, 0, 'break careless-acceptor').join('\n');
+  const rows = layOut(executeStory(story));
+  assert.equal(rows[0], 'cluster A B C');
+  assert.match(rows.at(-1) ?? '', /^\(The run goes on/);
+});
+
+test('wrapComments keeps a command whole, and the items of a list apart', () => {
+  const lines = ['# one two three', '# npm run story -- a.txt', '# 1. aaa bbb', '# 2. c'];
+  const rows = ['# one two', '# three', lines[1], '# 1. aaa', '# bbb', '# 2. c'];
+  assert.deepEqual(wrapComments(lines, 10), rows);
 });

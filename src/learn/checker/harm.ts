@@ -214,9 +214,8 @@ function stateHarm(why: string | null): Breach | null {
   return why === null ? null : [INVARIANT.sameState, why];
 }
 
-/** What the fields of a chain's state hold, apart from the value. */
+/** What the fields of a chain's state hold, apart from the value and the lease. */
 const FIELD_NAMES: Readonly<Partial<Record<string, string>>> = {
-  lease: 'record of the lease',
   latestUpdateIds: 'record of each server’s latest value',
   requests: 'record of the clients’ requests',
   forgottenUpTo: 'record of the clients’ requests',
@@ -228,6 +227,13 @@ function describeDifference(a: ChainState | null, b: ChainState | null): readonl
   if (a === null || b === null) return ['one state', 'another'];
   const fields = Object.keys(a) as (keyof ChainState)[];
   const field = fields.find((name) => JSON.stringify(a[name]) !== JSON.stringify(b[name]));
-  if (field !== 'currentValue') return [`one ${FIELD_NAMES[field ?? ''] ?? 'state'}`, 'another'];
-  return [a, b].map((chain) => `the value ${JSON.stringify(chain.currentValue)}`);
+  if (field === 'currentValue') {
+    return [a, b].map(({ currentValue: value }) =>
+      value === null ? 'no value' : `the value ${JSON.stringify(value)}`,
+    );
+  }
+  if (field === 'lease' && a.lease?.holder !== b.lease?.holder) {
+    return [a, b].map(({ lease }) => (lease === null ? 'no lease' : `a lease for ${lease.holder}`));
+  }
+  return [`one ${FIELD_NAMES[field ?? ''] ?? 'state'}`, 'another'];
 }

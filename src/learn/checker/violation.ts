@@ -23,7 +23,7 @@ export function formatViolationHeadline(invariant: number): string {
 
 /** Says which invariant is violated, as a clause. The evidence takes the place of a definition. */
 export function formatClaim(invariant: number): string {
-  if (invariant === INVARIANT.noServerFails) return 'a server fails';
+  if (invariant === INVARIANT.noServerFails) return 'a server stops unexpectedly';
   return `invariant ${invariant} is violated, "${invariantName(invariant)}"`;
 }
 
@@ -50,7 +50,7 @@ export function formatFindingInTrace(violation: Violation, source?: string): str
 /** Returns the reason for a violation with the name of its server, and without a request's id. */
 export function formatReason({ why, event }: Reason): string {
   return why
-    .replace(/^(?:the|this) server\b/, event?.server ?? '$&')
+    .replace(/^the server\b|\bthis server\b/, event?.server ?? '$&')
     .replace(new RegExp(`request ${REQUEST_ID.source}`), 'a client’s request');
 }
 

@@ -12,6 +12,17 @@ export interface Packet {
 /** A correct leader needs three heartbeats to bring every follower up to date. */
 const MAX_HEARTBEATS_TO_SETTLE = 100;
 
+/** An exception in the code of a server, as opposed to an invalid command. It is the `cause`. */
+export class ServerFailure extends Error {}
+
+function runAsServer<T>(uid: Uid, action: () => T): T {
+  try {
+    return action();
+  } catch (cause) {
+    throw new ServerFailure(`server ${uid} failed: ${cause}`, { cause });
+  }
+}
+
 export class Cluster {
   readonly uids: readonly Uid[];
   readonly ledger: Ledger;
@@ -42,13 +53,14 @@ export class Cluster {
   /** Replaces a server with one that has only its disk. */
   restart(uid: Uid): void {
     const quorum = quorumOf(this.uids.length);
-    this.#servers.set(uid, new this.#Server(uid, quorum, this.#disks.get(uid)));
+    const create = () => new this.#Server(uid, quorum, this.#disks.get(uid));
+    this.#servers.set(uid, runAsServer(uid, create));
   }
 
   /** Runs one turn of a server: it acts, saves, and only then sends. */
   turn(uid: Uid, act: (server: LogServer) => Outgoing): void {
     const server = this.server(uid);
-    const outgoing = act(server);
+    const outgoing = runAsServer(uid, () => act(server));
     if (server.acceptor.state !== this.#disks.get(uid)) {
       this.#disks.set(uid, server.acceptor.state);
       this.ledger.record(uid, server.acceptor.state);

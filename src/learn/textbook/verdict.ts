@@ -1,6 +1,7 @@
 /** The verdict on a story of the textbook log, in the form that other stories have. */
 import { INVARIANT } from '../checker/invariants/numbers.ts';
 import { formatClaim, formatViolationKind } from '../checker/violation.ts';
+import { findDifference, quoteEntry } from '../simulation/story/difference.ts';
 import type { ReplayedStep } from '../simulation/story/replay.ts';
 import { describeChanges, formatSections, type Section } from '../simulation/story/verdict.ts';
 
@@ -10,23 +11,33 @@ export interface Finding {
   readonly invariant: number;
   readonly stepIndex: number;
   /** The line that shows it, if there is one. */
-  readonly line: string | undefined;
+  readonly line?: string | undefined;
 }
+
+/** A seat that is sold twice, two chosen values, and a log that is stuck. */
+const GRAVEST_FIRST = [INVARIANT.sameState, INVARIANT.agreement, INVARIANT.liveness];
 
 /** Returns the lines of the verdict, or none if the run is correct and matches the story. */
 export function formatTextbookVerdict(
   steps: readonly ReplayedStep[],
   findings: readonly Finding[],
 ): readonly string[] {
-  const twoValues = findings.find(({ invariant }) => invariant === INVARIANT.agreement);
-  const ending = findings.find((finding) => finding !== twoValues) ?? twoValues;
+  const [ending] = GRAVEST_FIRST.flatMap((kind) =>
+    findings.filter((one) => one.invariant === kind),
+  );
   if (ending === undefined) return describeChanges(steps);
   const { sentence, invariant, stepIndex, line } = ending;
-  const claim = formatClaim(INVARIANT.agreement);
-  const sections: Section[] = [{ stepIndex, quote: line, ...(ending === twoValues && { claim }) }];
-  if (twoValues !== undefined && twoValues !== ending) {
-    const evidence = [`  ${twoValues.sentence}`];
-    sections.unshift({ stepIndex: twoValues.stepIndex, claim, evidence });
+  const difference = findDifference(steps.slice(0, stepIndex + 1));
+  const twoValues = findings.find((one) => one.invariant === INVARIANT.agreement);
+  const sections: Section[] = difference ? [difference] : [];
+  if (twoValues !== undefined) {
+    const rows = twoValues === ending ? [] : [`  ${twoValues.sentence}`];
+    sections.push({
+      stepIndex: twoValues.stepIndex,
+      claim: formatClaim(INVARIANT.agreement),
+      rows,
+    });
   }
+  if (line !== undefined) sections.push({ stepIndex, rows: quoteEntry(line) });
   return [...formatSections(steps, sections), formatViolationKind(invariant), `✗ ${sentence}`];
 }

@@ -5,11 +5,11 @@ import { printable } from '../../trace/printable.ts';
 import { proseColumns, wrapColumns } from '../../trace/wrap-columns.ts';
 
 /** Matches a line that stays whole: a command, a stack frame, or a quotation of a server. */
-const VERBATIM = /^ {4}/;
+const VERBATIM = /^ {4}|^recorded: |^ in both: /;
 /** Matches the indentation of a line, and a mark from which its further rows hang. */
 const MARGIN = /^ *(?:(?:[✗✓]|--?) )?/;
 
-/** Returns the rows of these lines. A line with an indentation of four or more is not wrapped. */
+/** Returns the rows of these lines. To keep a line whole, indent it by four or more. */
 export function wrapProse(lines: readonly string[], columns: number): string[] {
   return lines.map(printable).flatMap((line) => {
     if (VERBATIM.test(line)) return [line];

@@ -14,16 +14,21 @@ const REST_OMITTED = '(The run goes on. To see all of it, add "| more" to the co
 const COMMENT_START = /^(#+)(?: [?+!-](?= ))?/;
 /** Matches a line that continues a paragraph. In an item of a question, it is indented. */
 const CONTINUATION = { text: /^# (?![?+!-] )\S/, item: /^# (?![?+!-] ) *\S/, heading: /^## \S/ };
+/** Matches the first line of an item in a list. */
+const NEW_ITEM = /^# (?:\d\.|\*) /;
+/** Matches a line with a command, which stays whole so that it can be copied. */
+const COMMAND = /\b(?:npm run|npx|node --)/;
 
 /**
- * Returns the rows of a story. If the run differs from its recording, they lead up to the verdict:
- * they stop at `harm`, and leave the checker's reports to the verdict.
+ * Returns the rows of a story. Unless the story has recorded what goes wrong, they lead up to the
+ * verdict: they stop at `harm`, and leave the checker's reports to the verdict.
  */
 export function layOutStory(replay: Replay, harm: Ending | null, columns: number): string[] {
   const { text, steps } = replay;
   const isChanged = steps.some(hasChanged);
   const printed = steps.map((step) => step.printed);
-  const shown = isChanged ? abridgeOutputs(printed, harm) : printed;
+  const isAbridged = isChanged || steps.some((one) => !one.recorded && one.printed.some(isReport));
+  const shown = isAbridged ? abridgeOutputs(printed, harm) : printed;
   const rows = isChanged ? [...wrapColumns(CHANGED_RUN, columns), ''] : [];
   const lines = text.trimEnd().split('\n');
   for (const [index, output] of shown.entries()) {
@@ -31,7 +36,7 @@ export function layOutStory(replay: Replay, harm: Ending | null, columns: number
     rows.push(...wrapComments(lines.splice(0, end), columns), ...wrapReports(output, columns));
     lines.splice(0, printed[index]?.length);
   }
-  const isCut = isChanged && harm !== null && hasOutputAfter(harm, printed);
+  const isCut = isAbridged && harm !== null && hasOutputAfter(harm, printed);
   return [...rows, ...(isCut ? wrapColumns(REST_OMITTED, columns) : wrapComments(lines, columns))];
 }
 
@@ -49,7 +54,8 @@ export function wrapComments(lines: readonly string[], columns: number): string[
   const paragraphs: string[][] = [];
   for (const line of lines.map(printable)) {
     const paragraph = paragraphs.at(-1);
-    if (paragraph && continuationOf(paragraph[0] ?? '')?.test(line)) paragraph.push(line);
+    const continues = continuationOf(paragraph?.[0] ?? '')?.test(line) && !NEW_ITEM.test(line);
+    if (paragraph && continues && !COMMAND.test(line)) paragraph.push(line);
     else paragraphs.push([line]);
   }
   return paragraphs.flatMap((paragraph) => {
@@ -64,6 +70,7 @@ export function wrapComments(lines: readonly string[], columns: number): string[
 
 /** Returns null unless a paragraph begins with this line. An indented comment is a listing. */
 function continuationOf(first: string): RegExp | null {
+  if (COMMAND.test(first)) return null;
   if (CONTINUATION.heading.test(first)) return CONTINUATION.heading;
   if (CONTINUATION.text.test(first)) return CONTINUATION.text;
   return /^# [?+!-] /.test(first) ? CONTINUATION.item : null;

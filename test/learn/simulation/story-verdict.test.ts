@@ -68,7 +68,7 @@ test('findConsequence notes which command got which result instead of which', ()
 test('formatVerdict does not call a refusal a wrong answer', () => {
   const { text } = executeStory('cluster A B C with leases\nstart A\nread A c1');
   const verdict = formatVerdict(executeStory(text.replace(/(→cl +\S+ +).*/, '$1"x"')));
-  assert.match(verdict.join('\n'), /now: A →cl .*\n\n✗ The output differs in 1 of 3 steps/);
+  assert.match(verdict.join('\n'), /now: A →cl .*\n\n✗ The output differs .* in 1 of 3 steps/);
 });
 
 test('formatVerdict does not call a reworded result or answer wrong', () => {
@@ -255,4 +255,32 @@ test('formatLinks adds ids only to links that look the same', () => {
   const link = { update: 'x', id: 'A-1-1' };
   assert.deepEqual(formatLinks(link, { update: 'y', id: 'A-1-2' }), ['"x"', '"y"']);
   assert.deepEqual(formatLinks(link, { ...link, id: 'A-1-2' }), ['"x" (A-1-1)', '"x" (A-1-2)']);
+});
+
+test('a verdict without a consequence shows the last difference too, and promises nothing', () => {
+  const { text } = executeStory(HEALTHY);
+  const edited = text.replace('will you promise', 'do you promise').replace('B #2', 'B #3');
+  const verdict = formatVerdict(executeStory(edited)).join('\n');
+  assert.match(verdict, /^recorded: .*do you promise.*^recorded: B #3 .*in 2 of 5 steps\.$/ms);
+});
+
+test('a recorded violation differs if its reason does', () => {
+  const edited = executeStory(BROKEN).text.replace('only 1 of 3', 'only 0 of 3');
+  assert.match(formatVerdict(executeStory(edited))[0] ?? '', /the output differs/);
+});
+
+test('a crash after a broken rule is called a crash, and has its message once', () => {
+  const Broken = findBug('quorum-of-one')?.replicaClass ?? assert.fail();
+  const story = executeStory('cluster A B C\nstart A B C\nsubmit A x\ndeliver A->B accept').text;
+  const result = executeStory(story, () => {
+    return class extends Broken {
+      protected override receiveAccept(...args: [string, never]) {
+        if (this.uid === 'B') throw new Error('first line\nsecond line');
+        super.receiveAccept(...args);
+      }
+    };
+  });
+  const verdict = formatVerdict(result).join('\n');
+  assert.match(verdict, /invariant 12 .*stops unexpectedly.*^This is a crash/ms);
+  assert.equal(verdict.match(/second line/g)?.length, 1);
 });

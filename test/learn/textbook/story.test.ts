@@ -4,6 +4,8 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { executeTextbookStory } from '../../../src/learn/textbook/story.ts';
 import { drawSnapshot, type Snapshot } from '../../../src/learn/textbook/story-grid.ts';
+import { LogServer } from '../../../src/learn/textbook/textbook-log.ts';
+import { formatTextbookVerdict } from '../../../src/learn/textbook/verdict.ts';
 import { describeTextbookLines } from '../../../src/programs/book/stories/figure-lines.ts';
 import { listFiles } from '../../../src/programs/common/list-files.ts';
 import { projectUrl } from '../../support/project.ts';
@@ -117,3 +119,23 @@ for (const [story, error] of [
     assert.throws(() => executeTextbookStory(story), error);
   });
 }
+
+test('a textbook verdict ends with two chosen values, and not with a log that is stuck', () => {
+  const found = (invariant: number, sentence: string) => ({ invariant, sentence, stepIndex: 0 });
+  const { steps } = executeTextbookStory('textbook A');
+  const verdict = formatTextbookVerdict(steps, [found(1, 'Two values.'), found(10, 'Stuck.')]);
+  assert.match(verdict.join('\n'), /This is a harm.*\n✗ Two values\.$/);
+});
+
+test('a textbook story names the server whose code throws, and keeps the exception', () => {
+  const thrown = new TypeError('oops');
+  class Broken extends LogServer {
+    override receive(): never {
+      throw thrown;
+    }
+  }
+  assert.throws(
+    () => executeTextbookStory('textbook A B\nlead A with B', Broken),
+    ({ message, cause }) => /^line 2: server \w failed/.test(message) && cause.cause === thrown,
+  );
+});

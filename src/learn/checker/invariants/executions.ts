@@ -53,12 +53,15 @@ export class ExecutionChecker {
     }
     const { server, instanceNumber } = event;
     const answers = JSON.stringify(event.answers.join(', '));
-    const result = `version ${event.version} and the answer ${answers}`;
+    const isOfBarrier = isBarrier(event.value);
+    const kind = isOfBarrier ? 'digest' : 'answer';
+    const result = `version ${event.version} and the ${kind} ${answers}`;
     const first = this.#executions.get(instanceNumber) ?? { result, places: createPlaces(event) };
     this.#executions.set(instanceNumber, first);
     if (first.result !== result) {
+      const command = isOfBarrier ? 'the barrier' : formatLink(event.value);
       const why =
-        `${formatLink(event.value)} in instance ${instanceNumber} gets ${result} at ${server}, ` +
+        `${command} in instance ${instanceNumber} gets ${result} at ${server}, ` +
         `but it got ${first.result} when a server first executed it`;
       return [INVARIANT.sameExecutionOrder, why];
     }

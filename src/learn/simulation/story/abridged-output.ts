@@ -4,6 +4,8 @@ import { isReport, toEntries } from './difference.ts';
 import { findHarmLine, type Line } from './output-line.ts';
 import type { StoryResult } from './story.ts';
 
+const MARKER = '✗ the first violation is here: see the verdict below';
+
 /** A place in the output: a step, and the number of its lines up to that place. */
 export interface Ending {
   readonly stepIndex: number;
@@ -24,7 +26,7 @@ export function findEndOfHarm(result: StoryResult, consequence: Consequence | nu
   return { stepIndex, lineCount: end === -1 ? lines.length : end };
 }
 
-/** Cuts the outputs after a harm, and keeps only the name of the checker's first report. */
+/** Cuts the outputs after a harm, and replaces the checker's reports with one marker. */
 export function abridgeOutputs(
   outputs: readonly (readonly string[])[],
   harm: Ending | null,
@@ -34,7 +36,7 @@ export function abridgeOutputs(
     const shown = index === harm?.stepIndex ? lines.slice(0, harm.lineCount) : lines;
     return toEntries(shown).flatMap((entry) => {
       if (!isReport(entry)) return entry.split('\n');
-      const marker = hasReported ? [] : entry.split(':', 1);
+      const marker = hasReported ? [] : [MARKER];
       hasReported = true;
       return marker;
     });

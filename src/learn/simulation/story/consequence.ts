@@ -24,7 +24,7 @@ export interface Consequence {
   readonly sentence: string;
   /** The output that shows it. */
   readonly at: Line;
-  /** The invariant whose violation the sentence or the evidence describes, if there is one. */
+  /** The invariant whose violation the sentence describes, if there is one. */
   readonly invariant?: number;
   /** Why an answer is wrong, if the sentence only compares it with the recorded one. */
   readonly evidence?: Violation;
@@ -267,7 +267,7 @@ function findWrongAnswer(
   const servers = [{ uid, note: `${kind} answer: ${words}` }];
   const sentence = `${uid} gives a client a ${kind} answer: ${answers}.`;
   const isProven = harm?.invariant === INVARIANT.correctReplies && harm.event === eventOf(at);
-  return { sentence, at, servers, ...(isProven && { invariant: harm.invariant, evidence: harm }) };
+  return { sentence, at, servers, ...(isProven && { evidence: harm }) };
 }
 
 function parseState(text: string): ShownState {
@@ -321,10 +321,11 @@ function findWrongState({ steps, outputs = [], events, rerun }: StoryResult): Co
   if (rerun === undefined) return { sentence: `${seen} when the story ends.`, at, servers };
   const { afterMs, down } = runOn(rerun(), uids, expected.instanceNumber);
   const meanwhile = down.length === 0 ? '' : `, with ${formatList(down)} still down`;
+  const delay = afterMs ? `another ${(afterMs / 1_000).toFixed(1)} s` : 'the messages in flight';
   const future =
     afterMs === null
       ? `nor after ${RUN_ON_MINUTES} more minutes on a perfect network${meanwhile}`
-      : `and ${isOne ? 'needs' : 'need'} another ${(afterMs / 1_000).toFixed(1)} s for that`;
+      : `and ${isOne ? 'needs' : 'need'} ${delay} for that`;
   return {
     sentence: `${seen} when the story ends, ${future}.`,
     at,

@@ -8,10 +8,11 @@ const MAX_ENTRIES = 2;
 const LABEL_COLUMNS = 10;
 const TIME = /^\d\d:\d\d\.\d{3} /;
 
-export interface Difference {
+/** A section of a verdict, whose rows have the output of both runs, with labels. */
+interface Difference {
   readonly stepIndex: number;
-  /** The output of both runs, with labels. */
-  readonly evidence: readonly string[];
+  readonly claim: string;
+  readonly rows: readonly string[];
 }
 
 /** Groups lines into *entries*: a line, with the indented lines that continue it. */
@@ -33,13 +34,17 @@ export function isReport(entry: string): boolean {
  * Returns null if the servers have printed what was recorded. A new report does not count. A new
  * layer shows at every start, so that counts only if the servers then act as before.
  */
-export function findDifference(steps: readonly ReplayedStep[]): Difference | null {
+export function findDifference(steps: readonly ReplayedStep[], firstIndex = 0): Difference | null {
   const withoutLayers = (entry: string) => entry.replaceAll(LAYER_LIST, '').trimEnd();
-  return compareSteps(steps, withoutLayers) ?? compareSteps(steps, (entry) => entry);
+  const indexed = [...steps.entries()].slice(firstIndex);
+  return compareSteps(indexed, withoutLayers) ?? compareSteps(indexed, (entry) => entry);
 }
 
-function compareSteps(steps: readonly ReplayedStep[], simplify: (entry: string) => string) {
-  for (const [stepIndex, step] of steps.entries()) {
+function compareSteps(
+  steps: readonly [number, ReplayedStep][],
+  simplify: (entry: string) => string,
+): Difference | null {
+  for (const [stepIndex, step] of steps) {
     const recorded = toEntries(upgradeRecording(step)).map(simplify);
     const printed = toEntries(step.printed)
       .map(simplify)
@@ -49,7 +54,11 @@ function compareSteps(steps: readonly ReplayedStep[], simplify: (entry: string) 
     if (start === -1) continue;
     const [before, now] = selectChanges(recorded.slice(start), printed.slice(start));
     const context = formatContext(printed[start - 1], before, now);
-    return { stepIndex, evidence: [...context, ...formatSides(before, now)] };
+    return {
+      stepIndex,
+      claim: 'the output differs',
+      rows: [...context, ...formatSides(before, now)],
+    };
   }
   return null;
 }
@@ -67,9 +76,9 @@ function selectChanges(recorded: string[], printed: string[]): [string[], string
 
 /** Shows the entry above the difference, if the server goes on from it. */
 function formatContext(common: string | undefined, before: string[], now: string[]): string[] {
-  const columnsOf = (entry = '') => entry.replace(TIME, '').split(/ +/);
-  const [uid, arrow = ''] = columnsOf(now[0] ?? before[0]);
-  if (common === undefined || columnsOf(common)[0] !== uid || arrow.startsWith('←')) return [];
+  const wordsOf = (entry = '') => entry.replace(TIME, '').split(/ +/);
+  const [uid, arrow = ''] = wordsOf(now[0] ?? before[0]);
+  if (common === undefined || wordsOf(common)[0] !== uid || arrow.startsWith('←')) return [];
   return labelEntries('in both:', [common]);
 }
 
@@ -90,8 +99,13 @@ function formatSides(before: string[], now: string[]): string[] {
   ];
 }
 
+/** Returns the rows of an entry of this run, in the layout of a difference. */
+export function quoteEntry(entry: string): string[] {
+  return labelEntries('', [entry]);
+}
+
 /** Returns the rows of these entries without their times. The first row gets the label. */
-export function labelEntries(label: string, entries: readonly string[]): string[] {
+function labelEntries(label: string, entries: readonly string[]): string[] {
   return entries
     .flatMap((entry) => entry.split('\n'))
     .map((line, index) => {

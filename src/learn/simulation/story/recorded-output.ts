@@ -205,8 +205,13 @@ const REWORDED: readonly (readonly [old: string | RegExp, current: string])[] = 
   ['the read need not wait', 'no write that the read must see'],
   ['the read must wait for', 'the read must see'],
 
-  // Version 1.14 and earlier had link ids and digests in the reason for a violation.
-  [/^(✗ violates \d+\. [^:\n]*): .*/gm, '$1: …'],
+  // Version 1.14 and earlier: the reasons for violations, which had link ids, JSON and digests.
+  [/ \([A-Z]\d*-[0-9a-f]{8}-\d+\)/g, ''],
+  ['no chosen link has its id', 'its link is not in the chain'],
+  [/the id of (.*) was chosen before$/gm, 'the link with $1 is chosen a second time'],
+  [/^(✗ violates .*?:) .*(?:\[\{|\[null|digest|first executed as|reaches it with).*/gm, '$1 …'],
+  [/^(✗ violates 9\. .*?:) request \S+ took effect twice/gm, '$1 … took effect twice'],
+  [/(?<=the state was )(?:the|no) holder .*/g, '…'],
 ];
 
 /**
