@@ -1,6 +1,5 @@
 /** Lays a story out for a reader at a terminal. A pipe gets the story as a file instead. */
 
-import { abridgeOutputs, type Ending } from '../../learn/simulation/story/abridged-output.ts';
 import { hasChanged, isReport } from '../../learn/simulation/story/difference.ts';
 import type { Replay } from '../../learn/simulation/story/replay.ts';
 import { columnsOf, printable } from '../../trace/printable.ts';
@@ -8,7 +7,9 @@ import { wrapColumns } from '../../trace/wrap-columns.ts';
 import { wrapProse } from '../common/print-prose.ts';
 
 export const CHANGED_RUN = 'The comments describe the recorded run. This run differs from it.';
-const REST_OMITTED = '(The run goes on. To see all of it, add "| more" to the command.)';
+const STORY_IS_ABOVE = 'The verdict. Scroll up to read the whole run.';
+/** Moves the cursor to the first row of the screen. */
+const CURSOR_HOME = '\u001b[H';
 
 /** Matches the start of a comment's line: `#` or `##`, with the mark of a question's item. */
 const COMMENT_START = /^(#+)(?: [?+!-](?= ))?/;
@@ -19,29 +20,19 @@ const NEW_ITEM = /^# (?:\d\.|\*) /;
 /** Matches a line with a command, which stays whole so that it can be copied. */
 const COMMAND = /\b(?:npm run|npx|node --)/;
 
-/**
- * Returns the rows of a story. Unless the story has recorded what goes wrong, they lead up to the
- * verdict: they stop at `harm`, and leave the checker's reports to the verdict.
- */
-export function layOutStory(replay: Replay, harm: Ending | null, columns: number): string[] {
-  const { text, steps } = replay;
-  const isChanged = steps.some(hasChanged);
-  const printed = steps.map((step) => step.printed);
-  const isAbridged = isChanged || steps.some((one) => !one.recorded && one.printed.some(isReport));
-  const shown = isAbridged ? abridgeOutputs(printed, harm) : printed;
-  const rows = isChanged ? [...wrapColumns(CHANGED_RUN, columns), ''] : [];
-  const lines = text.trimEnd().split('\n');
-  for (const [index, output] of shown.entries()) {
-    const end = lines.indexOf('----') + 1;
-    rows.push(...wrapComments(lines.splice(0, end), columns), ...wrapReports(output, columns));
-    lines.splice(0, printed[index]?.length);
-  }
-  const isCut = isAbridged && harm !== null && hasOutputAfter(harm, printed);
-  return [...rows, ...(isCut ? wrapColumns(REST_OMITTED, columns) : wrapComments(lines, columns))];
+/** Returns the rows of a story. They begin with a warning if the comments may be false. */
+export function layOutStory({ text, steps }: Replay, columns: number): string[] {
+  const label = steps.some(hasChanged) ? [...wrapColumns(CHANGED_RUN, columns), ''] : [];
+  return [...label, ...wrapReports(wrapComments(text.trimEnd().split('\n'), columns), columns)];
 }
 
-function hasOutputAfter({ stepIndex, lineCount }: Ending, outputs: (readonly string[])[]): boolean {
-  return stepIndex < outputs.length - 1 || lineCount < (outputs[stepIndex]?.length ?? 0);
+/**
+ * Returns what goes between a story and its verdict, given the rows of both. If the story does not
+ * fit on the screen too, its last rows would only distract, so the verdict begins a new screen.
+ */
+export function formatPageBreak(rowCount: number, screenRows: number): string {
+  if (screenRows === 0 || rowCount < screenRows) return '\n'; // 0: the size is unknown
+  return `${'\n'.repeat(screenRows - 1)}${CURSOR_HOME}${STORY_IS_ABOVE}\n\n`;
 }
 
 /** Wraps the checker's reports. A server's line has a layout of its own. */
