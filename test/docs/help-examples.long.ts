@@ -85,8 +85,8 @@ const MEMBERS = [...cluster('--members'), client('A hello --wait')];
 const BACKUPS = [
   ...KEY_SET,
   STOP,
-  'for uid in A B; do mkdir -p backup/$uid/state && cp state/$uid.* backup/$uid/state; done',
-  `sed -E 's/"([A-C])"/"\\12"/g' src/docs/cluster.json > new-cluster.json`,
+  'for uid in A B; do mkdir -p backup/$uid && cp state/$uid.* backup/$uid; done',
+  `sed -E 's/"([A-C])"/"\\12"/g' src/docs/cluster.json > new.json`,
 ];
 const script = (name: string, text: string) =>
   `printf '#!/bin/sh\\n${text}\\n' > ${name} && chmod +x ${name}`;

@@ -117,7 +117,7 @@ test('a new cluster keeps its data if a server returns from the old one', async 
   await set(cluster, 'A', 'new');
   await cluster.server('C').start();
   const { stderr } = await cluster.server('A').program.end();
-  assert.match(stderr, /If you missed A, leave the others alone/);
+  assert.match(stderr, /If you missed A itself, treat its state as lost/);
   assert.match(stderr, /stop C, set aside only its files.*--rejoin.*To start over/s);
   await cluster.kill();
   removeState(cluster, 'C', 'json', 'mark', 'ids');
