@@ -47,7 +47,7 @@ test('formatVerdict recognises the printed lines of a result and of an answer', 
   );
   assert.equal(
     verdictOn(add, /(→cl .*)"1"/, '"2"'),
-    '✗ A gives a client a different answer: "1" instead of "2".',
+    '✗ A gives a client a different answer: "add n 1" gets "1" instead of "2".',
   );
 });
 
@@ -167,7 +167,7 @@ test('formatVerdict shows a difference from an old recording in today’s words'
   const edited = text.replace(/(→cl answer +#\d+ +).*"blue"$/m, '$1it is "red"');
   const verdict = formatVerdict(executeStory(edited)).join('\n');
   assert.match(verdict, /^recorded: .* found "red"\n +now: .* found "blue"\n\n/m);
-  assert.match(verdict, /different answer: "blue" instead of "red"/);
+  assert.match(verdict, /different answer: "get color" gets "blue" instead of "red"/);
 });
 
 test('checkLesson accepts a question whose proof has the words of version 1.4', () => {

@@ -26,8 +26,6 @@ export interface Consequence {
   readonly at: Line;
   /** The invariant whose violation the sentence describes, if there is one. */
   readonly invariant?: number;
-  /** Why an answer is wrong, if the sentence only compares it with the recorded one. */
-  readonly evidence?: Violation;
   /** Empty if the harm is in the chosen values, and no server shows it yet. */
   readonly servers: readonly HarmedServer[];
   /** True if a server has only broken a rule, and the story does not go on to show the harm. */
@@ -83,7 +81,7 @@ export function findConsequence(result: StoryResult): Consequence | null {
     (violations.length === 0 || hasDiverged || violations.some(isAboutReply));
   const findWrongReply = () => {
     const answer = findWrongAnswer(lines, recorded, result);
-    return answer?.evidence ? answer : (findWrongResult(lines, recorded) ?? answer);
+    return answer?.invariant ? answer : (findWrongResult(lines, recorded) ?? answer);
   };
   return (
     (violations.every(isAboutReply) ? null : findDisagreement(lines, result)) ??
@@ -252,22 +250,38 @@ function findWrongResult(lines: readonly Line[], recorded: readonly string[]): C
 function findWrongAnswer(
   lines: readonly Line[],
   recorded: readonly string[],
-  { violations, harm }: StoryResult,
+  { violations, harm, events }: StoryResult,
 ): Consequence | null {
   const change = findChange(lines, recorded, 'reply');
   if (change === null) return null;
   const { uid, words, recordedWords, at } = change;
-  const preamble = at.parts?.content.words.before ?? '';
-  const values = [words, recordedWords].map((text) => text.replace(preamble, ''));
-  const areValues = values.every((text) => text.startsWith('"'));
-  const answers = areValues
-    ? values.join(' instead of ')
-    : `“${words}” instead of “${recordedWords}”`;
   const kind = violations.length > 0 ? 'wrong' : 'different';
   const servers = [{ uid, note: `${kind} answer: ${words}` }];
-  const sentence = `${uid} gives a client a ${kind} answer: ${answers}.`;
   const isProven = harm?.invariant === INVARIANT.correctReplies && harm.event === eventOf(at);
-  return { sentence, at, servers, ...(isProven && { evidence: harm }) };
+  const preamble = at.parts?.content.words.before ?? '';
+  const values = [words, recordedWords].map((text) => text.replace(preamble, ''));
+  let detail = isProven ? formatReason(harm) : `“${words}” instead of “${recordedWords}”`;
+  if (values.every((text) => text.startsWith('"'))) {
+    detail = `${describeQuestion(at, events)} gets ${values.join(' instead of ')}`;
+  }
+  const sentence = `${uid} gives a client a ${kind} answer: ${detail}.`;
+  return { sentence, at, servers, ...(isProven && { invariant: harm.invariant }) };
+}
+
+/** Returns the command or query that the line of a reply answers. */
+function describeQuestion(answer: Line, events: StoryResult['events']): string {
+  const reply = eventOf(answer);
+  const requestId = reply?.event === 'reply' ? reply.message.requestId : null;
+  for (const event of events) {
+    const message = event.event === 'receive' && event.from === null ? event.message : null;
+    if (message?.type === 'request' && message.requestId === requestId) {
+      return formatWholeValue(message.value);
+    }
+    if (message && 'query' in message && message.requestId === requestId) {
+      return formatWholeValue(message.query);
+    }
+  }
+  return 'a read';
 }
 
 function parseState(text: string): ShownState {

@@ -7,6 +7,9 @@ const MAX_ENTRIES = 2;
 /** A label takes the columns of the time, so that a labelled line still fits a terminal. */
 const LABEL_COLUMNS = 10;
 const TIME = /^\d\d:\d\d\.\d{3} /;
+const TIME_OR_GAP = new RegExp(`${TIME.source}|^ {${LABEL_COLUMNS}}`);
+const ABSENT = '(this does not happen)';
+const ABSENT_HERE = '(this does not happen at this point)';
 
 /** A section of a verdict, whose rows have the output of both runs, with labels. */
 interface Difference {
@@ -53,12 +56,8 @@ function compareSteps(
     const start = longer.findIndex((_, index) => recorded[index] !== printed[index]);
     if (start === -1) continue;
     const [before, now] = selectChanges(recorded.slice(start), printed.slice(start));
-    const context = formatContext(printed[start - 1], before, now);
-    return {
-      stepIndex,
-      claim: 'the output differs',
-      rows: [...context, ...formatSides(before, now)],
-    };
+    const rows = formatSides(before, now, findContext(printed[start - 1], now[0] ?? before[0]));
+    return { stepIndex, claim: 'the output differs', rows };
   }
   return null;
 }
@@ -74,42 +73,48 @@ function selectChanges(recorded: string[], printed: string[]): [string[], string
   return [recorded.slice(0, MAX_ENTRIES), printed.slice(0, MAX_ENTRIES)];
 }
 
-/** Shows the entry above the difference, if the server goes on from it. */
-function formatContext(common: string | undefined, before: string[], now: string[]): string[] {
+/** Returns the entry above the difference, if the server goes on from it. */
+function findContext(common: string | undefined, next: string | undefined): string[] {
   const wordsOf = (entry = '') => entry.replace(TIME, '').split(/ +/);
-  const [uid, arrow = ''] = wordsOf(now[0] ?? before[0]);
-  if (common === undefined || wordsOf(common)[0] !== uid || arrow.startsWith('←')) return [];
-  return labelEntries('in both:', [common]);
+  const [uid, arrow = ''] = wordsOf(next);
+  return common === undefined || wordsOf(common)[0] !== uid || arrow.startsWith('←')
+    ? []
+    : [common];
 }
 
-function formatSides(before: string[], now: string[]): string[] {
-  const recorded = labelEntries('recorded:', before);
-  const current = labelEntries('now:', now);
-  if (now.length === 0) return [...recorded, ...labelEntries('now:', ['(this does not happen)'])];
-  if (before.length === 0) {
-    return [...current, ...labelEntries('recorded:', ['(this does not happen at this point)'])];
-  }
+function formatSides(before: string[], now: string[], context: string[]): string[] {
   const [first = '', second = ''] = [before[0], now[0]];
-  if (first.replace(TIME, '') !== second.replace(TIME, '')) return [...recorded, ...current];
-  const timeOf = (entry: string) => [`at ${TIME.exec(entry)?.[0].trim()}`];
-  return [
-    ...labelEntries('in both:', [first]),
-    ...labelEntries('recorded:', timeOf(first)),
-    ...labelEntries('now:', timeOf(second)),
-  ];
+  if (first.replace(TIME, '') === second.replace(TIME, '')) {
+    const timeOf = (entry: string) => [`at ${TIME.exec(entry)?.[0].trim()}`];
+    const times = [...label('recorded:', timeOf(first)), ...label('now:', timeOf(second))];
+    return [...label('in both:', toRows([first])), ...times];
+  }
+  // Two entries may begin alike, and differ in a further row.
+  const [recorded, current] = [toRows(before), toRows(now)];
+  const count = Math.max(
+    0,
+    recorded.findIndex((row, index) => row !== current[index]),
+  );
+  const common = label('in both:', [...toRows(context), ...recorded.slice(0, count)]);
+  const recordedRows = label('recorded:', recorded.slice(count));
+  const currentRows = label('now:', current.slice(count));
+  if (currentRows.length === 0) return [...common, ...recordedRows, ...label('now:', [ABSENT])];
+  if (recordedRows.length > 0) return [...common, ...recordedRows, ...currentRows];
+  return [...common, ...currentRows, ...label('recorded:', [ABSENT_HERE])];
 }
 
 /** Returns the rows of an entry of this run, in the layout of a difference. */
 export function quoteEntry(entry: string): string[] {
-  return labelEntries('', [entry]);
+  return label('', toRows([entry]));
 }
 
-/** Returns the rows of these entries without their times. The first row gets the label. */
-function labelEntries(label: string, entries: readonly string[]): string[] {
-  return entries
-    .flatMap((entry) => entry.split('\n'))
-    .map((line, index) => {
-      const margin = (index === 0 ? `${label} ` : '').padStart(LABEL_COLUMNS);
-      return line.startsWith(' '.repeat(LABEL_COLUMNS)) ? line : margin + line.replace(TIME, '');
-    });
+/** Returns the rows of these entries, without the columns of the time. */
+function toRows(entries: readonly string[]): string[] {
+  const rows = entries.flatMap((entry) => entry.split('\n'));
+  return rows.map((row) => row.replace(TIME_OR_GAP, ''));
+}
+
+/** Indents rows, and puts a label before the first. */
+function label(text: string, rows: readonly string[]): string[] {
+  return rows.map((row, index) => (index === 0 ? `${text} ` : '').padStart(LABEL_COLUMNS) + row);
 }
