@@ -188,7 +188,9 @@ function findSwap(lines: readonly Line[], at: Line): Consequence | null {
   );
   if (swapped === undefined || others.length > 0) return null;
   const other = swapped.server === first.server ? second : first;
-  const order = [swapped, first].map(({ value }) => formatWholeValue(value)).join(' before ');
+  const order = [swapped, first]
+    .map(({ value, instanceNumber }) => `${formatWholeValue(value)} (#${instanceNumber})`)
+    .join(' before ');
   const difference = `${swapped.server} executes ${order}, but ${other.server} does not`;
   const sentence = `The servers diverge: ${difference}.`;
   const servers = [swapped, other].map(({ server, value }) => {
