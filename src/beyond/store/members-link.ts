@@ -120,8 +120,3 @@ export function votersOf(members: Roster): readonly Uid[] {
     .filter((uid) => members[uid]?.role === 'voting')
     .sort();
 }
-
-/** Whether two memberships come from the same change. A catch-up brings a copy of the object. */
-export function isSameMembership(a: Membership | undefined, b: Membership | undefined): boolean {
-  return a?.since === b?.since;
-}

@@ -42,18 +42,40 @@ for (const [condition, change, steps, isProposed] of [
   });
 }
 
-test('a catch-up with a copy of the same members does not end a pending change', () => {
+/** Starts A, which chooses D's join. `catchUp` takes A further, with a copy of the same members. */
+function startAfterJoin() {
   const server = new ReplicaHarness(MembersReplica, ['A', 'B', 'C']);
   const { replica } = server;
-  const join = (requestId: string, uid: string) => {
-    const change = parseMembersChange(`join ${uid}`);
-    replica.receiveFromClient('client', { type: 'change', requestId, ...change });
-    return replica['nextLink']() ?? assert.fail('no join is proposed');
+  const ask = (requestId: string, text: string) => {
+    replica.receiveFromClient('client', { type: 'change', requestId, ...parseMembersChange(text) });
+    return replica['nextLink']() ?? assert.fail(`nothing is proposed for "${text}"`);
+  };
+  const catchUp = () => {
+    replica.receive('B', { type: 'catchup', instanceNumber: 9, ...structuredClone(replica.chain) });
+    assert.equal(replica.instanceNumber, 9);
   };
   replica.start();
-  replica['applyChosenLinks']([join('0123456789abcdef-1-1', 'D')]);
-  const link = join('0123456789abcdef-1-2', 'E');
-  replica.receive('B', { type: 'catchup', instanceNumber: 9, ...structuredClone(replica.chain) });
-  assert.equal(replica.instanceNumber, 9);
-  assert.equal(replica['nextLink'](), link);
+  replica['applyChosenLinks']([ask('0123456789abcdef-1-1', 'join D')]);
+  return { server, ask, catchUp };
+}
+
+test('a catch-up with a copy of the same members does not end a pending change', () => {
+  const { server, ask, catchUp } = startAfterJoin();
+  const link = ask('0123456789abcdef-1-2', 'join E');
+  catchUp();
+  assert.equal(server.replica['nextLink'](), link);
+});
+
+test('a catch-up with a copy of the same members confirms a chosen change at once', () => {
+  const { server, catchUp } = startAfterJoin();
+  catchUp();
+  assert.equal(server.replies.at(-1)?.type, 'changed');
+});
+
+test('a catch-up with a copy of the same members keeps an answer that awaits a read', () => {
+  const { server, ask, catchUp } = startAfterJoin();
+  const read = ask('0123456789abcdef-2-2', 'remove X');
+  catchUp();
+  server.replica['applyChosenLinks']([read]);
+  assert.match(JSON.stringify(server.replies.at(-1)), /"refused".*there is no member X/);
 });
