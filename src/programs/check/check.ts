@@ -11,10 +11,10 @@ import { parseArguments, runProgram } from '../../shell/program.ts';
 import { Failure, UsageError } from '../../shell/runtime/failure.ts';
 import { warnAboutIgnoredFlags } from '../common/ignored-flags.ts';
 import { printProse } from '../common/print-prose.ts';
-import { type TraceStream, withTraceStream } from '../common/read-traces.ts';
+import type { TraceStream } from '../common/read-traces.ts';
 import { checkHistory } from './history.ts';
 import { compareLogFiles } from './logs.ts';
-import { checkTraces, describeViolation, type TraceCheckResult } from './traces.ts';
+import { checkTraceFiles, describeViolation, type TraceCheckResult } from './traces.ts';
 
 const HELP = `
 Pass the traces of all servers of one run, each with all its restarts. If some are missing, the \
@@ -69,7 +69,7 @@ await runProgram(async (args) => {
   if (paths.length === 0) {
     warnAboutIgnoredFlags(command, ['--healed', '--store'], 'without trace files');
   }
-  const checkFiles = store ? checkLogFiles : checkTraceFiles;
+  const checkFiles = store ? checkLogFiles : reportOnTraces;
   const hasPassed =
     (paths.length === 0 || checkFiles(paths, healed)) &&
     (history.length === 0 || checkHistoryFiles(history));
@@ -80,20 +80,8 @@ await runProgram(async (args) => {
  * Prints the result of the check, and returns whether the traces passed it. `isHealed` means that
  * all faults ended before the run did, so every running server must have caught up.
  */
-function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
-  const { traces, result } = withTraceStream(paths, (traces) => {
-    const run = {
-      uids: traces.uids,
-      traced: traces.tracedUids,
-      resumed: traces.resumedStates,
-      events: traces.events(),
-      // A getter, because the orphan is found only while the events are read.
-      get cutAt() {
-        return traces.firstOrphanEvent;
-      },
-    };
-    return { traces, result: checkTraces(run, isHealed) };
-  });
+function reportOnTraces(paths: readonly string[], isHealed: boolean): boolean {
+  const { traces, result } = checkTraceFiles(paths, isHealed);
   const { uids, tracedUids } = traces;
   for (const remark of [...traces.remarks, ...result.remarks]) printProse(`note: ${remark}`);
   const { events, violation, harm } = result;

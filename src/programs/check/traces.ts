@@ -6,7 +6,7 @@ import { causeOrHarm, HarmCheck } from '../../learn/checker/harm.ts';
 import { Invariants, type Violation } from '../../learn/checker/invariants/checker.ts';
 import { formatFindingInTrace } from '../../learn/checker/violation.ts';
 import type { ServerState } from '../../state.ts';
-import { LateServerError } from '../common/read-traces.ts';
+import { LateServerError, type TraceStream, withTraceStream } from '../common/read-traces.ts';
 
 /** The events of a run, as an array or a stream, and the servers that they belong to. */
 export interface RecordedRun {
@@ -43,6 +43,26 @@ export interface TraceCheckResult {
 const UNTRACED_RUN =
   'if a server has also run without --trace, the following violation may be a false alarm';
 
+/** Runs `checkTraces` on files of any length. The returned stream has the notes on the input. */
+export function checkTraceFiles(
+  paths: readonly string[],
+  isHealed: boolean,
+): { readonly traces: TraceStream; readonly result: TraceCheckResult } {
+  return withTraceStream(paths, (traces) => {
+    const run = {
+      uids: traces.uids,
+      traced: traces.tracedUids,
+      resumed: traces.resumedStates,
+      events: traces.events(),
+      // A getter, because the orphan is found only while the events are read.
+      get cutAt() {
+        return traces.firstOrphanEvent;
+      },
+    };
+    return { traces, result: checkTraces(run, isHealed) };
+  });
+}
+
 /**
  * Checks traces against the invariants. `isHealed` means that all faults ended before the run did,
  * so the servers that are still running must have caught up.
@@ -66,7 +86,8 @@ export function checkTraces(run: RecordedRun, isHealed: boolean): TraceCheckResu
       violation ??= causeOrHarm(invariants.observe(event), harm);
     }
   } catch (error) {
-    // An unreadable line must not hide an earlier violation.
+    // An unreadable line must not hide an earlier violation. After a late server, the check starts
+    // over, and finds that violation again.
     if (violation === null || error instanceof LateServerError) throw error;
   }
   violation ??= invariants.checkAtEnd(isHealed && !isPastCutoff);

@@ -48,7 +48,7 @@ function checkOwnLink(
   { id, value }: EventOf<'update'>,
   { requestCounts }: Server,
 ) {
-  if (!run.areAllServersTraced) return null;
+  if (!run.isFullyTracedSoFar) return null;
   const wasChosen = id === null ? false : run.wasChosen(id); // null if unknown
   const mayPredateTrace = run.hasTraceGap || requestCounts.hasEvicted;
   if (wasChosen === null || (id !== null && mayPredateTrace)) return null;

@@ -76,10 +76,10 @@ export class Invariants {
   readonly #checks: ReadonlyMap<string, readonly Check[]>;
 
   /**
-   * `uids` are all servers of the cluster, and `traced` those whose events will be observed. If a
-   * server is not traced, the checks that need its events are skipped. These are the checks that a
-   * quorum accepted a value, that a client requested the value, and that a reply agrees with the
-   * log.
+   * `uids` are all servers of the cluster, and `traced` those whose events will be observed. Once a
+   * server that is not traced takes part, the checks that need its events are skipped. These are
+   * the checks that a quorum accepted a value, that a client requested the value, and that a reply
+   * agrees with the log.
    *
    * `resumed` holds the initial states of traces that begin in the middle of a run. What happened
    * before these states is not checked. `clocks` describes the servers' clock drift, which is known

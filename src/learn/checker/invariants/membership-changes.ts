@@ -79,8 +79,8 @@ export class MembershipChangeChecker {
    * leave. Returns the problem, or null.
    */
   checkSavedByNewQuorum(changeInstance: number): string | null {
-    const { instances, servers, areAllServersTraced } = this.#run;
-    if (!areAllServersTraced || instances.chainBefore(changeInstance + 1) === null) return null;
+    const { instances, servers, isFullyTracedSoFar } = this.#run;
+    if (!isFullyTracedSoFar || instances.chainBefore(changeInstance + 1) === null) return null;
     const { bits, quorum } = this.#run.votersIn(changeInstance + 1);
     // A bit mask of the servers that have saved the change.
     let savedMask = 0;

@@ -34,7 +34,7 @@ export const SAME_STATE: Invariant = {
       // Only key-value servers apply commands and take snapshots.
       apply: (event) => storeChecker.checkApply(event),
       snapshot: (event) =>
-        storeChecker.checkSnapshot(event, run.areAllServersTraced && !run.hasTraceGap),
+        storeChecker.checkSnapshot(event, run.isFullyTracedSoFar && !run.hasTraceGap),
     };
   },
 };

@@ -11,7 +11,7 @@ export const STABILITY: Invariant = {
     'what a replica announced as chosen for an instance is what was chosen, and never changes',
   paper: '"Paxos Made Simple", §2.1: nobody learns that a value is chosen unless it is',
   watch(run) {
-    const { instances, areAllServersTraced } = run;
+    const { instances } = run;
 
     /** Checks a server's report that `link` is chosen in this instance. */
     const checkReportedAsChosen = (instanceNumber: number, link: Link) => {
@@ -30,7 +30,7 @@ export const STABILITY: Invariant = {
     const checkEnteredInstance = (instanceNumber: number) => {
       // The chain before this instance is null until the previous link is chosen.
       const { before, isForgotten } = instances.at(instanceNumber);
-      if (before !== null || !areAllServersTraced || isForgotten) return null;
+      if (before !== null || !run.isFullyTracedSoFar || isForgotten) return null;
       const action = `the server has moved on to instance ${instanceNumber}`;
       return `${action}, but nothing is chosen yet in instance ${instanceNumber - 1}`;
     };
