@@ -1,12 +1,12 @@
 /**
- * The limit on the work of one linearizability search. It counts work and not time, so that a
+ * The limit on the work of linearizability searches. It counts work and not time, so that a
  * verdict does not depend on the machine's speed. A unit is one comparison of two configurations,
  * or other work that takes about as long.
  */
 
 /** The budget for one key of a history file or of a simulated run: several seconds. */
 export const FULL_WORK = 50_000_000;
-/** The budget for a story, which is checked after every answer, even in a page: about a second. */
+/** The budget for a whole story, which may run in a page: about a second. */
 export const STORY_WORK = 8_000_000;
 /** Each answer gives this share of the budget back, so that length alone never ends a search. */
 const SHARE_PER_ANSWER = 0.001;
@@ -16,12 +16,13 @@ const MAX_CONFIGURATIONS_WHEN_SPENT = 20;
 
 export class SearchBudget {
   readonly #limit: number;
+  readonly #workPerAnswer: number;
   #work = 0;
-  /** Whether the search has ever exceeded the limit. */
-  hasRunOut = false;
 
-  constructor(limit: number) {
+  /** A search gets `workPerAnswer` back for each answer that it passes. */
+  constructor(limit: number, workPerAnswer = limit * SHARE_PER_ANSWER) {
     this.#limit = limit;
+    this.#workPerAnswer = workPerAnswer;
   }
 
   get isSpent(): boolean {
@@ -35,10 +36,14 @@ export class SearchBudget {
 
   spend(work: number): void {
     this.#work += work;
-    this.hasRunOut ||= this.isSpent;
   }
 
   creditAnswer(): void {
-    this.#work = Math.max(0, this.#work - this.#limit * SHARE_PER_ANSWER);
+    this.#work = Math.max(0, this.#work - this.#workPerAnswer);
+  }
+
+  /** Gives `work` back for another search, which gets it even if the last one has overspent. */
+  refill(work: number): void {
+    this.#work = Math.max(0, Math.min(this.#work, this.#limit) - work);
   }
 }

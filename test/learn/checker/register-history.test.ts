@@ -7,6 +7,7 @@ import {
   type Operation,
   validateRegisterOperation,
 } from '../../../src/learn/checker/register-history.ts';
+import { SearchBudget } from '../../../src/learn/checker/search-budget.ts';
 import { Random } from '../../../src/learn/simulation/random.ts';
 import { quickOrLong } from '../../support/extent.ts';
 import {
@@ -239,6 +240,11 @@ suite('The linearizability checker for registers', () => {
 
   test('throws UndecidedError if the search space is too large', () => {
     assert.throws(() => findContradiction(buildHardHistory(8, 4)), UndecidedError);
+  });
+
+  test('throws UndecidedError if its budget is too small', () => {
+    const budget = new SearchBudget(100);
+    assert.throws(() => findContradiction(buildHardHistory(4, 4), 'file', budget), UndecidedError);
   });
 });
 

@@ -1,9 +1,11 @@
 /** Tests the linearizability checker for histories of a key-value store. */
 import assert from 'node:assert/strict';
-import { suite, test } from 'node:test';
+import { after, before, suite, test } from 'node:test';
 import { KeyValue } from '../../../src/beyond/store/key-value.ts';
-import { SearchBudget } from '../../../src/learn/checker/search-budget.ts';
+import { type Checkpoint, UndecidedError } from '../../../src/learn/checker/linearizability.ts';
+import { FULL_WORK, SearchBudget } from '../../../src/learn/checker/search-budget.ts';
 import {
+  findObjectContradiction,
   findStoreContradiction,
   type StoreOperation,
   validateStoreOperation,
@@ -260,11 +262,15 @@ suite('findStoreContradiction, when its budget runs out,', () => {
     'c 2..3 unlock a 1 = the lock is not held; c 4..5 lock a = held by nobody, token 9',
   ];
   const check = (...operations: string[]) =>
-    findStoreContradiction(
-      parseHistory(operations.join('; ')),
-      'file',
-      () => new SearchBudget(100),
-    );
+    findStoreContradiction(parseHistory(operations.join('; ')));
+  // Each key or lock can afford 100 units of work.
+  const { spend } = SearchBudget.prototype;
+  before(() => {
+    SearchBudget.prototype.spend = function (work) {
+      spend.call(this, (work * FULL_WORK) / 100);
+    };
+  });
+  after(() => Object.assign(SearchBudget.prototype, { spend }));
 
   test('names the undecided keys and locks', () => {
     assert.throws(() => check(...hardKey, ...hardLock), /history of key "n" and lock "a" is/);
@@ -280,4 +286,27 @@ test('findStoreContradiction finds a stale read after 12 unanswered additions of
   const additions = Array.from({ length: 12 }, (_, n) => `c 1..? add n ${n + 1}`);
   const history = parseHistory([...additions, 'c 2..3 get n = 78; c 4..5 get n = 66'].join('; '));
   assert.match(`${findStoreContradiction(history, 'story')}`, /the answer "66" .* is impossible/);
+});
+
+test('findObjectContradiction counts the comparisons of orders that lead to the same state', () => {
+  // Both histories have the same number of configurations, but only equal sums are compared.
+  const check = (amountOf: (n: number) => number) => {
+    const amounts = Array.from({ length: 10 }, (_, n) => amountOf(n));
+    const additions = amounts.map((amount, n) => `c 1..? add n${' '.repeat(n)} ${amount}`);
+    const history = parseHistory([...additions, 'c 2..3 get n = -1'].join('; '));
+    return findObjectContradiction('key "n"', history, 'file', new SearchBudget(300_000));
+  };
+  assert.match(`${check((n) => 2 ** n)}`, /is impossible/);
+  assert.throws(() => check(() => 1), UndecidedError);
+});
+
+test('findObjectContradiction keeps a checkpoint only if it has tried every order', () => {
+  const history = parseHistory('c 1..? add n 1; c 2..3 set n 10 = ok');
+  const countCheckpoints = (work: number) => {
+    const checkpoints: Checkpoint[] = [];
+    const budget = new SearchBudget(work);
+    assert.equal(findObjectContradiction('key "n"', history, 'file', budget, checkpoints), null);
+    return checkpoints.length;
+  };
+  assert.deepEqual([FULL_WORK, 0].map(countCheckpoints), [1, 0]);
 });

@@ -1,6 +1,6 @@
 /** Tests that the answers to the clients of a story are checked for linearizability. */
 import assert from 'node:assert/strict';
-import { suite, test } from 'node:test';
+import { suite, type TestContext, test } from 'node:test';
 import { SearchBudget, STORY_WORK } from '../../../src/learn/checker/search-budget.ts';
 import { contradictedEvents } from '../../../src/learn/playground/contradiction.ts';
 import { StoryClients } from '../../../src/learn/simulation/story/clients.ts';
@@ -85,6 +85,18 @@ function createStoreClients() {
   return { clients, contradictions, send };
 }
 
+/** Returns a function that tells how much work all searches have done since. */
+function countWork(t: TestContext): () => number {
+  let work = 0;
+  const { spend } = SearchBudget.prototype;
+  t.after(() => Object.assign(SearchBudget.prototype, { spend }));
+  SearchBudget.prototype.spend = function (amount) {
+    work += amount;
+    spend.call(this, amount);
+  };
+  return () => work;
+}
+
 suite('The linearizability check of a story with a store', () => {
   test('accepts a value that looks like the result of a command', () => {
     const lines = ['cluster A of stores', 'start A'];
@@ -94,23 +106,41 @@ suite('The linearizability check of a story with a store', () => {
     assert.deepEqual(executeStory(lines.join('\n')).violations, []);
   });
 
-  test('pays once for a hard key, and still finds stale reads', (t) => {
-    let work = 0;
-    const { spend } = SearchBudget.prototype;
-    t.after(() => Object.assign(SearchBudget.prototype, { spend }));
-    SearchBudget.prototype.spend = function (amount) {
-      work += amount;
-      spend.call(this, amount);
-    };
+  test('does not search earlier answers again, and still finds a stale read', (t) => {
+    const work = countWork(t);
+    const { contradictions, send } = createStoreClients();
+    for (let n = 1; n <= 8; n += 1) send(`a${n}`, `add n ${n}`);
+    send('c1', 'get n')('36');
+    const firstWork = work();
+    for (let count = 0; count < 20; count += 1) send('c1', 'get n')('36');
+    send('c1', 'get n')('28');
+    assert.ok(work() < 2 * firstWork, `${work()} after ${firstWork}`);
+    assert.match(contradictions.join(), /^for key "n", the answer "28" [^,]*$/);
+  });
+
+  test('searches again from the call of an operation that is answered late', () => {
+    const { contradictions, send } = createStoreClients();
+    const [answerRead, answerAddition] = [send('c2', 'get n'), send('c3', 'add n 1')];
+    send('c1', 'add n 2')('3');
+    answerRead('1');
+    answerAddition('1');
+    assert.deepEqual(contradictions, []);
+  });
+
+  test('pays once for all hard keys, and still finds stale reads', (t) => {
+    const work = countWork(t);
     const { clients, contradictions, send } = createStoreClients();
     const additions = Array.from({ length: 16 }, (_, n) => send(`a${n}`, `add n ${n + 1}`));
     for (let count = 0; count < 5; count += 1) send('c1', 'get n')('136');
+    const others = Array.from({ length: 16 }, (_, n) => send(`b${n}`, `add m ${n + 1}`));
+    send('c1', 'get m')('136');
     send('c1', 'set k new')('ok');
-    assert.match(`${clients.whyUndecided}`, /history of key "n" is .* have no answer/);
-    assert.ok(work < 1.5 * STORY_WORK, `${work}`);
+    assert.match(`${clients.whyUndecided}`, /history of key "n" and key "m" is .* have no answer/);
+    assert.ok(work() < 1.5 * STORY_WORK, `${work()}`);
 
     send('c1', 'get k')('old');
-    for (const [n, answer] of additions.entries()) answer(`${((n + 1) * (n + 2)) / 2}`);
+    for (const answers of [additions, others])
+      for (const [n, answer] of answers.entries()) answer(`${((n + 1) * (n + 2)) / 2}`);
     assert.equal(clients.whyUndecided, null);
     send('c1', 'get n')('120');
     assert.deepEqual(
