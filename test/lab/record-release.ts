@@ -126,16 +126,23 @@ async function recordNode(): Promise<void> {
 /** Lists each published module with its functions and classes, or all values of an entry point. */
 async function listImports(): Promise<string> {
   writeForwarders();
+  const previous = readSourceFile(fileOfRelease(LAST_RELEASE, 'imports.txt')).trim().split('\n');
+  // The published paths in `src/` never change, so only `package.json` can publish a new module.
+  const paths = previous
+    .map((line) => line.replace(/ .*/, ''))
+    .filter((path) => path.startsWith('src/'));
   let text = '';
-  for (const line of readSourceFile(fileOfRelease(LAST_RELEASE, 'imports.txt'))
-    .trim()
-    .split('\n')) {
-    const [path = ''] = line.split(' ');
+  for (const path of paths) {
     const module = await import(`multi-paxos-example/${path}`);
     const names = Object.keys(module).filter(
       (name) => path.startsWith('src/exports/') || typeof module[name] === 'function',
     );
     text += `${[path, ...names].join(' ')}\n`;
+  }
+  for (const entryPoint of Object.keys(JSON.parse(readSourceFile('package.json')).exports)) {
+    const source = `src/exports/${entryPoint === '.' ? 'index' : entryPoint.slice(2)}.ts`;
+    if (/\*|\.json$/.test(entryPoint) || paths.includes(source)) continue;
+    text += `${[entryPoint, ...Object.keys(await import(`../../${source}`))].join(' ')}\n`;
   }
   return text;
 }
