@@ -51,8 +51,8 @@ export type OutcomeEvents = Partial<Record<Message['type'], readonly TraceEvent[
 
 /**
  * The display texts that one extension provides for its own messages, events and links. Each
- * function returns null if its argument belongs to another extension. `whenSent` and `ofEvent` may
- * also replace a text of part I. To look up a text, use `registered` below.
+ * function returns null if its argument belongs to another extension. `whenSent`, `ofReply` and
+ * `ofEvent` may also replace a text of part I. To look up a text, use `registered` below.
  */
 export interface TextProvider {
   /** The verb that a line shows for each message type, if it differs from the type's name. */
@@ -77,8 +77,8 @@ export interface TextProvider {
   readonly whenAnswered?: (type: Message['type'], answer: PeerMessage) => LineText | null;
   /** Whether the `instanceNumber` of a message is not an instance that the message is about. */
   readonly hasNoInstance?: (message: Message, layers: readonly string[]) => boolean;
-  /** The text of a reply to a client. */
-  readonly ofReply?: (message: Reply) => LineText | null;
+  /** The text of a reply to a client, by a server with these layers. */
+  readonly ofReply?: (message: Reply, layers?: readonly string[]) => LineText | null;
   /** The text and style of an event, at a server with these layers. */
   readonly ofEvent: (event: TraceEvent, layers?: readonly string[]) => StyledText | null;
   /** The text of a link. `format` formats the links inside it. */
@@ -114,7 +114,8 @@ export const registered = {
   messageText: (message: Message, layers: readonly string[] = []) =>
     queryTextProviders(({ ofMessage }) => ofMessage?.(message, layers)),
   sentText: (message: PeerMessage) => queryTextProviders(({ whenSent }) => whenSent(message)),
-  replyText: (message: Reply) => queryTextProviders(({ ofReply }) => ofReply?.(message)),
+  replyText: (message: Reply, layers: readonly string[] = []) =>
+    queryTextProviders(({ ofReply }) => ofReply?.(message, layers)),
   outcomeText: (type: Message['type'], answer: PeerMessage) =>
     queryTextProviders(({ whenAnswered }) => whenAnswered?.(type, answer)),
   hasNoInstance: (message: Message, layers: readonly string[]) =>

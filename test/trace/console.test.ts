@@ -1,4 +1,5 @@
 /** Tests the terminal line of each event. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
@@ -31,6 +32,7 @@ import {
   type TimeStyle,
 } from '../../src/trace/console.ts';
 import { currentValueText } from '../../src/trace/line-content.ts';
+import { replyContent } from '../../src/trace/message-text.ts';
 import { columnsOf, printable, shorten } from '../../src/trace/printable.ts';
 
 type EventBody = ReplicaEvent | EnvironmentEvent;
@@ -557,6 +559,8 @@ test('the answer to a read names an instance only if the server has one log', ()
     shortLines({ event: 'resume', uids: ['A'], layers: [layer], state }, found).at(-1);
   assert.equal(answerOf('Store'), '→cl answer        #3   found "x"');
   assert.equal(answerOf('Leaderless'), '→cl answer             found "x"');
+  const reached = replyContent({ type: 'reached', requestId, instanceNumber: 3 }, ['Leaderless']);
+  assert.match(`${reached.words.before}`, /^I have no open instance/);
 });
 
 test('a store explains a local read without a key, which no user has asked for', () => {

@@ -6,7 +6,7 @@
  */
 import type { Link } from '../../chain.ts';
 import { quorumOf, RESERVED_NUMBER, type Uid } from '../../composable-paxos.ts';
-import type { Message, PeerMessage } from '../../messages.ts';
+import type { Message, PeerMessage, Reply } from '../../messages.ts';
 import { isReason } from '../../reasons.ts';
 import type { EventOf, TraceEvent } from '../../wire/events.ts';
 import {
@@ -34,6 +34,10 @@ const DUPLICATE_TEXT = 'a duplicate, skipped';
 const NO_OP_TEXT = 'a no-op';
 /** A longer list of instances ends with the number of those that it leaves out. */
 const MAX_LIST_COLUMNS = 32;
+
+/** How a line begins a fact about this server, and one about the sender of a message. */
+const SPEAKER = { has: 'I have', preAccepted: 'I pre-accepted it' };
+const SENDER = { has: 'it has', preAccepted: 'it pre-accepted this' };
 
 /** The verbs of messages, where they differ from the message type. */
 export const LEADERLESS_MESSAGE_NAMES: Partial<Record<Message['type'], string>> = {
@@ -86,7 +90,7 @@ function describeSentMessage(message: PeerMessage): LineText | null {
   if (message.type !== 'promise') return describeLeaderlessMessage(message);
   const { seen, lastAcceptedId } = message;
   if (seen === undefined || lastAcceptedId !== null) return null;
-  return { before: `I ${formatPreAcceptAnswer(seen && addedDependencies(seen), 'have')}` };
+  return { before: formatPreAcceptAnswer(SPEAKER, seen && addedDependencies(seen)) };
 }
 
 /** Says why a request is answered with something else than a vote. */
@@ -95,6 +99,12 @@ function describeAnsweredRequest(type: Message['type'], answer: PeerMessage): Li
   if (answer.type === 'commit') return { before: 'already chosen: I answer with a commit' };
   if (answer.type === 'snapshot_chunk') return { before: 'compacted: I answer with my snapshot' };
   return null;
+}
+
+/** Replaces the text of part I for the reply that a client needs to date its requests. */
+function describeReply({ type }: Reply, layers: readonly string[] = []): LineText | null {
+  if (type !== 'reached' || !isLeaderless(layers)) return null;
+  return { before: 'I have no open instance: I say how far I am' };
 }
 
 /** A read has no instance. Its messages fill the field with an unrelated one, or with a version. */
@@ -239,20 +249,20 @@ function describePromise(
   { from, acceptedId, added }: PromiseReport,
   notes: readonly string[],
 ): LineText {
-  const [subject, have] = from === server ? ['I', 'have'] : [from, 'has'];
+  const person = from === server ? SPEAKER : SENDER;
   const fact = acceptedId
-    ? `${have} accepted a value under ${formatId(acceptedId)}`
-    : formatPreAcceptAnswer(added, have);
-  const before = `${count} of ${servers}: ${subject} ${fact}`;
+    ? `${person.has} accepted a value under ${formatId(acceptedId)}`
+    : formatPreAcceptAnswer(person, added);
+  const before = `${count} of ${servers}: ${fact}`;
   if (from !== server) return { before, notes };
   return { before: 'I have seen no commit: I start a RECOVERY', notes: [before, ...notes] };
 }
 
-/** Says how a server has answered a pre-accept. The caller puts the subject before it. */
-function formatPreAcceptAnswer(added: readonly number[] | null, have: string): string {
-  if (added === null) return `${have} answered no pre-accept`;
-  if (added.length === 0) return 'pre-accepted it unchanged';
-  return `pre-accepted it, but added ${formatInstances(added)}`;
+/** Says how a server has answered a pre-accept. */
+function formatPreAcceptAnswer(person: typeof SPEAKER, added: readonly number[] | null): string {
+  if (added === null) return `${person.has} answered no pre-accept`;
+  if (added.length === 0) return `${person.preAccepted} unchanged`;
+  return `${person.preAccepted}, but added ${formatInstances(added)}`;
 }
 
 /** Formats an instance's value: its command and its dependencies. */
@@ -297,6 +307,7 @@ TEXT_PROVIDERS.push({
   ofMessage: describeLeaderlessMessage,
   whenSent: describeSentMessage,
   whenAnswered: describeAnsweredRequest,
+  ofReply: describeReply,
   hasNoInstance,
   ofEvent(event, layers = []) {
     const { request, progress } = DOWNLOAD_NOTE;

@@ -32,6 +32,8 @@ interface Facts {
   /** The answers to its pre-accept, its own included, and how many of them add nothing. */
   readonly answers: number;
   readonly unchanged: number;
+  /** Whether a server to which it first sent its pre-accept has not been heard from about it. */
+  readonly isAwaiting: boolean;
   /** What each promise of the line's round reports, its own included. */
   readonly promises: ReadonlyMap<Uid, Report>;
 }
@@ -60,8 +62,9 @@ function reaches({ find, servers }: Facts, from: number, to: number): boolean {
   return reached.has(to);
 }
 
-const promiseOf = ({ promises, server }: Facts, name = '') =>
-  promises.get(name === 'I' ? server : name);
+/** Returns the promise of a line's subject: "I", or "it" for the sender of the message. */
+const promiseOf = ({ promises, server, arrival }: Facts, subject = '') =>
+  promises.get({ I: server, it: arrival?.from }[subject] ?? '');
 const hasNoVote = ({ promises }: Facts) =>
   [...promises.values()].every((one) => !one.lastAcceptedId);
 
@@ -93,6 +96,7 @@ const STATEMENTS: readonly (readonly [RegExp, (facts: Facts, ...groups: string[]
   [/FAST PATH/, (f) => f.unchanged >= f.servers - 1 && f.instance.state.promisedId === null],
   [/too many differ/, (f) => f.answers - f.unchanged > 1],
   [/no fast quorum answered in time/, ({ arrival }) => arrival === undefined],
+  [/I expect no more answers/, (f) => f.arrival?.message.type === 'pre_accepted' && !f.isAwaiting],
   [/I have taken the slow path/, (f) => f.instance.state.acceptedId?.uid === f.server],
   [
     /my promise (\S+) rules out/,
@@ -102,13 +106,13 @@ const STATEMENTS: readonly (readonly [RegExp, (facts: Facts, ...groups: string[]
     /RECOVERY/,
     ({ instance: { state }, server }) => state.chosen === null && state.promisedId?.uid === server,
   ],
-  [/(\w+) ha(?:s|ve) answered no pre-accept/, (f, name) => promiseOf(f, name)?.seen === null],
-  [/(\w+) pre-accepted it unchanged/, (f, name) => isUnchanged(promiseOf(f, name)?.seen)],
+  [/(\w+) ha(?:s|ve) answered no pre-accept/, (f, who) => promiseOf(f, who)?.seen === null],
+  [/(\w+) pre-accepted \w+ unchanged/, (f, who) => isUnchanged(promiseOf(f, who)?.seen)],
   [
-    /(\w+) pre-accepted it, but added (#[#\d ]*\d)/,
-    (f, name, list = '') => listsAdded(list, promiseOf(f, name)?.seen),
+    /(\w+) pre-accepted \w+, but added (#[#\d ]*\d)/,
+    (f, who, list = '') => listsAdded(list, promiseOf(f, who)?.seen),
   ],
-  [/(\w+) ha(?:s|ve) accepted a value/, (f, name) => !!promiseOf(f, name)?.lastAcceptedId],
+  [/(\w+) ha(?:s|ve) accepted a value/, (f, who) => !!promiseOf(f, who)?.lastAcceptedId],
   [/I must adopt the value/, (f) => !hasNoVote(f)],
   [/the owner has promised/, (f) => hasNoVote(f) && f.promises.has(f.instance.owner)],
   [
@@ -135,6 +139,8 @@ class Onlooker {
   readonly #inboxes = new Map<Uid, Map<number, Arrival[]>>();
   /** What each server's own promise reports, by instance and proposal id. */
   readonly #ownPromises = new Map<string, Report>();
+  /** The servers to which each instance's pre-accept was first sent. */
+  readonly #asked = new Map<number, readonly Uid[]>();
   #find: Facts['find'] = () => undefined;
   arrival: Arrival | undefined;
 
@@ -150,6 +156,10 @@ class Onlooker {
       const inbox = this.#inboxes.get(server);
       inbox?.set(instanceNumber, [...(inbox.get(instanceNumber) ?? []), event]);
       this.arrival = event;
+    }
+    if (event.event === 'send' && event.message.type === 'pre_accept') {
+      const { instanceNumber } = event.message;
+      if (!this.#asked.has(instanceNumber)) this.#asked.set(instanceNumber, event.to);
     }
     if (event.event !== 'promise') return;
     const { acceptedId = null, seen = null } = this.#find(event.instanceNumber)?.state ?? {};
@@ -167,7 +177,9 @@ class Onlooker {
     const own = this.#ownPromises.get(`${server} ${number} ${round}`);
     const promises = new Map(own ? [[server, own]] : []);
     const answers = new Map([[server, `${seen?.after}`]]);
-    for (const { from, message } of this.#inboxes.get(server)?.get(number) ?? []) {
+    const inbox = this.#inboxes.get(server)?.get(number) ?? [];
+    const isSilent = (uid: Uid) => inbox.every(({ from }) => from !== uid);
+    for (const { from, message } of inbox) {
       if (from === null) continue;
       if (message.type === 'pre_accepted') answers.set(from, `${message.after}`);
       if (message.type === 'promise' && formatId(message.proposalId) === round)
@@ -181,6 +193,7 @@ class Onlooker {
       instance,
       find: this.#find,
       arrival: this.arrival,
+      isAwaiting: this.#asked.get(number)?.some(isSilent) ?? true,
       promises,
       ...tally,
     };
@@ -188,7 +201,12 @@ class Onlooker {
 }
 
 /** Runs a seed, checks each line, and calls `onChecked` with each statement that it has checked. */
-function checkSeed(seed: number, servers: number, onChecked: (statement: RegExp) => void): void {
+function checkSeed(
+  seed: number,
+  servers: number,
+  thrifty: boolean,
+  onChecked: (statement: RegExp) => void,
+): void {
   const schedule = generateLeaderlessSchedule(seed, servers, SECONDS);
   const onlooker = new Onlooker();
   const falsehoods: string[] = [];
@@ -213,7 +231,7 @@ function checkSeed(seed: number, servers: number, onChecked: (statement: RegExp)
     terminal.show(event);
     if (event.event === 'lead') assert.equal(validateTraceEvent(event), null);
   };
-  run(schedule, { leases: false, leaderless: true }, onEvent, () => {
+  run(schedule, { leases: false, leaderless: true, thrifty }, onEvent, () => {
     terminal.endTurn();
     onlooker.arrival = undefined;
   });
@@ -223,7 +241,8 @@ function checkSeed(seed: number, servers: number, onChecked: (statement: RegExp)
 test('an EPaxos server prints every kind of reason, and only true ones', () => {
   const unseen = new Set(STATEMENTS.map(([statement]) => statement));
   for (let seed = 1; seed <= MAX_SEEDS && unseen.size > 0; seed += 1) {
-    for (const servers of [3, 5]) checkSeed(seed, servers, (statement) => unseen.delete(statement));
+    const onChecked = (statement: RegExp) => unseen.delete(statement);
+    for (const servers of [3, 5]) checkSeed(seed, servers, /* thrifty */ seed % 2 === 0, onChecked);
   }
   assert.deepEqual([...unseen], []);
 });

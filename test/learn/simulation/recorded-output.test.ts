@@ -12,8 +12,8 @@ const EDITS = [
   ['73-closed-with-nothing', 'I add #2, which interferes', 'unchanged: I have nothing to add'],
   ['73-closed-with-nothing', 'I have answered no pre-accept', 'I pre-accepted it unchanged'],
   ['73-closed-with-nothing', 'I propose a no-op', 'I propose the command'],
-  ['73-closed-with-nothing', 'the answers differ', 'no fast quorum answered in time'],
-  ['73-closed-with-nothing', 'I must learn #2', 'I must learn #3'],
+  ['73-closed-with-nothing', 'too many differ from my own list', 'no fast quorum answered in time'],
+  ['73-closed-with-nothing', 'until I learn #2', 'until I learn #3'],
   ['89-a-read-after-a-change-of-master', ': I LEAD', ': it has accepted nothing here yet'],
 ] as const;
 
@@ -29,5 +29,44 @@ for (const [name, words, otherWords] of EDITS) {
     ] as const) {
       assert.notDeepEqual(upgradeRecording({ ...step, recorded, printed }), printed);
     }
+  });
+}
+
+/** Lines that version 1.14 has cut at 80 columns, and what a server prints today. */
+const CUT_LINES = [
+  [
+    'a list',
+    'B →A  writers       #16  the read must wait for #15 #16 #17 #18 #19…',
+    'B →A  writers            the read must see #15 #16 #17 #18 #19 #20',
+  ],
+  [
+    'an answer',
+    'A →cl answer        #1   found "a-rather-long-value-that-goes-on-an…"',
+    'A →cl answer             found "a-rather-long-value-that-goes-on-and-on"',
+  ],
+  [
+    'a value that is now cut earlier',
+    'A →BC accept   1.A  #4   please accept "set color a-rather-long-valu……',
+    'A →BC accept   1.A  #4   please accept "set color a-rather-long…"\n after #1 #2',
+  ],
+  [
+    'a batch',
+    'A ·   execute       #12  I execute a batch of 2: renewed or taken mea…',
+    'A ·   execute       #12  I execute a batch of 2:\n "expire job 1": renewed or taken meanwhile',
+  ],
+  [
+    'the line of a buffered message',
+    'F · buffered 2.C #1 this prepare came early: I handle i…\n00:00.000 F ←C prepare 2.C #1',
+    'F · buffered 2.C #1 this prepare came early: I handle it\n now\n00:00.000 F ←C prepare 2.C #1',
+  ],
+] as const;
+
+for (const [what, old, current] of CUT_LINES) {
+  test(`upgradeRecording accepts a recording that has cut ${what}`, () => {
+    const [step = assert.fail()] = executeStory('cluster A').steps;
+    const [recorded = [], printed = []] = [old, current].map((text) =>
+      `00:00.000 ${text}`.split('\n'),
+    );
+    assert.deepEqual(upgradeRecording({ ...step, recorded, printed }), printed);
   });
 }

@@ -15,7 +15,7 @@ const RENAMED_LAYERS = new Map([
 const ADDED_LAYERS = ['LeaderTracking', 'WriteOrder'];
 
 /** Matches the line that precedes a buffered message. An earlier story does not have it. */
-const BUFFERED_LINE = /^\S+ \w+ +· +buffered .*\n/;
+const BUFFERED_LINE = /^\S+ \w+ +· +buffered .*\n(?: .*\n)*/;
 
 /** Matches a store's name for its last command. An earlier story calls that "the value" too. */
 const LAST_COMMAND = /(?<=" is )the last command$/m;
@@ -54,9 +54,9 @@ const REWORDED: readonly (readonly [old: string | RegExp, current: string])[] = 
   [/(· +)told\b/g, '$1commit'],
   [/(· +)done\b/g, '$1execute'],
   [/(· +)quiet\b/g, '$1idle'],
-  // Received messages that had no text. The five messages of Paxos still have none.
+  // Received messages that had no text in any row. The five messages of Paxos still have none.
   [
-    /^\S+ \w+ +←\w+ +(?!prepare|promise|accept|nack|read)[a-z?-]+(?: +\d+\.\w+)?(?: +#\d+)?$/gm,
+    /^\S+ \w+ +←\w+ +(?!prepare|promise|accept|nack|read)[a-z?-]+(?: +[\d#][\w.]+)*$(?!\n )/gm,
     '$& …',
   ],
 
@@ -204,6 +204,7 @@ const REWORDED: readonly (readonly [old: string | RegExp, current: string])[] = 
   [/(?<= read) +no key: probably a probe before a write/g, ''],
   ['the read need not wait', 'no write that the read must see'],
   ['the read must wait for', 'the read must see'],
+  [/(?<=I execute a batch of \d+): (?=[^"\s])/g, '…: '],
 
   // Version 1.14 and earlier: the reasons for violations, which had link ids, JSON and digests.
   [/ \([A-Z]\d*-[0-9a-f]{8}-\d+\)/g, ''],
@@ -230,9 +231,9 @@ const EPAXOS_UP_TO_1_14: readonly (readonly [current: RegExp, old: string])[] = 
     '… have answered',
   ],
   [/I have seen no commit: I start a RECOVERY (\d+ of \d+): .*/, '$1: …'],
-  [/: [A-Z]\d* .*(?:: I propose (?:the command|a no-op)| I must adopt the value .*)$/, ': I LEAD…'],
+  [/: (?:I|it) .*(?:: I propose (?:the command|a no-op)| I must adopt the value .*)$/, ': I LEAD…'],
   [
-    /(?<=\d+ of \d+: )\w+ (?:has answered no pre-accept|pre-accepted it|has accepted a value).*/,
+    /(?<=\d+ of \d+: )it (?:has answered no pre-accept|pre-accepted this|has accepted a value).*/,
     'it has accepted …',
   ],
   [
@@ -242,10 +243,11 @@ const EPAXOS_UP_TO_1_14: readonly (readonly [current: RegExp, old: string])[] = 
   [/late: I have proposed already$/, 'late: I lead already'],
   [/(?<= promise \S+ #\d+ )late: that round is over$/, '…'],
   [/(?<=#\d+) (?:already chosen|compacted): I answer with .*/, '…'],
-  [/(?<=^\S+ \w+ \S+ writers\??) (?!#)/, ' #… '],
-  [/(?<=→cl answer) (?=found |not found|this is my open)/, ' #… '],
   [/save on disk: my instances.*/, 'save #… on disk: …'],
 ];
+
+/** Matches the unrelated instance that the lines of an EPaxos read named up to version 1.14. */
+const INSTANCE_OF_READ = /(?<=^\S+ \w+ \S+ (?:writers\??|answer(?= #\d+ (?:not )?found))) #\d+/;
 
 /** Replaces the words of earlier releases with today's. */
 export function inTodaysWords(text: string): string {
@@ -272,7 +274,8 @@ export function upgradeRecording({ recorded, printed }: ReplayedStep): readonly 
   });
   return entries.flatMap((entry) => {
     const key = normalize(entry);
-    const index = unmatched.findIndex((other) => saySame(key, other.key));
+    const keys = [key, key.replace(INSTANCE_OF_READ, '')];
+    const index = unmatched.findIndex((other) => keys.some((one) => saySame(one, other.key)));
     const [match] = index === -1 ? [] : unmatched.splice(index, 1);
     return (match?.text ?? entry).split('\n');
   });
@@ -284,7 +287,7 @@ function inOldEpaxosWords(line: string): string {
 
 /** Splits output into entries: a line, with its `BUFFERED_LINE` and its indented lines. */
 function splitEntries(text: string): string[] {
-  return text === '' ? [] : text.split(/\n(?! )(?<!· +buffered .*\n)/);
+  return text === '' ? [] : text.split(/\n(?! )(?<!· +buffered .*\n(?: .*\n)*)/);
 }
 
 /** Returns an entry in a form for comparing: on one line, and with today's layers. */
@@ -299,12 +302,18 @@ function normalize(entry: string): string {
   return text.replaceAll(/("[^"\n]*")|\s+/g, (_, quoted) => quoted ?? ' ');
 }
 
-/** Compares two entries. One may have a `…` in its time while the other has one in its words. */
+/** Compares a recorded entry with a printed one. A `…` in the time is matched by itself. */
 function saySame(a: string, b: string): boolean {
-  const match = (x = '', y = '') => covers(x, y) || covers(y, x);
+  const match = (x = '', y = '') => covers(x, y) || covers(y, x) || isCutLater(x, y);
   if (match(a, b)) return true;
   const [[aTime, aWords], [bTime, bWords]] = [a.split(/ (.*)/), b.split(/ (.*)/)];
   return match(aTime, bTime) && match(aWords, bWords);
+}
+
+/** Returns whether `recorded` has lost its end within a part that `printed` leaves out. */
+function isCutLater(recorded: string, printed: string): boolean {
+  const cut = printed.indexOf('…"');
+  return cut !== -1 && recorded.endsWith('…') && recorded.startsWith(printed.slice(0, cut));
 }
 
 /** Returns whether `text` equals `shortened`, in which each `…` stands for any text. */
