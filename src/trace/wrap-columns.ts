@@ -27,6 +27,7 @@ export interface WrapOptions {
  */
 export function wrapColumns(text: string, columns: number, options: WrapOptions = {}): string[] {
   const { indent = /^ */.exec(text)?.[0] ?? '', part = WORD } = options;
+  if (columns === Number.POSITIVE_INFINITY) return [text];
   const rows: string[] = [];
   let row = '';
   for (const word of text.match(part) ?? []) {

@@ -23,7 +23,7 @@ const HANGING_INDENT = '  ';
  * list, and stays as it is.
  */
 export function wrapAdvice(paragraph: string, columns: number): string[] {
-  if (columns === Number.POSITIVE_INFINITY || paragraph.startsWith(' ')) return [paragraph];
+  if (paragraph.startsWith(' ')) return [paragraph];
   return wrapColumns(paragraph, columns, { indent: HANGING_INDENT, part: UNBROKEN_PART });
 }
 
