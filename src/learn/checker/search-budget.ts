@@ -42,7 +42,7 @@ export class SearchBudget {
     this.#work = Math.max(0, this.#work - this.#workPerAnswer);
   }
 
-  /** Gives `work` back for another search, which gets it even if the last one has overspent. */
+  /** Allows `work` more. The next search gets all of it, even if the limit was exceeded. */
   refill(work: number): void {
     this.#work = Math.max(0, Math.min(this.#work, this.#limit) - work);
   }

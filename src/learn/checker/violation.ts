@@ -11,7 +11,10 @@ import { INVARIANT } from './invariants/numbers.ts';
 const MAX_REASON_COLUMNS = 400;
 export const REQUEST_ID = /[0-9a-f]{16}-\d+-\d+/;
 
-/** What is known of any violation. The explorer's have no event. */
+/** Matches the part of a stack frame's path that lies outside the project. */
+const PROJECT_DIRECTORY = /(?<=\(|^at )(?:file:|\/|[A-Z]:\\).*[\\/](?=src[\\/]|server\.ts)/;
+
+/** The reason for a violation, and its event. A violation that the explorer finds has no event. */
 type Reason = Pick<Violation, 'why'> & Partial<Pick<Violation, 'event'>>;
 
 /** Formats the number, name and sentence of a violated invariant. */
@@ -31,7 +34,10 @@ export function formatClaim(invariant: number): string {
 export function formatEvidence(violation: Reason): string[] {
   const [reason = '', ...stack] = formatReason(violation).split(/\n+/);
   const line = shorten(stack.length > 0 ? reason : toSentence(reason), MAX_REASON_COLUMNS);
-  return [`  ${line}`, ...stack.map((frame) => `    ${frame.trim()}`)];
+  return [
+    `  ${line}`,
+    ...stack.map((frame) => `    ${frame.trim().replace(PROJECT_DIRECTORY, '')}`),
+  ];
 }
 
 /** Formats a claim with its evidence. `place` begins the sentence, as in "At step 4". */

@@ -127,7 +127,7 @@ suite('The linearizability check of a story with a store', () => {
     assert.deepEqual(contradictions, []);
   });
 
-  test('pays once for all hard keys, and still finds stale reads', (t) => {
+  test('shares one budget among all undecided keys, and still finds stale reads', (t) => {
     const work = countWork(t);
     const { clients, contradictions, send } = createStoreClients();
     const additions = Array.from({ length: 16 }, (_, n) => send(`a${n}`, `add n ${n + 1}`));

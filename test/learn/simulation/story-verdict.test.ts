@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { formatLinks } from '../../../src/learn/checker/invariants/links.ts';
+import { formatEvidence } from '../../../src/learn/checker/violation.ts';
 import { checkLesson } from '../../../src/learn/playground/lesson.ts';
 import { findBug } from '../../../src/learn/simulation/broken/all.ts';
 import { findConsequence } from '../../../src/learn/simulation/story/consequence.ts';
@@ -283,4 +284,16 @@ test('a crash after a broken rule is called a crash, and has its message once', 
   const verdict = formatVerdict(result).join('\n');
   assert.match(verdict, /invariant 12 .*stops unexpectedly.*^This is a crash/ms);
   assert.equal(verdict.match(/second line/g)?.length, 1);
+});
+
+test('a crash in a verdict names the files of the project without its directory', () => {
+  const why = 'server A failed: Error\n    at f (/home/my name/src/paxos/src/chain.ts:1:2)';
+  assert.equal(formatEvidence({ why })[1], '    at f (src/chain.ts:1:2)');
+});
+
+test('a recent EPaxos recording notices a change in a step that has only older words', () => {
+  const story = readFileSync(join(PROJECT, 'test/stories/76-a-dependency-graph.txt'), 'utf8');
+  const edited = story.replace(/\n +it cannot execute until I learn #2/, '');
+  assert.notEqual(edited, story);
+  assert.match(formatVerdict(executeStory(edited))[0] ?? '', /the output differs/);
 });

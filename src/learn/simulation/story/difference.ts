@@ -34,8 +34,9 @@ export function isReport(entry: string): boolean {
 }
 
 /**
- * Returns null if the servers have printed what was recorded. A new report does not count. A new
- * layer shows at every start, so that counts only if the servers then act as before.
+ * Returns the first difference from `firstIndex` on, or null if the servers have printed what was
+ * recorded. A new report of the checker is no difference. A new layer shows at every start, so it
+ * is returned only if nothing else differs.
  */
 export function findDifference(steps: readonly ReplayedStep[], firstIndex = 0): Difference | null {
   const withoutLayers = (entry: string) => entry.replaceAll(LAYER_LIST, '').trimEnd();
@@ -110,8 +111,9 @@ export function quoteEntry(entry: string): string[] {
 
 /** Returns the rows of these entries, without the columns of the time. */
 function toRows(entries: readonly string[]): string[] {
-  const rows = entries.flatMap((entry) => entry.split('\n'));
-  return rows.map((row) => row.replace(TIME_OR_GAP, ''));
+  return entries.flatMap((entry) =>
+    entry.split('\n').map((row) => (TIME.test(entry) ? row.replace(TIME_OR_GAP, '') : row)),
+  );
 }
 
 /** Indents rows, and puts a label before the first. */

@@ -258,7 +258,8 @@ export function inTodaysWords(text: string): string {
  * Returns a step's recorded output in today's words. A line that says the same as one of this run
  * is replaced by that line, because other words also change the spacing, and where a line is cut.
  */
-export function upgradeRecording({ recorded, printed }: ReplayedStep): readonly string[] {
+export function upgradeRecording(step: ReplayedStep): readonly string[] {
+  const { recorded, printed } = step;
   if (recorded === null) return printed;
   const isViolation = (line: string) => SPLIT_VIOLATION.test(line);
   const comparable = (lines: readonly string[]) =>
@@ -267,7 +268,7 @@ export function upgradeRecording({ recorded, printed }: ReplayedStep): readonly 
   if (!isGone && comparable(recorded) === comparable(printed)) return printed;
   const entries = splitEntries(inTodaysWords(recorded.join('\n')));
   // A recording that has any of today's EPaxos words is compared with today's words alone.
-  const mayBeOld = entries.map(normalize).every((key) => inOldEpaxosWords(key) === key);
+  const mayBeOld = !(step.isRecordingRecent ?? hasTodaysEpaxosWords(step));
   const unmatched = splitEntries(printed.join('\n')).map((text) => {
     const key = normalize(inTodaysWords(text));
     return { text, key: mayBeOld ? inOldEpaxosWords(key) : key };
@@ -279,6 +280,12 @@ export function upgradeRecording({ recorded, printed }: ReplayedStep): readonly 
     const [match] = index === -1 ? [] : unmatched.splice(index, 1);
     return (match?.text ?? entry).split('\n');
   });
+}
+
+/** Returns whether a step's recording has words that EPaxos did not print up to version 1.14. */
+export function hasTodaysEpaxosWords({ recorded }: ReplayedStep): boolean {
+  const entries = splitEntries(inTodaysWords((recorded ?? []).join('\n')));
+  return entries.map(normalize).some((key) => inOldEpaxosWords(key) !== key);
 }
 
 function inOldEpaxosWords(line: string): string {
@@ -302,7 +309,7 @@ function normalize(entry: string): string {
   return text.replaceAll(/("[^"\n]*")|\s+/g, (_, quoted) => quoted ?? ' ');
 }
 
-/** Compares a recorded entry with a printed one. A `…` in the time is matched by itself. */
+/** Compares a recorded entry with a printed one. The time and the words may each have a `…`. */
 function saySame(a: string, b: string): boolean {
   const match = (x = '', y = '') => covers(x, y) || covers(y, x) || isCutLater(x, y);
   if (match(a, b)) return true;
@@ -310,7 +317,7 @@ function saySame(a: string, b: string): boolean {
   return match(aTime, bTime) && match(aWords, bWords);
 }
 
-/** Returns whether `recorded` has lost its end within a part that `printed` leaves out. */
+/** Returns whether both lines are truncated within one value, and `recorded` keeps more of it. */
 function isCutLater(recorded: string, printed: string): boolean {
   const cut = printed.indexOf('…"');
   return cut !== -1 && recorded.endsWith('…') && recorded.startsWith(printed.slice(0, cut));

@@ -22,6 +22,7 @@ import type { Violation } from '../../checker/invariants/checker.ts';
 import type { ReplicaClass } from '../machine.ts';
 import { type Line, StoryActions } from './actions.ts';
 import { GRAMMAR } from './grammar.ts';
+import { hasTodaysEpaxosWords } from './recorded-output.ts';
 import { type ReplayedStep, replayStory } from './replay.ts';
 
 export type { Line } from './actions.ts';
@@ -75,9 +76,11 @@ export function executeStory(
     outputs.push(lines);
     return lines.map(({ text }) => text);
   });
+  const isRecordingRecent = interpreter.isLeaderless && replay.steps.some(hasTodaysEpaxosWords);
   const steps = replay.steps.map((step, index) => {
     return {
       ...step,
+      ...(isRecordingRecent && { isRecordingRecent }),
       violations: outputs[index]?.flatMap(({ violation }) => violation ?? []) ?? [],
     };
   });
