@@ -490,10 +490,8 @@ suite('when the HTTP server cannot complete a request,', () => {
       ['PUT /kv/a cc', requestIdOf('cc'), 200],
       // After a client's next request, the store has forgotten the earlier answer too.
       ['PUT /kv/b x', { 'request-id': '00000000000000cc-1-2' }, 201],
+      ['PUT /kv/a cc', requestIdOf('cc'), /^503 .*read the key or lock, and use a new/],
     );
-    const { status, headers, json } = await server.request('PUT', '/kv/a', requestIdOf('cc'), 'cc');
-    assert.deepEqual([status, headers['retry-after']], [503, undefined]);
-    assert.match(`${json.detail}`, /read the key or lock, and use a new/);
   });
 
   test('a duplicate of a request in flight has an unknown outcome', async (t) => {
