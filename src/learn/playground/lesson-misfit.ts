@@ -1,5 +1,5 @@
 /** Finds where a lesson and its run disagree, because the lesson or the code was edited. */
-import { inTodaysWords } from '../simulation/story/recorded-output.ts';
+import { hasQuotation } from '../simulation/story/recorded-output.ts';
 import type { Step, StorySession } from './story-session.ts';
 
 export interface Misfit {
@@ -27,7 +27,8 @@ export function findMisfit({ steps, hasNext }: StorySession): Misfit | null {
     const commands = firstCommands(steps.slice(itemIndex));
     const { proof } = item.question;
     const isPlayed = commands.length > 0 || !hasNext;
-    if (isPlayed && !prints(commands, proof)) {
+    const output = commands.flatMap((command) => command.lines.map(({ text }) => text));
+    if (isPlayed && !hasQuotation(output, proof)) {
       return misfit(`the step after the question does not print "${proof}"`);
     }
   }
@@ -42,11 +43,4 @@ function firstCommands(steps: readonly Step[]): readonly Step[] {
     else if (commands.length > 0) break;
   }
   return commands;
-}
-
-function prints(commands: readonly Step[], proof: string): boolean {
-  const lines = commands.flatMap((command) => command.lines.map(({ text }) => text));
-  const output = lines.join(' ').replace(/\s+/g, ' ');
-  // The lesson may quote the words of an earlier release.
-  return output.includes(proof) || output.includes(inTodaysWords(proof));
 }

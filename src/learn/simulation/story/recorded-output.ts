@@ -230,11 +230,16 @@ const EPAXOS_UP_TO_1_14: readonly (readonly [current: RegExp, old: string])[] = 
     /(?<= pre-accepted #\d+ )(?:late: I have taken|late: my promise|ignored: I have not) .*/,
     '… have answered',
   ],
-  [/I have seen no commit: I start a RECOVERY (\d+ of \d+): .*/, '$1: …'],
-  [/: (?:I|it) .*(?:: I propose (?:the command|a no-op)| I must adopt the value .*)$/, ': I LEAD…'],
+  [/I have seen no commit: I start a RECOVERY 1 of 1: .*/, '1 of 1: …'],
   [
-    /(?<=\d+ of \d+: )it (?:has answered no pre-accept|pre-accepted this|has accepted a value).*/,
-    'it has accepted …',
+    /I have seen no commit: I start a RECOVERY (\d+ of \d+): .*/,
+    '$1: my own, on disk before I ask',
+  ],
+  [/: (?:I|it) .*(?:: I propose (?:the command|a no-op)| I must adopt the value .*)$/, ': I LEAD…'],
+  [/(?<=\d+ of \d+: it )has accepted a value.*/, 'has accepted …'],
+  [
+    /(?<=\d+ of \d+: it )(?:has answered no pre-accept|pre-accepted this).*/,
+    'has accepted nothing here yet',
   ],
   [
     /(?<=#\d+ I )(?:have answered no pre-accept|pre-accepted it).*/,
@@ -286,6 +291,16 @@ export function upgradeRecording(step: ReplayedStep): readonly string[] {
 export function hasTodaysEpaxosWords({ recorded }: ReplayedStep): boolean {
   const entries = splitEntries(inTodaysWords((recorded ?? []).join('\n')));
   return entries.map(normalize).some((key) => inOldEpaxosWords(key) !== key);
+}
+
+/** Returns whether the lines have the words that a lesson quotes, maybe from an earlier release. */
+export function hasQuotation(lines: readonly string[], quotation: string): boolean {
+  const entries = splitEntries(lines.join('\n'));
+  const inOldWords = entries.map((entry) => inOldEpaxosWords(normalize(entry)));
+  const outputs = [entries, inOldWords].map((texts) => texts.join(' ').replace(/\s+/g, ' '));
+  return [quotation, inTodaysWords(quotation)].some((words) =>
+    outputs.some((output) => covers(`…${words}…`, output)),
+  );
 }
 
 function inOldEpaxosWords(line: string): string {
