@@ -92,7 +92,15 @@ const COMPARISON_WORK = 3;
 export function findContradiction(
   history: readonly Operation[],
   source: HistorySource = 'file',
-  budget: SearchBudget = budgetFor(source),
+): string | null {
+  return findRegisterContradiction(budgetFor(source), history, source);
+}
+
+/** Like `findContradiction`, with a budget that several searches may share. */
+export function findRegisterContradiction(
+  budget: SearchBudget,
+  history: readonly Operation[],
+  source: HistorySource,
 ): string | null {
   return new Sweep(history, source, budget).run();
 }

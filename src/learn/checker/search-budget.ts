@@ -4,8 +4,8 @@
  * or other work that takes about as long.
  */
 
-/** The budget for one key of a history file or of a simulated run: several seconds. */
-export const FULL_WORK = 50_000_000;
+/** The budget for one key of a history file or of a simulated run: about ten seconds. */
+export const FULL_WORK = 100_000_000;
 /** The budget for a whole story, which may run in a page: about a second. */
 export const STORY_WORK = 8_000_000;
 /** Each answer gives this share of the budget back, so that length alone never ends a search. */

@@ -4,6 +4,7 @@ import { suite, test } from 'node:test';
 import { UndecidedError } from '../../../src/learn/checker/linearizability.ts';
 import {
   findContradiction,
+  findRegisterContradiction,
   type Operation,
   validateRegisterOperation,
 } from '../../../src/learn/checker/register-history.ts';
@@ -244,7 +245,10 @@ suite('The linearizability checker for registers', () => {
 
   test('throws UndecidedError if its budget is too small', () => {
     const budget = new SearchBudget(100);
-    assert.throws(() => findContradiction(buildHardHistory(4, 4), 'file', budget), UndecidedError);
+    assert.throws(
+      () => findRegisterContradiction(budget, buildHardHistory(4, 4), 'file'),
+      UndecidedError,
+    );
   });
 });
 

@@ -1,6 +1,6 @@
 /** Tests the linearizability checker for histories of a key-value store. */
 import assert from 'node:assert/strict';
-import { after, before, suite, test } from 'node:test';
+import { suite, test } from 'node:test';
 import { KeyValue } from '../../../src/beyond/store/key-value.ts';
 import { type Checkpoint, UndecidedError } from '../../../src/learn/checker/linearizability.ts';
 import { FULL_WORK, SearchBudget } from '../../../src/learn/checker/search-budget.ts';
@@ -261,16 +261,18 @@ suite('findStoreContradiction, when its budget runs out,', () => {
     ...repeat((n) => `c 1..? lock a o${n} 1000; c 1..? unlock a ${n}`),
     'c 2..3 unlock a 1 = the lock is not held; c 4..5 lock a = held by nobody, token 9',
   ];
-  const check = (...operations: string[]) =>
-    findStoreContradiction(parseHistory(operations.join('; ')));
-  // Each key or lock can afford 100 units of work.
   const { spend } = SearchBudget.prototype;
-  before(() => {
+  /** Checks a history in which each key or lock can afford 100 units of work. */
+  const check = (...operations: string[]) => {
     SearchBudget.prototype.spend = function (work) {
       spend.call(this, (work * FULL_WORK) / 100);
     };
-  });
-  after(() => Object.assign(SearchBudget.prototype, { spend }));
+    try {
+      return findStoreContradiction(parseHistory(operations.join('; ')));
+    } finally {
+      SearchBudget.prototype.spend = spend;
+    }
+  };
 
   test('names the undecided keys and locks', () => {
     assert.throws(() => check(...hardKey, ...hardLock), /history of key "n" and lock "a" is/);
