@@ -43,7 +43,7 @@ function supportsColour(): boolean {
   return wantsColour({ isColoured: true });
 }
 
-function bold(text: string): string {
+export function bold(text: string): string {
   return supportsColour() ? chalk.bold(text) : text;
 }
 
