@@ -30,7 +30,7 @@ test('A client that talks to a cluster with a master', async (t) => {
   const master = await cluster.waitFor('a master', () => cluster.servers.find(isMaster));
   const other = cluster.servers.find((server) => server !== master)?.uid ?? '';
   const client = (...args: string[]) => runClient(cluster, ...args);
-  const masterRow = new RegExp(`\n {2}master +${master.uid}, since instance [0-9]+,`);
+  const masterRow = new RegExp(`\n {2}master +${master.uid}, as far as it knows, since instance`);
 
   await t.test('is redirected to the master by the other servers', async () => {
     const answered = new RegExp(`, answered by ${master.uid}\n$`);
