@@ -464,8 +464,9 @@ suite('A lesson that quotes a line of version 1.14', () => {
   const request = 'request A c1 set color blue';
 
   test('fits if EPaxos says the same in other words today', () => {
-    const proofs = ['1 of 3 have answered', '2 of 3: I LEAD'];
-    const results = proofs.map((proof) => fits('without a leader', 'deliver all', proof, request));
+    const conflict = `${request}\n\nrequest B c2 set color red`;
+    const proofs = ['3 of 3: I LEAD', '1 of 3: I LEAD'];
+    const results = proofs.map((proof) => fits('without a leader', conflict, proof, 'deliver all'));
     assert.deepEqual(results, [true, false]);
   });
 
