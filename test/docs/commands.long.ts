@@ -98,6 +98,9 @@ const SETUP_STEPS: Readonly<Record<string, Readonly<Record<string, readonly stri
   'src/docs/state-file.adoc': {
     'npm run journal -- journals/A.journal': [START_B_C_LIKE_A, client('A hello --wait')],
   },
+  // If A's probe reaches B just as it starts, B takes A for a laggard, and puts off compaction for
+  // a second. No line shows when that ends, and a reader does not type so fast.
+  'src/docs/tutorial/log.adoc': { [client('A "set color blue" --wait')]: ['sleep 1'] },
   'src/learn/diagram/README.adoc': { 'npm run diagram -- a.ndjson b.ndjson c.ndjson': TRACED },
   'src/programs/README.adoc': { [client('A hello --wait')]: start('ABC') },
   'src/trace/README.adoc': { 'npm run check -- a.ndjson b.ndjson c.ndjson': TRACED },
