@@ -6,6 +6,7 @@
 import assert from 'node:assert/strict';
 import { posix } from 'node:path';
 import { suite, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   BREAK_IT_LISTINGS,
   CHAPTERS,
@@ -98,12 +99,17 @@ const SETUP_STEPS: Readonly<Record<string, Readonly<Record<string, readonly stri
   'src/docs/state-file.adoc': {
     'npm run journal -- journals/A.journal': [START_B_C_LIKE_A, client('A hello --wait')],
   },
-  // If A's probe reaches B just as it starts, B takes A for a laggard, and puts off compaction for
-  // a second. No line shows when that ends, and a reader does not type so fast.
-  'src/docs/tutorial/log.adoc': { [client('A "set color blue" --wait')]: ['sleep 1'] },
   'src/learn/diagram/README.adoc': { 'npm run diagram -- a.ndjson b.ndjson c.ndjson': TRACED },
   'src/programs/README.adoc': { [client('A hello --wait')]: start('ABC') },
   'src/trace/README.adoc': { 'npm run check -- a.ndjson b.ndjson c.ndjson': TRACED },
+};
+
+/**
+ * The time that a reader takes to type a command, where it matters. If A's probe reaches B just as
+ * B starts, B puts off compaction for a second, and no line shows when that second is over.
+ */
+const TYPING_TIMES_MS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
+  'src/docs/tutorial/log.adoc': { [client('A "set color blue" --wait')]: 1_100 },
 };
 
 /** Returns the commands of a page that this test types. */
@@ -138,6 +144,7 @@ async function runSteps(shell: ShellSession, page: string, steps: readonly Step[
         } else await runCommand(setup);
       }
       if (line.includes('server.ts A')) startOfA = line;
+      await sleep(TYPING_TIMES_MS[page]?.[line] ?? 0);
       await runCommand(
         SPEEDUPS.reduce((text, [pattern, replacement]) => text.replace(pattern, replacement), line),
         output,
