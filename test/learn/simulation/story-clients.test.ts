@@ -127,6 +127,14 @@ suite('The linearizability check of a story with a store', () => {
     assert.deepEqual(contradictions, []);
   });
 
+  test('keeps an assigned `whyUndecided` until the next check', () => {
+    const { clients, send } = createStoreClients();
+    clients.whyUndecided = 'my reason';
+    assert.equal(clients.whyUndecided, 'my reason');
+    send('c1', 'set k v')('ok');
+    assert.equal(clients.whyUndecided, null);
+  });
+
   test('shares one budget among all undecided keys, and still finds stale reads', (t) => {
     const work = countWork(t);
     const { clients, contradictions, send } = createStoreClients();
