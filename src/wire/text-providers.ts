@@ -14,6 +14,8 @@ export interface LineText {
   readonly before?: string;
   readonly value?: Link | string;
   readonly after?: string;
+  /** Whether the text stays beside its server and instance, however short a plain value becomes. */
+  readonly isOneRow?: boolean;
   /** Further statements, such as the reason for a decision. Each begins a row of its own. */
   readonly notes?: readonly string[];
 }

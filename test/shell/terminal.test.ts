@@ -2,7 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { type LineStream, LineWriter } from '../../src/shell/output/terminal.ts';
+import {
+  createTerminalSink,
+  type LineStream,
+  LineWriter,
+} from '../../src/shell/output/terminal.ts';
 
 /** A stream that reports backpressure on every write, until the test drains it. */
 class BlockedStream implements LineStream {
@@ -80,4 +84,15 @@ suite('Terminal output lines', () => {
     stream.drain();
     await atOnce;
   });
+});
+
+test("the terminal's sink writes all rows of an event at once", (t) => {
+  const stream = new BlockedStream();
+  const write = t.mock.method(stream, 'write');
+  const options = { isVerbose: false, isColoured: false, time: 'short' } as const;
+  const sink = createTerminalSink(['A'], options, new LineWriter(stream));
+  sink.show({ at: 0, server: 'A', turn: 1, event: 'fail', why: 'a long reason '.repeat(9) });
+  sink.endTurn();
+  assert.match(stream.text, /long.*\n +.*long/);
+  assert.equal(write.mock.callCount(), 1);
 });

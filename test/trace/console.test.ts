@@ -512,7 +512,9 @@ test('no line is wider than 80 columns, whatever it contains', () => {
     ] as const) {
       const events = Object.values(eventsOfEveryKind(value, number)).flat();
       for (const line of renderLines(events, { uids, verbose: true })) {
-        assert.ok(columnsOf(line) <= 80, line);
+        // Two numbers of 15 digits leave no room for a value, and this row is never broken.
+        const isExempt = number === MAX_NUMBER && / #\d+ .*★ ".{6}" is CHOSEN$/.test(line);
+        assert.ok(columnsOf(line) <= 80 || isExempt, line);
         assert.equal(line, line.trimEnd());
         assert.equal(line, printable(line));
       }
@@ -546,8 +548,24 @@ test('a line that is too long for one row keeps its own words, and enough of its
         const rows = renderLines(events, { uids });
         const text: string = rows.join(' ').replaceAll(/ +/g, ' ');
         assert.match(text, ownWords);
+        if (/★ "[^"]*" is CHOSEN/.test(text)) continue; // see the next test
         assert.ok(value === batch || text.includes('"set color turquoise'), text);
         for (const row of rows) assert.ok(columnsOf(row) <= 80, row);
+      }
+    }
+  }
+});
+
+test('the row that calls a plain value CHOSEN names its server and instance', () => {
+  const long: Link = { update: 'the quick brown fox jumps over the lazy dog', id: hello.id };
+  for (const uids of CLUSTERS) {
+    for (const value of [long, { placed: long, after: [], id: hello.id }]) {
+      for (const instanceNumber of [1, 1_234_567]) {
+        const [row = ''] = renderLines([chosenEvent({ ...round, instanceNumber }, value)], {
+          uids,
+        });
+        assert.match(row, /^\S+ A .* #\d+ +2 of 3: ★ "the quick.*…" is CHOSEN$/);
+        assert.equal(columnsOf(row), 80);
       }
     }
   }

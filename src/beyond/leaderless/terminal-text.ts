@@ -201,8 +201,8 @@ function describeChosen(event: EventOf<'chosen'>): StyledText {
   const { count, servers, value, isFastPath } = event;
   const path = isFastPath ? ['on the FAST PATH: these answers are unchanged'] : [];
   const notes = [...path, ...explainWait(event)];
-  const words = { before: `${count} of ${servers}: ★ `, value, after: ' is CHOSEN', notes };
-  return { words, mood: 'quorum' };
+  const words = { before: `${count} of ${servers}: ★ `, value, after: ' is CHOSEN' };
+  return { words: { ...words, isOneRow: true, notes }, mood: 'quorum' };
 }
 
 function describeSlowPath(

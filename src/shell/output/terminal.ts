@@ -38,13 +38,28 @@ export function createTerminalSink(
   options: TerminalOptions,
   lines: LineWriter,
 ): Sink {
-  return new RetransmissionFilter({
+  const rows: string[] = [];
+  const filter = new RetransmissionFilter({
     uids,
     verbose: options.isVerbose,
     time: options.time,
     paint: wantsColour(options) ? createColourScheme(uids) : NO_COLOURS,
-    write: (line) => lines.write(line),
+    write: (row) => rows.push(row),
   });
+  // Servers may share a terminal. One write keeps the lines of others out of an event's rows.
+  const flush = () => {
+    if (rows.length > 0) lines.write(rows.splice(0).join('\n'));
+  };
+  return {
+    show(event) {
+      filter.show(event);
+      flush();
+    },
+    endTurn() {
+      filter.endTurn();
+      flush();
+    },
+  };
 }
 
 /** A non-blocking line writer that drops lines under backpressure. */
@@ -56,14 +71,14 @@ export class LineWriter {
     this.#stream = stream;
   }
 
-  /** Writes a line, or drops it if the buffer is full. Never blocks. */
+  /** Writes one or more lines at once, or drops them if the buffer is full. Never blocks. */
   write(line: string): void {
     if (this.#dropped === 0 && this.#stream.writableLength < MAX_BUFFERED_BYTES) {
       this.#stream.write(`${line}\n`);
       return;
     }
     if (this.#dropped === 0) this.#stream.once('drain', () => this.#reportDropped());
-    this.#dropped += 1;
+    this.#dropped += line.split('\n').length;
   }
 
   /** Calls `done` once the output is flushed, or after a short timeout. */
