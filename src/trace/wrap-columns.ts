@@ -2,10 +2,10 @@
 import { columnsOf } from './printable.ts';
 
 /** Matches a word with the spaces before it. A short quotation counts as one word. */
-const WORD = /\s*(?:"[^"]{0,40}"|\S)+/g;
+export const WORD_OR_QUOTATION = /\s*(?:"[^"]{0,40}"|\S)+/g;
 
-/** The width of a terminal whose size was never set, and which therefore reports 0 columns. */
-const DEFAULT_COLUMNS = 80;
+/** The width to assume if it is unknown. A terminal whose size was never set reports 0 columns. */
+export const DEFAULT_COLUMNS = 80;
 /** Longer rows are hard to read, even if they fit. */
 const MAX_COLUMNS = 100;
 
@@ -23,10 +23,10 @@ export interface WrapOptions {
 
 /**
  * Breaks a line between words into rows of at most `columns`, which may be `Infinity`. A longer
- * word is not split. Do not pass a command: the reader could no longer copy it.
+ * word is not split. If the line may have a path or a command, use `wrapSafely`.
  */
 export function wrapColumns(text: string, columns: number, options: WrapOptions = {}): string[] {
-  const { indent = /^ */.exec(text)?.[0] ?? '', part = WORD } = options;
+  const { indent = /^ */.exec(text)?.[0] ?? '', part = WORD_OR_QUOTATION } = options;
   if (columns === Number.POSITIVE_INFINITY) return [text];
   const rows: string[] = [];
   let row = '';

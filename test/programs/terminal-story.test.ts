@@ -31,7 +31,7 @@ test('a run that differs is labelled, and its reports are wrapped', () => {
 test('a verdict begins a new screen only if the story does not fit above it', () => {
   assert.equal(formatPageBreak(23, 24), '\n');
   assert.equal(formatPageBreak(100, 0), '\n');
-  assert.ok(formatPageBreak(24, 24).startsWith(`${'\n'.repeat(23)}\u001b[HThe verdict`));
+  assert.ok(formatPageBreak(24, 24).startsWith(`${'\n'.repeat(23)}\u001b[23AThe verdict`));
 });
 
 test('wrapComments reflows paragraphs, and keeps items and listings apart', () => {

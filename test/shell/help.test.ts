@@ -28,3 +28,8 @@ test('formatHelpList aligns the descriptions, but not with that of a very long t
   const lines = formatHelpList(['a', 'abc', long].map((term) => [term, 'text']));
   assert.deepEqual(lines, ['a    text', 'abc  text', `${long}  text`]);
 });
+
+test('wrapHelp wraps at 80 columns for a pipe', () => {
+  const rows = wrapHelp(`${'x'.repeat(78)} y z`, Number.POSITIVE_INFINITY);
+  assert.deepEqual(rows, [`${'x'.repeat(78)} y`, 'z']);
+});

@@ -7,6 +7,7 @@ import {
   type Stage,
 } from '../../learn/conformance/stages.ts';
 import { parseArguments, parseWholeNumber } from '../../shell/program.ts';
+import { keepPathsWhole } from '../../shell/runtime/advice.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
 import { commandLine } from '../../shell/runtime/invocation.ts';
 import { PYTHON_COMMAND } from './launch.ts';
@@ -80,6 +81,7 @@ export function readOptions(args: readonly string[]): Options {
       throw new UsageError(`${flag} cannot be combined with a server command or another option`);
     }
     if (init === undefined) return { action: 'list' };
+    if (init !== true) keepPathsWhole(init);
     return { action: 'init', file: init === true ? DEFAULT_STARTER_FILE : init };
   }
   if (serverArgv.length === 0 || serverArgv[0] === '') {

@@ -5,6 +5,7 @@ import { parseArgs } from 'node:util';
 import type { Uid } from '../../composable-paxos.ts';
 import { type Cluster, isLoopback, readClusterFile } from '../../shell/config/cluster-file.ts';
 import { keepLoggingAfterFailure } from '../../shell/output/redirected.ts';
+import { keepPathsWhole } from '../../shell/runtime/advice.ts';
 import { printFatalError } from '../../shell/runtime/failure.ts';
 import { resolveStateDirectory } from '../../shell/storage/directories.ts';
 
@@ -17,6 +18,7 @@ export function readArguments(): { uid: Uid; cluster: Cluster; statePath: string
     if (!uid || excess.length > 0 || !values.cluster || !values['state-dir']) {
       throw new Error('expected one name and both flags');
     }
+    keepPathsWhole(values.cluster, values['state-dir']);
     const cluster = readClusterFile(values.cluster);
     if (!cluster.has(uid)) throw new Error(`there is no server ${uid} in ${values.cluster}`);
     if ([...cluster.values()].some((address) => !isLoopback(address) || address.host === '::1')) {

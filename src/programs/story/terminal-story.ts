@@ -2,14 +2,13 @@
 
 import { hasChanged, isReport } from '../../learn/simulation/story/difference.ts';
 import type { Replay } from '../../learn/simulation/story/replay.ts';
+import { COMMAND } from '../../shell/runtime/advice.ts';
 import { columnsOf, printable } from '../../trace/printable.ts';
 import { wrapColumns } from '../../trace/wrap-columns.ts';
 import { wrapProse } from '../common/print-prose.ts';
 
 export const CHANGED_RUN = 'The comments describe the recorded run. This run differs from it.';
 const STORY_IS_ABOVE = 'The verdict. Scroll up to read the whole run.';
-/** Moves the cursor to the first row of the screen. */
-const CURSOR_HOME = '\u001b[H';
 
 /** Matches the start of a comment's line: `#` or `##`, with the mark of a question's item. */
 const COMMENT_START = /^(#+)(?: [?+!-](?= ))?/;
@@ -17,8 +16,6 @@ const COMMENT_START = /^(#+)(?: [?+!-](?= ))?/;
 const CONTINUATION = { text: /^# (?![?+!-] )\S/, item: /^# (?![?+!-] ) *\S/, heading: /^## \S/ };
 /** Matches the first line of an item in a list. */
 const NEW_ITEM = /^# (?:\d\.|\*) /;
-/** Matches a line with a command, which stays whole so that it can be copied. */
-const COMMAND = /\b(?:npm run|npx|node --)/;
 
 /** Returns the rows of a story. They begin with a warning if the comments may be false. */
 export function layOutStory({ text, steps }: Replay, columns: number): string[] {
@@ -31,8 +28,10 @@ export function layOutStory({ text, steps }: Replay, columns: number): string[] 
  * fit on the screen too, its last rows would only distract, so the verdict begins a new screen.
  */
 export function formatPageBreak(rowCount: number, screenRows: number): string {
-  if (screenRows === 0 || rowCount < screenRows) return '\n'; // 0: the size is unknown
-  return `${'\n'.repeat(screenRows - 1)}${CURSOR_HOME}${STORY_IS_ABOVE}\n\n`;
+  if (screenRows <= 1 || rowCount < screenRows) return '\n'; // 0: the size is unknown
+  // The screen may be taller than reported, so the cursor goes back only over the new rows.
+  const cursorUp = `\u001b[${screenRows - 1}A`;
+  return `${'\n'.repeat(screenRows - 1)}${cursorUp}${STORY_IS_ABOVE}\n\n`;
 }
 
 /** Wraps the checker's reports. A server's line has a layout of its own. */

@@ -1,6 +1,7 @@
 /** Finds, creates and fsyncs the directory for a server's files. */
 import * as nodeFs from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { keepPathsWhole } from '../runtime/advice.ts';
 import { describeError, errorCodeOf, Failure } from '../runtime/failure.ts';
 
 type DirectoryCalls = Pick<typeof nodeFs, 'mkdirSync' | 'openSync' | 'fsyncSync' | 'closeSync'>;
@@ -19,7 +20,9 @@ export function resolveStateDirectory(path: string): string {
     // `resolve` removes `..` as text, even after a link: all releases have put their files there.
     const absolutePath = resolve(path);
     createDirectory(absolutePath, nodeFs, process.platform);
-    return followLinks(absolutePath);
+    const realPath = followLinks(absolutePath);
+    keepPathsWhole(realPath);
+    return realPath;
   });
 }
 
