@@ -6,6 +6,7 @@ import { readClientOptions } from '../../src/programs/client/options.ts';
 import { describeError } from '../../src/shell/runtime/failure.ts';
 import { printable } from '../../src/trace/printable.ts';
 import { NEEDS_SH } from '../support/platform.ts';
+import { Program } from '../support/processes.ts';
 
 /** Returns the arguments of the suggested command as they are printed, if there is one. */
 function suggestionFor(args: readonly string[]): string | undefined {
@@ -46,4 +47,45 @@ test('the client suggests nothing if the shell has removed quotes inside a comma
 test('the client corrects a flag even if the value is too long to show', () => {
   const args = ['A', 'x'.repeat(300), '--wiat'];
   assert.throws(() => readClientOptions(args, 'lines'), /'--wiat'; use --wait$/);
+});
+
+test('the client corrects a flag with other dashes, instead of taking it for the value', () => {
+  for (const word of [
+    '—read',
+    '–read',
+    '––read',
+    '−-read',
+    '－－read',
+    '—Read',
+    ' --read',
+    '—read\r',
+  ])
+    assert.equal(suggestionFor(['A', word]), 'A --read', word);
+  assert.equal(suggestionFor(['A', '--read', '—local']), 'A --read --local');
+  assert.equal(suggestionFor(['A', '—on‑change=k']), 'A --on-change k');
+});
+
+test('client.ts sends nothing for a mistyped flag that is its only other argument', async () => {
+  const preload =
+    "import { Socket } from 'node:dgram'; Socket.prototype.send = () => process.exit(9)";
+  const node = [process.execPath, `--import=data:text/javascript,${encodeURIComponent(preload)}`];
+  const { code, stderr } = await new Program('client.ts', ['A', '—read'], { node }).end();
+  assert.equal(code, 2);
+  assert.match(stderr, /^error: unknown option '—read'; try: .* A --read$/m);
+});
+
+test('the client sends any other value, with a note only for a flag after --', (t) => {
+  const printed = t.mock.method(console, 'error', () => {}).mock;
+  const assertSent = (...args: string[]) => {
+    const { task } = readClientOptions(['A', ...args], 'lines');
+    assert.deepEqual(task, { kind: 'fire', value: args.at(-1) });
+  };
+  for (const value of ['read', '-5', '— a quotation', '—ready', '—wait for me']) assertSent(value);
+  assertSent('--', '--ready');
+  readClientOptions(['A', '--hold', 'job', '--', '--read', '—read'], 'lines');
+  assert.equal(printed.callCount(), 0);
+  for (const value of ['--read', '—read']) {
+    assertSent('--', value);
+    assert.ok(`${printed.calls.at(-1)?.arguments}`.startsWith(`note: "${value}" is sent as the`));
+  }
 });

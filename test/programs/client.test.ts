@@ -291,6 +291,15 @@ test("At the client's prompt, help prints help, and exit and quit end the sessio
   }
 });
 
+test("The client's prompt sends no flag as a value", async () => {
+  const output = new PassThrough();
+  const input = new PassThrough().end('--read\n—status \n— a quotation\n');
+  await promptForValues(input, output, async (value) => `chosen: ${value}`);
+  const text = readBufferedText(output);
+  assert.deepEqual(text.match(/chosen.*/g), ['chosen: — a quotation']);
+  assert.match(text, /"--read" was not sent.*\n.*"—status" was not sent/);
+});
+
 test("The client's prompt prints the outcome of each value until end of input", async () => {
   const input = new PassThrough();
   const output = new PassThrough();

@@ -69,6 +69,17 @@ suite('npm run cluster', { concurrency: true }, () => {
     readAndCheckTraces(directory);
   });
 
+  test('sends a typed flag as a value only if it is in quotes', NEEDS_TERMINAL, async (t) => {
+    const cluster = startInTerminal(t, CLUSTER, ['--servers', '1']);
+    await cluster.waitForOutput(/cluster> /);
+    cluster.type('set A —read\r');
+    await cluster.waitForOutput(/—read was not sent/);
+    cluster.type('set A "--read"\r');
+    await cluster.waitForOutput(/--read: chosen in instance 1,/);
+    cluster.type('quit\r');
+    await cluster.waitForOutput(/ended with 0/);
+  });
+
   test('fits "status" into 80 columns, but shows the whole value of one server', async (t) => {
     const cluster = startCluster(t, '--servers', '2');
     cluster.type(`set A ${'long'.repeat(30)}\n`);

@@ -101,6 +101,12 @@ suite('A mistyped flag', () => {
     );
   });
 
+  test('is not taken for a path if it has a long dash', () => {
+    assert.throws(() => parse('—help'), /unknown option '—help'; try: .* --help$/);
+    assert.throws(() => parse('--state-dir', '—master'), /is followed by the flag —master/);
+    assert.deepEqual(parse('--', '—help').operands, ['—help']);
+  });
+
   test('is not parsed as the value of the preceding flag', () => {
     assert.match(
       catchUsageError(() => parse('--state-dir', '--master')),

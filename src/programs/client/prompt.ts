@@ -6,7 +6,7 @@ import { printable } from '../../trace/printable.ts';
 import { checkLineLength } from '../common/line-input.ts';
 import { Prompt } from '../common/prompt.ts';
 import { formatUnknownOutcome } from './format.ts';
-import { validateValue } from './options.ts';
+import { isClientFlag, validateValue } from './options.ts';
 import type { WaitIndicator } from './wait-indicator.ts';
 import { whenAborted } from './watch.ts';
 
@@ -15,6 +15,8 @@ const HELP = [
   'Each line is a value. Ctrl-D, exit and quit wait for the answers first; Ctrl-C exits at once.',
   'To set exit, quit or help as a value, pass it as an argument: client.ts A help',
 ];
+const FLAG_REFUSAL =
+  'was not sent: flags work only on the command line. To set it as a value, pass it there after --';
 
 /** Sets a value and returns the outcome as text. Throws a `Failure` unless it is confirmed. */
 type SetValue = (value: string) => Promise<string>;
@@ -63,6 +65,7 @@ class ValuePrompt {
       if (value === null) break;
       const word = value.trim();
       if (word === 'help') this.#say(...HELP);
+      else if (isClientFlag(word)) this.#say(`"${word}" ${FLAG_REFUSAL}`);
       else if (word !== '') await this.#submit(value);
     }
     const problems = this.#failure === null ? [] : [this.#failure.message];

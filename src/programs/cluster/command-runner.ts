@@ -20,6 +20,7 @@ import {
   formatUnknownOutcome,
   wrapAnswer,
 } from '../client/format.ts';
+import { isClientFlag } from '../client/options.ts';
 import {
   type ClusterCommand,
   COMMANDS,
@@ -35,6 +36,8 @@ const STATUS_TIMEOUT_MS = 1_000;
 const STATUS_COLUMNS = 80;
 /** Sets the results of commands apart from the servers' lines. */
 const PREFIX = '-- ';
+const FLAG_REFUSAL =
+  'was not sent: this prompt has no flags (see "help"). To set it as a value, put it in quotes';
 
 export class ClusterCommandRunner {
   readonly #cluster: LocalCluster;
@@ -69,6 +72,11 @@ export class ClusterCommandRunner {
     const command = parseClusterCommand(line, this.#cluster.uids);
     if (typeof command === 'string') return this.#print(command); // a syntax error
     if (command.kind === 'quit') return shutdown.abort();
+    // A value in quotes, or in a script, is meant as it stands.
+    const mayBeSlip = process.stdin.isTTY && !line.includes('"');
+    if (mayBeSlip && 'value' in command && isClientFlag(command.value)) {
+      return this.#print(`${command.value} ${FLAG_REFUSAL}`);
+    }
     try {
       await this.#execute(command);
     } catch (error) {

@@ -11,7 +11,7 @@ export interface Correction {
 }
 
 /** Hyphens, and the dashes that word processors and chats turn them into. */
-const DASHES = /^[-\u2010-\u2015\u2212]+/;
+const DASHES = /^\p{Dash}+/u;
 /** The minimum length of a name for fuzzy matching. Shorter names would match too many words. */
 const MIN_FUZZY_LENGTH = 4;
 /** The minimum length of a prefix that is completed to a flag. */
@@ -35,7 +35,7 @@ export function closestName(typed: string, names: readonly string[]): string | n
 }
 
 function normalizeName(name: string): string {
-  return name.toLowerCase().replaceAll(/[\s_-]/g, '');
+  return name.toLowerCase().replaceAll(/[\s_\p{Dash}]/gu, '');
 }
 
 function isOneEditApart(first: string, second: string): boolean {
@@ -55,6 +55,34 @@ function optionsOf(command: Command): readonly Option[] {
 /** Returns the option that `flag` names exactly, like `-v` or `--verbose`. */
 export function findOption(command: Command, flag: string): Option | undefined {
   return optionsOf(command).find(({ short, long }) => flag === short || flag === long);
+}
+
+/**
+ * Returns the flag that a word is, apart from its dashes, its case and the spaces around it:
+ * `--read` for `—read`. Returns null for any other word, such as `read` or `—ready`.
+ */
+export function asFlag(command: Command, word: string): string | null {
+  const [, name] = /^\p{Dash}+(\w[\w\p{Dash}]*)(?:=\S*)?$/u.exec(word.trim()) ?? [];
+  if (name === undefined) return null;
+  const long = `--${name.toLowerCase().replace(/\p{Dash}/gu, '-')}`;
+  return [long, `-${name}`].find((flag) => findOption(command, flag)) ?? null;
+}
+
+/**
+ * Throws a `UsageError` if commander has taken a mistyped flag for an operand, which the program
+ * would then write as a value or create as a file. Call it after `command` has parsed `args`.
+ */
+export function checkOperands(
+  command: Command,
+  args: readonly string[],
+  rest: readonly string[],
+): void {
+  const beforeSeparator = args.includes('--') ? args.slice(0, args.indexOf('--')) : args;
+  const typo = beforeSeparator.find((arg) => command.args.includes(arg) && asFlag(command, arg));
+  if (typo === undefined) return;
+  const corrected = [...fixFlagSpelling(command, args), ...rest];
+  const suggestion = suggestCommand('; try: ', command.name(), corrected);
+  throw new UsageError(`unknown option '${typo}'${suggestion || `; use ${asFlag(command, typo)}`}`);
 }
 
 /** Whether an option must be followed by a value, which commander calls `required`. */
@@ -133,7 +161,8 @@ export function cleanArguments(command: Command, args: readonly string[]): reado
     const value = words[index] ?? '';
     // User data, such as a key of the store, may look like a flag.
     const isUserData = VERBATIM_OPTION.test(option.flags);
-    if (isUserData || findOption(command, value) === undefined) continue;
+    const isFlag = value.startsWith('-') ? findOption(command, value) : asFlag(command, value);
+    if (isUserData || !isFlag) continue;
     throw new UsageError(
       `${flag} needs a value, but is followed by the flag ${value}; usage: ${option.flags}`,
     );
