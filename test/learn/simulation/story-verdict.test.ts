@@ -153,7 +153,7 @@ test('formatVerdict accepts the words of stories that earlier releases recorded'
       return listFiles(folder, '.txt').map((name) => readFileSync(join(folder, name), 'utf8'));
     }),
   ];
-  const remedy = 'If you reworded a line, add its old words to recorded-output.ts.';
+  const remedy = 'If you reworded a line, add its old words to earlier-words.ts.';
   for (const story of stories) {
     const withoutTimes = story.replaceAll(/(?<=^\d\d:)[\d.]+|[\d.]+(?= m?s\b)/gm, '…');
     const result = executeStory(withoutTimes);
