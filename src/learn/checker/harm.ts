@@ -198,7 +198,8 @@ export class HarmCheck {
       const request = this.#describeRequest(id, firstInstance);
       const first = `${request} took effect in instance ${firstInstance}`;
       const again = `${server} applies it again in instance ${instanceNumber}`;
-      return [INVARIANT.correctReplies, `${first}, and ${again}`];
+      const rule = 'it is the same request, whose retry must only get the first answer';
+      return [INVARIANT.correctReplies, `${first}, and ${again}: ${rule}`];
     }
     return stateHarm(this.#storeStates.checkApply(event));
   }

@@ -297,3 +297,37 @@ test('a recent EPaxos recording notices a change in a step that has only older w
   assert.notEqual(edited, story);
   assert.match(formatVerdict(executeStory(edited))[0] ?? '', /the output differs/);
 });
+
+test('formatVerdict names the first commands of a batch, but only if it quotes the batch', () => {
+  const submits = [...'abcdef'].map((key) => `submit A set ${key} 1\n`).join('');
+  const { text } = executeStory(`cluster A B C of stores\nstart A B C\n${submits}deliver all`);
+  const verdictWithout = (words: string) => formatVerdict(executeStory(text.replace(words, 'x')));
+  const note =
+    '  This run has a batch of 6: "set a 1", "set b 1", "set c 1", "set d 1" and 2 more.';
+  assert.ok(verdictWithout('please accept').includes(note));
+  assert.ok(verdictWithout('6 answers').includes(note));
+  assert.ok(!verdictWithout('I promise').includes(note));
+});
+
+test('a violation names the commands of a batch, and matches its line of version 1.15', () => {
+  const [a, b] = [
+    { update: 'a', id: 'A-1' },
+    { update: 'b', id: 'A-2' },
+  ];
+  const [batch] = formatLinks({ batch: [a, b], id: b.id }, b);
+  assert.equal(batch, 'a batch of 2: "a" and "b"');
+  const lines = (link: string) => [`✗ violates 1. Agreement: first ${link}, and now "b"`];
+  const changesFrom = (old: string) =>
+    describeChanges([{ command: '', lineNumber: 1, recorded: lines(old), printed: lines(batch) }]);
+  assert.deepEqual(changesFrom('a batch of 2: "a"'), []);
+  assert.notDeepEqual(changesFrom('a batch of 3: "a"'), []);
+});
+
+test('formatVerdict names the act: a vote of a non-voter, or a replay after a restart', () => {
+  const verdictOn = (name: string) => {
+    const story = readFileSync(join(PROJECT, 'test/earlier/a46ca68f/stories', name), 'utf8');
+    return formatVerdict(executeStory(story)).join('\n');
+  };
+  assert.match(verdictOn('a-vote-that-does-not-count.txt'), /limits who may promise.*D votes/);
+  assert.match(verdictOn('a-snapshot-without-versions.txt'), /\n✗ A has replayed its log.*$/);
+});

@@ -80,7 +80,10 @@ function checkDisk({ uid, previousDisk, disk }: Server): string | null {
 function checkMayVote(run: ObservedRun, { uid, serverBit, disk }: Server, instanceNumber: number) {
   const { bits } = run.votersIn(instanceNumber);
   if ((bits & serverBit) === 0) {
-    return `server ${uid} votes in instance ${instanceNumber}, where it is not a voting member`;
+    return (
+      'this invariant also limits who may promise or accept: ' +
+      `server ${uid} votes in instance ${instanceNumber}, where it is not a voting member`
+    );
   }
   if (disk.votesFrom !== null && disk.votesFrom <= instanceNumber) return null;
   return (

@@ -35,7 +35,13 @@ export class StoreStateChecker {
     // An instance without commands does not change the state, so search back for the last digest.
     const earliest = hasAllEvents && !this.#digests.hasEvicted ? 2 : instanceNumber;
     for (let candidate = instanceNumber; candidate >= earliest; candidate -= 1) {
-      if (this.#digests.has(candidate)) return this.#checkDigest(candidate, digest);
+      if (!this.#digests.has(candidate)) continue;
+      const difference = this.#checkDigest(candidate, digest);
+      if (difference === null || event.what !== 'restored') return difference;
+      return (
+        'this server has replayed its log on top of its snapshot, and its state is not the one ' +
+        `that the links up to ${instanceNumber - 1} gave when each was applied once`
+      );
     }
     return null;
   }

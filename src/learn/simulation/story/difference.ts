@@ -109,6 +109,11 @@ export function quoteEntry(entry: string): string[] {
   return label('', toRows([entry]));
 }
 
+/** Whether these rows, in the layout of a difference, have a server's line. */
+export function isQuoted(line: string, rows: readonly string[]): boolean {
+  return rows.some((row) => row.slice(LABEL_COLUMNS) === line.replace(TIME, ''));
+}
+
 /** Returns the rows of these entries, without the columns of the time. */
 function toRows(entries: readonly string[]): string[] {
   return entries.flatMap((entry) =>

@@ -211,6 +211,12 @@ export const REWORDED: readonly (readonly [old: string | RegExp, current: string
   [/^(✗ violates .*?:) .*(?:\[\{|\[null|digest|first executed as|reaches it with).*/gm, '$1 …'],
   [/^(✗ violates 9\. .*?:) request \S+ took effect twice/gm, '$1 … took effect twice'],
   [/(?<=the state was )(?:the|no) holder .*/g, '…'],
+
+  // Version 1.15 and earlier: the reasons for violations.
+  [/(?<=a batch of \d+: )(?<=^✗ .*)(?:"(?:[^"\\\n]|\\.)*"|a read)/gm, '…'],
+  [/ applies it again in instance \d+$/gm, '$&: …'],
+  [/(?<=is kept: )server \w+ votes in instance \d+, where/g, '…: $&'],
+  [/(?<=this server)'s state before instance \d+ differs .*/g, '…state…'],
 ];
 
 /**

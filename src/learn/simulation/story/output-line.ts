@@ -3,9 +3,9 @@ import type { Stamp, TraceEvent } from '../../../beyond/trace/events.ts';
 import type { Link } from '../../../chain.ts';
 import type { Uid } from '../../../composable-paxos.ts';
 import type { LineParts } from '../../../trace/console.ts';
-import { formatValue } from '../../../trace/event-text.ts';
 import { printable } from '../../../trace/printable.ts';
 import type { Violation } from '../../checker/invariants/checker.ts';
+import { formatWithCommands } from '../../checker/invariants/links.ts';
 
 /** A line of output. `stamp` identifies the server's turn, and is null for a note of the story. */
 export interface Line {
@@ -37,9 +37,9 @@ export function eventOf({ stamp, parts }: Line): TraceEvent | null {
   return parts === undefined ? null : (parts.outcome ?? (stamp as TraceEvent));
 }
 
-/** Formats a value as a terminal does, but does not cut it. */
+/** Formats a value as a terminal does, but does not cut it, and lists the commands of a batch. */
 export function formatWholeValue(value: Link | string): string {
-  return formatValue(value, (text) => `"${printable(text)}"`);
+  return formatWithCommands(value, (text) => `"${printable(text)}"`);
 }
 
 /**
