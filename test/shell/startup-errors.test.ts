@@ -141,6 +141,25 @@ suite('The error of a server that cannot start from its saved state', () => {
       /it is not a regular file; move the real state file to that path/,
     ],
   ];
+  test('names no owner if the file has no name in uid, and advises undoing the edit', (t) => {
+    for (const flags of [[], ['--journal'], ['--store'], ['--members'], ['--leaderless']]) {
+      for (const stored of [{}, { ...state, instanceNumber: 1, uid: null }]) {
+        const directory = temporaryDirectory(t);
+        write(directory, stored);
+        const failure = failureOf(directory, flags);
+        assert.match(failure?.message ?? '', /cannot be used: .*\buid\b/);
+        assert.match(adviceOf(failure).join(), /^To keep the data, undo any edit/);
+      }
+    }
+  });
+
+  test('names no owner if a journal has no uid', (t) => {
+    const directory = temporaryDirectory(t);
+    const { uid: _, ...withoutUid } = state;
+    new JournalFile(directory, 'A').save(withoutUid as typeof state);
+    assert.match(start(directory, ['--journal']), /cannot be used: .*\buid\b/);
+  });
+
   const options = new Map([
     ['the file behind a link', NEEDS_SYMLINKS],
     ['the file in place of a pipe', NEEDS_SPECIAL_FILES],
