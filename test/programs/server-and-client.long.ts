@@ -86,7 +86,7 @@ suite('A server', () => {
     const foreignAddress = `192.0.2.1:${cluster.server('A').port}`; // reserved for examples
     writeFileSync(cluster.clusterFile, JSON.stringify({ A: foreignAddress }));
     const exit = await run('server.ts', ...cluster.server('A').commandLine('--trust-network'));
-    assertFails(exit, 1, /192\.0\.2\.1:\d+ does not belong to this machine/);
+    assertFails(exit, 1, /192\.0\.2\.1:\d+ does not belong to this machine.* with --listen$/m);
   });
 });
 

@@ -87,7 +87,7 @@ export class UdpTransport {
   }
 
   /** Opens a socket for each IP family that a listen address or a known server uses. */
-  async openSockets(): Promise<void> {
+  async openSockets(onBindError?: (error: unknown, family: Family) => void): Promise<void> {
     const { failed } = this.#options;
     const listenAddresses = this.#options.own ?? [];
     const hosts = [...listenAddresses, ...this.addressBook.allAddresses].map(({ host }) => host);
@@ -100,6 +100,7 @@ export class UdpTransport {
       } catch (error) {
         const why = describeBindError(error, address);
         this.#sockets.set(family, why);
+        onBindError?.(error, family);
         failed(why);
       }
     }

@@ -21,6 +21,7 @@ export const SPLIT_BRAIN_GUIDE = 'src/docs/split-brain.adoc';
 export type SettingProblem =
   | 'wildcard address'
   | 'own host unresolved'
+  | 'address not local'
   | 'no key'
   | 'unusable directory'
   | 'files in use'
@@ -29,6 +30,7 @@ export type SettingProblem =
 const FLAG_ADVICE: Readonly<Record<SettingProblem, string>> = {
   'wildcard address': "write this machine's address here, and give the wildcard with --listen",
   'own host unresolved': 'fix that, or give the address to bind to with --listen',
+  'address not local': 'behind NAT or in a container, give the address to bind to with --listen',
   'no key': 'give all servers and clients a key with --key-file, or pass --trust-network',
   'unusable directory':
     "if this server's state is in that directory, fix the error; " +

@@ -3,6 +3,7 @@ import '../../../src/beyond/register-all.ts';
 import assert from 'node:assert/strict';
 import { createHook } from 'node:async_hooks';
 import * as fs from 'node:fs';
+import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { setImmediate as nextLoop } from 'node:timers/promises';
@@ -41,7 +42,7 @@ class OfflineServer extends NodeServer {
   constructor(...args: ConstructorParameters<typeof NodeServer>) {
     super(...args);
     const lookup = async (host: string) => {
-      if (host === LOOPBACK || host === '0.0.0.0') return [host];
+      if (isIP(host) !== 0) return [host];
       throw new Error('unknown host');
     };
     Object.assign(this.options, { lookup });
@@ -168,6 +169,19 @@ suite('NodeServer.start rejects, and leaves nothing open,', () => {
     await assert.rejects(unresolved, isNodeError('NETWORK', /cannot be resolved.*option listen$/));
     const exposed = start({ listen: `0.0.0.0:${port}` });
     await assert.rejects(exposed, isNodeError('INVALID_OPTIONS', /in the option key$/));
+    await assertReleased();
+  });
+
+  test("if its address is not this machine's, and suggests listen unless it is set", async (t) => {
+    const { start, assertReleased } = await prepare(t);
+    const address = '192.0.2.1:1234'; // reserved for examples
+    const inCluster = start({ cluster: { A: address }, key: KEY });
+    await assert.rejects(inCluster, isNodeError('NETWORK', /cluster; behind NAT.*option listen$/));
+    const inListen = start({ listen: address, key: KEY });
+    await assert.rejects(
+      inListen,
+      isNodeError('NETWORK', /correct the address in the option listen$/),
+    );
     await assertReleased();
   });
 
