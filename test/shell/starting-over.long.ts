@@ -112,15 +112,15 @@ test('a server that has only its state file prints shell commands that keep it',
 test('a new cluster keeps its data if a server returns from the old one', async (t) => {
   const cluster = await startClusterWithData(t);
   await cluster.kill();
-  for (const uid of ['A', 'B']) removeState(cluster, uid, 'json', 'mark', 'ids');
+  const oldDirectory = join(cluster.directory, 'old');
+  renameSync(cluster.stateDirectory, oldDirectory);
   for (const uid of ['A', 'B']) await cluster.server(uid).start();
   await set(cluster, 'A', 'new');
-  await cluster.server('C').start();
+  await cluster.server('C').start('--state-dir', oldDirectory);
   const { stderr } = await cluster.server('A').program.end();
   assert.match(stderr, /If you missed A itself, treat its state as lost/);
   assert.match(stderr, /stop C, set aside only its files.*--rejoin.*To start over/s);
   await cluster.kill();
-  removeState(cluster, 'C', 'json', 'mark', 'ids');
   await cluster.start();
   assert.match((await client(cluster, 'C', '--read')).stdout, /new/);
 });

@@ -1,0 +1,205 @@
+/** A peer's files stop a server that has voted and has no state, and stop no other server. */
+import assert from 'node:assert/strict';
+import { mkdirSync, readdirSync, readFileSync, unlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite, type TestContext, test } from 'node:test';
+import { copyTree } from '../support/copy.ts';
+import { assertFails, COUNTER, PATIENT, prepareNodes } from '../support/nodes.ts';
+import {
+  assertPrints,
+  type Cluster,
+  client,
+  prepareCluster,
+  run,
+  startCluster,
+  startJoiningServer,
+  temporaryDirectory,
+} from '../support/processes.ts';
+import { PROJECT } from '../support/project.ts';
+import {
+  LAST_RELEASE,
+  releaseName,
+  releasesSince,
+  releasesWith,
+} from '../support/release-names.ts';
+
+function readFiles(directory: string): string[][] {
+  const names = readdirSync(directory).filter((name) => !name.endsWith('.lock'));
+  return names.sort().map((name) => [name, readFileSync(join(directory, name), 'latin1')]);
+}
+
+function removeFiles(directory: string, pattern: RegExp): void {
+  for (const name of readdirSync(directory)) {
+    if (pattern.test(name)) unlinkSync(join(directory, name));
+  }
+}
+
+/** Copies the files of a server A that has run with B and C. */
+function copyFilesOfA(directory: string, release = LAST_RELEASE): void {
+  copyTree(join(PROJECT, 'test/earlier', release, 'plain'), directory);
+}
+
+/** Prepares the nodes A, B and C in one directory, and lets only A and B add 1 to the counter. */
+async function prepareUsedNodes(t: TestContext) {
+  const { start, stateDirectory } = await prepareNodes(t);
+  /** Runs two nodes, one after the other's start, until they have added 1. Returns the sum. */
+  const count = async (first: string, second: string) => {
+    const nodes = [await start(first, COUNTER), await start(second, COUNTER)] as const;
+    const sum = await nodes[0].propose(1, PATIENT);
+    await Promise.all(nodes.map((node) => node.close()));
+    return sum;
+  };
+  await count('A', 'B');
+  return { start, stateDirectory, count };
+}
+
+suite('A node without a state, whose peers are down,', { concurrency: 4 }, () => {
+  test("is refused in a peer's directory, and changes no file", async (t) => {
+    const { start, stateDirectory } = await prepareUsedNodes(t);
+    for (const uid of 'AB') {
+      const other = temporaryDirectory(t);
+      copyTree(stateDirectory, other);
+      removeFiles(other, new RegExp(`^${uid}`));
+      const before = readFiles(other);
+      const started = start(uid, COUNTER, { stateDirectory: other });
+      await assertFails(started, 'STATE_LOST', /wrong directory.*To keep the data/);
+      assert.deepEqual(readFiles(other), before);
+    }
+  });
+
+  test('starts for the first time beside peers that have voted', async (t) => {
+    const { count } = await prepareUsedNodes(t);
+    assert.equal(await count('C', 'A'), 2);
+  });
+
+  const placeholder = { id: '00000000', hasState: true, predatesId: false, olderPeers: [] };
+  test('starts after it was killed in the middle of its first save', async (t) => {
+    const { stateDirectory, count } = await prepareUsedNodes(t);
+    writeFileSync(join(stateDirectory, 'C.ids'), JSON.stringify({ ...placeholder, peers: {} }));
+    writeFileSync(join(stateDirectory, 'C.journal.tmp'), '{"che');
+    assert.equal(await count('C', 'A'), 2);
+  });
+
+  test('starts with the option rejoin', async (t) => {
+    const { start, stateDirectory } = await prepareUsedNodes(t);
+    removeFiles(stateDirectory, /^B/);
+    await (await start('B', COUNTER, { rejoin: true })).close();
+    await start('B', COUNTER); // a restart before it has rejoined
+  });
+
+  test('starts over under its old name, although all files of ids were left', async (t) => {
+    const { stateDirectory, count } = await prepareUsedNodes(t);
+    removeFiles(stateDirectory, /\.(journal|json|mark)$/);
+    assert.equal(await count('A', 'C'), 1);
+    assert.equal(await count('B', 'C'), 2);
+  });
+
+  test('starts beside a server of another cluster, which knew its name', async (t) => {
+    const { start, stateDirectory } = await prepareNodes(t, 'BCD');
+    copyFilesOfA(stateDirectory);
+    await start('B', COUNTER);
+  });
+
+  for (const name of ['A.ids', 'A.mark']) {
+    test(`is refused if only ${name} is damaged`, async (t) => {
+      const { start, stateDirectory } = await prepareNodes(t);
+      copyFilesOfA(stateDirectory);
+      writeFileSync(join(stateDirectory, name), '{');
+      await assertFails(start('B', COUNTER), 'STATE_LOST', /wrong directory/);
+    });
+  }
+
+  test("starts if its peers' records are damaged, newer or unreadable", async (t) => {
+    const { start, stateDirectory } = await prepareNodes(t, 'ABCD');
+    for (const uid of 'ABC') writeFileSync(join(stateDirectory, `${uid}.json`), '{}');
+    writeFileSync(join(stateDirectory, 'A.ids'), '{');
+    writeFileSync(join(stateDirectory, 'B.ids'), '{"version":9}');
+    mkdirSync(join(stateDirectory, 'C.mark'));
+    await start('D', COUNTER);
+  });
+
+  test('starts if it has only taken part in reads, in version 1.3', async (t) => {
+    const { start, stateDirectory } = await prepareNodes(t);
+    copyFilesOfA(stateDirectory, 'dc47437d');
+    const { id, peers } = JSON.parse(readFileSync(join(stateDirectory, 'A.ids'), 'utf8'));
+    const record = { ...placeholder, id: peers.B, hasState: false, peers: { A: id } };
+    writeFileSync(join(stateDirectory, 'B.ids'), JSON.stringify(record));
+    await start('B', COUNTER);
+  });
+});
+
+suite('A node without a state is refused only if it is recorded', { concurrency: 8 }, () => {
+  for (const release of releasesWith('plain')) {
+    test(`in the files of ${releaseName(release)}`, async (t) => {
+      const { start, stateDirectory } = await prepareNodes(t, 'ABD');
+      copyFilesOfA(stateDirectory, release);
+      if (releasesSince('1.3').includes(release)) {
+        await assertFails(start('B', COUNTER), 'STATE_LOST', /wrong directory/);
+      }
+      await start('D', COUNTER);
+    });
+  }
+});
+
+async function write(cluster: Cluster, uid: string, value: string): Promise<void> {
+  assertPrints(await client(cluster, uid, value, '--wait', '--timeout', '120000'), /^chosen/);
+}
+
+async function assertValue(cluster: Cluster, uid: string, value: RegExp): Promise<void> {
+  assertPrints(await client(cluster, uid, '--read', '--timeout', '120000'), value);
+}
+
+suite('Servers', { concurrency: 2 }, () => {
+  test("in each other's directories stop, and print no command that moves a file", async (t) => {
+    const cluster = await prepareCluster(t);
+    const startIn = (uid: string, owner: string) =>
+      cluster.server(uid).start('--state-dir', join(cluster.directory, owner));
+    await Promise.all([startIn('B', 'B'), startIn('C', 'C')]);
+    await write(cluster, 'B', 'kept');
+    await cluster.kill();
+    const refusal = /code 1: error: server . has no state.*\nThis may be the wrong directory/;
+    await Promise.all(
+      [startIn('B', 'C'), startIn('C', 'B')].map((started) => assert.rejects(started, refusal)),
+    );
+    assert.doesNotMatch((await cluster.server('B').program.end()).stderr, /^ +mv /m);
+    await Promise.all([startIn('B', 'B'), startIn('C', 'C')]);
+    await assertValue(cluster, 'C', /"kept"/);
+  });
+
+  test('in one directory start again if they were killed before their first save', async (t) => {
+    const cluster = await startCluster(t);
+    await cluster.server('C').kill();
+    await write(cluster, 'A', 'kept');
+    await cluster.kill();
+    await cluster.server('C').start();
+  });
+
+  test('in one directory can rejoin, and can start over as the error advises', async (t) => {
+    const cluster = await prepareCluster(t);
+    copyFilesOfA(cluster.stateDirectory);
+    await cluster.server('B').start('--rejoin');
+    await assert.rejects(cluster.server('C').start(), /set aside only its files \(A\.\*\)/);
+    removeFiles(cluster.stateDirectory, /^A/);
+    await cluster.server('C').start();
+  });
+
+  test('in one directory admit a new member, even under a name that old files know', async (t) => {
+    const cluster = await prepareCluster(t, { uids: ['A'], flags: ['--members'] });
+    copyFilesOfA(cluster.stateDirectory);
+    await cluster.start('--state-dir', join(cluster.directory, 'new'));
+    for (const uid of 'BD') {
+      const { program } = await startJoiningServer(t, cluster, uid);
+      await program.waitForOutput(/listens on/);
+    }
+  });
+
+  test('start from states that rescue has written beside the old files', async (t) => {
+    const cluster = await prepareCluster(t, { uids: ['A2', 'B2'] });
+    const { stateDirectory, clusterFile } = cluster;
+    copyFilesOfA(stateDirectory);
+    const flags = ['--to', clusterFile, '--state-dir', stateDirectory];
+    assert.equal((await run('src/programs/rescue.ts', stateDirectory, ...flags)).code, 0);
+    for (const server of cluster.servers) await server.start();
+    await write(cluster, 'B2', 'later');
+  });
+});
