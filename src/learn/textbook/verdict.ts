@@ -31,7 +31,7 @@ export function formatTextbookVerdict(
   const twoValues = findings.find((one) => one.invariant === INVARIANT.agreement);
   const sections: Section[] = difference ? [difference] : [];
   if (twoValues !== undefined) {
-    const rows = twoValues === ending ? [] : [`  ${twoValues.sentence}`];
+    const rows = [`${twoValues === ending ? '✗' : ' '} ${twoValues.sentence}`];
     sections.push({
       stepIndex: twoValues.stepIndex,
       claim: formatClaim(INVARIANT.agreement),
@@ -40,5 +40,6 @@ export function formatTextbookVerdict(
   }
   if (line !== undefined) sections.push({ stepIndex, rows: quoteEntry(line) });
   const kind = invariant === INVARIANT.liveness ? [] : [formatViolationKind(invariant)];
-  return [...formatSections(steps, sections), ...kind, `✗ ${sentence}`];
+  const last = ending === twoValues ? [] : [`✗ ${sentence}`];
+  return [...formatSections(steps, sections), ...kind, ...last];
 }

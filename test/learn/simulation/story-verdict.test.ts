@@ -329,5 +329,5 @@ test('formatVerdict names the act: a vote of a non-voter, or a replay after a re
     return formatVerdict(executeStory(story)).join('\n');
   };
   assert.match(verdictOn('a-vote-that-does-not-count.txt'), /limits who may promise.*D votes/);
-  assert.match(verdictOn('a-snapshot-without-versions.txt'), /\n✗ A has replayed its log.*$/);
+  assert.match(verdictOn('a-snapshot-without-versions.txt'), /\n✗ A has replayed its log/);
 });

@@ -124,7 +124,7 @@ test('a textbook verdict ends with two chosen values, and not with a log that is
   const found = (invariant: number, sentence: string) => ({ invariant, sentence, stepIndex: 0 });
   const { steps } = executeTextbookStory('textbook A');
   const verdict = formatTextbookVerdict(steps, [found(1, 'Two values.'), found(10, 'Stuck.')]);
-  assert.match(verdict.join('\n'), /"Agreement"\.\n\nThis is a harm.*\n✗ Two values\.$/);
+  assert.match(verdict.join('\n'), /✗ Two values\.\n\nThis is a harm.*$/);
 });
 
 test('a textbook story names the server whose code throws, and keeps the exception', () => {

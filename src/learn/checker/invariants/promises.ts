@@ -65,7 +65,7 @@ function checkDisk({ uid, previousDisk, disk }: Server): string | null {
   if (disk.instanceNumber !== previousDisk.instanceNumber) return null;
   if (compareIds(promisedId, previousDisk.promisedId) < 0) {
     const previous = formatOptionalId(previousDisk.promisedId);
-    const current = formatOptionalId(promisedId);
+    const current = promisedId === null ? 'no promise' : formatOptionalId(promisedId);
     return `the server had saved the promise ${previous}, but now remembers ${current}`;
   }
   if (compareIds(acceptedId, previousDisk.acceptedId) < 0) {

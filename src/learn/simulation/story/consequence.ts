@@ -21,7 +21,7 @@ export function findConsequence(result: StoryResult): Consequence | null {
   const { steps, outputs = [], harm = null } = result;
   const lines = outputs.flat();
   const violations = steps.flatMap((step) => step.violations);
-  const mayDisagree = !violations.every(isAboutReply);
+  const mayDisagree = violations.some((one) => !isAboutReply(one));
   const mayQuoteReply = isReplyClearer(violations) && !movesCommands(harm);
   return (
     (mayDisagree ? findDisagreement(lines, result) : null) ??
@@ -31,7 +31,7 @@ export function findConsequence(result: StoryResult): Consequence | null {
   );
 }
 
-/** A wrong reply says more than the proof against linearizability, or two unequal digests. */
+/** Whether a wrong reply would say more than these violations, with their proofs and digests. */
 function isReplyClearer(violations: readonly Violation[]): boolean {
   if (violations.length === 0) return true;
   return violations.some((one) => isAboutReply(one) || one.invariant === INVARIANT.sameState);
@@ -42,7 +42,7 @@ function isAboutReply({ invariant, why }: Violation): boolean {
   return invariant === INVARIANT.correctReplies && !REQUEST_ID.test(why);
 }
 
-/** A command that is repeated or out of order makes the recorded lines belong to other commands. */
+/** Whether a harm repeats or reorders commands, so that the recorded replies belong to others. */
 function movesCommands(harm: Violation | null): boolean {
   const isRepeat = harm?.invariant === INVARIANT.correctReplies && harm.event?.event === 'apply';
   return isRepeat || harm?.invariant === INVARIANT.sameExecutionOrder;

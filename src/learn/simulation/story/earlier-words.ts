@@ -214,6 +214,7 @@ export const REWORDED: readonly (readonly [old: string | RegExp, current: string
 
   // Version 1.15 and earlier: the reasons for violations.
   [/(?<=a batch of \d+: )(?<=^✗ .*)(?:"(?:[^"\\\n]|\\.)*"|a read)/gm, '…'],
+  ['but now remembers nothing', 'but now remembers no promise'],
   [/ applies it again in instance \d+$/gm, '$&: …'],
   [/(?<=is kept: )server \w+ votes in instance \d+, where/g, '…: $&'],
   [/(?<=this server)'s state before instance \d+ differs .*/g, '…state…'],
