@@ -218,7 +218,8 @@ const INVALID_REQUESTS: readonly HttpExchange[] = [
   ['PUT /kv/a x', { 'if-match': ', ,' }, 400],
   ['GET /kv/a', { 'if-none-match': 'x' }, /^400 .*If-None-Match must be \* or quoted ETags/],
   ['DELETE /kv/a', { 'if-none-match': '*' }, /^400 .*If-None-Match: \* is not allowed on DELETE/],
-  ['PUT /kv/a x', { 'request-id': 'x' }, /^400 .*Request-Id must be like .*16 hexadecimal/],
+  ['PUT /kv/a x', { 'request-id': '9F86D081884C7D65-1-1' }, /^400 .*lowercase/],
+  ['PUT /kv/a x', { 'request-id': 'x' }, /^400 .*Request-Id must be like .*16 lowercase hex/],
   [
     'GET /kv/a x',
     { 'content-length': '1' },
