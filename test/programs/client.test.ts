@@ -140,7 +140,7 @@ test('The client names the version in a leaderless answer only if the key has go
     ['set a 1', 'ok', '"ok", version 6'],
     ['swap a 1 2', 'ok', '"ok", version 6'],
     ['set a 1', 'ok, as 6.2', '"ok, as 6.2"'],
-    ['set a 1 if 1', 'it was changed in 5', '"it was changed in 5"'],
+    ['set a 1 if 1', 'it was changed in 5', '"it was changed in 5" (a failure)'],
     ['add a 1', '2', '"2"'], // in a batch, the key may have got version 6.2
     ['delete a', 'ok', '"ok"'],
     ['unlock job 5', 'ok', '"ok"'],
@@ -156,6 +156,45 @@ test('The client names the version in a leaderless answer only if the key has go
     const text = formatClientReply('A', reply, { type: 'request', value });
     assert.equal(text, `${expected}, answered by A`);
   }
+});
+
+test('The client calls the result of a store command a failure only if it is one', () => {
+  const cases = [
+    ['set a 1', 'ok', ''],
+    ['set a 1', 'ok, as 6.2', ''],
+    ['add a -1', '-1', ''],
+    ['lock job bob 100', 'token 6', ''],
+    ['lock job bob 100', 'held by alice, token 5', ' (a failure)'],
+    ['lock job bob 100', '1000 locks are held already', ' (a failure)'],
+    ['unlock job 5', 'the lock is not held', ' (a failure)'],
+    ['delete a', 'there is no such key', ' (a failure)'],
+    ['set a 1 if 1', 'it was changed in 5', ' (a failure)'],
+    ['all "delete a"', 'part 1: there is no such key', ' (a failure)'],
+    ['add a 1', 'the sum would be too large', ' (a failure)'],
+    ['add a 1', 'what it holds is no whole number', ' (a failure)'],
+    ['swap a 1 2', 'it is something else by now', ' (a failure)'],
+    // Other state machines:
+    ['pop', 'there is no such key', ''],
+    ['set a 1', 'stored', ''],
+  ] as const;
+  for (const [value, answer, note] of cases) {
+    const reply: Reply = { type: 'answered', requestId, instanceNumber: 6, answer };
+    const text = formatClientReply('A', reply, { type: 'request', value });
+    assert.equal(text, `"${answer}"${note}, chosen in instance 6, answered by A`);
+    const json = `{"server":"A","instanceNumber":6,"answer":"${answer}"}`;
+    assert.equal(formatReplyJson('A', reply), json);
+  }
+});
+
+test('The client does not call a value a failure because it reads like one', () => {
+  const value = 'it is something else by now';
+  const fields = { requestId, instanceNumber: 6, isCurrent: true };
+  const texts = [
+    formatClientReply('A', { type: 'found', ...fields, found: value }),
+    formatClientReply('A', { type: 'value', ...fields, value }),
+    formatClientReply('A', { type: 'chosen', ...fields }, { type: 'request', value }),
+  ];
+  for (const text of texts) assert.doesNotMatch(text, /failure/);
 });
 
 test('The client escapes special characters of a value in both text and JSON output', () => {
@@ -268,6 +307,7 @@ suite('The command line of the client', () => {
 
   test('is explained with examples by --help all', async () => {
     const { stdout, code } = await run('client.ts', '--help', 'all');
+    assert.match(stdout.replaceAll(/\s+/g, ' '), / 0 answered, even if the result is a failure/);
     assert.equal(code, 0);
     const queryFlags = ['--read', '--local', '--status', '--watch', '--json', '--transfer'];
     for (const flag of ['--wait', '--any', ...queryFlags]) {

@@ -23,7 +23,10 @@ test('the store demo fits a terminal, and ends with three equal logs and states'
   assert.equal(stdout.match(/^== [0-9]+\. .* ==$/gm)?.length, 8);
   assert.match(stdout, /^-- \$ curl http:.*\/kv\/color\ndark blue$/m);
   assert.match(stdout, /^-- \$ curl http:.*\/kv\/color\ngreen$/m);
-  assert.match(stdout, /^"it is something else by now", chosen in instance [0-9]+, /m);
+  assert.match(
+    stdout,
+    /^"it is something else by now" \(a failure\), chosen in instance [0-9]+, /m,
+  );
   assert.match(
     stdout,
     /^-- C installed a snapshot from [AB] of the instances below [0-9]+, in [0-9]+ chunk/m,

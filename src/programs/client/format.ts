@@ -1,5 +1,6 @@
 /** Formats the servers' replies for the client's output, as text or as JSON. */
 
+import { validateCommand } from '../../beyond/store/commands.ts';
 import { formatUsage } from '../../beyond/store/memory.ts';
 import type {
   AnsweredReply,
@@ -8,7 +9,7 @@ import type {
   MembersReply,
   StatusReply,
 } from '../../beyond/store/messages.ts';
-import { formatResult } from '../../beyond/store/results.ts';
+import { formatResult, parseResult, type ResultCode } from '../../beyond/store/results.ts';
 import { splitWords } from '../../beyond/store/state-machine.ts';
 import type { ChosenReply, MasterTermReport, ValueReply } from '../../client/messages.ts';
 import type { SessionRequest } from '../../client/session.ts';
@@ -25,6 +26,8 @@ const REPORT_INDENT = ' '.repeat(12);
 const CLAUSE = /.+?(?:[,;](?= )|$)/g;
 /** Matches a word with the spaces before it. A quoted value is one word, however long it is. */
 const WORD_OR_VALUE = /\s*(?:"(?:[^"\\]|\\.)*"|\S)+/g;
+/** The results of a store's command that has succeeded. */
+const SUCCESS_CODES: readonly ResultCode[] = ['done', 'doneAs', 'sum', 'token'];
 
 /** The value of a key, and its version; both are null if there is no such key. */
 export interface KeyState {
@@ -80,12 +83,21 @@ function formatChosen(server: Uid, { instanceNumber }: ChosenReply): string {
  */
 function formatCommandResult(server: Uid, reply: AnsweredReply, request?: SessionRequest): string {
   const { answer, instanceNumber, isVersion = false } = reply;
+  const command = request?.type === 'request' ? request.value : '';
+  const note = hasFailed(command, answer) ? ' (a failure)' : '';
   const format = (...parts: string[]) =>
-    [quote(answer), ...parts, `answered by ${server}`].join(', ');
+    [quote(answer) + note, ...parts, `answered by ${server}`].join(', ');
   if (!isVersion) return format(`chosen in instance ${instanceNumber}`);
-  const [verb] = splitWords(request?.type === 'request' ? request.value : '') ?? [];
+  const [verb] = splitWords(command) ?? [];
   const hasVersion = answer === formatResult('done') && (verb === 'set' || verb === 'swap');
   return hasVersion ? format(`version ${instanceNumber}`) : format();
+}
+
+/** Returns whether a key-value command has failed; false for one of another state machine. */
+function hasFailed(command: string, answer: string): boolean {
+  const result = parseResult(answer);
+  if (result === null || SUCCESS_CODES.includes(result.code)) return false;
+  return validateCommand(command) === null;
 }
 
 /**

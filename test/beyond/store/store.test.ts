@@ -8,7 +8,7 @@ test('a server with --store answers commands and queries, and explains invalid o
   const blue = await client(cluster, 'A', 'set color "dark blue"', '--wait');
   assertPrints(blue, /^"ok", chosen in instance [0-9]+, answered by [ABC]\n$/);
   const swapped = await client(cluster, 'B', 'swap color red green', '--wait');
-  assertPrints(swapped, /^"it is something else by now", chosen in /);
+  assertPrints(swapped, /^"it is something else by now" \(a failure\), chosen in /);
   assertPrints(await client(cluster, 'A', '--read', 'get color'), /^"dark blue", answered by /);
   assertPrints(await client(cluster, 'A', '--read', 'get shape'), /^there is nothing, answered/);
   const byQuorum = await client(cluster, 'C', '--read', '--quorum', 'get color');
