@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { removeTree } from '../../../src/programs/common/remove-tree.ts';
 import {
   assertPrints,
+  assertRefused,
   client,
   run,
   startCluster,
@@ -25,9 +26,7 @@ test('invalid membership changes are refused with a reason, and change nothing',
     ],
   ];
   for (const [args, expected] of refusals) {
-    const exit = await client(cluster, 'A', ...args);
-    assert.equal(exit.code, 1, args.join(' '));
-    assert.match(exit.stderr, expected);
+    assertRefused(await client(cluster, 'A', ...args), expected);
   }
   const store = await (await startJoiningServer(t, cluster, 'D', '--store')).program.end();
   assert.equal(store.code, 1);
@@ -68,9 +67,10 @@ test('a server that lost its disk can join again only if never a voter', async (
   assertPrints(await client(cluster, 'D', '--read'), /^"fired" is the value/);
   second.program.signal('SIGKILL');
   await second.program.exited;
-  const { code, stderr } = await (await joinWithEmptyDisk()).program.end();
-  assert.equal(code, 1);
-  assert.match(stderr, /the name D is already taken by .* join under a new name, like D3\n$/);
+  assertRefused(
+    await (await joinWithEmptyDisk()).program.end(),
+    /the name D is already taken by .* join under a new name, like D3\n$/,
+  );
 });
 
 test('a server with a state says that it ignores --join, also with --quiet', async (t) => {
