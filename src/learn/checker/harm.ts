@@ -10,8 +10,9 @@
  * break too. So this file counts no votes and reads no disks or proposal ids. It compares only what
  * clients send, what they are told, and what servers announce.
  *
- * The checks in this file find two events that contradict each other, so they hold even if other
- * events are missing. Those in `writes.ts` need all events, which only a simulation has.
+ * Most checks in this file find two events that contradict each other, so they hold even if other
+ * events are missing. But in EPaxos, a missing execution looks like one that the server skipped.
+ * The checks in `writes.ts` need all events, which only a simulation has.
  */
 import { applyLink, chainOf, digestOf, unbatchLink } from '../../beyond/store/links.ts';
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
