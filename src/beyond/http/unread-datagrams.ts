@@ -1,6 +1,8 @@
 /**
  * Keeps an HTTP write from overtaking values that wait unread in the server's UDP socket. Node
  * reads only one batch of datagrams in an iteration of its event loop, and then goes on to TCP.
+ *
+ * This is untested on Windows, where the socket may seem empty after a datagram to a closed port.
  */
 import { setImmediate as nextIteration } from 'node:timers/promises';
 
