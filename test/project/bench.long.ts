@@ -11,10 +11,12 @@ import { NEEDS_SIGNALS } from '../support/platform.ts';
 import { run, startProgram, temporaryDirectory } from '../support/processes.ts';
 
 const BENCH = 'test/lab/bench/bench.ts';
+/** Matches the start of every mode's output: how long it takes, and its first step. */
+const ESTIMATE_AND_STEP = /^With the default sizes, this takes about .+\.\n[0-9]+ s: .+\n/;
 
 /**
  * Runs the benchmark, and returns its output and a function that reads its JSON report. Asserts
- * that it leaves no state files behind.
+ * that it says how long it takes, and leaves no state files behind.
  */
 async function runBenchmark(t: TestContext, flags: string) {
   const directory = temporaryDirectory(t);
@@ -25,6 +27,7 @@ async function runBenchmark(t: TestContext, flags: string) {
   if (keepsStates) pathFlags.push('--state-dir', stateDirectory);
   const { code, stdout, stderr } = await run(BENCH, ...flags.split(' '), ...pathFlags);
   assert.deepEqual([code, stderr], [0, '']);
+  assert.match(stdout, ESTIMATE_AND_STEP);
   if (keepsStates) assert.deepEqual(readdirSync(stateDirectory), []);
   return { stdout, report: () => JSON.parse(readFileSync(reportFile, 'utf8')).reports[0] };
 }
@@ -65,6 +68,7 @@ const MODES: readonly (readonly [what: string, flags: string, lines: readonly Re
     'throughput with network delay, and its theoretical bound',
     '--store --delay 1 --rounds 1',
     [
+      /: round 1 of 1\n64 clients, .*:\n +updates\/s /,
       /^one update in a link \(part I\)( +[0-9.]+){5}$/m,
       /^as many as wait in a link( +[0-9.]+){5}$/m,
       /^the bound, with however many open +32000$/m,
@@ -89,6 +93,7 @@ test('the benchmark measures how long a small store blocks the event loop', asyn
 test('the benchmark reports latency and throughput for each configuration it runs', async (t) => {
   const { stdout, report } = await runBenchmark(t, '--rounds 6 --updates 2 --no-memory');
   assert.equal(stdout.match(/ \/ (?:floor|echo) +[0-9.]+ \([0-9.]+ to [0-9.]+\)$/gm)?.length, 3);
+  assert.match(stdout, /^[0-9]+ s: round 6 of 6$/m);
   const { subjects, ratios } = report() as Report;
   for (const subject of SUBJECTS) {
     const { p50Ms, p99Ms, perSecond } = subjects[subject];
@@ -132,6 +137,13 @@ test('the store benchmark removes all its clusters on Ctrl-C', NEEDS_SIGNALS, as
   program.signal('SIGINT');
   const { code, stderr } = await program.end();
   assert.deepEqual([code, stderr, readdirSync(directory)], [130, '', []]);
+});
+
+test('the leaderless benchmark says how long it takes before it measures', async (t) => {
+  const program = startProgram(t, BENCH, ['--leaderless', '--state-dir', temporaryDirectory(t)]);
+  await program.waitForOutput(/\n.*\n/);
+  program.signal('SIGKILL');
+  assert.match((await program.end()).stdout, ESTIMATE_AND_STEP);
 });
 
 test('the benchmark rejects incompatible flags', async () => {

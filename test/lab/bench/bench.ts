@@ -21,6 +21,7 @@ import { leaderlessTables } from './leaderless.ts';
 import { benchLeaderlessThroughput } from './leaderless-processes.ts';
 import { benchLongLog } from './long-log.ts';
 import { BenchProcesses, CAN_PIN_TO_CORE, KINDS, type Kind } from './processes.ts';
+import { progress } from './progress.ts';
 import {
   buildReport,
   CONCURRENCY_LEVELS,
@@ -181,11 +182,16 @@ async function runBenchmark(
 ): Promise<Report> {
   const processes = new BenchProcesses(directory);
   try {
+    progress(
+      `starting the clusters; their state is ${medium === 'disk' ? 'on disk' : 'in memory'}`,
+    );
     const targets = await startTargets(processes);
     processes.placeOnCores(Object.values(targets));
+    progress('warming up');
     await warmUp(targets, WARM_UP_FACTOR * settings.updates);
     const rounds: Round[] = [];
     for (let round = 0; round < settings.rounds; round += 1) {
+      progress(`round ${round + 1} of ${settings.rounds}`);
       rounds.push(await measureRound(targets, settings.updates));
     }
     return buildReport(medium, resolve(directory), CAN_PIN_TO_CORE, rounds);
@@ -198,11 +204,9 @@ async function benchAllStores(settings: Settings, storeSettings: StoreSettings):
   const reports: StoreReport[] = [];
   if (storeSettings.etcd !== null) console.log(etcdVersion(storeSettings.etcd));
   const media = [['disk', settings.stateDirectory] as const, ['memory', MEMORY_DIRECTORY] as const];
-  const progress = (step: string) => console.log(`${process.uptime().toFixed(0)} s: ${step}`);
   for (const [medium, directory] of settings.hasMemory ? media : media.slice(0, 1)) {
-    reports.push(await benchStores(medium, directory, storeSettings, progress));
+    reports.push(await benchStores(medium, directory, storeSettings));
   }
-  progress(`building a log of ${storeSettings.links} links`);
   for (const line of benchLongLog(storeSettings.links)) console.log(line);
   for (const report of reports) console.log(`\n${formatStoreTable(report).join('\n')}\n`);
   writeResults(settings.outputFile, settings, reports);
@@ -309,18 +313,16 @@ function showSaves({ stateDirectory, hasMemory, updates }: Settings): void {
   }
 }
 
-async function showDelayed({ stateDirectory, rounds }: Settings, delayMs: number): Promise<void> {
-  for await (const line of benchDelayed(stateDirectory, { delayMs, rounds })) console.log(line);
-}
-
-async function showCatchUp({ keys, valueLength }: TurnsSettings, delayMs: number): Promise<void> {
-  for await (const line of benchCatchUp({ keys, valueLength, delayMs })) console.log(line);
+/** Prints tables once they are complete, so that no progress line comes between their lines. */
+async function printTables(tables: Iterable<string> | AsyncIterable<string>): Promise<void> {
+  const lines: string[] = [];
+  for await (const line of tables) lines.push(line);
+  console.log(lines.join('\n'));
 }
 
 async function showLeaderless(stateDirectory: string): Promise<void> {
-  for (const line of leaderlessTables()) console.log(line);
-  for (const line of thriftyTables()) console.log(line);
-  for await (const line of benchLeaderlessThroughput(stateDirectory)) console.log(line);
+  await printTables([...leaderlessTables(), ...thriftyTables()]);
+  await printTables(benchLeaderlessThroughput(stateDirectory));
 }
 
 /** Runs a measurement that needs no cluster, and prints its results. */
@@ -332,14 +334,34 @@ function showOnly(benchmark: 'saves' | 'restart' | 'long run', settings: Setting
   for (const line of lines) console.log(line);
 }
 
+/** Estimates the duration of a run, roughly. Ignores sizes such as `--keys` and `--links`. */
+function estimateSeconds(settings: Settings): number {
+  const { only, turns, catchUp, delayMs, storeSettings, rounds, hasMemory } = settings;
+  const media = hasMemory ? 2 : 1;
+  if (only !== null)
+    return { saves: 8 * media, restart: 30, 'long run': 30, leaderless: 140 }[only];
+  if (turns !== null) return turns.hasJournals ? 20 : 10;
+  if (catchUp !== null) return 30 + 3 * (delayMs ?? 0);
+  if (delayMs !== null) return 5 + (rounds + 1) * (0.5 + 0.18 * delayMs);
+  if (storeSettings === null) return media * (30 + 6 * rounds);
+  return storeSettings.etcd === null ? 30 + media * (200 + 24 * rounds) : 300 + 32 * rounds;
+}
+
+function formatDuration(seconds: number): string {
+  if (seconds < 90) return `${10 * Math.round(seconds / 10)} seconds`;
+  return `${Math.round(seconds / 60)} minutes`;
+}
+
 await runProgram(async (args) => {
   const settings = readSettings(args);
-  const { turns, catchUp, only, delayMs } = settings;
-  if (only === 'leaderless') return showLeaderless(settings.stateDirectory);
+  const { turns, catchUp, only, delayMs, rounds, stateDirectory } = settings;
+  const duration = formatDuration(estimateSeconds(settings));
+  console.log(`With the default sizes, this takes about ${duration} on two idle cores.`);
+  if (only === 'leaderless') return showLeaderless(stateDirectory);
   if (only !== null) return showOnly(only, settings);
   if (turns !== null) return measureTurns(turns, (line) => console.log(line));
-  if (catchUp !== null) return showCatchUp(catchUp, delayMs ?? 0);
-  if (delayMs !== null) return showDelayed(settings, delayMs);
+  if (catchUp !== null) return printTables(benchCatchUp({ ...catchUp, delayMs: delayMs ?? 0 }));
+  if (delayMs !== null) return printTables(benchDelayed(stateDirectory, { delayMs, rounds }));
   if (settings.storeSettings !== null) {
     await benchAllStores(settings, settings.storeSettings);
     console.log(`All figures are in ${settings.outputFile}.`);

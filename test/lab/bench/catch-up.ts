@@ -10,6 +10,7 @@ import { performance } from 'node:perf_hooks';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import { formatTable } from '../../../src/programs/common/print-table.ts';
 import { fillWithKeys, InMemoryStorage, InProcessCluster } from './in-process-cluster.ts';
+import { progress } from './progress.ts';
 
 const BYTES_PER_MEGABYTE = 1_000_000;
 
@@ -46,6 +47,7 @@ async function measure(
   method: 'links' | 'a snapshot',
   window: number | null,
 ) {
+  progress(`catching up by ${method}${window === 1 ? ', one datagram at a time' : ''}`);
   const network = new InProcessCluster(delayMs);
   const start = (uid: Uid, keepLinks: number) =>
     network.start(uid, keepLinks, new InMemoryStorage(), window);

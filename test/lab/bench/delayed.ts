@@ -8,6 +8,7 @@
  */
 import { formatTable } from '../../../src/programs/common/print-table.ts';
 import { BenchProcesses } from './processes.ts';
+import { progress } from './progress.ts';
 import { median, quantile } from './report.ts';
 
 const CLIENTS = 64;
@@ -35,6 +36,7 @@ export async function* benchDelayed(
     yield `${CLIENTS} clients, and ${delayMs} ms from one server to another:`;
     const rows = [['', 'updates/s', 'links/s', 'updates/link', 'p50 ms', 'bound / it']];
     for (const [kind, name, requestsPerClient] of SUBJECTS) {
+      progress(`starting a cluster: ${name}`);
       const clients = await processes.startCluster(kind, ['--delay', `${delayMs}-${delayMs}`]);
       const buildUpdate = (requestId: string) =>
         ({ type: 'request', requestId, value: `set ${requestId} ${VALUE}` }) as const;
@@ -45,6 +47,7 @@ export async function* benchDelayed(
       await clients.measure(CLIENTS, CLIENTS, buildUpdate);
       const results: { perSecond: number; linksPerSecond: number; p50Ms: number }[] = [];
       for (let round = 0; round < rounds; round += 1) {
+        progress(`round ${round + 1} of ${rounds}`);
         const instanceBefore = await readInstanceNumber();
         const { eachMs, allMs } = await clients.measure(
           CLIENTS,

@@ -1,6 +1,7 @@
 /** The part of `npm run bench -- --leaderless` that measures the throughput of real processes. */
 import type { RequestBuilder } from './client.ts';
 import { BenchProcesses } from './processes.ts';
+import { progress } from './progress.ts';
 
 const CLIENTS = 64;
 /** The number of updates per client, in the warm-up and in the measurement. */
@@ -21,6 +22,7 @@ const buildUpdate: RequestBuilder = (requestId) => {
 export async function* benchLeaderlessThroughput(parentDirectory: string): AsyncGenerator<string> {
   yield `\nThree processes on this machine, ${CLIENTS} clients: changes a second`;
   for (const [name, kind] of KINDS) {
+    progress(`running three processes: ${name}`);
     const updatesPerSecond = await measure(parentDirectory, kind);
     yield `  ${name.padEnd(42)}${updatesPerSecond.toFixed(0).padStart(8)}`;
   }

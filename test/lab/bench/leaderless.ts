@@ -16,6 +16,7 @@ import { Random } from '../../../src/learn/simulation/random.ts';
 import { MasterReplica, PlainReplica } from '../../../src/learn/simulation/replicas.ts';
 import { World } from '../../../src/learn/simulation/world.ts';
 import { formatTable } from '../../../src/programs/common/print-table.ts';
+import { progress } from './progress.ts';
 
 /** The replicas to compare. The numerals are the parts of the tutorial; part III is EPaxos. */
 const VARIANTS: readonly (readonly [name: string, replicaClass: ReplicaClass])[] = [
@@ -237,7 +238,8 @@ export function* leaderlessTables(): Generator<string> {
   yield `\nThe same room with ${CLIENTS} clients: changes a second`;
   const clientsEach = CLIENTS / BASE_SETTING.servers;
   const variants = [...VARIANTS, ['III, thrifty', ThriftyReplica] as const];
-  const throughputs = variants.map(([, replicaClass]) => {
+  const throughputs = variants.map(([name, replicaClass]) => {
+    progress(`simulating ${CLIENTS} clients: ${name}`);
     return measureSimulated(replicaClass, { ...BASE_SETTING, ...LAN, clientsEach }).aSecond.toFixed(
       0,
     );
@@ -251,6 +253,7 @@ export function* leaderlessTables(): Generator<string> {
 function* latencyTable(base: LoadSetting): Generator<string> {
   const rows = [['', ...VARIANTS.map(([name]) => name)]];
   for (const [name, setting] of SCENARIOS) {
+    progress(`simulating ${base.servers} servers, ${base.wayMs} ms apart: ${name}`);
     const cells = VARIANTS.map(([, replicaClass]) => {
       const { firstMs, othersMs } = measureSimulated(replicaClass, { ...base, ...setting });
       return [firstMs, othersMs].map((ms) => formatLatency(ms, base.wayMs < 1 ? 1 : 0)).join(' / ');

@@ -12,6 +12,7 @@ import { formatTable } from '../../../src/programs/common/print-table.ts';
 import { removeTree } from '../../../src/programs/common/remove-tree.ts';
 import type { ServerState } from '../../../src/state.ts';
 import { StandaloneStore } from './long-log.ts';
+import { progress } from './progress.ts';
 
 /**
  * The journal is written only every this many updates: it gets many lines, but is built quickly.
@@ -48,6 +49,7 @@ function measure(
   mkdirSync(parentDirectory, { recursive: true });
   const directory = mkdtempSync(join(parentDirectory, 'restart-'));
   try {
+    progress(`writing a journal, and restarting from it: ${label}`);
     const links = writeJournal(directory, size, keys, keepLinks);
     const startMs = performance.now();
     const file = new JournalFile(directory, 'A');

@@ -14,6 +14,7 @@ import { type ChainState, EMPTY_CHAIN, type Link } from '../../../src/chain.ts';
 import { removeTree } from '../../../src/programs/common/remove-tree.ts';
 import { JsonStateFile } from '../../../src/shell/storage/json-state-file.ts';
 import type { ServerState } from '../../../src/state.ts';
+import { progress } from './progress.ts';
 
 const SLICES = 10;
 /** Journal saves are much faster, so this many are measured for each save of the JSON file. */
@@ -81,6 +82,7 @@ export function benchSaves(parentDirectory: string, count: number): string[] {
   const directory = mkdtempSync(join(parentDirectory, 'saves-'));
   try {
     const rows = (Object.keys(SUBJECTS) as Subject[]).map((subject) => {
+      progress(`saving the state of ${SUBJECTS[subject]}`);
       const perSecond = measure(join(directory, subject), subject, count);
       return formatRow(SUBJECTS[subject], [
         perSecond.file.toFixed(0),

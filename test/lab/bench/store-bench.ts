@@ -9,6 +9,7 @@ import { cpuMicrosOf } from './cpu-time.ts';
 import { measureFailovers } from './failover.ts';
 import { measureNodes } from './nodes.ts';
 import { BenchProcesses } from './processes.ts';
+import { progress } from './progress.ts';
 import type { StorageMedium } from './report.ts';
 import {
   buildStoreReport,
@@ -55,14 +56,12 @@ export interface StoreSettings {
 /** Measures one subject for a short time, with this many concurrent clients. */
 type MeasureSlice = (clients: number) => Promise<LevelMeasurement>;
 type Slices = readonly (readonly [StoreSubject, MeasureSlice])[];
-type Progress = (step: string) => void;
 
-/** Runs the benchmark, and calls `progress` before each step. */
+/** Runs the benchmark, and prints its progress. */
 export async function benchStores(
   medium: StorageMedium,
   directory: string,
   settings: StoreSettings,
-  progress: Progress = () => {},
 ): Promise<StoreReport> {
   const { etcd } = settings;
   const report = await withProcesses(directory, async (processes) => {
@@ -77,9 +76,9 @@ export async function benchStores(
     const slices = new Map(
       [...workloads].map(([subject, workload]) => [subject, slicesOf(workload, settings)]),
     );
-    const rounds = await measureRounds([...slices], STORE_CONCURRENCY_LEVELS, settings, progress);
+    const rounds = await measureRounds([...slices], STORE_CONCURRENCY_LEVELS, settings);
     const storeSlices = [...slices].filter(([subject]) => subject === 'store');
-    const nodes = await compareNodes(directory, storeSlices, settings, progress);
+    const nodes = await compareNodes(directory, storeSlices, settings);
     // Every figure is meant to be measured at a leader.
     for (const [subject, workload] of etcd === null ? [] : workloads) {
       if (await workload.hasSameLeader()) continue;
@@ -92,7 +91,7 @@ export async function benchStores(
   });
   if (etcd === null) return report;
   const kills = Math.min(2 * settings.rounds - 1, MAX_KILLS);
-  return { ...report, failovers: await compareFailovers(directory, etcd, kills, progress) };
+  return { ...report, failovers: await compareFailovers(directory, etcd, kills) };
 }
 
 async function withProcesses<T>(
@@ -112,7 +111,6 @@ async function measureRounds(
   slices: Slices,
   levels: readonly number[],
   settings: StoreSettings,
-  progress: Progress,
 ): Promise<StoreRound[]> {
   // A run with a fixed number of updates is meant to be short.
   for (const [subject, measure] of settings.updates === null ? slices : []) {
@@ -150,7 +148,6 @@ function compareNodes(
   directory: string,
   store: Slices,
   settings: StoreSettings,
-  progress: Progress,
 ): Promise<NodeFigures[]> {
   return withProcesses(directory, async (processes) => {
     const nodes = await processes.startServers('node');
@@ -158,7 +155,7 @@ function compareNodes(
     const slices: Slices = NODE_SUBJECTS.map((subject) => {
       return [subject, (callers) => measureNodes(nodes, subject, { callers, durationMs })];
     });
-    const rounds = await measureRounds([...store, ...slices], [NODE_CALLERS], settings, progress);
+    const rounds = await measureRounds([...store, ...slices], [NODE_CALLERS], settings);
     return summarizeNodes(rounds);
   });
 }
@@ -201,7 +198,6 @@ async function compareFailovers(
   directory: string,
   etcd: string,
   kills: number,
-  progress: Progress,
 ): Promise<Failover[]> {
   const failovers: Failover[] = [];
   for (const subject of ['--heartbeats', 'etcd'] as const) {

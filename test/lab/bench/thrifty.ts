@@ -6,6 +6,7 @@
  */
 import { LeaderlessReplica, ThriftyReplica } from '../../../src/beyond/leaderless/replicas.ts';
 import { BASE_SETTING, measureSimulated } from './leaderless.ts';
+import { progress } from './progress.ts';
 
 const VARIANTS = [['asks all', LeaderlessReplica] as const, ['thrifty', ThriftyReplica] as const];
 const ONE_WAY_DELAY_MS = 50;
@@ -13,6 +14,7 @@ const ONE_WAY_DELAY_MS = 50;
 /** Yields the lines of tables with the datagrams per update and the latency. */
 export function* thriftyTables(): Generator<string> {
   for (const servers of [3, 5]) {
+    progress(`simulating thrifty quorums of ${servers} servers`);
     const cluster = `${servers} servers, ${ONE_WAY_DELAY_MS} ms from one to another`;
     yield `\n${cluster}: datagrams a change; mean, slowest ms`;
     for (const dies of [false, true]) {

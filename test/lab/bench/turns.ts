@@ -33,6 +33,7 @@ import {
   type TimedStore,
   UIDS,
 } from './in-process-cluster.ts';
+import { progress } from './progress.ts';
 
 const CONTROL_INTERVAL_MS = 5;
 const CONTROL_ITERATIONS = 200_000;
@@ -133,6 +134,7 @@ async function runScenario(
   createStorage: (uid: Uid) => Storage,
   print: (line: string) => void,
 ): Promise<void> {
+  progress(`filling a store with ${keys} keys`);
   const control = new ControlTask();
   const gcPauses = new GcPauses();
   const network = new InProcessCluster();
