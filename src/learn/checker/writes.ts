@@ -7,8 +7,8 @@ import { parseExpireCommand } from '../../beyond/store/locks.ts';
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import { isUpdate, type Link, type RequestId } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import { formatValue } from '../../trace/event-text.ts';
 import type { Breach } from './invariants/invariant.ts';
+import { formatLink } from './invariants/links.ts';
 import { INVARIANT } from './invariants/numbers.ts';
 
 /** What has become of a value that clients have sent. */
@@ -116,7 +116,7 @@ export class WriteCheck {
     }
     const subject = values.map(quote).join(' or ');
     const answer = `${subject} is chosen in instance ${message.instanceNumber}`;
-    const fact = `that instance has chosen ${formatValue(announced, quote)}: the write is lost`;
+    const fact = `that instance has chosen ${formatLink(announced)}: the write is lost`;
     return [INVARIANT.correctReplies, `${server} told a client that ${answer}, but ${fact}`];
   }
 }

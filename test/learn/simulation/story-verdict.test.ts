@@ -320,7 +320,14 @@ test('a violation names the commands of a batch, and matches its line of version
   const changesFrom = (old: string) =>
     describeChanges([{ command: '', lineNumber: 1, recorded: lines(old), printed: lines(batch) }]);
   assert.deepEqual(changesFrom('a batch of 2: "a"'), []);
-  assert.notDeepEqual(changesFrom('a batch of 3: "a"'), []);
+  assert.notDeepEqual(changesFrom('a batch of 2: "c"'), []);
+  assert.notDeepEqual(changesFrom('a batch of 2: "a" and "c"'), []);
+});
+
+test('formatLinks cuts no command of a batch, and leaves out those that do not fit', () => {
+  const link = { update: 'x'.repeat(40), id: 'A-1' };
+  const [text] = formatLinks({ batch: [link, link, link], id: link.id }, link);
+  assert.equal(text, `a batch of 3: "${link.update}", "${link.update}" and 1 more`);
 });
 
 test('formatVerdict names the act: a vote of a non-voter, or a replay after a restart', () => {

@@ -213,7 +213,7 @@ export const REWORDED: readonly (readonly [old: string | RegExp, current: string
   [/(?<=the state was )(?:the|no) holder .*/g, '…'],
 
   // Version 1.15 and earlier: the reasons for violations.
-  [/(?<=a batch of \d+: )(?<=^✗ .*)(?:"(?:[^"\\\n]|\\.)*"|a read)/gm, '…'],
+  [/(?<=a batch of \d+: )(?<=^✗ .*)(?:"(?:[^"\\\n]|\\.)*"|a read)/gm, '$&…'],
   ['but now remembers nothing', 'but now remembers no promise'],
   [/ applies it again in instance \d+$/gm, '$&: …'],
   [/(?<=is kept: )server \w+ votes in instance \d+, where/g, '…: $&'],
