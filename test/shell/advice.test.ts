@@ -24,6 +24,7 @@ test('wrapAdvice keeps a command on one row, wherever it stands', () => {
     ['name a server first:', 'node --import tsx client.ts A hello'],
     ['make it private with:', 'chmod 600 "my keys/paxos.key"'],
     ['clients need', `--cluster "${'my files/'.repeat(5)}cluster.json"`],
+    ['server A listens and keeps', '/home/my files/state/A.json'],
     ['pass it to', '`npm run journal -- A.journal`'],
   ]) {
     assert.equal(wrapAdvice(`${before} ${command}`, 20).at(-1), `  ${command}`);

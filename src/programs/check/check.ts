@@ -55,7 +55,7 @@ const INVARIANTS_NEEDING_ALL_TRACES =
 
 await runProgram(async (args) => {
   const command = new Command('check')
-    .description('Checks the traces of a run (server.ts --trace FILE) against the invariants.')
+    .description('Checks the traces of a run ("server.ts --trace FILE") against the invariants.')
     .argument('[traces...]', 'trace files, with one JSON event per line')
     .option('--healed', 'all faults ended before the run did: also check that servers caught up')
     .option('--store', 'compare the logs and states of key-value servers')

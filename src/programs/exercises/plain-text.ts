@@ -1,5 +1,6 @@
 /** Converts the subset of AsciiDoc that the exercises use to plain text. */
-import { wrapColumns } from '../../trace/wrap-columns.ts';
+import { COMMAND } from '../../shell/runtime/advice.ts';
+import { WORD_OR_QUOTATION, wrapColumns } from '../../trace/wrap-columns.ts';
 
 /** A line that opens or closes a block: `----`, `....`, `++++`, `====`, or a table's `|===`. */
 const FENCE = /^(?:-{4,}|\.{4,}|\+{4,}|={4,}|\|={3,})$/;
@@ -31,14 +32,16 @@ const BOLD = /(?<![\w*])\*(?=\S)(.*?\S)\*(?![\w*])/g;
 const ITALIC = /(?<!\w)_(?=\S)(.*?\S)_(?!\w)/g;
 /** `^text^` */
 const SUPERSCRIPT = /\^(\w+)\^/g;
+/** A part of a paragraph that stays on one row: a quoted command, however long, or a word. */
+const PART = new RegExp(`\\s*\\(?"${COMMAND.source}[^"]*"\\S*|${WORD_OR_QUOTATION.source}`, 'g');
 
 /** Converts lines of AsciiDoc. Paragraphs are wrapped at `columns`; listings are not. */
 export function asciiDocToText(lines: readonly string[], columns: number): string[] {
   const output: string[] = [];
   let paragraph: string[] = [];
   const endParagraph = () => {
-    if (paragraph.length > 0)
-      output.push(...wrapColumns(stripInlineMarkup(paragraph.join(' ')), columns), '');
+    const text = stripInlineMarkup(paragraph.join(' '));
+    if (paragraph.length > 0) output.push(...wrapColumns(text, columns, { part: PART }), '');
     paragraph = [];
   };
   for (let index = 0; index < lines.length; index += 1) {

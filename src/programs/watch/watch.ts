@@ -7,7 +7,7 @@ import { printProse } from '../common/print-prose.ts';
 import { LiveDiagram } from './live-diagram.ts';
 
 const HELP = `
-Pass the traces of all servers of one run (server.ts --trace FILE), which need not exist yet, or \
+Pass the traces of all servers of one run ("server.ts --trace FILE"), which need not exist yet, or \
 the one trace of a simulated run. Open the URL that the command prints: the page follows the run, \
 and scrolls along unless you have scrolled up. Invariants are checked as the events arrive. The \
 page keeps only the end of a long run. To draw an earlier part, use "npm run diagram".

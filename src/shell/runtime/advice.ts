@@ -16,10 +16,12 @@ const FINAL_COMMAND =
   /(?<=try:|as in:) .+|(?<=:|see) (?:npm (?:run|start|ci)|npx|node --|chmod \d).*/;
 /** Matches a flag with its value at the end of a sentence, as in "clients need --cluster FILE". */
 const FINAL_FLAG = / --[a-z-]+ (?:"[^"]*"|'[^']*'|\S+)$/;
+/** Matches the absolute path, which may have spaces, that ends a server's first line. */
+const FINAL_PATH = /(?<=and keeps) (?:[A-Z]:)?[/\\].*/;
 /** Matches a word with the spaces before it. Text in backticks or a short quotation is one word. */
 const WORD = /\s*(?:`[^`]*`|"[^"]{0,40}"|\S)+/;
 const UNBROKEN_PART = new RegExp(
-  [FINAL_COMMAND, FINAL_FLAG, WORD].map(({ source }) => source).join('|'),
+  [FINAL_COMMAND, FINAL_FLAG, FINAL_PATH, WORD].map(({ source }) => source).join('|'),
   'g',
 );
 /** Shows where the next paragraph begins, without the cost of an empty row. */
