@@ -57,10 +57,12 @@ test('the client corrects a flag with other dashes, instead of taking it for the
     '−-read',
     '－－read',
     '—Read',
+    '\u200b—read',
     ' --read',
     '—read\r',
   ])
     assert.equal(suggestionFor(['A', word]), 'A --read', word);
+  assert.equal(suggestionFor(['A', '—read\u00a0—local']), 'A --read --local');
   assert.equal(suggestionFor(['A', '--read', '—local']), 'A --read --local');
   assert.equal(suggestionFor(['A', '—on‑change=k']), 'A --on-change k');
 });
@@ -74,18 +76,19 @@ test('client.ts sends nothing for a mistyped flag that is its only other argumen
   assert.match(stderr, /^error: unknown option '—read'; try: .* A --read$/m);
 });
 
-test('the client sends any other value, with a note only for a flag after --', (t) => {
+test('the client sends any other value, with a note if it may be meant as a flag', (t) => {
   const printed = t.mock.method(console, 'error', () => {}).mock;
   const assertSent = (...args: string[]) => {
     const { task } = readClientOptions(['A', ...args], 'lines');
     assert.deepEqual(task, { kind: 'fire', value: args.at(-1) });
   };
-  for (const value of ['read', '-5', '— a quotation', '—ready', '—wait for me']) assertSent(value);
+  for (const value of ['read', '-5', '— a quotation', '—hello', '—wait for me']) assertSent(value);
   assertSent('--', '--ready');
   readClientOptions(['A', '--hold', 'job', '--', '--read', '—read'], 'lines');
   assert.equal(printed.callCount(), 0);
-  for (const value of ['--read', '—read']) {
-    assertSent('--', value);
+  for (const args of [['--', '--read'], ['--', '—read'], ['—raed'], ['—read.']]) {
+    const value = args.at(-1);
+    assertSent(...args);
     assert.ok(`${printed.calls.at(-1)?.arguments}`.startsWith(`note: "${value}" is sent as the`));
   }
 });

@@ -6,6 +6,7 @@ import {
   STAGES,
   type Stage,
 } from '../../learn/conformance/stages.ts';
+import { hasOnlyFlags } from '../../shell/config/typos.ts';
 import { parseArguments, parseWholeNumber } from '../../shell/program.ts';
 import { keepPathsWhole } from '../../shell/runtime/advice.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
@@ -114,6 +115,7 @@ function splitArguments(
     const hasValue = option?.required || (option?.optional && !args[end + 1]?.startsWith('-'));
     end += hasValue ? 2 : 1;
   }
+  if (hasOnlyFlags(command, args[end] ?? '')) end += 1; // a wrong dash, which the parser reports
   const ownArgs = args.slice(0, end);
   if (args[end] === '--') return { ownArgs, serverArgv: args.slice(end + 1) };
 

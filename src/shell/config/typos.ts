@@ -57,15 +57,28 @@ export function findOption(command: Command, flag: string): Option | undefined {
   return optionsOf(command).find(({ short, long }) => flag === short || flag === long);
 }
 
+/** Splits a text at spaces, and at the invisible characters that come with pasted text. */
+function wordsOf(text: string): string[] {
+  return text.match(/[^\s\p{Cf}]+/gu) ?? [];
+}
+
 /**
- * Returns the flag that a word is, apart from its dashes, its case and the spaces around it:
- * `--read` for `—read`. Returns null for any other word, such as `read` or `—ready`.
+ * Whether a text has only flags of the command, whatever their dashes and case, like `—read` or
+ * `--read --local`. Returns false for `read` or `—ready`.
  */
-export function asFlag(command: Command, word: string): string | null {
-  const [, name] = /^\p{Dash}+(\w[\w\p{Dash}]*)(?:=\S*)?$/u.exec(word.trim()) ?? [];
-  if (name === undefined) return null;
-  const long = `--${name.toLowerCase().replace(/\p{Dash}/gu, '-')}`;
-  return [long, `-${name}`].find((flag) => findOption(command, flag)) ?? null;
+export function hasOnlyFlags(command: Command, text: string): boolean {
+  const isFlag = (word: string) => {
+    const [, name = ''] = /^\p{Dash}+([^=]*)/u.exec(word) ?? [];
+    const long = `--${name.toLowerCase().replace(/\p{Dash}/gu, '-')}`;
+    return findOption(command, long) ?? findOption(command, `-${name}`);
+  };
+  const words = wordsOf(text);
+  return words.length > 0 && words.every(isFlag);
+}
+
+/** Whether a text is one word with a dash that is close to a flag, like `—raed`. */
+export function resemblesFlag(command: Command, text: string): boolean {
+  return /^\p{Dash}\S+$/u.test(text) && guessOption(command, text) !== undefined;
 }
 
 /**
@@ -78,11 +91,16 @@ export function checkOperands(
   rest: readonly string[],
 ): void {
   const beforeSeparator = args.includes('--') ? args.slice(0, args.indexOf('--')) : args;
-  const typo = beforeSeparator.find((arg) => command.args.includes(arg) && asFlag(command, arg));
+  const typo = beforeSeparator.find(
+    (arg) => command.args.includes(arg) && hasOnlyFlags(command, arg),
+  );
   if (typo === undefined) return;
-  const corrected = [...fixFlagSpelling(command, args), ...rest];
-  const suggestion = suggestCommand('; try: ', command.name(), corrected);
-  throw new UsageError(`unknown option '${typo}'${suggestion || `; use ${asFlag(command, typo)}`}`);
+  const corrected = fixFlagSpelling(
+    command,
+    args.toSpliced(args.indexOf(typo), 1, ...wordsOf(typo)),
+  );
+  const suggestion = suggestCommand('; try: ', command.name(), [...corrected, ...rest]);
+  throw new UsageError(`unknown option '${typo}'${suggestion || '; a flag begins with --'}`);
 }
 
 /** Whether an option must be followed by a value, which commander calls `required`. */
@@ -161,7 +179,9 @@ export function cleanArguments(command: Command, args: readonly string[]): reado
     const value = words[index] ?? '';
     // User data, such as a key of the store, may look like a flag.
     const isUserData = VERBATIM_OPTION.test(option.flags);
-    const isFlag = value.startsWith('-') ? findOption(command, value) : asFlag(command, value);
+    const isFlag = value.startsWith('-')
+      ? findOption(command, value)
+      : hasOnlyFlags(command, value);
     if (isUserData || !isFlag) continue;
     throw new UsageError(
       `${flag} needs a value, but is followed by the flag ${value}; usage: ${option.flags}`,
