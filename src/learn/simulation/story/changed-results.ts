@@ -9,7 +9,7 @@ import { INVARIANT } from '../../checker/invariants/numbers.ts';
 import { formatReason } from '../../checker/violation.ts';
 import type { Consequence } from './consequence-types.ts';
 import { listLearned } from './observed-harms.ts';
-import { eventOf, formatWholeValue, type Line, type ShownState } from './output-line.ts';
+import { eventOf, formatForVerdict, type Line, type ShownState } from './output-line.ts';
 import { upgradeRecording } from './recorded-output.ts';
 import { RUN_ON_MINUTES, runOn } from './run-on.ts';
 import type { StoryResult } from './story.ts';
@@ -117,10 +117,10 @@ function describeQuestion(answer: Line, events: StoryResult['events']): string {
   for (const event of events) {
     const message = event.event === 'receive' && event.from === null ? event.message : null;
     if (message?.type === 'request' && message.requestId === requestId) {
-      return formatWholeValue(message.value);
+      return formatForVerdict(message.value);
     }
     if (message && 'query' in message && message.requestId === requestId) {
-      return formatWholeValue(message.query);
+      return formatForVerdict(message.query);
     }
   }
   return 'a read';

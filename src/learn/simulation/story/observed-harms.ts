@@ -5,7 +5,7 @@ import type { Violation } from '../../checker/invariants/checker.ts';
 import { INVARIANT } from '../../checker/invariants/numbers.ts';
 import { formatReason, toSentence } from '../../checker/violation.ts';
 import type { Consequence, HarmedServer } from './consequence-types.ts';
-import { eventOf, formatWholeValue, type Line } from './output-line.ts';
+import { eventOf, formatForVerdict, type Line } from './output-line.ts';
 import type { StoryResult } from './story.ts';
 
 /** A server has learned that a value is chosen. */
@@ -28,7 +28,7 @@ export function listLearned(lines: readonly Line[]): Learned[] {
     const event = eventOf(at);
     if (event?.event !== 'chosen') return [];
     const { server, instanceNumber, value } = event;
-    return [{ uid: server, instanceNumber, value: formatWholeValue(value), at }];
+    return [{ uid: server, instanceNumber, value: formatForVerdict(value), at }];
   });
 }
 
@@ -97,7 +97,7 @@ function findViolators({ invariant, event, isHarm }: Violation): HarmedServer[] 
   if (invariant !== INVARIANT.correctReplies || event.event !== 'apply') {
     return [{ uid, note: isHarm ? 'has a wrong result' : 'broke a rule' }];
   }
-  const results = formatList(event.answers.map(formatWholeValue));
+  const results = formatList(event.answers.map(formatForVerdict));
   return [{ uid, note: `applied a request twice, and got ${results}` }];
 }
 
@@ -116,12 +116,12 @@ function findSwap(lines: readonly Line[], at: Line): Consequence | null {
   if (swapped === undefined || others.length > 0) return null;
   const other = swapped.server === first.server ? second : first;
   const order = [swapped, first]
-    .map(({ value, instanceNumber }) => `${formatWholeValue(value)} (#${instanceNumber})`)
+    .map(({ value, instanceNumber }) => `${formatForVerdict(value)} (#${instanceNumber})`)
     .join(' before ');
   const difference = `${swapped.server} executes ${order}, but ${other.server} does not`;
   const sentence = `The servers diverge: ${difference}.`;
   const servers = [swapped, other].map(({ server, value }) => {
-    return { uid: server, note: `executed ${formatWholeValue(value)} first` };
+    return { uid: server, note: `executed ${formatForVerdict(value)} first` };
   });
   return { sentence, at, servers };
 }

@@ -3,6 +3,7 @@ import type { Stamp, TraceEvent } from '../../../beyond/trace/events.ts';
 import type { Link } from '../../../chain.ts';
 import type { Uid } from '../../../composable-paxos.ts';
 import type { LineParts } from '../../../trace/console.ts';
+import { formatValue } from '../../../trace/event-text.ts';
 import { printable } from '../../../trace/printable.ts';
 import type { Violation } from '../../checker/invariants/checker.ts';
 import { formatWithCommands } from '../../checker/invariants/links.ts';
@@ -37,9 +38,18 @@ export function eventOf({ stamp, parts }: Line): TraceEvent | null {
   return parts === undefined ? null : (parts.outcome ?? (stamp as TraceEvent));
 }
 
-/** Formats a value as a terminal does, but does not cut it, and lists the commands of a batch. */
+/** Formats a value as a terminal does, but does not cut it. */
 export function formatWholeValue(value: Link | string): string {
-  return formatWithCommands(value, (text) => `"${printable(text)}"`);
+  return formatValue(value, quote);
+}
+
+/** Like `formatWholeValue`, but lists the commands of a batch. */
+export function formatForVerdict(value: Link | string): string {
+  return formatWithCommands(value, quote);
+}
+
+function quote(text: string): string {
+  return `"${printable(text)}"`;
 }
 
 /**
