@@ -33,5 +33,5 @@ test('explore --deviations injects a bug of the disk', async () => {
 
 test('explore --deviations refers to the simulator if it misses an injected bug', async () => {
   const { stdout } = await run(EXPLORE, '--deviations', '0', '--break', 'no-checksum');
-  assert.match(stdout, /only some faults.* npm run simulate -- --break no-checksum\n$/);
+  assert.match(stdout, /only some faults.*\n +npm run simulate -- --break no-checksum\n$/);
 });
