@@ -86,7 +86,7 @@ test('the client sends any other value, with a note if it may be meant as a flag
   assertSent('--', '--ready');
   readClientOptions(['A', '--hold', 'job', '--', '--read', '—read'], 'lines');
   assert.equal(printed.callCount(), 0);
-  for (const args of [['--', '--read'], ['--', '—read'], ['—raed'], ['—read.']]) {
+  for (const args of [['--', '--read'], ['--', '—read'], ['—raed '], ['—read.']]) {
     const value = args.at(-1);
     assertSent(...args);
     assert.ok(`${printed.calls.at(-1)?.arguments}`.startsWith(`note: "${value}" is sent as the`));

@@ -78,7 +78,8 @@ export function hasOnlyFlags(command: Command, text: string): boolean {
 
 /** Whether a text is one word with a dash that is close to a flag, like `—raed`. */
 export function resemblesFlag(command: Command, text: string): boolean {
-  return /^\p{Dash}\S+$/u.test(text) && guessOption(command, text) !== undefined;
+  const [word = '', ...others] = wordsOf(text);
+  return others.length === 0 && DASHES.test(word) && guessOption(command, word) !== undefined;
 }
 
 /**
