@@ -41,7 +41,7 @@ test('simulate reports a stall once, and says that no story or trace shows it', 
   assert.equal(stdout.match(/invariant 10 is violated/g)?.length, 1);
   assert.match(stdout, /^At .*invariant 10 .*\n {2}\S.*\n\nThis is a lack .*\nno harm found/m);
   assert.match(stdout, /^no harm found in [\d,]+ stories and \d+ seeds/m);
-  assert.match(stdout, /^note: npm run check does not find.*^no story reproduces/ms);
+  assert.match(stdout, /^note: "npm run check" does not find.*^no story reproduces/ms);
   assert.equal(existsSync(join(cwd, 'violation.txt')), false);
 });
 

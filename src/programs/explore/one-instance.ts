@@ -95,7 +95,7 @@ function printLimits(): void {
   const simulate = rewriteCommandsForNpx('npm run simulate');
   const limits =
     'explore runs one instance and no layers, and has only invariants 1, 2, 4, 5 and 6';
-  printProse(`note: ${limits}; ${simulate} has all`);
+  printProse(`note: ${limits}; "${simulate}" has all`);
 }
 
 type SearchOptions = Omit<ExplorerOptions, keyof Size> & { readonly maxStates: number };
