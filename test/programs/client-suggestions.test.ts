@@ -71,9 +71,11 @@ test('client.ts sends nothing for a mistyped flag that is its only other argumen
   const preload =
     "import { Socket } from 'node:dgram'; Socket.prototype.send = () => process.exit(9)";
   const node = [process.execPath, `--import=data:text/javascript,${encodeURIComponent(preload)}`];
-  const { code, stderr } = await new Program('client.ts', ['A', '—read'], { node }).end();
-  assert.equal(code, 2);
-  assert.match(stderr, /^error: unknown option '—read'; try: .* A --read$/m);
+  for (const word of ['—read', '\u200b—read']) {
+    const { code, stderr } = await new Program('client.ts', ['A', word], { node }).end();
+    assert.equal(code, 2);
+    assert.match(stderr, /^error: unknown option '(?:\\u200b)?—read'; try: .* A --read$/m);
+  }
 });
 
 test('the client sends any other value, with a note if it may be meant as a flag', (t) => {

@@ -6,9 +6,11 @@ import { suite, type TestContext, test } from 'node:test';
 import { Command } from 'commander';
 import { fullServerCommand } from '../../src/beyond/shell/server-options.ts';
 import { readClientOptions } from '../../src/programs/client/options.ts';
+import { readOptions as readConformOptions } from '../../src/programs/conform/options.ts';
 import { EXTENSION_FLAGS } from '../../src/shell/config/extensions.ts';
 import { PLAIN_FLAGS, readPlainOptions } from '../../src/shell/plain-options.ts';
 import { onSignal, parseArguments } from '../../src/shell/program.ts';
+import { wrapAdvice } from '../../src/shell/runtime/advice.ts';
 import { UsageError } from '../../src/shell/runtime/failure.ts';
 import { shellQuote } from '../../src/shell/runtime/invocation.ts';
 import { IS_WINDOWS } from '../support/platform.ts';
@@ -105,6 +107,10 @@ suite('A mistyped flag', () => {
     assert.throws(() => parse('—help'), /unknown option '—help'; try: .* --help$/);
     assert.throws(() => parse('--state-dir', '—master'), /is followed by the flag —master/);
     assert.deepEqual(parse('--', '—help').operands, ['—help']);
+  });
+
+  test('is not taken for the server that conform starts if it has a long dash', () => {
+    assert.throws(() => readConformOptions(['—list']), /; try: .* --list$/);
   });
 
   test('is not parsed as the value of the preceding flag', () => {
@@ -270,4 +276,10 @@ test('onSignal ignores the copy of a signal that npm forwards, but not a second 
     return calls;
   };
   assert.deepEqual([0, 5, 1_000].map(callsAt), [1, 1, 2]);
+});
+
+test('The error for too many arguments does not split a path with spaces', () => {
+  const path = 'traces of the second long experiment/server A.ndjson';
+  const message = catchUsageError(() => parse('a', path));
+  assert.ok(wrapAdvice(message, 30).some((row) => row.includes(path)));
 });

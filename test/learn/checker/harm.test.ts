@@ -5,6 +5,7 @@ import type { TraceEvent } from '../../../src/beyond/trace/events.ts';
 import type { Link } from '../../../src/chain.ts';
 import { type AcceptorState, Learner, PaxosInstance } from '../../../src/composable-paxos.ts';
 import { HarmCheck } from '../../../src/learn/checker/harm.ts';
+import { WriteCheck } from '../../../src/learn/checker/writes.ts';
 import type { ReplicaClass } from '../../../src/learn/simulation/machine.ts';
 import { executeStory } from '../../../src/learn/simulation/story/story.ts';
 import { formatVerdict } from '../../../src/learn/simulation/story/verdict.ts';
@@ -70,6 +71,17 @@ test('two chosen values are a harm only once both are announced, in a story and 
     assert.equal(result.harm?.invariant, harm);
     assert.deepEqual(check(result.events).harm?.why, result.harm?.why);
   }
+});
+
+test('the reason for a lost write lists the commands of the batch that was chosen instead', () => {
+  const batch = ['y', 'z'].map((value) => ({ update: value, id: `B-${value}` }));
+  const writes = new WriteCheck(() => ({ batch, id: 'B-y' }));
+  const stamp = { at: 0, server: 'A', turn: 1, seq: 0 };
+  const request = { type: 'request', requestId: 'r', value: 'x' } as const;
+  const reply = { type: 'chosen', requestId: 'r', instanceNumber: 1 } as const;
+  writes.observe({ ...stamp, event: 'receive', from: null, message: request });
+  const [, why = ''] = writes.observe({ ...stamp, event: 'reply', to: 'c1', message: reply }) ?? [];
+  assert.match(why, /has chosen a batch of 2: "y" and "z": the write is lost$/);
 });
 
 test('a value that no client has sent is a harm', () => {
