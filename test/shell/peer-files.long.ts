@@ -1,4 +1,4 @@
-/** A peer's files stop a server that has voted and has no state, and stop no other server. */
+/** When a peer's files stop a server that has no state, and when they do not. */
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -62,7 +62,7 @@ suite('A node without a state, whose peers are down,', { concurrency: 4 }, () =>
       removeFiles(other, new RegExp(`^${uid}`));
       const before = readFiles(other);
       const started = start(uid, COUNTER, { stateDirectory: other });
-      await assertFails(started, 'STATE_LOST', /wrong directory.*To keep the data/);
+      await assertFails(started, 'STATE_LOST', /wrong directory.*To keep the data.*To reset/);
       assert.deepEqual(readFiles(other), before);
     }
   });
@@ -128,6 +128,50 @@ suite('A node without a state, whose peers are down,', { concurrency: 4 }, () =>
   });
 });
 
+/** Prepares nodes in one directory, all of which have added 1 to the counter, and are down. */
+async function prepareSharedDirectory(t: TestContext, uids = 'ABC') {
+  const { start, stateDirectory } = await prepareNodes(t, uids);
+  /** Wipes and starts the nodes in turn, and lets each add 1. Returns the sum. */
+  const resetInTurn = async () => {
+    const nodes = [];
+    for (const uid of uids) {
+      removeFiles(stateDirectory, new RegExp(`^${uid}`));
+      nodes.push(await start(uid, COUNTER));
+    }
+    let sum = 0;
+    for (const node of nodes) sum = await node.propose(1, PATIENT);
+    await Promise.all(nodes.map((node) => node.close()));
+    return sum;
+  };
+  await resetInTurn();
+  return { start, stateDirectory, resetInTurn };
+}
+
+suite('In a directory that all nodes share,', { concurrency: 4 }, () => {
+  for (const uids of ['ABC', 'ABCDE']) {
+    test(`${uids.length} nodes can be reset one at a time`, async (t) => {
+      const { resetInTurn } = await prepareSharedDirectory(t, uids);
+      assert.equal(await resetInTurn(), uids.length);
+    });
+  }
+
+  test('the first of two nodes is refused, and told how to reset', async (t) => {
+    const { resetInTurn } = await prepareSharedDirectory(t, 'AB');
+    await assertFails(resetInTurn(), 'STATE_LOST', /To reset .* files of all of them before/);
+  });
+
+  for (const [left, lost] of [
+    ['no files', /^[AB]/],
+    ['only its old ids', /^[AB]\.(?!ids)/],
+  ] as const) {
+    test(`a wiped node is refused if a peer has ${left}`, async (t) => {
+      const { start, stateDirectory } = await prepareSharedDirectory(t);
+      removeFiles(stateDirectory, lost);
+      await assertFails(start('B', COUNTER), 'STATE_LOST', /wrong directory/);
+    });
+  }
+});
+
 suite('A node without a state is refused only if it is recorded', { concurrency: 8 }, () => {
   for (const release of releasesWith('plain')) {
     test(`in the files of ${releaseName(release)}`, async (t) => {
@@ -142,14 +186,74 @@ suite('A node without a state is refused only if it is recorded', { concurrency:
 });
 
 async function write(cluster: Cluster, uid: string, value: string): Promise<void> {
-  assertPrints(await client(cluster, uid, value, '--wait', '--timeout', '120000'), /^chosen/);
+  assertPrints(await client(cluster, uid, value, '--wait', '--timeout', '120000'), /answered by/);
 }
 
 async function assertValue(cluster: Cluster, uid: string, value: RegExp): Promise<void> {
   assertPrints(await client(cluster, uid, '--read', '--timeout', '120000'), value);
 }
 
+/** Writes through each server, so that its peers record its id. */
+async function writeAtEach(cluster: Cluster): Promise<void> {
+  for (const { uid } of cluster.servers) await write(cluster, uid, 'set k old');
+}
+
+async function resetServersInTurn(cluster: Cluster): Promise<void> {
+  await cluster.kill();
+  for (const server of cluster.servers) {
+    removeFiles(cluster.stateDirectory, new RegExp(`^${server.uid}`));
+    await server.start();
+  }
+  await write(cluster, 'A', 'set k new');
+}
+
 suite('Servers', { concurrency: 2 }, () => {
+  for (const flags of [[], ['--store', '--members', '--heartbeats'], ['--leaderless']]) {
+    test(`in one directory can be reset one at a time ${flags.join(' ')}`, async (t) => {
+      const cluster = await startCluster(t, { flags });
+      await writeAtEach(cluster);
+      await resetServersInTurn(cluster);
+    });
+  }
+
+  test('in one directory can be reset one at a time after one has rejoined', async (t) => {
+    const cluster = await startCluster(t);
+    await writeAtEach(cluster);
+    const c = cluster.server('C');
+    await c.kill();
+    removeFiles(cluster.stateDirectory, /^C/);
+    await c.start('--rejoin');
+    await c.program.waitForOutput(/I will vote from/);
+    for (const value of ['one', 'two']) await write(cluster, 'A', value);
+    await c.program.waitForOutput(/VOTE again/);
+    for (const uid of 'CAB') await write(cluster, uid, 'three'); // spreads the new id of C
+    await resetServersInTurn(cluster);
+  });
+
+  test('in one directory stop after a wipe when they meet a peer that knew them', async (t) => {
+    const cluster = await startCluster(t);
+    await writeAtEach(cluster);
+    await cluster.kill();
+    removeFiles(cluster.stateDirectory, /^A/);
+    for (const uid of 'AC') await cluster.server(uid).start();
+    assert.match((await cluster.server('A').program.end()).stderr, /C has recorded votes/);
+  });
+
+  test('in one directory stop after a wipe while a peer is rejoining', async (t) => {
+    const cluster = await startCluster(t);
+    await writeAtEach(cluster);
+    await cluster.kill();
+    removeFiles(cluster.stateDirectory, /^[AB]/);
+    const a = cluster.server('A');
+    await a.start('--rejoin');
+    await assert.rejects(cluster.server('B').start(), /wrong directory/);
+    await cluster.server('C').start();
+    const ids = join(cluster.stateDirectory, 'A.ids');
+    await cluster.waitFor('A to meet C', () => readFileSync(ids, 'utf8').includes('"C"'));
+    await cluster.kill();
+    await assert.rejects(cluster.server('B').start(), /wrong directory/);
+  });
+
   test("in each other's directories stop, and print no command that moves a file", async (t) => {
     const cluster = await prepareCluster(t);
     const startIn = (uid: string, owner: string) =>

@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs';
 import type { Uid } from '../../composable-paxos.ts';
 import {
   type IdRecord,
+  PLACEHOLDER_ID,
   type StorageIdCheck,
   WrongStorageError,
 } from '../../trouble/storage-ids.ts';
@@ -14,6 +15,15 @@ import { StorageIdFile } from './storage-id-file.ts';
 
 /** Stops a server without a state, because the files of `peer` in its directory record one. */
 export class PeerFilesError extends WrongStorageError {}
+
+/** What a directory has of one peer. */
+interface PeerFiles {
+  readonly uid: Uid;
+  /** Null if the peer has no state here, or no readable record. */
+  readonly record: IdRecord | null;
+  /** Whether the peer has started here, and has not yet saved a state. */
+  readonly isNew: boolean;
+}
 
 /**
  * Throws a `PeerFilesError` if a peer that ran from this directory would refuse the server. That
@@ -24,8 +34,9 @@ export function checkPeerFiles(
   directory: string,
   peers: readonly Uid[],
 ): void {
-  for (const uid of peers) {
-    const record = readRecord(directory, uid);
+  const files = peers.map((uid) => readPeerFiles(directory, uid));
+  if (isSharedByAll(files)) return;
+  for (const { uid, record } of files) {
     try {
       if (record !== null) check.verify(uid, { ...record, uid });
     } catch (error) {
@@ -34,17 +45,39 @@ export function checkPeerFiles(
   }
 }
 
-/** Returns null if the peer has no state here, or no readable record. */
-function readRecord(directory: string, peer: Uid): IdRecord | null {
-  // A record without a state is left over from a reset. Its owner discards it before the first
-  // save, and may be starting now, so look for the state first.
-  if (!statePathsOf(directory, peer).some(existsSync)) return null;
+/**
+ * Tests whether all peers use this directory. It is then not a wrong one, and its servers may be
+ * reset one at a time. With a single peer, such a reset looks like a swap. A peer that rejoins
+ * shows that the data is meant to be kept.
+ */
+function isSharedByAll(files: readonly PeerFiles[]): boolean {
+  const usesDirectory = ({ uid, record, isNew }: PeerFiles) =>
+    record === null ? isNew : !isRejoining(uid, record, files);
+  return files.length > 1 && files.every(usesDirectory);
+}
+
+/**
+ * Tests whether a peer seems to be rejoining: it has met no server yet, or one still knows it by
+ * its lost id. `predatesId` is not enough, because it stays set, and a rescued server has it too.
+ */
+function isRejoining(peer: Uid, record: IdRecord, files: readonly PeerFiles[]): boolean {
+  const knownIds = files.flatMap((other) => other.record?.peers[peer] ?? []);
+  const hasLostId = knownIds.some((id) => id !== record.id && !id.startsWith('r'));
+  return record.predatesId && (Object.keys(record.peers).length === 0 || hasLostId);
+}
+
+function readPeerFiles(directory: string, uid: Uid): PeerFiles {
+  // An id without a state is left over from a reset. Its owner replaces it with the placeholder
+  // before the first save, and may be starting now, so look for the state first.
+  const hasState = () => statePathsOf(directory, uid).some(existsSync);
   let file: StorageIdFile | undefined;
   try {
-    file = new StorageIdFile(directory, peer);
-    return file.copy.load() ?? file.load(); // the copy is never the older one
+    file = new StorageIdFile(directory, uid);
+    const isNew = !hasState() && file.load()?.id === PLACEHOLDER_ID;
+    // The peer may have saved a state meanwhile. The copy is never the older record.
+    return { uid, isNew, record: hasState() ? (file.copy.load() ?? file.load()) : null };
   } catch {
-    return null; // the peer reports its own damaged files
+    return { uid, isNew: false, record: null }; // the peer reports its own damaged files
   } finally {
     file?.close();
   }
