@@ -334,25 +334,32 @@ suite('A shared key', () => {
     assert.equal(cluster.server('C').program.stdout.includes('horse'), false);
   });
 
-  test('makes a client wait for a slow handshake, even without --wait', async (t) => {
-    const { server, clientFlags } = await openServer(t);
-    const envelope = createEnvelope(KEY, 'A');
-    const bodies: string[] = [];
-    const end = new Promise<void>((ended) => {
-      server.on('message', (bytes, { port }) => {
-        const opened = envelope.open(bytes, isClientName);
-        if ('rejected' in opened) return ended();
-        if ('body' in opened) return bodies.push(bodyOf(opened));
-        for (const answer of answersOf(opened)) setTimeout(() => server.send(answer, port), 500);
+  for (const { how, delayMs, isFromElsewhere } of [
+    { how: 'that is slow', delayMs: 500, isFromElsewhere: false },
+    { how: 'from another address', delayMs: 0, isFromElsewhere: true },
+  ]) {
+    test(`lets a client without --wait send its value once after a handshake ${how}`, async (t) => {
+      const { server, clientFlags } = await openServer(t);
+      const responder = isFromElsewhere ? (await openServer(t)).server : server;
+      const envelope = createEnvelope(KEY, 'A');
+      const bodies: string[] = [];
+      const end = new Promise<void>((ended) => {
+        server.on('message', (bytes, { port }) => {
+          const opened = envelope.open(bytes, isClientName);
+          if ('rejected' in opened) return ended();
+          if ('body' in opened) return bodies.push(bodyOf(opened));
+          for (const answer of answersOf(opened))
+            setTimeout(() => responder.send(answer, port), delayMs);
+        });
       });
+      const { code, stderr } = await run('client.ts', 'A', 'fired', ...clientFlags);
+      assert.deepEqual([code, stderr], [0, '']);
+      await sendBytes(server.address().port, 'the end');
+      await end;
+      assert.equal(bodies.length, 1);
+      assert.match(bodies[0] ?? '', /"propose".*"fired"/);
     });
-    const { code, stderr } = await run('client.ts', 'A', 'fired', ...clientFlags);
-    assert.deepEqual([code, stderr], [0, '']);
-    await sendBytes(server.address().port, 'the end');
-    await end;
-    assert.equal(bodies.length, 1);
-    assert.match(bodies[0] ?? '', /"propose".*"fired"/);
-  });
+  }
 
   test('makes a client exit with an error if its handshake gets no answer', async (t) => {
     const { clientFlags } = await openServer(t);

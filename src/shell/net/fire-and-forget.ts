@@ -3,7 +3,7 @@
 import type { KeyObject } from 'node:crypto';
 import { createSocket, type Socket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
-import { on, once } from 'node:events';
+import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
@@ -12,7 +12,7 @@ import { type Address, formatAddress } from '../config/cluster.ts';
 import { describeError, errorCodeOf, Failure } from '../runtime/failure.ts';
 import { createEnvelope, type Envelope } from './hmac-envelope.ts';
 import { formatOrigin, hintForNoAnswer } from './no-answer.ts';
-import { enlargeBuffers } from './udp-socket.ts';
+import { enlargeBuffers, openSocket } from './udp-socket.ts';
 
 /**
  * How long to wait for an ICMP "port unreachable" error, which comes promptly or not at all. This
@@ -74,6 +74,9 @@ async function send(socket: Socket, bytes: Uint8Array): Promise<void> {
 /**
  * Sends an authenticated message. The first datagram only triggers the server's handshake response;
  * the body is then sent again with the server's session nonce.
+ *
+ * A server may respond from another of its addresses, which only an unconnected socket accepts. But
+ * only the connected `socket` reports a closed port. So both send the first datagram.
  */
 async function sendAuthenticated(
   socket: Socket,
@@ -82,28 +85,39 @@ async function sendAuthenticated(
   address: Address,
 ): Promise<void> {
   const envelope = createEnvelope(key);
-  const handshake = waitForHandshake(socket, envelope, uid, address);
-  socket.send(envelope.seal(uid, body));
-  for (const bytes of await handshake) await send(socket, bytes);
+  const first = envelope.seal(uid, body); // sealed once, so that the body is resent only once
+  const remote = socket.remoteAddress();
+  const wildcard = remote.family === 'IPv6' ? '::' : '0.0.0.0';
+  const unconnected = await openSocket({ host: wildcard, port: 0 });
+  try {
+    const handshake = waitForHandshake([socket, unconnected], envelope, uid, address);
+    socket.send(first);
+    unconnected.send(first, remote.port, remote.address);
+    for (const bytes of await handshake) await send(socket, bytes);
+  } finally {
+    unconnected.close();
+  }
 }
 
-/** Waits for the server's handshake response, and returns the datagrams to send next. */
-async function waitForHandshake(
-  socket: Socket,
+/** Waits for the server's first handshake response, and returns the datagrams to send next. */
+function waitForHandshake(
+  sockets: readonly Socket[],
   envelope: Envelope,
   uid: Uid,
   address: Address,
 ): Promise<readonly Uint8Array[]> {
-  const signal = AbortSignal.timeout(HANDSHAKE_TIMEOUT_MS);
-  try {
-    for await (const [bytes] of on(socket, 'message', { signal })) {
-      const opened = envelope.open(bytes, (name) => name === uid);
-      if ('answers' in opened && opened.answers.length > 0) return opened.answers;
+  return new Promise((resolve, reject) => {
+    for (const socket of sockets) {
+      socket.on('error', reject);
+      socket.on('message', (bytes) => {
+        const opened = envelope.open(bytes, (name) => name === uid);
+        if ('answers' in opened && opened.answers.length > 0) resolve(opened.answers);
+      });
     }
-  } catch (error) {
-    if (!signal.aborted) throw error;
-  }
-  const reason = `server ${uid} has not answered within ${HANDSHAKE_TIMEOUT_MS} ms`;
-  const hint = hintForNoAnswer([address], true);
-  throw new Failure(`${reason}, so the message was not delivered; ${hint}`);
+    setTimeout(() => {
+      const reason = `server ${uid} has not answered within ${HANDSHAKE_TIMEOUT_MS} ms`;
+      const hint = hintForNoAnswer([address], true);
+      reject(new Failure(`${reason}, so the message was not delivered; ${hint}`));
+    }, HANDSHAKE_TIMEOUT_MS).unref();
+  });
 }
