@@ -36,6 +36,23 @@ test('formatVerdict shows a diff if the output of a story differs from the recor
   ]);
 });
 
+test('formatVerdict gives each server its own value if the servers end differently', () => {
+  const start = 'cluster A B C\nstart A B C\ndeliver all\nsubmit B one\ndeliver all';
+  const { text } = executeStory(`${start}\ncut C\nsubmit B two\ndeliver all\nshow`);
+  const sentenceOn = (story: string) => findConsequence(executeStory(story))?.sentence ?? '';
+  const blue = text.replace('submit B two', 'submit B blue');
+  const ending = 'A and B end with the value "blue" instead of "two".';
+  assert.equal(sentenceOn(blue.replace('B one', 'B red')), `${ending} C ends with "red".`);
+  assert.equal(
+    sentenceOn(blue.replace('C #2 "one"', 'C #3 "two"')),
+    `${ending} C has not learned "two".`,
+  );
+  assert.match(
+    sentenceOn(text.replace('cut C', 'cut A')),
+    /^A has not learned "two" when the story ends, and needs .* C ends with "two"\.$/,
+  );
+});
+
 test('formatVerdict recognises the printed lines of a result and of an answer', () => {
   const verdictOn = (commands: string, line: RegExp, recordedValue: string) => {
     const { text } = executeStory(commands);

@@ -159,27 +159,34 @@ export function findWrongState({
   const wrong = (outputs[index] ?? []).flatMap((at) => {
     const { state } = at;
     const expected = recorded.find(({ uid }) => uid === state?.uid);
-    return state && expected && state.value !== expected.value ? [{ state, expected, at }] : [];
-  });
-  if (wrong[0] === undefined) return null;
-  const { state, expected, at } = wrong[0];
-  const uids = wrong.map(({ state }) => state.uid);
-  const isOne = uids.length === 1;
-  const servers = wrong.map(({ state, expected }) => {
+    if (!state || !expected || state.value === expected.value) return [];
     const isBehind = state.instanceNumber < expected.instanceNumber;
     const note = isBehind
       ? `has not learned ${expected.value}`
       : `ends with ${state.value ?? 'no value'}`;
-    return { uid: state.uid, note };
+    return [{ state, expected, at, isBehind, note }];
   });
-  if (state.instanceNumber >= expected.instanceNumber) {
+  if (wrong[0] === undefined) return null;
+  const { state, expected, at, isBehind } = wrong[0];
+  const servers = wrong.map(({ state, note }) => ({ uid: state.uid, note }));
+  // The first sentence names the servers of which it is true. Each other server gets its own.
+  const uids = wrong
+    .filter((other) => other.expected.value === expected.value)
+    .filter((other) => (isBehind ? other.isBehind : other.state.value === state.value))
+    .map((other) => other.state.uid);
+  const others = servers
+    .flatMap(({ uid, note }) => (uids.includes(uid) ? [] : ` ${uid} ${note}.`))
+    .join('');
+  const isOne = uids.length === 1;
+  if (!isBehind) {
     const value = state.value === null ? 'no value' : `the value ${state.value}`;
     const values = `${value} instead of ${expected.value ?? 'none'}`;
-    const ending = `${formatList(uids)} ${isOne ? 'ends' : 'end'} with ${values}.`;
+    const ending = `${formatList(uids)} ${isOne ? 'ends' : 'end'} with ${values}.${others}`;
     return { sentence: describeStarving(expected.value, events) ?? ending, at, servers };
   }
   const seen = `${formatList(uids)} ${isOne ? 'has' : 'have'} not learned ${expected.value}`;
-  if (rerun === undefined) return { sentence: `${seen} when the story ends.`, at, servers };
+  if (rerun === undefined)
+    return { sentence: `${seen} when the story ends.${others}`, at, servers };
   const { afterMs, down } = runOn(rerun(), uids, expected.instanceNumber);
   const meanwhile = down.length === 0 ? '' : `, with ${formatList(down)} still down`;
   const delay = afterMs ? `another ${(afterMs / 1_000).toFixed(1)} s` : 'the messages in flight';
@@ -188,7 +195,7 @@ export function findWrongState({
       ? `nor after ${RUN_ON_MINUTES} more minutes on a perfect network${meanwhile}`
       : `and ${isOne ? 'needs' : 'need'} ${delay} for that`;
   return {
-    sentence: `${seen} when the story ends, ${future}.`,
+    sentence: `${seen} when the story ends, ${future}.${others}`,
     at,
     servers,
     isStuck: afterMs === null,
