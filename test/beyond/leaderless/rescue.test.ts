@@ -1,5 +1,7 @@
 /** Tests recovering the keys of an EPaxos cluster from its surviving disks. */
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { INITIAL_STATE } from '../../../src/beyond/leaderless/instances.ts';
 import { createNoOp } from '../../../src/beyond/leaderless/links.ts';
@@ -314,6 +316,23 @@ suite('Rescue from EPaxos disks', () => {
     const { code, stdout, stderr } = await run('src/programs/rescue.ts', directory, '--export');
     assert.deepEqual([code, stdout.includes('set "my key" new\n')], [0, true]);
     assert.match(stderr, /\nwarning: .* a guess.*\n {2}"my key"\n$/);
+  });
+
+  longTest('npm run rescue names the file of an invalid state, and what it lacks', async (t) => {
+    const [state] = clusterWithOldValue('ABC').statesOf('B') as [ServerState];
+    const path = join(temporaryDirectory(t), 'B.json');
+    for (const [change, why] of [
+      [{ uid: undefined, members: undefined }, /no server name \(uid\) and no list .*members/],
+      [{ uid: undefined }, /has no server name \(uid\)\n$/],
+      [{ members: 3 }, /has no list of server names \(members\)\n$/],
+      [{ instanceNumber: undefined }, /instanceNumber/],
+    ] as const) {
+      writeFileSync(path, JSON.stringify({ ...state, ...change }));
+      const { code, stdout, stderr } = await run('src/programs/rescue.ts', path, '--export');
+      assert.deepEqual([code, stdout], [1, '']);
+      assert.ok(stderr.startsWith(`error: ${path} cannot be used: `), stderr);
+      assert.match(stderr, why);
+    }
   });
 
   test('finds every acknowledged write on any quorum, whenever the power fails', () => {
