@@ -100,6 +100,6 @@ function parseHoldTask(
   const forMs =
     durationText === undefined
       ? DEFAULT_LOCK_MS
-      : parseWholeNumber('--for', durationText, MIN_LOCK_MS, MAX_LOCK_MS);
+      : parseWholeNumber('--for', durationText, MIN_LOCK_MS, MAX_LOCK_MS, 'milliseconds');
   return { kind: 'hold', name, forMs, command };
 }

@@ -93,7 +93,7 @@ export function readOptions(args: readonly string[]): Options {
     action: 'test',
     serverArgv,
     stages: stage === undefined ? REQUIRED_STAGES : selectStages(stage),
-    timeoutMs: 1_000 * parseWholeNumber('--timeout', timeout, 1, MAX_TIMEOUT_SECONDS),
+    timeoutMs: 1_000 * parseWholeNumber('--timeout', timeout, 1, MAX_TIMEOUT_SECONDS, 'seconds'),
     failsFast: command.getOptionValueSource('timeout') === 'default',
     seed: parseWholeNumber('--seed', seed, 0, Number.MAX_SAFE_INTEGER),
     isJson: json,

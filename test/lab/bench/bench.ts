@@ -141,7 +141,7 @@ function parseOnly(options: Readonly<Record<string, unknown>>): Settings['only']
 function parseDelay(delay: string | undefined, isAllowed: boolean): number | null {
   if (delay === undefined) return null;
   if (!isAllowed) throw new UsageError('--delay requires --store or --catch-up');
-  return parseWholeNumber('--delay', delay, 1, 1_000);
+  return parseWholeNumber('--delay', delay, 1, 1_000, 'milliseconds');
 }
 
 function parseTurnsSettings(options: Readonly<Record<string, unknown>>): TurnsSettings {
@@ -149,7 +149,7 @@ function parseTurnsSettings(options: Readonly<Record<string, unknown>>): TurnsSe
   return {
     hasJournals: journal === true,
     keys: parseWholeNumber('--keys', `${keys}`, 1_000, 1_000_000),
-    valueLength: parseWholeNumber('--value-length', `${valueLength}`, 1, 10_000),
+    valueLength: parseWholeNumber('--value-length', `${valueLength}`, 1, 10_000, 'characters'),
   };
 }
 
@@ -169,7 +169,7 @@ function parseStoreSettings(
     rounds,
     links,
     updates: updates === undefined ? null : parseWholeNumber('--updates', `${updates}`, 1, 100_000),
-    seconds: parseWholeNumber('--seconds', `${seconds}`, 1, 60),
+    seconds: parseWholeNumber('--seconds', `${seconds}`, 1, 60, 'seconds'),
     fill: parseWholeNumber('--fill', `${fill}`, 1, 10_000_000),
     etcd: against === undefined ? null : `${etcd}`,
   };

@@ -116,8 +116,16 @@ export class StoryInterpreter extends StoryActions {
       if (match === null) continue;
       return this.captureOutput(() => act(this, match[1] ?? '', match[2] ?? '', match[3] ?? ''));
     }
-    throw new Error(`"${command}" is not a story command${capitalisationHint(command)}`);
+    const hint = capitalisationHint(command) || durationHint(command);
+    throw new Error(`"${command}" is not a story command${hint}`);
   }
+}
+
+/** Names the unit if an invalid command begins like one that takes a duration. */
+function durationHint(command: string): string {
+  const [verb] = /^(?:wait|save takes|set clock) /.exec(command) ?? [];
+  const example = verb && GRAMMAR.find(({ usage }) => usage.startsWith(verb))?.usage;
+  return example ? `: write it like "${example}", in milliseconds` : '';
 }
 
 /** Matches a word that would be a server's name in capitals, such as `a` or `b2`. */
