@@ -16,7 +16,7 @@ import {
   readBookFile,
   type Step,
 } from '../support/book.ts';
-import { ShellSession, WITHOUT_TSX } from '../support/shell-session.ts';
+import { ShellSession, WITH_LONG_TIMEOUT, WITHOUT_TSX } from '../support/shell-session.ts';
 
 const SMALL_CLUSTER_FLAGS = '--cluster src/docs/cluster.json --state-dir state/small';
 /** Commands that this test does not run, and why. */
@@ -133,7 +133,8 @@ async function runSteps(shell: ShellSession, page: string, steps: readonly Step[
     if (line.startsWith('rm ')) await shell.stopAll(); // the pages say: stop all servers first
     // The first chapter is typed as printed, and so is a command whose output names a command.
     const isAsPrinted = page === READING_ORDER[0] || output.includes(' tsx ');
-    await shell.type(isAsPrinted ? line : line.replace(...WITHOUT_TSX), output);
+    const command = line.replace(...WITH_LONG_TIMEOUT);
+    await shell.type(isAsPrinted ? command : command.replace(...WITHOUT_TSX), output);
   };
   try {
     for (const { line, output } of steps) {

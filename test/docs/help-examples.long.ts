@@ -8,7 +8,7 @@ import { LISTINGS, parseListingCommands, SCRIPTS } from '../support/book.ts';
 import { NEEDS_SH } from '../support/platform.ts';
 import { NEEDS_TERMINAL } from '../support/pseudo-terminal.ts';
 import { onlyWeeklyUnless } from '../support/seeds.ts';
-import { ShellSession, WITHOUT_TSX } from '../support/shell-session.ts';
+import { ShellSession, WITH_LONG_TIMEOUT, WITHOUT_TSX } from '../support/shell-session.ts';
 import { assertFitsTerminal, runAsIfInTerminal } from '../support/terminal-width.ts';
 
 const IN_THE_BOOK = 'it is slow, and commands.long.ts runs it';
@@ -40,6 +40,7 @@ const BIN = 'src/programs/multi-paxos.ts';
  * explorer's examples stay as they are: a search may fail only after most of its states.
  */
 const REPLACEMENTS: readonly (readonly [RegExp, string])[] = [
+  WITH_LONG_TIMEOUT,
   WITHOUT_TSX,
   [/--seeds 1-\d+/, '--seeds 1-1'],
   [/(?<=simulate .*)--for \d+/, '--for 1'],

@@ -1,13 +1,17 @@
 /** Tests the client when servers do not answer it, and the messages that name the cause. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
+import { FIRST_RETRY_DELAY_MS } from '../../src/client/session.ts';
+import { openSocket } from '../../src/shell/net/udp-socket.ts';
 import {
   assertPrints,
   type Cluster,
   client,
   prepareCluster,
+  sendBytes,
   startCluster,
   startProgram,
 } from '../support/processes.ts';
@@ -73,9 +77,25 @@ suite('--any', () => {
     await cluster.server('E').start();
     for (const action of ['--status', '--members', '--read --local']) {
       for (let run = 0; run < 3; run += 1) {
-        const exit = await client(cluster, '--any', ...action.split(' '), '--timeout', '4000');
+        const exit = await client(cluster, '--any', ...action.split(' '));
         assertPrints(exit, /(?:server|at) E\b/);
       }
+    }
+  });
+
+  test('asks all of nine servers before its first retry is due', async (t) => {
+    for (const action of ['--status', '--members', '--read --local']) {
+      const cluster = await prepareCluster(t, { uids: [...'ABCDEFGHI'] });
+      const firstDatagrams = [];
+      for (const { port } of cluster.servers) {
+        const socket = await openSocket({ host: '127.0.0.1', port });
+        t.after(() => socket.close());
+        firstDatagrams.push(once(socket, 'message'));
+      }
+      const timeout = `${FIRST_RETRY_DELAY_MS - 1}`;
+      await client(cluster, '--any', ...action.split(' '), '--timeout', timeout);
+      for (const { port } of cluster.servers) await sendBytes(port, 'not asked');
+      assert.doesNotMatch(String(await Promise.all(firstDatagrams)), /not asked/, action);
     }
   });
 

@@ -22,6 +22,7 @@ import {
   type Server,
   startCluster,
   startProgram,
+  TEST_TIMEOUT_MS,
   temporaryDirectory,
 } from '../support/processes.ts';
 
@@ -73,7 +74,8 @@ suite('A client from an earlier release', () => {
       const client = (...args: string[]) => run(file, ...args, '--cluster', cluster.clusterFile);
       assertPrints(await client('A', 'hello', '--wait'), /^chosen in instance 1, answered by A\n$/);
       assertPrints(await client('A', '--read'), /^"hello" is the value, answered by A\n$/);
-      assertPrints(await client('A', '--status'), /^server A\n(.*\n)* +value +"hello"\n/);
+      const status = await client('A', '--status', '--timeout', `${TEST_TIMEOUT_MS}`);
+      assertPrints(status, /^server A\n(.*\n)* +value +"hello"\n/);
 
       const minority = await prepareCluster(t, { master: true });
       await minority.server('B').start();

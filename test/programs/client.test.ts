@@ -32,7 +32,6 @@ import {
   run,
   client as runClient,
   startCluster,
-  TEST_TIMEOUT_MS,
 } from '../support/processes.ts';
 import { readBufferedText } from '../support/read-stream.ts';
 
@@ -82,9 +81,9 @@ test('A client that talks to a cluster without a master', async (t) => {
 
   await t.test('prints the status of a server, as text and as JSON', async () => {
     await cluster.waitFor('B to be idle', () => cluster.server('B').state?.promisedId === null);
-    const textStatus = await client('B', '--status', '--timeout', `${TEST_TIMEOUT_MS}`);
+    const textStatus = await client('B', '--status');
     assertPrints(textStatus, /^server B\n(.*\n)* +value +"hello"\n(.*\n)* +heard +A /);
-    const jsonStatus = await client('B', '--status', '--timeout', `${TEST_TIMEOUT_MS}`, '--json');
+    const jsonStatus = await client('B', '--status', '--json');
     assertPrints(jsonStatus, /^\{.*\}\n$/);
     const { uptimeMs, heardMs, instanceNumber, ...rest } = JSON.parse(jsonStatus.stdout);
     assert.deepEqual(rest, {

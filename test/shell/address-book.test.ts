@@ -15,7 +15,7 @@ import {
 } from '../../src/shell/net/address-book.ts';
 import { TimerQueue } from '../../src/time/timer-queue.ts';
 import { longTest } from '../support/extent.ts';
-import { client, hasIpv6, prepareCluster, run, TEST_TIMEOUT_MS } from '../support/processes.ts';
+import { client, hasIpv6, prepareCluster, run } from '../support/processes.ts';
 import { evaluateConstant } from '../support/sources.ts';
 
 const MAX_EXTRA_PAUSE_MS = evaluateConstant('src/shell/net/address-book.ts', 'MAX_EXTRA_PAUSE_MS');
@@ -130,7 +130,7 @@ suite('A cluster of real servers', () => {
     const { stdout } = await run('client.ts', 'C', 'hello', ...flags);
     assert.match(stdout, /^chosen in instance [0-9]+, answered by [ABC]/);
     // A client moves on from a slow server, but asks no other server for C's status.
-    const status = await client(cluster, 'C', '--status', '--timeout', `${TEST_TIMEOUT_MS}`);
+    const status = await client(cluster, 'C', '--status');
     assert.match(status.stdout, /^server C\n/);
     await cluster.waitFor('agreement', () => cluster.agreesOn('hello'));
   });

@@ -17,6 +17,12 @@ import { signalChild, spawnGroup } from './process-group.ts';
 import { LONG_TEST_TIMEOUT_MS, temporaryDirectory } from './processes.ts';
 import { PROJECT } from './project.ts';
 
+/** A replacement that lets `--status` and `--members` wait for the answer of a slow server. */
+export const WITH_LONG_TIMEOUT = [
+  /\bclient\b.* --(?:status|members)\b/,
+  `$& --timeout ${LONG_TEST_TIMEOUT_MS}`,
+] as const;
+
 /** A replacement in a command that lets a server or a client start several times as fast. */
 export const WITHOUT_TSX = [/--import tsx (server|client)\.ts/, '$1.mjs'] as const;
 

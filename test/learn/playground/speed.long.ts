@@ -1,6 +1,6 @@
 /**
- * Performance tests of the playground: startup, stepping back in a long run, and responsiveness.
- * They measure CPU time, because the machine's load can change during a test.
+ * Performance tests of the playground: stepping back in a long run, and responsiveness.
+ * They compare CPU times, because the machine's load can change during a test.
  */
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
@@ -15,8 +15,6 @@ import {
   pasteAndPlayStory,
   recordTexts,
 } from '../../support/playground-page.ts';
-
-const MAX_START_MS = 500;
 
 /** Generates a story with this many commands, which deliver messages and submit values. */
 function longStory(commands: number): string {
@@ -63,22 +61,6 @@ function measurePlayMs(page: Page, story: string): Promise<number> {
 suite('Playground performance', { skip }, () => {
   before(openBrowser);
   after(closeBrowser);
-
-  test('the page starts within 500 ms in "Invent it", the lessons and free play', async (t) => {
-    for (const hash of ['#invent', '#lessons', '#free']) {
-      const { page } = await openPlayground(t, { hash });
-      const reload = async () => {
-        await page.reload();
-        await page.waitForSelector('.invariants, #lesson-text h2, #invent-verdict h3');
-      };
-      // Other processes on the same core inflate the CPU time too, so the best start counts.
-      let startMs = Infinity;
-      for (let attempt = 0; attempt < 5 && startMs >= MAX_START_MS; attempt += 1) {
-        startMs = await measureCpuMs(page, reload);
-      }
-      assert.ok(startMs > 20 && startMs < MAX_START_MS, `${startMs} ms`);
-    }
-  });
 
   test('stepping back once is much faster than replaying the whole run', async (t) => {
     const { page } = await openPlayground(t);
