@@ -203,6 +203,7 @@ async function resetServersInTurn(cluster: Cluster): Promise<void> {
   for (const server of cluster.servers) {
     removeFiles(cluster.stateDirectory, new RegExp(`^${server.uid}`));
     await server.start();
+    assert.ok(readdirSync(cluster.stateDirectory).includes(`${server.uid}.ids`));
   }
   await write(cluster, 'A', 'set k new');
 }
@@ -216,19 +217,32 @@ suite('Servers', { concurrency: 2 }, () => {
     });
   }
 
-  test('in one directory can be reset one at a time after one has rejoined', async (t) => {
-    const cluster = await startCluster(t);
-    await writeAtEach(cluster);
-    const c = cluster.server('C');
-    await c.kill();
-    removeFiles(cluster.stateDirectory, /^C/);
-    await c.start('--rejoin');
-    await c.program.waitForOutput(/I will vote from/);
-    for (const value of ['one', 'two']) await write(cluster, 'A', value);
-    await c.program.waitForOutput(/VOTE again/);
-    for (const uid of 'CAB') await write(cluster, uid, 'three'); // spreads the new id of C
-    await resetServersInTurn(cluster);
-  });
+  for (const flags of [[], ['--journal']]) {
+    test(`in one directory can be reset only after a rejoin has ended ${flags}`, async (t) => {
+      const cluster = await startCluster(t, { flags });
+      await writeAtEach(cluster);
+      const c = cluster.server('C');
+      await c.kill();
+      removeFiles(cluster.stateDirectory, /^C/);
+      await c.start('--rejoin');
+      await c.program.waitForOutput(/I will vote from/);
+      for (const value of ['one', 'two']) await write(cluster, 'A', value);
+      await c.program.waitForOutput(/VOTE again/);
+      await write(cluster, 'C', 'three');
+      await cluster.kill();
+
+      const copy = temporaryDirectory(t);
+      copyTree(cluster.stateDirectory, copy);
+      removeFiles(copy, /^[BC]/);
+      await cluster.server('A').start('--state-dir', copy);
+      await c.start('--state-dir', copy, '--rejoin');
+      await c.program.waitForOutput(/←A/);
+      await cluster.kill();
+      await assert.rejects(cluster.server('B').start('--state-dir', copy), /wrong directory/);
+
+      await resetServersInTurn(cluster);
+    });
+  }
 
   test('in one directory stop after a wipe when they meet a peer that knew them', async (t) => {
     const cluster = await startCluster(t);
@@ -246,11 +260,6 @@ suite('Servers', { concurrency: 2 }, () => {
     removeFiles(cluster.stateDirectory, /^[AB]/);
     const a = cluster.server('A');
     await a.start('--rejoin');
-    await assert.rejects(cluster.server('B').start(), /wrong directory/);
-    await cluster.server('C').start();
-    const ids = join(cluster.stateDirectory, 'A.ids');
-    await cluster.waitFor('A to meet C', () => readFileSync(ids, 'utf8').includes('"C"'));
-    await cluster.kill();
     await assert.rejects(cluster.server('B').start(), /wrong directory/);
   });
 

@@ -4,6 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import type { Uid } from '../../composable-paxos.ts';
+import type { ServerState } from '../../state.ts';
 import {
   type IdRecord,
   PLACEHOLDER_ID,
@@ -11,6 +12,8 @@ import {
   WrongStorageError,
 } from '../../trouble/storage-ids.ts';
 import { statePathsOf } from './extension-files.ts';
+import { readJsonState } from './json-state-file.ts';
+import type { StateFile } from './state-directory.ts';
 import { StorageIdFile } from './storage-id-file.ts';
 
 /** Stops a server without a state, because the files of `peer` in its directory record one. */
@@ -28,14 +31,21 @@ interface PeerFiles {
 /**
  * Throws a `PeerFilesError` if a peer that ran from this directory would refuse the server. That
  * its files are there proves nothing, because servers may share a directory. Changes no file.
+ *
+ * A directory from which all peers vote is not a wrong one, and passes, so that its servers can be
+ * reset one at a time. That needs two peers: with one, such a reset looks like a swap.
  */
 export function checkPeerFiles(
   check: StorageIdCheck,
   directory: string,
   peers: readonly Uid[],
+  ownFile: StateFile,
 ): void {
   const files = peers.map((uid) => readPeerFiles(directory, uid));
-  if (isSharedByAll(files)) return;
+  // A rejoin sets `predatesId`, so most states, which may be large, need not be read.
+  const votesHere = ({ uid, record, isNew }: PeerFiles) =>
+    record === null ? isNew : !(record.predatesId && isRejoining(directory, uid, ownFile));
+  if (files.length > 1 && files.every(votesHere)) return;
   for (const { uid, record } of files) {
     try {
       if (record !== null) check.verify(uid, { ...record, uid });
@@ -45,25 +55,15 @@ export function checkPeerFiles(
   }
 }
 
-/**
- * Tests whether all peers use this directory. It is then not a wrong one, and its servers may be
- * reset one at a time. With a single peer, such a reset looks like a swap. A peer that rejoins
- * shows that the data is meant to be kept.
- */
-function isSharedByAll(files: readonly PeerFiles[]): boolean {
-  const usesDirectory = ({ uid, record, isNew }: PeerFiles) =>
-    record === null ? isNew : !isRejoining(uid, record, files);
-  return files.length > 1 && files.every(usesDirectory);
-}
-
-/**
- * Tests whether a peer seems to be rejoining: it has met no server yet, or one still knows it by
- * its lost id. `predatesId` is not enough, because it stays set, and a rescued server has it too.
- */
-function isRejoining(peer: Uid, record: IdRecord, files: readonly PeerFiles[]): boolean {
-  const knownIds = files.flatMap((other) => other.record?.peers[peer] ?? []);
-  const hasLostId = knownIds.some((id) => id !== record.id && !id.startsWith('r'));
-  return record.predatesId && (Object.keys(record.peers).length === 0 || hasLostId);
+/** Tests whether a peer's saved state forbids it to vote, or cannot be read. */
+function isRejoining(directory: string, peer: Uid, ownFile: StateFile): boolean {
+  try {
+    const state = ownFile.peek?.(peer) ?? readJsonState(directory, peer);
+    const { instanceNumber, votesFrom = 1 } = state as ServerState;
+    return votesFrom === null || instanceNumber < votesFrom;
+  } catch {
+    return true;
+  }
 }
 
 function readPeerFiles(directory: string, uid: Uid): PeerFiles {
