@@ -42,14 +42,17 @@ test('formatVerdict gives each server its own value if the servers end different
   const sentenceOn = (story: string) => findConsequence(executeStory(story))?.sentence ?? '';
   const blue = text.replace('submit B two', 'submit B blue');
   const ending = 'A and B end with the value "blue" instead of "two".';
-  assert.equal(sentenceOn(blue.replace('B one', 'B red')), `${ending} C ends with "red".`);
+  assert.equal(
+    sentenceOn(blue.replace('B one', 'B red')),
+    `${ending} C ends with "red" instead of "one".`,
+  );
   assert.equal(
     sentenceOn(blue.replace('C #2 "one"', 'C #3 "two"')),
     `${ending} C has not learned "two".`,
   );
   assert.match(
     sentenceOn(text.replace('cut C', 'cut A')),
-    /^A has not learned "two" when the story ends, and needs .* C ends with "two"\.$/,
+    /^A has not learned "two" when the story ends, .* C ends with "two" instead of "one"\.$/,
   );
 });
 

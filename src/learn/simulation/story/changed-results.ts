@@ -174,8 +174,12 @@ export function findWrongState({
     .filter((other) => other.expected.value === expected.value)
     .filter((other) => (isBehind ? other.isBehind : other.state.value === state.value))
     .map((other) => other.state.uid);
-  const others = servers
-    .flatMap(({ uid, note }) => (uids.includes(uid) ? [] : ` ${uid} ${note}.`))
+  const others = wrong
+    .filter((other) => !uids.includes(other.state.uid))
+    .map(({ state, expected, isBehind, note }) => {
+      const instead = isBehind ? '' : ` instead of ${expected.value ?? 'none'}`;
+      return ` ${state.uid} ${note}${instead}.`;
+    })
     .join('');
   const isOne = uids.length === 1;
   if (!isBehind) {
