@@ -15,7 +15,12 @@ import { scriptPath } from '../../src/programs/common/node-arguments.ts';
 import { shellQuote } from '../../src/shell/runtime/invocation.ts';
 import { parseListings, parseSteps, readBookFile, type Step } from './book.ts';
 import { Machines } from './machines.ts';
-import { findMissingOutput, type ShellCommand, WITHOUT_TSX } from './shell-session.ts';
+import {
+  findMissingOutput,
+  type ShellCommand,
+  WITH_LONG_TIMEOUT,
+  WITHOUT_TSX,
+} from './shell-session.ts';
 
 export const MANUAL = ['operations', 'split-brain']
   .map((page) => readBookFile(`src/docs/${page}.adoc`))
@@ -124,7 +129,8 @@ export class Operator {
     const [, uid] = SERVER_COMMAND.exec(line) ?? [];
     if (uid === undefined && !line.includes('--watch')) {
       // `diff` exits with 1 if it finds a difference.
-      const text = await this.machines.run(machine, line.replace(/^diff .*/, '$& || [ $? = 1 ]'));
+      const command = line.replace(/^diff .*/, '$& || [ $? = 1 ]');
+      const text = await this.machines.run(machine, command.replace(...WITH_LONG_TIMEOUT));
       this.transcript += text;
       return assert.equal(findMissingOutput(text, output), null, `${line}\n${text}`);
     }
