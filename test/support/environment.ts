@@ -33,6 +33,7 @@ export function testEnvironment(user: NodeJS.ProcessEnv = process.env): NodeJS.P
     LANG: process.platform === 'darwin' ? 'en_US.UTF-8' : 'C.UTF-8',
     TZ: 'UTC',
     TERM: 'xterm-256color', // a dumb terminal has no tab completion
+    npm_config_loglevel: 'error', // npm may warn about the user's .npmrc
     npm_config_update_notifier: 'false',
   };
 }
