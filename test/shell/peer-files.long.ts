@@ -80,6 +80,18 @@ suite('A node without a state, whose peers are down,', { concurrency: 4 }, () =>
     assert.equal(await count('C', 'A'), 2);
   });
 
+  test('is refused until a rejoining peer has reached its first vote', async (t) => {
+    const { start, stateDirectory } = await prepareNodes(t);
+    const save = (name: string, contents: object) =>
+      writeFileSync(join(stateDirectory, name), JSON.stringify(contents));
+    save('C.ids', { ...placeholder, peers: {} });
+    save('A.ids', { ...placeholder, id: '0000000a', predatesId: true, peers: { B: '0000000b' } });
+    save('A.json', { instanceNumber: 5, votesFrom: 6 });
+    await assertFails(start('B', COUNTER), 'STATE_LOST', /wrong directory/);
+    save('A.json', { instanceNumber: 6, votesFrom: 6 });
+    await start('B', COUNTER);
+  });
+
   test('starts with the option rejoin', async (t) => {
     const { start, stateDirectory } = await prepareUsedNodes(t);
     removeFiles(stateDirectory, /^B/);
@@ -193,9 +205,16 @@ async function assertValue(cluster: Cluster, uid: string, value: RegExp): Promis
   assertPrints(await client(cluster, uid, '--read', '--timeout', '120000'), value);
 }
 
-/** Writes through each server, so that its peers record its id. */
+/** Writes through each server, and waits until all have recorded each other's ids. */
 async function writeAtEach(cluster: Cluster): Promise<void> {
   for (const { uid } of cluster.servers) await write(cluster, uid, 'set k old');
+  for (const uid of cluster.uids) {
+    await client(cluster, uid, '--status'); // a slow server has now written its files
+    const path = join(cluster.stateDirectory, `${uid}.ids`);
+    const knows = (peer: string) =>
+      peer === uid || readFileSync(path, 'utf8').includes(`"${peer}"`);
+    await cluster.waitFor(`${uid} to record its peers`, () => cluster.uids.every(knows));
+  }
 }
 
 async function resetServersInTurn(cluster: Cluster): Promise<void> {
@@ -203,7 +222,7 @@ async function resetServersInTurn(cluster: Cluster): Promise<void> {
   for (const server of cluster.servers) {
     removeFiles(cluster.stateDirectory, new RegExp(`^${server.uid}`));
     await server.start();
-    assert.ok(readdirSync(cluster.stateDirectory).includes(`${server.uid}.ids`));
+    assert.ok(readdirSync(cluster.stateDirectory).includes('A.ids'), 'A runs without A.ids');
   }
   await write(cluster, 'A', 'set k new');
 }
@@ -229,6 +248,7 @@ suite('Servers', { concurrency: 2 }, () => {
       for (const value of ['one', 'two']) await write(cluster, 'A', value);
       await c.program.waitForOutput(/VOTE again/);
       await write(cluster, 'C', 'three');
+      await client(cluster, 'C', '--status'); // answered only after the save
       await cluster.kill();
 
       const copy = temporaryDirectory(t);

@@ -32,30 +32,35 @@ interface PeerFiles {
  * Throws a `PeerFilesError` if a peer that ran from this directory would refuse the server. That
  * its files are there proves nothing, because servers may share a directory. Changes no file.
  *
- * A directory from which all peers vote is not a wrong one, and passes, so that its servers can be
- * reset one at a time. That needs two peers: with one, such a reset looks like a swap.
+ * But a directory from which all peers vote is not a wrong one: the server is then taken to be
+ * reset, and may start. That needs two peers, because with one, a reset looks like a swap.
  */
 export function checkPeerFiles(
   check: StorageIdCheck,
   directory: string,
   peers: readonly Uid[],
   ownFile: StateFile,
-): void {
+): { readonly isReset: boolean } {
   const files = peers.map((uid) => readPeerFiles(directory, uid));
   // A rejoin sets `predatesId`, so most states, which may be large, need not be read.
   const votesHere = ({ uid, record, isNew }: PeerFiles) =>
     record === null ? isNew : !(record.predatesId && isRejoining(directory, uid, ownFile));
-  if (files.length > 1 && files.every(votesHere)) return;
   for (const { uid, record } of files) {
     try {
       if (record !== null) check.verify(uid, { ...record, uid });
     } catch (error) {
-      throw error instanceof WrongStorageError ? new PeerFilesError(uid) : error;
+      if (!(error instanceof WrongStorageError)) throw error;
+      if (files.length > 1 && files.every(votesHere)) return { isReset: true };
+      throw new PeerFilesError(uid);
     }
   }
+  return { isReset: false };
 }
 
-/** Tests whether a peer's saved state forbids it to vote, or cannot be read. */
+/**
+ * Tests whether a peer's saved state forbids it to vote, or cannot be read. A server with a JSON
+ * state file cannot read a peer's state in another format.
+ */
 function isRejoining(directory: string, peer: Uid, ownFile: StateFile): boolean {
   try {
     const state = ownFile.peek?.(peer) ?? readJsonState(directory, peer);
