@@ -198,7 +198,8 @@ suite('A node without a state is refused only if it is recorded', { concurrency:
 });
 
 async function write(cluster: Cluster, uid: string, value: string): Promise<void> {
-  assertPrints(await client(cluster, uid, value, '--wait', '--timeout', '120000'), /answered by/);
+  const exit = await client(cluster, uid, value, '--wait', '--timeout', '120000');
+  assertPrints(exit, /^chosen|^"?ok\b/); // a store begins with its result
 }
 
 async function assertValue(cluster: Cluster, uid: string, value: RegExp): Promise<void> {
