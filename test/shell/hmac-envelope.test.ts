@@ -21,7 +21,7 @@ import {
 } from '../../src/shell/net/hmac-envelope.ts';
 import { isLoopback, loadSharedKey } from '../../src/shell/net/shared-key.ts';
 import { shellQuote } from '../../src/shell/runtime/invocation.ts';
-import { NEEDS_FILE_MODES, NEEDS_SPECIAL_FILES, skipOnWindows } from '../support/platform.ts';
+import { NEEDS_FILE_MODES, NEEDS_ICMP, NEEDS_SPECIAL_FILES } from '../support/platform.ts';
 import {
   assertPrints,
   client,
@@ -371,7 +371,6 @@ suite('A shared key', () => {
     );
   });
 
-  const NEEDS_ICMP = skipOnWindows('Node on Windows does not report a closed UDP port');
   test('does not stop a client from reporting a closed port', NEEDS_ICMP, async (t) => {
     const { server, clientFlags } = await openServer(t);
     server.close();

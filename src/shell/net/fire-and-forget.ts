@@ -4,7 +4,8 @@ import type { KeyObject } from 'node:crypto';
 import { createSocket, type Socket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
-import { setTimeout as sleep } from 'node:timers/promises';
+import type { AddressInfo } from 'node:net';
+import { setImmediate as afterPendingIo, setTimeout as sleep } from 'node:timers/promises';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
 import { encodeDatagram } from '../../wire/datagrams.ts';
@@ -67,8 +68,19 @@ export async function fireAndForget(
 /** Sends a datagram, and waits briefly for the ECONNREFUSED that a connected socket may report. */
 async function send(socket: Socket, bytes: Uint8Array): Promise<void> {
   const refused = once(socket, 'error').then(([error]) => Promise.reject(error));
-  socket.send(bytes);
-  await Promise.race([refused, sleep(ICMP_WAIT_MS)]);
+  const waited = transmit(socket, bytes)
+    .then(() => sleep(ICMP_WAIT_MS))
+    .then(() => afterPendingIo()); // after a stall, timers run before a waiting error is read
+  await Promise.race([refused, waited]);
+}
+
+/** Passes a datagram to the kernel. Rejects if the kernel refuses it, as a firewall rule may. */
+function transmit(socket: Socket, bytes: Uint8Array, to?: AddressInfo): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const done = (error: Error | null) => (error === null ? resolve() : reject(error));
+    if (to === undefined) socket.send(bytes, done);
+    else socket.send(bytes, to.port, to.address, done);
+  });
 }
 
 /**
@@ -76,7 +88,8 @@ async function send(socket: Socket, bytes: Uint8Array): Promise<void> {
  * the body is then sent again with the server's session nonce.
  *
  * A server may respond from another of its addresses, which only an unconnected socket accepts. But
- * only the connected `socket` reports a closed port. So both send the first datagram.
+ * only the connected `socket` reports a closed port. So both send the first datagram, and one copy
+ * that gets through is enough.
  */
 async function sendAuthenticated(
   socket: Socket,
@@ -91,9 +104,11 @@ async function sendAuthenticated(
   const unconnected = await openSocket({ host: wildcard, port: 0 });
   try {
     const handshake = waitForHandshake([socket, unconnected], envelope, uid, address);
-    socket.send(first);
-    unconnected.send(first, remote.port, remote.address);
-    for (const bytes of await handshake) await send(socket, bytes);
+    const sent = Promise.any([transmit(socket, first), transmit(unconnected, first, remote)]).catch(
+      ({ errors }: AggregateError) => Promise.reject(errors[0]),
+    );
+    const [answers] = await Promise.all([handshake, sent]);
+    for (const bytes of answers) await send(socket, bytes);
   } finally {
     unconnected.close();
   }
@@ -117,7 +132,8 @@ function waitForHandshake(
     setTimeout(() => {
       const reason = `server ${uid} has not answered within ${HANDSHAKE_TIMEOUT_MS} ms`;
       const hint = hintForNoAnswer([address], true);
-      reject(new Failure(`${reason}, so the message was not delivered; ${hint}`));
+      const failure = new Failure(`${reason}, so the message was not delivered; ${hint}`);
+      setImmediate(reject, failure); // after a stall, the response may be waiting
     }, HANDSHAKE_TIMEOUT_MS).unref();
   });
 }
