@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
+import type { NodeError } from '../../src/exports/index.ts';
 import { copyTree } from '../support/copy.ts';
 import { assertFails, COUNTER, PATIENT, prepareNodes } from '../support/nodes.ts';
 import {
@@ -143,12 +144,14 @@ suite('A node without a state, whose peers are down,', { concurrency: 4 }, () =>
 /** Prepares nodes in one directory, all of which have added 1 to the counter, and are down. */
 async function prepareSharedDirectory(t: TestContext, uids = 'ABC') {
   const { start, stateDirectory } = await prepareNodes(t, uids);
+  const warnings: NodeError[] = [];
+  const onWarning = (warning: NodeError) => warning.code === 'STATE_LOST' && warnings.push(warning);
   /** Wipes and starts the nodes in turn, and lets each add 1. Returns the sum. */
   const resetInTurn = async () => {
     const nodes = [];
     for (const uid of uids) {
       removeFiles(stateDirectory, new RegExp(`^${uid}`));
-      nodes.push(await start(uid, COUNTER));
+      nodes.push(await start(uid, COUNTER, { onWarning }));
     }
     let sum = 0;
     for (const node of nodes) sum = await node.propose(1, PATIENT);
@@ -156,7 +159,7 @@ async function prepareSharedDirectory(t: TestContext, uids = 'ABC') {
     return sum;
   };
   await resetInTurn();
-  return { start, stateDirectory, resetInTurn };
+  return { start, stateDirectory, resetInTurn, warnings };
 }
 
 suite('In a directory that all nodes share,', { concurrency: 4 }, () => {
@@ -166,6 +169,23 @@ suite('In a directory that all nodes share,', { concurrency: 4 }, () => {
       assert.equal(await resetInTurn(), uids.length);
     });
   }
+
+  test('a node warns once if the files of a peer record its votes', async (t) => {
+    const { resetInTurn, warnings } = await prepareSharedDirectory(t);
+    assert.equal(warnings.length, 0, 'a first start warns');
+    await resetInTurn();
+    const messages = warnings.map(({ message }) => message);
+    const [first = '', ...others] = messages.filter((text) => text.startsWith('node A '));
+    assert.match(first, /starts empty.* files of [BC] .*resetting all nodes.*To keep the data/);
+    assert.deepEqual(others, []);
+  });
+
+  test('a reset that removes all files first gives no warning', async (t) => {
+    const { stateDirectory, resetInTurn, warnings } = await prepareSharedDirectory(t);
+    removeFiles(stateDirectory, /./);
+    await resetInTurn();
+    assert.deepEqual(warnings, []);
+  });
 
   test('the first of two nodes is refused, and told how to reset', async (t) => {
     const { resetInTurn } = await prepareSharedDirectory(t, 'AB');
@@ -264,6 +284,27 @@ suite('Servers', { concurrency: 2 }, () => {
       await resetServersInTurn(cluster);
     });
   }
+
+  test('in one directory warn after a wipe while a peer is down, even with --quiet', async (t) => {
+    const cluster = await startCluster(t, { flags: ['--quiet'] });
+    /** Returns the warnings that a server prints before it says that it listens. */
+    const warningsOf = async (uid: string) => {
+      const { program } = cluster.server(uid);
+      await program.waitForOutput(/listens on/);
+      return program.stdout.match(/^warning: .*\n.*\n.*/gm) ?? [];
+    };
+    await writeAtEach(cluster);
+    for (const uid of 'ABC') assert.deepEqual(await warningsOf(uid), []);
+    await cluster.kill();
+    for (const [uid, peer] of ['AB', 'BC']) {
+      removeFiles(cluster.stateDirectory, new RegExp(`^${uid}`));
+      await cluster.server(`${uid}`).start();
+      const [warning = '', ...others] = await warningsOf(`${uid}`);
+      assert.match(warning, new RegExp(`^warning: ${uid} starts empty, but the files of ${peer} `));
+      assert.match(warning, /only if you are resetting all servers.*\nTo keep the data, start/);
+      assert.deepEqual(others, []);
+    }
+  });
 
   test('in one directory stop after a wipe when they meet a peer that knew them', async (t) => {
     const cluster = await startCluster(t);

@@ -133,8 +133,8 @@ export class NodeServer extends BaseServer<ParsedNodeOptions> {
   protected override onServerWarning(warning: ServerWarning): void {
     const explained = explainWarning(warning, this.options);
     if (explained === null) return;
-    const isAboutFiles = ['no lock', 'repaired', 'conflict resolved'].includes(warning.kind);
-    if (isAboutFiles) this.warnOfProgram(explained);
+    const aboutFiles = ['no lock', 'repaired', 'conflict resolved', 'reset assumed'];
+    if (aboutFiles.includes(warning.kind)) this.warnOfProgram(explained);
     else this.warn(explained);
   }
 

@@ -32,15 +32,18 @@ interface PeerFiles {
  * Throws a `PeerFilesError` if a peer that ran from this directory would refuse the server. That
  * its files are there proves nothing, because servers may share a directory. Changes no file.
  *
- * But a directory from which all peers vote is not a wrong one: the server is then taken to be
- * reset, and may start. That needs two peers, because with one, a reset looks like a swap.
+ * But if all peers seem to vote from the directory, the server is assumed to be reset, and may
+ * start. That needs two peers, because with one, a reset looks like a swap. The assumption can be
+ * wrong: a copy of a directory keeps the placeholder id of a server that once started in it. So the
+ * function then returns the peer that has recorded the votes, and the caller must warn. It returns
+ * null if no peer has.
  */
 export function checkPeerFiles(
   check: StorageIdCheck,
   directory: string,
   peers: readonly Uid[],
   ownFile: StateFile,
-): { readonly isReset: boolean } {
+): Uid | null {
   const files = peers.map((uid) => readPeerFiles(directory, uid));
   // A rejoin sets `predatesId`, so most states, which may be large, need not be read.
   const votesHere = ({ uid, record, isNew }: PeerFiles) =>
@@ -50,11 +53,11 @@ export function checkPeerFiles(
       if (record !== null) check.verify(uid, { ...record, uid });
     } catch (error) {
       if (!(error instanceof WrongStorageError)) throw error;
-      if (files.length > 1 && files.every(votesHere)) return { isReset: true };
+      if (files.length > 1 && files.every(votesHere)) return uid;
       throw new PeerFilesError(uid);
     }
   }
-  return { isReset: false };
+  return null;
 }
 
 /**
