@@ -11,10 +11,10 @@ import {
   freePort,
   nodeArgumentsFor,
   prepareCluster,
+  TEST_TIMEOUT_MS,
   temporaryDirectory,
 } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
-import { readCodeWithoutComments } from '../support/sources.ts';
 
 const manifest = JSON.parse(readProjectFile('package.json'));
 
@@ -94,8 +94,9 @@ longTest('a wrapper script that imports server.ts continues once the server runs
   writeFileSync(file, wrapper);
   const flags = cluster.server('A').commandLine('--store', '--http', `${port}`);
   const args = ['--import', 'tsx', file, ...flags];
-  const { stdout, stderr } = spawnSync(process.execPath, args, { cwd: PROJECT, encoding: 'utf8' });
-  assert.match(stdout, /^404$/m, stderr);
+  const options = { cwd: PROJECT, encoding: 'utf8', timeout: TEST_TIMEOUT_MS } as const;
+  const { stdout, stderr } = spawnSync(process.execPath, args, options);
+  assert.match(stdout, /^404$/m, `the wrapper has not printed the HTTP status: ${stdout}${stderr}`);
 });
 
 longTest(
@@ -110,13 +111,3 @@ longTest(
     assert.deepEqual(buildSync({ entryPoints, bundle: true, write: false }).warnings, []);
   },
 );
-
-test('the default replica classes have the layers of server.ts', () => {
-  const stacksIn = (path: string) =>
-    readCodeWithoutComments(path).match(/^(?:const ActiveReplica .*|export class [^{]+)/gm);
-  assert.equal(stacksIn('server.ts')?.length, 4);
-  assert.deepEqual(
-    stacksIn('src/exports/legacy/simulation/default-replicas.ts'),
-    stacksIn('server.ts'),
-  );
-});

@@ -1,8 +1,8 @@
 /**
- * The replica classes of `server.ts`, for each combination of two strategies: how a server catches
- * up, and how competing proposers retry (`Resolution`). By default, a server polls its peers
- * (`CatchUp`) and retries with backoff (`BackoffResolution`). `Gossip` replaces `CatchUp`, and
- * `TakingTurns` replaces `BackoffResolution`.
+ * The replica classes that compare each combination of two strategies: how a server catches up, and
+ * how competing proposers retry (`Resolution`). By default, a server polls its peers (`CatchUp`)
+ * and retries with backoff (`BackoffResolution`). `Gossip` replaces `CatchUp`, and `TakingTurns`
+ * replaces `BackoffResolution`.
  */
 import { ClientAnswers } from '../../client/answers.ts';
 import { LeaderTracking } from '../../client/tracking.ts';
@@ -28,7 +28,10 @@ export const STRATEGIES: Readonly<Record<string, Constructor<Resolution>>> = {
   both: TakingTurns(Gossip(ReplicatedValue)),
 };
 
-/** Adds the remaining layers of `server.ts`, with or without master leases. */
+/**
+ * Adds the layers that a simulated run needs, with or without master leases. They are the same for
+ * every strategy, and need not follow a change of `server.ts`.
+ */
 export function addRemainingLayers(
   ReplicaWithStrategies: Constructor<Resolution>,
   hasLeases: boolean,

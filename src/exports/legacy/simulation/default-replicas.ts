@@ -3,6 +3,9 @@
  * the real file: a `server.ts` of version 1.3 or earlier exports none, and neither CommonJS nor a
  * classic script can load a module with a top-level `await`. For the last two cases, `package.json`
  * resolves `#server` to this file.
+ *
+ * `replica-for.ts` tells a reader's own layers from the project's by these classes. So they cannot
+ * be generated from `server.ts`, which the reader may have edited.
  */
 import { ClientAnswers } from '../../../client/answers.ts';
 import { LeaderTracking } from '../../../client/tracking.ts';
