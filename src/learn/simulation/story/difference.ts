@@ -16,6 +16,8 @@ interface Difference {
   readonly stepIndex: number;
   readonly claim: string;
   readonly rows: readonly string[];
+  /** Whether the steps that were compared differ in nothing but the servers' lists of layers. */
+  readonly isOnlyInLayers?: boolean;
 }
 
 /** Groups lines into *entries*: a line, with the indented lines that continue it. */
@@ -41,12 +43,16 @@ export function isReport(entry: string): boolean {
 export function findDifference(steps: readonly ReplayedStep[], firstIndex = 0): Difference | null {
   const withoutLayers = (entry: string) => entry.replaceAll(LAYER_LIST, '').trimEnd();
   const indexed = [...steps.entries()].slice(firstIndex);
-  return compareSteps(indexed, withoutLayers) ?? compareSteps(indexed, (entry) => entry);
+  const inBehaviour = compareSteps(indexed, withoutLayers, MAX_ENTRIES);
+  if (inBehaviour !== null) return inBehaviour;
+  const inLayers = compareSteps(indexed, (entry) => entry, 1);
+  return inLayers && { ...inLayers, claim: 'the list of layers differs', isOnlyInLayers: true };
 }
 
 function compareSteps(
   steps: readonly [number, ReplayedStep][],
   simplify: (entry: string) => string,
+  maxEntries: number,
 ): Difference | null {
   for (const [stepIndex, step] of steps) {
     const recorded = toEntries(upgradeRecording(step)).map(simplify);
@@ -56,7 +62,7 @@ function compareSteps(
     const longer = recorded.length > printed.length ? recorded : printed;
     const start = longer.findIndex((_, index) => recorded[index] !== printed[index]);
     if (start === -1) continue;
-    const [before, now] = selectChanges(recorded.slice(start), printed.slice(start));
+    const [before, now] = selectChanges(recorded.slice(start), printed.slice(start), maxEntries);
     const rows = formatSides(before, now, findContext(printed[start - 1], now[0] ?? before[0]));
     return { stepIndex, claim: 'the output differs', rows };
   }
@@ -64,14 +70,18 @@ function compareSteps(
 }
 
 /** Returns the first entries of each run that the other lacks, or that come in another order. */
-function selectChanges(recorded: string[], printed: string[]): [string[], string[]] {
+function selectChanges(
+  recorded: string[],
+  printed: string[],
+  maxEntries: number,
+): [string[], string[]] {
   const leadingEntries = (own: string[], other: string[]) => {
     const end = own.findIndex((entry) => other.includes(entry));
-    return own.slice(0, end === -1 ? undefined : end).slice(0, MAX_ENTRIES);
+    return own.slice(0, end === -1 ? undefined : end).slice(0, maxEntries);
   };
   const [before, now] = [leadingEntries(recorded, printed), leadingEntries(printed, recorded)];
   if (before.length + now.length > 0) return [before, now];
-  return [recorded.slice(0, MAX_ENTRIES), printed.slice(0, MAX_ENTRIES)];
+  return [recorded.slice(0, maxEntries), printed.slice(0, maxEntries)];
 }
 
 /** Returns the entry above the difference, if the server goes on from it. */

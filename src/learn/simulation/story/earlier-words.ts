@@ -9,7 +9,7 @@ export const RENAMED_LAYERS = new Map([
   ['Forgetting', 'Compaction'],
   ['Levels', 'PeerProgress'],
 ]);
-/** The layers that an earlier story does not list. */
+/** The layers that an earlier story does not list. If you add one to a stack, name it here. */
 export const ADDED_LAYERS = ['LeaderTracking', 'WriteOrder'];
 
 /** Matches the line that precedes a buffered message. An earlier story does not have it. */

@@ -43,8 +43,20 @@ export function upgradeRecording(step: ReplayedStep): readonly string[] {
     const keys = [key, key.replace(INSTANCE_OF_READ, '')];
     const index = unmatched.findIndex((other) => keys.some((one) => saySame(one, other.key)));
     const [match] = index === -1 ? [] : unmatched.splice(index, 1);
-    return (match?.text ?? entry).split('\n');
+    return (match?.text ?? withTodaysStartLine(entry, unmatched)).split('\n');
   });
+}
+
+/**
+ * Returns this run's start of a server with the layers of the recorded `entry`, if the two differ
+ * in nothing else. Otherwise returns `entry`.
+ */
+function withTodaysStartLine(entry: string, printed: readonly { text: string }[]): string {
+  const [layers] = entry.match(LAYER_LIST) ?? [];
+  if (layers === undefined) return entry;
+  const candidates = printed.map(({ text }) => text.replace(LAYER_LIST, layers));
+  const key = normalize(entry);
+  return candidates.find((text) => saySame(key, normalize(inTodaysWords(text)))) ?? entry;
 }
 
 /** Returns whether a step's recording has words that EPaxos did not print up to version 1.14. */
