@@ -6,11 +6,9 @@ import { STAGES } from '../../src/learn/conformance/stages.ts';
 import { formatNextSteps, PACKAGE_DIRECTORY } from '../../src/programs/conform/report.ts';
 import {
   CHAPTERS,
-  findMissingParts,
   LISTINGS,
   parseListingCommands,
   readBookFile,
-  splitAtElisions,
   stripListings,
 } from '../support/book.ts';
 
@@ -36,18 +34,6 @@ test('each chapter before "Build it" ends with a link to the next one', () => {
     const ending = readBookFile(path).split('\n\n').at(-1) ?? '';
     assert.match(ending, new RegExp(`link:${posix.basename(following[index] ?? '')}\\[`), path);
   }
-});
-
-// The listing has no file name as its title, so that the front page opens without the code pane.
-test('the README shows the mixin stack of server.ts', () => {
-  const stack = LISTINGS.find(
-    ({ chapter, language }) => chapter === 'README.adoc' && language === 'ts',
-  );
-  assert.match(stack?.text ?? '', /PlainReplica/);
-  assert.deepEqual(
-    findMissingParts(readBookFile('server.ts'), splitAtElisions(stack?.text ?? '')),
-    [],
-  );
 });
 
 const [requiredTable = ''] = readBookFile('README.adoc').split('.Part I: optional chapters');

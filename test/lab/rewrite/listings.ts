@@ -1,4 +1,4 @@
-/** Updates the listings that quote a file: those whose title is the file's path. */
+/** Updates the listings that quote a file: those whose title is its path, and the README's. */
 import { spawnSync } from 'node:child_process';
 import { ProjectFiles } from '../../../src/programs/book/project-files.ts';
 import {
@@ -28,7 +28,12 @@ export function listQuotingPages(): DerivedFile[] {
 }
 
 function quotationsIn(page: string): Listing[] {
-  return parseListings(page).filter(({ title }) => OWN_FILES.has(title));
+  // The README's stack has no title, so that the front page opens without the code pane.
+  const titleOf = ({ title, language }: Listing) =>
+    page === 'README.adoc' && language === 'ts' ? title || 'server.ts' : title;
+  return parseListings(page)
+    .map((listing) => ({ ...listing, title: titleOf(listing) }))
+    .filter(({ title }) => OWN_FILES.has(title));
 }
 
 /** Returns a listing's text, with each part between its elisions as the file has it now. */

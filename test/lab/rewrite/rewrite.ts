@@ -12,6 +12,7 @@ import { listPictures } from './pictures.ts';
 import { listStories } from './stories.ts';
 import { findStoriesWithoutTheirBug } from './story-bugs.ts';
 import { STRATEGIES_TABLE } from './strategies-table.ts';
+import { STRATEGY_SWAPS } from './strategy-swaps.ts';
 import { TIMERS_PAGE } from './timers.ts';
 
 const HELP = `
@@ -65,10 +66,11 @@ await runProgram(async (args) => {
       'If a story is meant to get stuck, delete the recorded output of its last "show".',
     ]);
   }
-  // Listings quote the stories, and figures draw the listings.
+  // Listings quote the stories, and figures draw the listings. A stage writes a page only once.
   const done = [
     write(stories),
     write(plan([TIMERS_PAGE, STRATEGIES_TABLE, ODD_VALUES])),
+    write(plan([STRATEGY_SWAPS])),
     write(plan(listQuotingPages())),
     write(plan(listPictures())),
   ];
