@@ -56,7 +56,9 @@ test('a member with any old name stays readable, and changes the hook only with 
       for (const oldName of RENAMES.keys()) Object.defineProperty(Mine.prototype, oldName, member);
       const replica = create(Mine);
       for (const [oldName, name] of RENAMES) {
-        const isReported = notes.some((note) => note.includes(`\`${oldName}\` of ${Mine.name} `));
+        // A hook may have several old names, and the note is about the one that overrides it.
+        const words = `\` of ${Mine.name} overrides the hook \`${name}\``;
+        const isReported = notes.some((note) => note.includes(words));
         assert.equal(Object.hasOwn(Mine.prototype, name), isReported, `${kind} ${oldName}`);
         assert.equal(kind === 'method' ? replica[oldName]() : replica[oldName], own, oldName);
       }
@@ -65,6 +67,28 @@ test('a member with any old name stays readable, and changes the hook only with 
       replica.submit('set color red');
     }
   }
+});
+
+test('every old name leads straight to the current one', () => {
+  for (const [oldName, name] of RENAMES) {
+    const tables = 'hook-aliases.ts and old-replica-members.ts in src/exports/legacy/';
+    assert.ok(!RENAMES.has(name), `let ${oldName} lead to ${RENAMES.get(name)}: see ${tables}`);
+  }
+});
+
+test("a call under one of a hook's two old names reaches an override under the other", (t) => {
+  collectNotes(t);
+  Object.assign(RENAMED, { olderName: RENAMES.get('giveUp') });
+  t.after(() => Reflect.deleteProperty(RENAMED, 'olderName'));
+  const reasons: string[] = [];
+  class Mine extends untyped(UpdateQueue(BackoffResolution(ReplicatedValue))) {
+    giveUp(why: string) {
+      reasons.push(why);
+      super.giveUp(why);
+    }
+  }
+  create(Mine).olderName('closed');
+  assert.deepEqual(reasons, ['closed']);
 });
 
 test('assigning a value to any old name creates a field, and leaves the hook alone', () => {
