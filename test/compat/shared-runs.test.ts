@@ -11,10 +11,14 @@ import { listDecisions } from '../support/decisions-of-run.ts';
 import { quickSample } from '../support/extent.ts';
 import { PROJECT } from '../support/project.ts';
 import { releasesWith } from '../support/release-names.ts';
+import { editText } from '../support/sources.ts';
 
 const LAST_WITHOUT_BIDS = 'f4f8c9cb';
 /** The index of a run of that release which goes differently with bids. */
 const CHANGED_BY_BIDS = 1;
+const REMEDY =
+  'a shared URL depends on the messages and timers of part I, and npm run rewrite cannot update ' +
+  'it. Undo the change, or make it apply only under a new flag';
 
 const fileOf = (commit: string) => join(PROJECT, 'test/earlier', commit, 'shared-runs.ndjson');
 const open = (story: string) => replaySharedRun(parseScript(story));
@@ -39,8 +43,9 @@ for (const commit of releasesWith('shared-runs.ndjson')) {
       7,
     )) {
       const { session, notice } = await open(story);
-      assert.deepEqual(listDecisions(session), decisions, `run ${index}`);
-      assert.doesNotMatch(notice, commit === LAST_WITHOUT_BIDS ? /Step \d/ : /./, `run ${index}`);
+      const message = `run ${index} has changed${notice && ` (${notice})`}: ${REMEDY}`;
+      assert.deepEqual(listDecisions(session), decisions, message);
+      assert.doesNotMatch(notice, commit === LAST_WITHOUT_BIDS ? /Step \d/ : /./, message);
     }
   });
 }
@@ -63,7 +68,7 @@ for (const [feature, edit] of Object.entries({
 })) {
   test(`a run with ${feature} is played without bids too`, async () => {
     const { story, decisions } = await readChangedRun();
-    const { session } = await open(story.replace('start A B C', `${edit}\n\n$&`));
+    const { session } = await open(editText('the run', story, ['start A B C', `${edit}\n\n$&`]));
     assert.deepEqual(listDecisions(session), decisions);
   });
 }

@@ -3,7 +3,7 @@
  * `src/learn/simulation/my-layer.ts`, the template for new layers.
  */
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
@@ -32,7 +32,7 @@ import { NoShouting } from '../examples/no-shouting.ts';
 import { Silent } from '../examples/silent.ts';
 import { Tally } from '../examples/tally.ts';
 import { temporaryDirectory } from '../support/processes.ts';
-import { PROJECT } from '../support/project.ts';
+import { editSource } from '../support/sources.ts';
 
 type Layer = (Base: ReplicaClass) => ReplicaClass;
 
@@ -131,10 +131,9 @@ test('the example mixin Silent keeps the invariants only if it answers itself', 
 
 /** Imports a copy of `Silent` in which `before` is replaced by `after`, as in its exercises. */
 async function importModifiedSilent(t: TestContext, before: string, after: string): Promise<Layer> {
-  const text = readFileSync(join(PROJECT, 'test', 'examples', 'silent.ts'), 'utf8');
-  assert.ok(text.includes(before));
+  const text = editSource('test/examples/silent.ts', [before, after]);
   const path = join(temporaryDirectory(t), 'silent.mjs');
-  writeFileSync(path, transformSync(text.replace(before, after), { loader: 'ts' }).code);
+  writeFileSync(path, transformSync(text, { loader: 'ts' }).code);
   return (await import(pathToFileURL(path).href)).Silent;
 }
 

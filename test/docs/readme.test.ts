@@ -99,7 +99,10 @@ for (const [host, options] of quickSample(Object.entries(HOSTS), 2)) {
     }
     for (const target of releasedLinkTargets()) {
       const [file = '', id] = target.split('#');
-      if (!exists(file, id)) deadLinks.push(`an earlier release's link: ${target}`);
+      if (!exists(file, id))
+        deadLinks.push(
+          `an old URL leads to ${target}: correct src/programs/common/moved-chapters.ts`,
+        );
     }
     assert.deepEqual(deadLinks, []);
     assert.deepEqual(

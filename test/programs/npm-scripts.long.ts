@@ -1,4 +1,5 @@
 /** Tests the programs under the real npm, in a copy of the project that uses free ports. */
+
 import assert from 'node:assert/strict';
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,6 +12,7 @@ import { SCRIPTS } from '../support/book.ts';
 import { signalChild, spawnGroup } from '../support/process-group.ts';
 import { prepareCluster, run, temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
+import { withDeadline } from '../support/timeouts.ts';
 
 /** bash replaces itself with the program, so npm forwards signals to the program itself. */
 const SHELL = '/bin/bash';
@@ -53,7 +55,10 @@ function npm(t: TestContext, cwd: string, ...args: string[]) {
     pressCtrlC: () => signalChild(child, 'SIGINT'),
     async prints(pattern: RegExp): Promise<void> {
       const failed = closed.then(() => assert.match(output, pattern));
-      while (!pattern.test(output)) await Promise.race([once(child.stdout, 'data'), failed]);
+      const printed = async () => {
+        while (!pattern.test(output)) await Promise.race([once(child.stdout, 'data'), failed]);
+      };
+      await withDeadline(`npm ${args.join(' ')} to print ${pattern}`, printed());
     },
   };
 }

@@ -1,4 +1,5 @@
 /** Tests that no program leaves servers behind after `kill -9`. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
@@ -11,6 +12,7 @@ import {
   TEST_TIMEOUT_MS,
   temporaryDirectory,
 } from '../support/processes.ts';
+import { withDeadline } from '../support/timeouts.ts';
 
 /** The arguments of each program that starts servers, given a temporary directory. */
 const PROGRAMS: Record<string, (directory: string) => string[]> = {
@@ -60,10 +62,9 @@ suite('After kill -9, even a stuck server ends', { ...NEEDS_SH, concurrency: tru
         process.execPath,
       ];
       const program = startProgram(t, file, argumentsFor(directory), { node, hasInput: true });
-      const signal = AbortSignal.timeout(TEST_TIMEOUT_MS);
-      const [connection] = await once(witness, 'connection', { signal });
+      const [connection] = await withDeadline('the child to connect', once(witness, 'connection'));
       program.signal('SIGUSR2');
-      await once(connection, 'close', { signal });
+      await withDeadline('the child to end', once(connection, 'close'));
       assert.equal((await program.end()).signal, 'SIGKILL');
     });
   }
@@ -74,8 +75,7 @@ test('A server stops gracefully when the pipe from its program closes', NEEDS_SH
   const args = ['A', '--cluster', clusterFile, '--state-dir', stateDirectory];
   const server = spawnProgram('server.ts', args, process.env);
   t.after(() => server.kill('SIGKILL'));
-  const signal = AbortSignal.timeout(TEST_TIMEOUT_MS);
-  await once(server.stdout, 'data', { signal });
+  await withDeadline('the server to start', once(server.stdout, 'data'));
   server.stdin.end();
-  assert.deepEqual(await once(server, 'exit', { signal }), [0, null]);
+  assert.deepEqual(await withDeadline('the server to exit', once(server, 'exit')), [0, null]);
 });

@@ -1,7 +1,7 @@
 /** Tests `npm run rewrite`, and the report of stale files, in an edited copy of the project. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { listFiles } from '../../src/programs/common/list-files.ts';
@@ -9,7 +9,7 @@ import { copySources } from '../programs/book/project-copy.ts';
 import { copyTree } from '../support/copy.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
-import { readSourceFile } from '../support/sources.ts';
+import { editSource, readSourceFile } from '../support/sources.ts';
 
 const REWRITE = 'test/lab/rewrite/rewrite.ts';
 
@@ -19,9 +19,7 @@ function editCopy(t: TestContext, file: string, pattern: RegExp, replacement: st
   copySources(root);
   copyTree(join(PROJECT, 'test/earlier/cb40333c/plain'), join(root, 'state')); // as after chapter 1
   symlinkSync(join(PROJECT, 'node_modules'), join(root, 'node_modules'), 'junction');
-  const source = readFileSync(join(root, file), 'utf8');
-  assert.ok(pattern.test(source), `${file} has no ${pattern}`);
-  writeFileSync(join(root, file), source.replace(pattern, replacement));
+  writeFileSync(join(root, file), editSource(file, [pattern, replacement]));
   const listVersions = () =>
     ['src', 'test'].flatMap((folder) =>
       listFiles(join(root, folder), '', { recursive: true }).map((name) => {

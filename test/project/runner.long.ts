@@ -1,4 +1,5 @@
 /** Tests how `npm test` runs and reports, on small test files that go wrong on purpose. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -10,6 +11,7 @@ import { transpileText } from '../lab/transpile.ts';
 import { NEEDS_SIGNALS } from '../support/platform.ts';
 import { startProgram, TEST_TIMEOUT_MS, temporaryDirectory } from '../support/processes.ts';
 import { projectUrl } from '../support/project.ts';
+import { withDeadline } from '../support/timeouts.ts';
 
 /** Runs these sources in one process, as the test files `1.mjs`, `2.mjs` and so on. */
 async function startRun(t: TestContext, sources: string[], options = {}) {
@@ -135,7 +137,7 @@ for (const signal of ['SIGINT', 'SIGKILL'] as const) {
     const [socket] = await once(listener, 'connection');
     t.after(() => socket.destroy());
     run.signal(signal);
-    await once(socket.resume(), 'close', { signal: AbortSignal.timeout(TEST_TIMEOUT_MS) });
+    await withDeadline("the test's child to end", once(socket.resume(), 'close'));
     assert.equal((await run.end()).code, signal === 'SIGINT' ? 130 : null);
   });
 }

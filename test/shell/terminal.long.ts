@@ -8,6 +8,7 @@ import { encodeDatagram } from '../../src/beyond/datagrams.ts';
 import { LOOPBACK } from '../../src/programs/common/free-port.ts';
 import { prepareCluster, type Server, startProgram } from '../support/processes.ts';
 import { NEEDS_TERMINAL } from '../support/pseudo-terminal.ts';
+import { withDeadline } from '../support/timeouts.ts';
 
 /**
  * A Python script that runs a command on its own terminal or pipe, and prints its pid. It then
@@ -60,7 +61,7 @@ async function askStatus({ port }: Server, times: number): Promise<void> {
     for (let n = 1; n <= times; n += 1) {
       const request = { type: 'status', requestId: `0123456789abcdef-1-${n}` } as const;
       socket.send(encodeDatagram(n, request), port, LOOPBACK);
-      await once(socket, 'message', { signal: AbortSignal.timeout(20_000) });
+      await withDeadline(`the answer to status request ${n}`, once(socket, 'message'));
     }
   } finally {
     socket.close();

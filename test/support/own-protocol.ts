@@ -1,13 +1,10 @@
 /** Sample protocols for the "Invent it" exercises, derived from the template. */
-import assert from 'node:assert/strict';
 import { TEMPLATE } from '../../src/programs/invent/template.ts';
+import { editText } from './sources.ts';
 
 /** Returns the template with each key of `changes` replaced by its value. */
 export function editedTemplate(changes: Readonly<Record<string, string>>): string {
-  return Object.entries(changes).reduce((text, [before, after]) => {
-    assert.ok(text.includes(before), before);
-    return text.replace(before, after);
-  }, TEMPLATE);
+  return editText('the template', TEMPLATE, ...Object.entries(changes));
 }
 
 export const PAXOS = editedTemplate({

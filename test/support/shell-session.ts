@@ -207,7 +207,10 @@ export class ShellCommand {
         this.#onChange();
       });
     }
-    const timeout = setTimeout(() => this.signal('SIGKILL'), LONG_TEST_TIMEOUT_MS);
+    const timeout = setTimeout(() => {
+      this.text += `\ntimed out waiting for the end of: ${line}\n`;
+      this.signal('SIGKILL');
+    }, LONG_TEST_TIMEOUT_MS);
     this.exitCode = new Promise((resolve) => {
       child.once('close', (code) => {
         clearTimeout(timeout);

@@ -2,6 +2,7 @@
  * Runs the library as Jest does: in a `node:vm` context, whose `Error`, `Promise` and other classes
  * are not those of Node's modules, or of this file.
  */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -15,6 +16,7 @@ import type * as Testing from '../../../src/exports/testing.ts';
 import { longTest } from '../../support/extent.ts';
 import { COUNTER, PATIENT, prepareNodes } from '../../support/nodes.ts';
 import { PROJECT } from '../../support/project.ts';
+import { withDeadline } from '../../support/timeouts.ts';
 
 function loadInNewContext(): typeof Library & typeof Testing {
   const { outputFiles } = buildSync({
@@ -83,7 +85,7 @@ suite('In a context with its own built-in classes', () => {
 
   test('a node without onWarning emits its warnings on the process', async (t) => {
     const { start } = await prepareNode(t);
-    const warned = once(process, 'warning', { signal: AbortSignal.timeout(PATIENT.timeoutMs) });
+    const warned = withDeadline('a warning', once(process, 'warning'));
     await start({ machine: { ...COUNTER, initial: -0 } });
     const [{ name, code, message }] = await warned;
     assert.deepEqual([name, code], ['NodeError', 'INVALID_OPTIONS']);

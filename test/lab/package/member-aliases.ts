@@ -7,12 +7,14 @@ import { join, posix } from 'node:path';
 import { RENAMED_REPLICA_MEMBERS } from '../../../src/exports/legacy/old-replica-members.ts';
 import { RENAMED_MACHINE_METHODS } from '../../../src/exports/legacy/store/state-machine.ts';
 import { PROJECT } from '../../support/project.ts';
+import { editText } from '../../support/sources.ts';
 
 /** Current member names by their old names. */
 type Renames = Readonly<Record<string, string>>;
 /** The key is a class name, or `typeof NAME` for the static members of that class. */
 type RenamesByClass = Readonly<Record<string, Renames>>;
 
+const MACHINE_FILE = 'beyond/store/state-machine.ts';
 /** Matches a whole class, unless it is empty. Captures its indentation and its name. */
 const CLASS = /^( *)(?:export |return )(?:abstract )?class (\w+)\b(?![^\n]*\{\}$).*?^\1\}/gms;
 
@@ -45,23 +47,32 @@ export function compiledAliases(file: string): string {
 
 /**
  * Returns the source of `file` with a deprecated copy of each renamed member under its old name.
- * The result is only read for its types.
+ * The result is only read for its types. Throws if the file lacks a member that a table names.
  */
 export function withOldMemberTypes(file: string, source: string): string {
   const classes = readRenamedMembers().get(file);
-  const text = file === 'beyond/store/state-machine.ts' ? withBothMachineNames(source) : source;
-  return text.replace(CLASS, (classText: string, indent: string, className: string) => {
+  const text = file === MACHINE_FILE ? withBothMachineNames(source) : source;
+  const tables = [RENAMED_REPLICA_MEMBERS[file] ?? {}, ...Object.values(classes ?? {})];
+  const missing = new Set(tables.flatMap(Object.keys));
+  const result = text.replace(CLASS, (classText: string, indent: string, className: string) => {
     const renames = {
       ...(classes?.[className] ?? RENAMED_REPLICA_MEMBERS[file]),
       ...classes?.[`typeof ${className}`],
     };
     const copies = Object.entries(renames).flatMap(([oldName, name]) => {
-      return findMembers(classText, `${indent}  `, name).map(([modifiers, rest]) => {
+      const members = [...classText.matchAll(memberPattern(`${indent}  `, name))];
+      return members.map(([, modifiers, rest]) => {
+        missing.delete(oldName);
         return `/** @deprecated Use \`${name}\`. */\n${modifiers}${oldName}${rest}\n`;
       });
     });
     return `${classText.slice(0, -1)}${copies.join('')}}`;
   });
+  if (missing.size === 0) return result;
+  throw new Error(
+    `src/${file} has no member for the old name ${[...missing].join(', ')}: ` +
+      'correct old-replica-members.ts or old-members.json in src/exports/legacy/',
+  );
 }
 
 /**
@@ -71,15 +82,14 @@ export function withOldMemberTypes(file: string, source: string): string {
 function withBothMachineNames(source: string): string {
   return Object.entries(RENAMED_MACHINE_METHODS).reduce((text, [oldName, name]) => {
     const members = `  ${name}?: any;\n  /** @deprecated Use \`${name}\`. */\n  ${oldName}?: any;`;
-    return text.replace(new RegExp(`^  ${name}\\(.*;$`, 'm'), members);
+    return editText(MACHINE_FILE, text, [memberPattern('  ', name), members]);
   }, source);
 }
 
-/** Returns the text before and after `name` in each declaration of that member. */
-function findMembers(classText: string, indent: string, name: string): [string, string][] {
+/** Matches each declaration of a member. Captures the text before and after `name`. */
+function memberPattern(indent: string, name: string): RegExp {
   const modifiers = '(?:(?:protected|static|abstract|override|readonly|async|get|set|\\*) ?)*';
   // The formatter ends a member with the first `;` or `}` in a line of the member's indentation.
   const rest = `(?:[^\\n]*[;}]$|.*?^${indent}(?:\\S[^\\n]*)?[;}]$)`;
-  const member = new RegExp(`^${indent}(${modifiers})${name}\\b(${rest})`, 'gms');
-  return [...classText.matchAll(member)].map(([, before = '', after = '']) => [before, after]);
+  return new RegExp(`^${indent}(${modifiers})${name}\\b(${rest})`, 'gms');
 }

@@ -10,6 +10,7 @@ import { TEMPLATE } from '../../../src/programs/invent/template.ts';
 import { checkFile } from '../../../src/programs/invent/worker.ts';
 import { editedTemplate, PAXOS } from '../../support/own-protocol.ts';
 import { run, temporaryDirectory } from '../../support/processes.ts';
+import { editText } from '../../support/sources.ts';
 
 const INVENT = 'src/programs/invent/invent.ts';
 /** The timeout for detecting an endless loop. A normal call takes about a thousandth of this. */
@@ -89,7 +90,10 @@ suite('npm run invent reports an error for a protocol file', () => {
 
 test('an exception that only a duplicate accept causes is reported', async (t) => {
   const guard = 'if (memory.accepted?.id === id && id === 22) throw "again";';
-  const text = PAXOS.replace('return id < memory.promised ? null : { promised', `${guard} $&`);
+  const text = editText('PAXOS', PAXOS, [
+    'return id < memory.promised ? null : { promised',
+    `${guard} $&`,
+  ]);
   const reports = await checkInThread(t, text);
   assert.deepEqual(reports.at(-1), { kind: 'error', line: 26, why: 'again', output: [] });
 });

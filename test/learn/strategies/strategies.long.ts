@@ -17,7 +17,7 @@ import {
   temporaryDirectory,
 } from '../../support/processes.ts';
 import { PROJECT } from '../../support/project.ts';
-import { readSourceFile } from '../../support/sources.ts';
+import { editSource, readSourceFile } from '../../support/sources.ts';
 import { simulateStrategy } from '../../support/strategies.ts';
 
 const ALTERNATIVES = ['TakingTurns', 'Gossip'];
@@ -31,13 +31,9 @@ function swappedSource(name: string): string {
     ({ language, text }) => language === 'diff' && text.includes(name),
   );
   const changes = [...(diff?.text ?? '').matchAll(/^-(.+)\n\+(.+)$/gm)];
-  assert.equal(changes.length, 2, 'a swap changes one line and one import');
-  let source = readSourceFile('server.ts');
-  for (const [, before = '', after = ''] of changes) {
-    assert.ok(source.includes(before), `server.ts has no line ${before}`);
-    source = source.replace(before, after);
-  }
-  return source;
+  assert.ok(changes.length >= 2, 'a swap changes an import and a stack');
+  const edits = changes.map(([, before = '', after = '']) => [before, after] as const);
+  return editSource('server.ts', ...edits);
 }
 
 async function buildServer(t: TestContext, name: string): Promise<string> {
