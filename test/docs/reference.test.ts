@@ -112,6 +112,7 @@ test('the timers page lists every timer and limit of the basic server', () => {
   assert.deepEqual(
     defined.filter((constant) => ![...documented, ...INTERNAL_CONSTANTS].includes(constant)),
     [],
+    'give each of these constants a row in src/docs/timers-and-limits.adoc',
   );
 });
 
