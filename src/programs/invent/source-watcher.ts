@@ -1,7 +1,8 @@
 /** Watches an entry file, and the files that it imports directly or indirectly. */
 import { realpathSync, unwatchFile, watchFile } from 'node:fs';
 import { resolve } from 'node:path';
-import { build, type Plugin } from 'esbuild';
+import type { Plugin } from 'esbuild';
+import { build } from '../common/bundler.ts';
 
 const POLL_INTERVAL_MS = 200;
 

@@ -1,12 +1,12 @@
 /** Builds the playground, an interactive Paxos simulator, as one self-contained HTML page. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { build } from 'esbuild';
 import { renderPlaygroundHtml } from '../../learn/app/page-html.ts';
 import { checkLesson } from '../../learn/playground/lesson.ts';
 import type { NamedStory } from '../../learn/playground/page/expert-state.ts';
 import { formatScript, parseScript } from '../../learn/playground/script.ts';
 import { compressText } from '../../learn/playground/share.ts';
+import { build } from '../common/bundler.ts';
 import { listFiles } from '../common/list-files.ts';
 import { serverClassesPlugin } from '../common/server-classes.ts';
 

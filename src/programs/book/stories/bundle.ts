@@ -10,7 +10,8 @@
  * numbers stay valid.
  */
 import { basename, join } from 'node:path';
-import { type BuildFailure, build, type Message, type Plugin } from 'esbuild';
+import type { Message, Plugin } from 'esbuild';
+import { build, compileErrorsOf } from '../../common/bundler.ts';
 import { serverClassesPlugin } from '../../common/server-classes.ts';
 import type { EditedFile, WorkerBundle } from './job.ts';
 import { fileOfEachLine, withoutStrings } from './outline.ts';
@@ -72,7 +73,7 @@ async function compile(root: string, entryPoint: string, plugins: Plugin[]): Pro
       outputFiles.find(({ path }) => path.endsWith(suffix))?.text ?? '';
     return { code: textOf('.js'), sourceMap: textOf('.map') };
   } catch (error) {
-    const { errors = [] } = error as Partial<BuildFailure>;
+    const errors = compileErrorsOf(error);
     if (errors.length === 0) throw error;
     const lines = errors.slice(0, MAX_ERRORS_SHOWN).map(formatCompileError);
     throw new Error(['The sources do not compile:', ...lines].join('\n'));
