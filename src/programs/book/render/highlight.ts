@@ -1,6 +1,23 @@
-/** Syntax highlighting with Shiki. Tokens get classes, which the style sheet colours per theme. */
+/**
+ * Syntax highlighting with Shiki. Tokens get classes, which the style sheet colours per theme.
+ *
+ * Nothing is imported on demand: an import can fail during `npm ci`, and Node would remember that
+ * failure for as long as the book is served.
+ */
 import { posix } from 'node:path';
-import type { HighlighterCore, ThemedToken } from 'shiki/core';
+import {
+  createCssVariablesTheme,
+  createHighlighterCore,
+  type HighlighterCore,
+  type ThemedToken,
+} from 'shiki/core';
+import { createOnigurumaEngine } from 'shiki/engine/oniguruma';
+import docker from 'shiki/langs/docker.mjs';
+import json from 'shiki/langs/json.mjs';
+import python from 'shiki/langs/python.mjs';
+import typescript from 'shiki/langs/typescript.mjs';
+import yaml from 'shiki/langs/yaml.mjs';
+import wasm from 'shiki/wasm';
 import { escapeHtml } from './html.ts';
 
 /**
@@ -19,17 +36,10 @@ const GRAMMARS: Readonly<Record<string, keyof typeof GRAMMAR_MODULES>> = {
   python: 'python',
   dockerfile: 'docker',
 };
-const GRAMMAR_MODULES = {
-  typescript: () => import('shiki/langs/typescript.mjs'),
-  json: () => import('shiki/langs/json.mjs'),
-  yaml: () => import('shiki/langs/yaml.mjs'),
-  python: () => import('shiki/langs/python.mjs'),
-  docker: () => import('shiki/langs/docker.mjs'),
-};
+const GRAMMAR_MODULES = { typescript, json, yaml, python, docker };
 /** The theme's colours are CSS variable names, which `renderToken` turns into classes. */
 const THEME_NAME = 'classes';
 
-/** Shiki is loaded on first use, so that a page without code does not wait for it. */
 let highlighter: Promise<HighlighterCore> | null = null;
 
 /** The first version of each file that was highlighted. Many listings quote the same file. */
@@ -51,20 +61,18 @@ export async function highlight(lines: readonly string[], language: string): Pro
   if (lang === undefined || lines.length === 0) return lines.map(escapeHtml);
   highlighter ??= createHighlighter();
   const shiki = await highlighter;
-  if (!shiki.getLoadedLanguages().includes(lang)) await shiki.loadLanguage(GRAMMAR_MODULES[lang]());
+  if (!shiki.getLoadedLanguages().includes(lang)) await shiki.loadLanguage(GRAMMAR_MODULES[lang]);
   // Without a time limit, the result does not depend on how busy the machine is.
   const options = { lang, theme: THEME_NAME, tokenizeTimeLimit: 0, tokenizeMaxLineLength: 1_000 };
   const tokens = shiki.codeToTokensBase(lines.join('\n'), options);
   return tokens.map((line) => line.map(renderToken).join(''));
 }
 
-async function createHighlighter(): Promise<HighlighterCore> {
-  const { createCssVariablesTheme, createHighlighterCore } = await import('shiki/core');
-  const { createOnigurumaEngine } = await import('shiki/engine/oniguruma');
+function createHighlighter(): Promise<HighlighterCore> {
   return createHighlighterCore({
     themes: [createCssVariablesTheme({ name: THEME_NAME, variablePrefix: '--' })],
     langs: [],
-    engine: createOnigurumaEngine(import('shiki/wasm')),
+    engine: createOnigurumaEngine(wasm),
   });
 }
 
