@@ -43,6 +43,7 @@ export class Site {
   page(path: string): Promise<RenderedPage> {
     const page = this.#pages.get(path) ?? renderPage(this.#files, path, this.#repositoryUrl);
     this.#pages.set(path, page);
+    page.catch(() => this.#pages.delete(path));
     return page;
   }
 

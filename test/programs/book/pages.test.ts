@@ -214,6 +214,15 @@ test('LiveSite fails to serve a page, and names the README, if that is deleted',
   await assert.rejects(site.read('src/README.html'), /^\w+: README.adoc cannot be read: no such/);
 });
 
+test('Site renders a page again after it has failed to read the file', async (t) => {
+  const root = createProject(t);
+  const site = siteOf(root);
+  unlinkSync(join(root, 'README.adoc'));
+  await assert.rejects(site.page('README.adoc'), /cannot be read/);
+  writeFileSync(join(root, 'README.adoc'), README);
+  assert.equal((await site.page('README.adoc')).title, 'Small book');
+});
+
 test('writeOutputDirectory replaces the files of an earlier build, and no others', (t) => {
   const directory = join(temporaryDirectory(t), 'site');
   assert.equal(writeOutputDirectory(directory, new Map([['src/old.html', 'old']])), false);
