@@ -7,7 +7,7 @@ import { Command } from 'commander';
 import { PLAYGROUND_PAGE, SAME_DIRECTORY_BOOK_URL } from '../../learn/playground/site-paths.ts';
 import { parseArguments, runProgram } from '../../shell/program.ts';
 import { printAdvice } from '../../shell/runtime/advice.ts';
-import { UsageError } from '../../shell/runtime/failure.ts';
+import { describeError, UsageError } from '../../shell/runtime/failure.ts';
 import { findCheckoutProblem, PROJECT } from '../book/checkout.ts';
 import { warnAboutIgnoredFlags } from '../common/ignored-flags.ts';
 import { addOpenOption, openBrowser } from '../common/open-browser.ts';
@@ -82,10 +82,21 @@ function writePage(output: string, page: string): void {
 
 /** Creates the book's server, to pass requests to it. The playground starts faster without it. */
 async function loadBookServer(listenOptions: ListenOptions): Promise<Server> {
-  const { createBookServer } = await import('../book/serve.ts');
-  return createBookServer(PROJECT, listenOptions, (problem) => {
-    printAdvice(`warning: ${problem}`);
-  });
+  try {
+    const { createBookServer } = await import('../book/serve.ts');
+    return createBookServer(PROJECT, listenOptions, (problem) => {
+      printAdvice(`warning: ${problem}`);
+    });
+  } catch (error) {
+    printAdvice(`warning: the book cannot be loaded: ${describeError(error)}`);
+    // Node remembers a failed import, so a reload would not help.
+    return createServer((_request, response) => {
+      response.writeHead(500, { 'content-type': 'text/plain; charset=utf-8' });
+      response.end(
+        'the book cannot be loaded: correct the error in the terminal, and restart npm run play',
+      );
+    });
+  }
 }
 
 /** Starts a server that runs until Ctrl-C, and returns the page's URL. */
