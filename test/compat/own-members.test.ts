@@ -13,7 +13,7 @@ import { ReplicatedValue } from '../../src/replicated-value.ts';
 import { BackoffResolution } from '../../src/resolution-strategy.ts';
 import { UpdateQueue } from '../../src/update-queue.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
-import { readSourceFile } from '../support/sources.ts';
+import { listStaticImports, readSourceFile } from '../support/sources.ts';
 
 reserveOldNames(); // as the package does, so that every old name can be taken for a hook
 
@@ -67,6 +67,17 @@ test('a member with any old name stays readable, and changes the hook only with 
       replica.submit('set color red');
     }
   }
+});
+
+test('a checkout declares the old names of the methods and getters in server.ts', () => {
+  const file = 'src/exports/legacy/checkout-types.ts';
+  const [declarations, loaded] = [readSourceFile(file), listStaticImports('server.ts')];
+  const missing = Object.entries(RENAMED_REPLICA_MEMBERS)
+    .filter(([path]) => loaded.includes(`src/${path}`))
+    .flatMap(([, renames]) => Object.keys(renames))
+    .filter((oldName) => !declarations.includes(` ${oldName}(`));
+  const fields = ['servers'];
+  assert.deepEqual(missing, fields, `declare the old name in ${file}`);
 });
 
 test('every old name leads straight to the current one', () => {

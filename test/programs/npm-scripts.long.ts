@@ -1,5 +1,4 @@
 /** Tests the programs under the real npm, in a copy of the project that uses free ports. */
-
 import assert from 'node:assert/strict';
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,5 +1,4 @@
 /** Tests that no program leaves servers behind after `kill -9`. */
-
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';

@@ -1,5 +1,4 @@
 /** Tests how `npm test` runs and reports, on small test files that go wrong on purpose. */
-
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -134,7 +133,10 @@ for (const signal of ['SIGINT', 'SIGKILL'] as const) {
     const source = `import { spawnGroup } from "${projectUrl('test/support/process-group.ts')}";
       test('loops', () => { spawnGroup(process.execPath, ['-e', "${server}"], {}); for (;;); });`;
     const run = await startRun(t, [source], { nodeFlags: ['--import', 'tsx'] });
-    const [socket] = await once(listener, 'connection');
+    const [socket] = await withDeadline(
+      "the test's child to connect",
+      once(listener, 'connection'),
+    );
     t.after(() => socket.destroy());
     run.signal(signal);
     await withDeadline("the test's child to end", once(socket.resume(), 'close'));

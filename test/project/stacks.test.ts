@@ -33,8 +33,8 @@ test('the default replica classes have the layers of server.ts', () => {
     const [expected, actual] = [classesOf(Replica), classesOf(Default)];
     assert.ok(
       `${actual}` === `${expected}`,
-      `make the same change in src/exports/legacy/simulation/default-replicas.ts:\n` +
-        `server.ts has ${expected.join(' ')}\nthat file has ${actual.join(' ')}`,
+      'give server.ts and src/exports/legacy/simulation/default-replicas.ts the same layers:\n' +
+        `server.ts has ${expected.join(' ')}\nthe copy has  ${actual.join(' ')}`,
     );
   }
 });

@@ -2,7 +2,6 @@
  * Runs the library as Jest does: in a `node:vm` context, whose `Error`, `Promise` and other classes
  * are not those of Node's modules, or of this file.
  */
-
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
