@@ -93,7 +93,7 @@ async function loadBookServer(listenOptions: ListenOptions): Promise<Server> {
     return createServer((_request, response) => {
       response.writeHead(500, { 'content-type': 'text/plain; charset=utf-8' });
       response.end(
-        'the book cannot be loaded: correct the error in the terminal, and restart npm run play',
+        'the book cannot be loaded: the terminal says why. Correct that, and restart npm run play',
       );
     });
   }

@@ -34,9 +34,10 @@ interface PeerFiles {
  *
  * But if all peers seem to vote from the directory, the server is assumed to be reset, and may
  * start. That needs two peers, because with one, a reset looks like a swap. The assumption can be
- * wrong: a copy of a directory keeps the placeholder id of a server that once started in it. So the
- * function then returns the peer that has recorded the votes, and the caller must warn. It returns
- * null if no peer has.
+ * wrong: a copy of a directory keeps the placeholder id of a server that once started in it.
+ *
+ * Returns the peer that would have refused a server which is assumed to be reset, and otherwise
+ * null. The caller must warn of that peer.
  */
 export function checkPeerFiles(
   check: StorageIdCheck,

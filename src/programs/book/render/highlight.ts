@@ -2,7 +2,7 @@
  * Syntax highlighting with Shiki. Tokens get classes, which the style sheet colours per theme.
  *
  * Nothing is imported on demand: an import can fail during `npm ci`, and Node would remember that
- * failure for as long as the book is served.
+ * failure for as long as the book is served. So highlighting does no I/O, and can be cached.
  */
 import { posix } from 'node:path';
 import {
