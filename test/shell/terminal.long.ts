@@ -56,7 +56,7 @@ async function startOn(
 
 /** Sends a server this many status requests, one after the other. */
 async function askStatus({ port }: Server, times: number): Promise<void> {
-  const socket = createSocket('udp4');
+  const socket = createSocket('udp4').unref(); // a test may abandon its last request
   try {
     for (let n = 1; n <= times; n += 1) {
       const request = { type: 'status', requestId: `0123456789abcdef-1-${n}` } as const;
