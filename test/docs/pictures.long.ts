@@ -1,7 +1,6 @@
 /**
  * Checks the book's figures, `src/docs/pictures/*.svg`, most of them edited by hand. The light and
  * the dark version of a figure may differ only in their colours, and both must agree with the code.
- * A figure is an overview, so it may leave out a layer.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -9,6 +8,7 @@ import { after, before, suite, test } from 'node:test';
 import { Acceptor, Learner, Proposer } from '../../src/composable-paxos.ts';
 import { THEMES } from '../../src/learn/diagram/palette.ts';
 import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
+import { ADDED_LAYERS } from '../../src/learn/simulation/story/earlier-words.ts';
 import { HOLDER_WINDOW_MS, LEASE_WINDOW_MS, RENEW_AFTER_MS } from '../../src/master-strategy.ts';
 import { listFiles } from '../../src/programs/common/list-files.ts';
 import { ReplicatedValue } from '../../src/replicated-value.ts';
@@ -53,34 +53,26 @@ test('the lease figure shows the durations that the code uses', () => {
   }
 });
 
-/** Returns the classes of `PlainReplica`, from the outermost to `ReplicatedValue`. */
+/** A figure is an overview, and need not be redrawn for a layer that was added later. */
+const mustBeDrawn = (name: string) => !ADDED_LAYERS.includes(name);
+
+/** Returns the classes of `PlainReplica` to draw, from the outermost to `ReplicatedValue`. */
 function plainLayers(): { readonly name: string; readonly prototype: object }[] {
   const layers = [];
   let layer = Object.getPrototypeOf(PlainReplica);
   while (layer !== Object.getPrototypeOf(ReplicatedValue)) {
-    layers.push(layer);
+    if (mustBeDrawn(layer.name)) layers.push(layer);
     layer = layer.baseOfParts ?? Object.getPrototypeOf(layer); // a layer's parts count as one
   }
   return layers;
 }
 
-/** Returns the layers with these names. Asserts that `PlainReplica` has them, in this order. */
-function findLayers(names: readonly string[]) {
-  const layers = plainLayers().filter(({ name }) => names.includes(name));
-  assert.deepEqual(
-    layers.map(({ name }) => name),
-    names,
-    'PlainReplica has lost or moved a layer: correct the figure in src/docs/pictures/',
-  );
-  assert.equal(names.at(-1), ReplicatedValue.name);
-  return layers;
-}
-
 test('the loop figure leads from submit to advanced, with a dot per implementation', () => {
   const svg = textOf('loop-light.svg');
-  // Each column is a rounded rectangle, headed by a layer's name with one word per line.
-  const headings = svg.match(/(?<=<rect .*rx=.*\n).*/g) ?? [];
-  const layers = findLayers(headings.map((heading) => textElementsIn(heading).join('')));
+  const layers = plainLayers().slice(-4);
+  // Each column is headed by a layer's name, one word per line.
+  const names = layers.map(({ name }) => name).join('');
+  assert.equal(textElementsIn(svg).join('').slice(0, names.length), names);
 
   const rows = [...svg.matchAll(/>([a-z]\w+)<\/text>.*\n<path.*\n(<circle.*)/g)];
   assert.deepEqual([rows[0]?.[1], rows.at(-1)?.[1]], ['submit', 'advanced']);
@@ -93,11 +85,11 @@ test('the loop figure leads from submit to advanced, with a dot per implementati
   }
 });
 
-test('the system figure shows mixins of PlainReplica, outermost first, and the three roles', () => {
-  const labels = textElementsIn(textOf('system-light.svg'));
+test('the system figure shows the mixins of PlainReplica, outermost first', () => {
+  const layers = plainLayers().map(({ name }) => name);
+  const labels = textElementsIn(textOf('system-light.svg')).filter(mustBeDrawn);
   const classNames = labels.filter((label) => /^(?:[A-Z][a-z]+)+$/.test(label));
-  assert.notEqual(findLayers(classNames.slice(0, -3)).length, 1);
-  assert.deepEqual(classNames.slice(-3), [Proposer.name, Acceptor.name, Learner.name]);
+  assert.deepEqual(classNames, [...layers, Proposer.name, Acceptor.name, Learner.name]);
 });
 
 suite('A figure in a browser', { skip }, () => {
