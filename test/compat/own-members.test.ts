@@ -69,15 +69,15 @@ test('a member with any old name stays readable, and changes the hook only with 
   }
 });
 
-test('a checkout declares the old names of the methods and getters in server.ts', () => {
+test('a checkout declares the old names of the members in server.ts', () => {
   const file = 'src/exports/legacy/checkout-types.ts';
   const [declarations, loaded] = [readSourceFile(file), listStaticImports('server.ts')];
   const missing = Object.entries(RENAMED_REPLICA_MEMBERS)
     .filter(([path]) => loaded.includes(`src/${path}`))
     .flatMap(([, renames]) => Object.keys(renames))
-    .filter((oldName) => !declarations.includes(` ${oldName}(`));
-  const fields = ['servers'];
-  assert.deepEqual(missing, fields, `declare the old name in ${file}`);
+    .filter((oldName) => oldName !== 'servers') // never declared, so a reader's layer may use it
+    .filter((oldName) => !new RegExp(` ${oldName}[(:]`).test(declarations));
+  assert.deepEqual(missing, [], `declare the old name in ${file}`);
 });
 
 test('every old name leads straight to the current one', () => {

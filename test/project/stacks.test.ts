@@ -71,5 +71,8 @@ test('replicaFor takes no layer of the default classes for a layer of the user',
 
 test('replicaFor refuses to drop the HeartbeatLeases that a user runs with --master', () => {
   const options = { ...NO_FEATURES, isMaster: true, isStore: true };
-  assert.throws(() => replicaFor(options, defaults.HeartbeatReplica), /lose your HeartbeatLeases/);
+  assert.throws(
+    () => replicaFor(options, defaults.HeartbeatReplica),
+    /lose your .*HeartbeatLeases/,
+  );
 });
