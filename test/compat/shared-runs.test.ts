@@ -53,7 +53,7 @@ for (const commit of releasesWith('shared-runs.ndjson')) {
 test('a run without bids says so, and survives undo, sharing and the lesson view', async () => {
   const { story, decisions } = await readChangedRun();
   const { session, notice } = await open(story);
-  assert.match(notice, /without bids/);
+  assert.match(notice, /without bids/, `the run has changed (${notice}): ${REMEDY}`);
   const lastMove = session.script.at(-1)?.text ?? '';
   session.undo();
   session.execute(lastMove); // replays all earlier moves
@@ -69,7 +69,7 @@ for (const [feature, edit] of Object.entries({
   test(`a run with ${feature} is played without bids too`, async () => {
     const { story, decisions } = await readChangedRun();
     const { session } = await open(editText('the run', story, ['start A B C', `${edit}\n\n$&`]));
-    assert.deepEqual(listDecisions(session), decisions);
+    assert.deepEqual(listDecisions(session), decisions, `the run has changed: ${REMEDY}`);
   });
 }
 
