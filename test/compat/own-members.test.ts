@@ -76,7 +76,7 @@ test('a checkout declares the old names of the members in server.ts', () => {
     .filter(([path]) => loaded.includes(`src/${path}`))
     .flatMap(([, renames]) => Object.keys(renames))
     .filter((oldName) => oldName !== 'servers') // never declared, so a reader's layer may use it
-    .filter((oldName) => !new RegExp(` ${oldName}[(:]`).test(declarations));
+    .filter((oldName) => !new RegExp(`^  (?:\\w+ )*${oldName}[(:]`, 'm').test(declarations));
   assert.deepEqual(missing, [], `declare the old name in ${file}`);
 });
 

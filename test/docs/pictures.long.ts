@@ -56,6 +56,11 @@ test('the lease figure shows the durations that the code uses', () => {
 /** A figure is an overview, and need not be redrawn for a layer that was added later. */
 const mustBeDrawn = (name: string) => !ADDED_LAYERS.includes(name);
 
+function assertDrawn(drawn: string, expected: string): void {
+  const remedy = 'correct it in src/docs/pictures/ or, for a new layer, add that to ADDED_LAYERS';
+  assert.equal(drawn, expected, `the figure has ${drawn}, the code has ${expected}: ${remedy}`);
+}
+
 /** Returns the classes of `PlainReplica` to draw, from the outermost to `ReplicatedValue`. */
 function plainLayers(): { readonly name: string; readonly prototype: object }[] {
   const layers = [];
@@ -72,7 +77,7 @@ test('the loop figure leads from submit to advanced, with a dot per implementati
   const layers = plainLayers().slice(-4);
   // Each column is headed by a layer's name, one word per line.
   const names = layers.map(({ name }) => name).join('');
-  assert.equal(textElementsIn(svg).join('').slice(0, names.length), names);
+  assertDrawn(textElementsIn(svg).join('').slice(0, names.length), names);
 
   const rows = [...svg.matchAll(/>([a-z]\w+)<\/text>.*\n<path.*\n(<circle.*)/g)];
   assert.deepEqual([rows[0]?.[1], rows.at(-1)?.[1]], ['submit', 'advanced']);
@@ -89,7 +94,7 @@ test('the system figure shows the mixins of PlainReplica, outermost first', () =
   const layers = plainLayers().map(({ name }) => name);
   const labels = textElementsIn(textOf('system-light.svg')).filter(mustBeDrawn);
   const classNames = labels.filter((label) => /^(?:[A-Z][a-z]+)+$/.test(label));
-  assert.deepEqual(classNames, [...layers, Proposer.name, Acceptor.name, Learner.name]);
+  assertDrawn(`${classNames}`, `${[...layers, Proposer.name, Acceptor.name, Learner.name]}`);
 });
 
 suite('A figure in a browser', { skip }, () => {
