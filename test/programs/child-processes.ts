@@ -21,6 +21,10 @@ export function watchChildren(
   };
   subscribe('child_process', listener);
   t.after(() => unsubscribe('child_process', listener));
+  // esbuild's pipes do not keep this process alive. Without a timer, or the socket that a real page
+  // server has, it could end after a killed child's exit and before the build's rejection.
+  const keepAlive = setInterval(() => {}, 60_000);
+  t.after(() => clearInterval(keepAlive));
 }
 
 /** Kills a child, and waits until it has exited. */
