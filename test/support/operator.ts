@@ -128,8 +128,11 @@ export class Operator {
   async #type(machine: number, { line, output }: Step): Promise<void> {
     const [, uid] = SERVER_COMMAND.exec(line) ?? [];
     if (uid === undefined && !line.includes('--watch')) {
-      // `diff` exits with 1 if it finds a difference.
-      const command = line.replace(/^diff .*/, '$& || [ $? = 1 ]');
+      const command = line
+        // `diff` exits with 1 if it finds a difference.
+        .replace(/^diff .*/, '$& || [ $? = 1 ]')
+        // A running server may rename a `.tmp` file during a backup. The page says to ignore that.
+        .replace(/^s?cp .*"\$backup\/\d"$/, '(out=$($& 2>&1) || ! grep -vF .tmp <<< "$out")');
       const text = await this.machines.run(machine, command.replace(...WITH_LONG_TIMEOUT));
       this.transcript += text;
       return assert.equal(findMissingOutput(text, output), null, `${line}\n${text}`);
