@@ -57,7 +57,7 @@ test('the lease figure shows the durations that the code uses', () => {
 const mustBeDrawn = (name: string) => !ADDED_LAYERS.includes(name);
 
 function assertDrawn(drawn: string, expected: string): void {
-  const remedy = 'correct it in src/docs/pictures/ or, for a new layer, add that to ADDED_LAYERS';
+  const remedy = 'correct the figure in src/docs/pictures/, or list a new layer in ADDED_LAYERS';
   assert.equal(drawn, expected, `the figure has ${drawn}, the code has ${expected}: ${remedy}`);
 }
 

@@ -21,8 +21,8 @@ export function watchChildren(
   };
   subscribe('child_process', listener);
   t.after(() => unsubscribe('child_process', listener));
-  // esbuild's pipes do not keep this process alive. Without a timer, or the socket that a real page
-  // server has, it could end after a killed child's exit and before the build's rejection.
+  // Once esbuild's process is killed, nothing keeps the test's process alive until the build fails.
+  // In a real page server, the listening socket does.
   const keepAlive = setInterval(() => {}, 60_000);
   t.after(() => clearInterval(keepAlive));
 }
