@@ -36,8 +36,8 @@ interface PeerFiles {
  * start. That needs two peers, because with one, a reset looks like a swap. The assumption can be
  * wrong: a copy of a directory keeps the placeholder id of a server that once started in it.
  *
- * If the server is assumed to be reset, returns the first peer that has recorded its votes, and the
- * caller must warn. Otherwise returns null.
+ * If the server is assumed to be reset although a peer has recorded its votes, returns that peer,
+ * and the caller must warn. Otherwise returns null.
  */
 export function checkPeerFiles(
   check: StorageIdCheck,
