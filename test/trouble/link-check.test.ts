@@ -1,0 +1,147 @@
+/** Tests that simulated and real servers stop before they save a link that they could not load. */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
+import { executeStory } from '../../src/learn/simulation/story/story.ts';
+import { transpileText } from '../lab/transpile.ts';
+import { prepareCluster } from '../support/processes.ts';
+import { editServer } from '../support/sources.ts';
+
+/** Returns the source of a layer with these members. */
+function layerWith(members: string): string {
+  return `(Base) => class extends Base { ${members} }`;
+}
+
+/** Runs a story with a layer. Returns why servers have failed, and whether a link is chosen. */
+function play(cluster: string, members: string, value = 'set k v') {
+  const Layer: (Base: ReplicaClass) => ReplicaClass = new Function(
+    `return ${layerWith(members)}`,
+  )();
+  const uids = /^[A-Z0-9 ]+/.exec(cluster)?.[0].trim();
+  const election = cluster.includes('leases') ? ['wait 1000', 'deliver all'] : [];
+  const commands = [`cluster ${cluster}`, `start ${uids}`, 'deliver all', ...election];
+  commands.push(`request A c1 ${value}`, 'deliver all', 'wait 200', 'deliver all');
+  const { events } = executeStory(commands.join('\n\n'), Layer);
+  return {
+    failures: events.flatMap((event) => (event.event === 'fail' ? [event.why] : [])),
+    isChosen: events.some(({ event }) => event === 'chosen'),
+  };
+}
+
+const changing = (hook: string, fields: string) => `${hook}(from, message) {
+  super.${hook}(from, { ...message, proposalValue: { ...message.proposalValue, ${fields} } });
+}`;
+const enqueuing = (fields: string) => `enqueue(link) { super.enqueue({ ...link, ${fields} }); }`;
+const proposing = (fields: string) =>
+  `nextLink() { const link = super.nextLink(); return link && { ...link, ${fields} }; }`;
+const STAMP = /unknown field "stamp" in link/;
+
+const SLIPS: readonly [what: string, cluster: string, members: string, problem: RegExp][] = [
+  ['adds a field', 'A B C', enqueuing('stamp: 1'), STAMP],
+  ['adds a field in a cluster of one', 'A', enqueuing('stamp: 1'), STAMP],
+  ['adds a field with journals', 'A B C with journals', proposing('stamp: 1'), STAMP],
+  ['adds a field without a leader', 'A B C without a leader', enqueuing('stamp: 1'), /"stamp"/],
+  ['adds a BigInt', 'A B C', enqueuing('stamp: 1n'), /expected JSON data/],
+  ['queues a number', 'A B C', enqueuing('update: 5'), /link\.update: .* got 5/],
+  ['makes a value too long', 'A B C', proposing("update: 'x'.repeat(4e4)"), /32768 bytes/],
+  ['names an unknown server', 'A B C', proposing("id: 'Z-00000000-1'"), /invalid link\.id/],
+  ['names an unknown master', 'A B C with leases', proposing("lease: 'Z'"), /link\.lease/],
+  ['changes a link that it accepts', 'A B C', changing('receiveAccept', 'stamp: 1'), STAMP],
+  [
+    'changes a link that it sends',
+    'A B C',
+    `sendToPeers(message) {
+      const proposalValue = { ...message.proposalValue, stamp: 1 };
+      super.sendToPeers(message.type === 'accepted' ? { ...message, proposalValue } : message);
+    }`,
+    STAMP,
+  ],
+  [
+    'changes a value that it learns',
+    'A B C',
+    changing('receiveAccepted', "update: '\\ud800'"),
+    /invalid currentValue: .*Unicode/,
+  ],
+  [
+    'changes an id that it learns',
+    'A B C',
+    changing('receiveAccepted', "id: 'A-1'"),
+    /invalid latestUpdateIds/,
+  ],
+  [
+    'changes a request that it learns',
+    'A B C',
+    changing('receiveAccepted', "request: 'me-1-1'"),
+    /invalid requests/,
+  ],
+  [
+    'mutates a link in the log',
+    'A of stores',
+    'advanced(link) { link.stamp = 1; super.advanced(link); }',
+    STAMP,
+  ],
+  [
+    'catches the error, and saves again',
+    'A of stores',
+    `advanced(link) {
+      link.stamp = 1;
+      super.advanced(link);
+      try { this.save(); } catch { this.save(); }
+    }`,
+    STAMP,
+  ],
+];
+
+for (const [what, cluster, members, problem] of SLIPS) {
+  test(`a simulated server stops, and says why, if a layer ${what}`, () => {
+    const [failure = ''] = play(cluster, members).failures;
+    assert.match(failure, /^a layer has made an invalid link: /);
+    assert.match(failure, problem);
+  });
+}
+
+test('a simulated server goes on if no invalid link would reach its disk or its peers', () => {
+  for (const members of [enqueuing('remark: undefined'), changing('receiveAccepted', 'stamp: 1')]) {
+    assert.deepEqual(play('A B C', members), { failures: [], isChosen: true }, members);
+  }
+});
+
+test('a story blames no layer for a value that real servers would reject', () => {
+  const expected = { failures: [], isChosen: true };
+  assert.deepEqual(play('A B C', '', 'half an emoji: \\ud83c'), expected);
+  assert.deepEqual(play('A B C', '', 'x'.repeat(40_000)), expected);
+});
+
+const REAL_SLIPS: readonly [uids: string[], flags: string[], members: string, problem: RegExp][] = [
+  [
+    ['A'],
+    ['--journal'],
+    changing('receiveAccept', "update: '\\ud83c'"),
+    /link\.update: expected a Unicode/,
+  ],
+  [['A'], [], enqueuing('update: 5'), /link\.update: .* got 5/],
+  [['A', 'B'], [], enqueuing('stamp: 1n'), /expected JSON data/],
+];
+
+for (const [uids, flags, members, problem] of REAL_SLIPS) {
+  test(`a real server stops with ${problem}, and starts again without the layer`, async (t) => {
+    const cluster = await prepareCluster(t, { uids, flags });
+    const server = cluster.server('A');
+    server.file = join(cluster.directory, 'server.mjs');
+    const layer = `(Base) => (${layerWith(members)})(Original(Base))`;
+    await transpileText(editServer('UpdateQueue', layer), server.file);
+    await cluster.start();
+    await cluster.propose('A', 'hello');
+    const { code, stderr } = await server.program.end();
+    assert.equal(code, 1);
+    assert.match(stderr, /^error: server A stops: a layer has made an invalid link: .*\n$/);
+    assert.match(stderr, problem);
+
+    await cluster.kill();
+    server.file = 'server.ts';
+    await cluster.start();
+    await cluster.propose('A', 'again');
+    await server.program.waitForOutput(/"again" is CHOSEN/);
+  });
+}
