@@ -7,12 +7,10 @@ import { shorten } from '../../trace/printable.ts';
 import { INVARIANTS, invariantName, sentenceOf } from './invariants/all.ts';
 import type { Violation } from './invariants/checker.ts';
 import { INVARIANT } from './invariants/numbers.ts';
+import { formatFrame } from './stack-frame.ts';
 
 const MAX_REASON_COLUMNS = 400;
 export const REQUEST_ID = /[0-9a-f]{16}-\d+-\d+/;
-
-/** Matches the part of a stack frame's path that lies outside the project. */
-const PROJECT_DIRECTORY = /(?<=\(|^at )(?:file:|\/|[A-Z]:\\).*[\\/](?=src[\\/]|server\.ts)/;
 
 /** The reason for a violation, and its event. A violation that the explorer finds has no event. */
 type Reason = Pick<Violation, 'why'> & Partial<Pick<Violation, 'event'>>;
@@ -34,10 +32,7 @@ export function formatClaim(invariant: number): string {
 export function formatEvidence(violation: Reason): string[] {
   const [reason = '', ...stack] = formatReason(violation).split(/\n+/);
   const line = shorten(stack.length > 0 ? reason : toSentence(reason), MAX_REASON_COLUMNS);
-  return [
-    `  ${line}`,
-    ...stack.map((frame) => `    ${frame.trim().replace(PROJECT_DIRECTORY, '')}`),
-  ];
+  return [`  ${line}`, ...stack.map(formatFrame)];
 }
 
 /** Formats a claim with its evidence. `place` begins the sentence, as in "At step 4". */

@@ -69,6 +69,17 @@ test('a node warns of TypeScript that tsx runs outside strict mode', async (t) =
   assert.match(warnings.join(), /^APPLY_FAILED .* outside strict mode/);
 });
 
+test('MachineWarnings names the side effect if apply uses a probed argument later', () => {
+  let kept = { seat: '' };
+  const apply = (state: unknown, command: unknown) => {
+    kept = command as typeof kept;
+    return { state: { ...(state as object) }, result: true };
+  };
+  const step = { state: { seats: 1 }, command: kept, version: 1, output: { state: {} } };
+  new MachineWarnings(apply, () => {}).checkStep(step);
+  assert.throws(() => kept.seat, /apply must have no side effects, but a timer or an async/);
+});
+
 test('MachineWarnings finds the mode of any kind of function, and leaves Error as it was', () => {
   const { prepareStackTrace } = Error;
   for (const source of [

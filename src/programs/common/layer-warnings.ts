@@ -1,0 +1,121 @@
+/**
+ * Warns if a reader's layer bypasses its environment in a simulation. A simulation is synchronous,
+ * so real timers and promises act only when it is over. Real clocks and random numbers ignore its
+ * seed. Without a warning, the verdict would blame the protocol.
+ */
+import { promiseHooks } from 'node:v8';
+import { formatFrame } from '../../learn/checker/stack-frame.ts';
+import { DiskError, InjectedCrashError } from '../../learn/simulation/injected-faults.ts';
+import { Machine } from '../../learn/simulation/machine.ts';
+import { flushOutput, runProgram } from '../../shell/program.ts';
+import { callersOf } from '../../shell/runtime/callers.ts';
+import { printFatalError, withStackIfUnexpected } from '../../shell/runtime/failure.ts';
+import { simulator } from '../../shell/runtime/simulator.ts';
+import { printProseOnStderr } from './print-prose.ts';
+
+/** The kinds of slip, each with its consequence and its remedy. A kind gets one warning. */
+const ADVICE = {
+  'real timer':
+    'The simulator does not wait for a real timer, so its result may be wrong. ' +
+    'Use this.environment.clock.after.',
+  promise:
+    'The simulator does not wait for that, so its result may be wrong. ' +
+    'Keep hooks synchronous. To act later, use this.environment.clock.after.',
+  'real clock':
+    'The real clock does not follow simulated time, so the result may be wrong. ' +
+    'Use this.environment.clock.now or wallNow.',
+  randomness: 'That ignores the seed, so each run may differ. Use this.environment.random.',
+  'missed start': 'The layers below it have not started. Call super.start() first.',
+};
+export type Slip = keyof typeof ADVICE;
+
+/** How long a layer's timers and I/O may keep a finished program alive. */
+const LINGER_MS = 1_000;
+/** Matches a stack frame with a line number, outside Node and the installed packages. */
+const OWN_FRAME = /^ +at(?!.*(?:[ (]node:|node_modules)) .*:\d+\)?$/m;
+
+/** The results of `setInterval`. Each simulated start of a server may have added one. */
+export const intervals: NodeJS.Timeout[] = [];
+const reportedSlips = new Set<Slip>();
+const unprintedLines: string[] = [];
+
+/**
+ * Like `runProgram`, for a program that runs the reader's layers and has imported
+ * `watch-globals.ts`. Prints the warnings last, where they stay on the screen.
+ */
+export async function runWithLayerWarnings(main: Parameters<typeof runProgram>[0]): Promise<void> {
+  Machine.onMissedStart = warnOfMissedStart;
+  promiseHooks.onInit(onPromise);
+  process.on('uncaughtException', onLateError);
+  process.on('beforeExit', printWarnings);
+  process.on('exit', printWarnings); // after a fatal error, which a slip may have caused
+  await runProgram(main);
+  for (const interval of intervals) clearInterval(interval);
+  await flushOutput();
+  setTimeout(() => {
+    printWarnings();
+    void flushOutput().then(() => process.exit());
+  }, LINGER_MS).unref();
+}
+
+/** Returns the lines of the warnings that are new since the last call. */
+export function takeLayerWarnings(): string[] {
+  return unprintedLines.splice(0);
+}
+
+/**
+ * Warns if the running function `callee` was called by a replica, or by a module that `server.ts`
+ * imports. The project's own layers use only their environment, so the caller is the reader's.
+ */
+export function warnIfCalledByLayer(
+  slip: Slip,
+  action: string,
+  callee: (...args: never[]) => unknown,
+): void {
+  if (reportedSlips.has(slip)) return;
+  const frames = callersOf(callee, Number.POSITIVE_INFINITY);
+  const isInReplica = frames.some((frame) => frame.getTypeName() === Machine.name);
+  if (!isInReplica && !simulator.isImportingServer) return;
+  // Node itself needs `nextTick` for `console.log`. Its promises, however, are for the layer.
+  if (slip !== 'promise' && frames[0]?.getFileName()?.startsWith('node:')) return;
+  // Only the text of a stack has the line numbers of the TypeScript source.
+  const holder = { stack: '' };
+  Error.captureStackTrace(holder, callee);
+  const [frame] = OWN_FRAME.exec(holder.stack) ?? [];
+  if (frame !== undefined) warn(slip, `a layer ${action}`, formatFrame(frame));
+}
+
+function onPromise(): void {
+  warnIfCalledByLayer('promise', 'runs an async function, or makes a promise', onPromise);
+}
+
+/** Names each `start` of a replica that does not begin with `super.start()`. */
+function warnOfMissedStart(replica: object): void {
+  const suspects: string[] = [];
+  for (let layer = replica; layer !== null; layer = Object.getPrototypeOf(layer)) {
+    const start: unknown = Object.getOwnPropertyDescriptor(layer, 'start')?.value;
+    const hasStartBelow = 'start' in (Object.getPrototypeOf(layer) ?? {});
+    if (start === undefined || !hasStartBelow) continue;
+    if (/^[^{]*\{\s*super\.start\(\)/.test(String(start))) continue;
+    suspects.push(layer.constructor.name || 'a layer');
+  }
+  const owners = suspects.join(' or ') || 'a layer';
+  warn('missed start', `the method start of ${owners} has not called super.start()`);
+}
+
+/** An injected fault that has missed its turn is no bug of the reader's. Any other error is. */
+function onLateError(error: unknown): void {
+  const isInjected = error instanceof InjectedCrashError || error instanceof DiskError;
+  if (!isInjected) process.exit(printFatalError(withStackIfUnexpected(error)));
+  if (!reportedSlips.has('real timer')) warn('promise', 'a layer acts after its hook has returned');
+}
+
+function warn(slip: Slip, cause: string, ...frame: readonly string[]): void {
+  if (reportedSlips.has(slip)) return;
+  reportedSlips.add(slip);
+  unprintedLines.push(`warning: ${cause}. ${ADVICE[slip]}`, ...frame);
+}
+
+function printWarnings(): void {
+  if (unprintedLines.length > 0) printProseOnStderr('', ...takeLayerWarnings());
+}
