@@ -1,9 +1,12 @@
-/** Tests that the source paths of each release still resolve, and that each alias has a target. */
+/** Tests that the source paths of each release still import, and that each alias has a target. */
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { join, relative, sep } from 'node:path';
 import { test } from 'node:test';
+import { listFiles } from '../../src/programs/common/list-files.ts';
 import { readAliases, writeForwarders } from '../lab/package/forwarders.ts';
+import { importGraph } from '../lab/test-files.ts';
+import { transitiveImports } from '../lab/test-groups.ts';
 import { PROJECT } from '../support/project.ts';
 import { releaseName } from '../support/release-names.ts';
 import { readCodeWithoutComments, readSourceFile } from '../support/sources.ts';
@@ -32,6 +35,32 @@ for (const release of ['627b37e', '80536e9', '3fe5297', 'dc47437d']) {
     );
   });
 }
+
+/** The published paths that could never be imported without a development dependency. */
+const FOR_DEVELOPMENT = `build live-site page/main render/converter render/layout render/render-page
+  render/search-index render/source-page serve site`
+  .split(/\s+/)
+  .map((name) => `programs/book/${name}.ts`);
+
+test('no other published path needs a development dependency to be imported', () => {
+  const { devDependencies } = JSON.parse(readSourceFile('package.json'));
+  const paths = listFiles(join(PROJECT, 'dist/paths'), '.ts', { recursive: true });
+  const graph = importGraph(
+    PROJECT,
+    paths.map((path) => `dist/paths/${path}`),
+  );
+  for (const file of Object.values(graph)) {
+    file.imports = file.imports.filter(({ kind }) => kind !== 'dynamic-import');
+  }
+  const isForDevelopment = (specifier: string) =>
+    Object.keys(devDependencies).some((name) => `${specifier}/`.startsWith(`${name}/`));
+  assert.deepEqual(
+    paths.filter((path) =>
+      [...transitiveImports(graph, `dist/paths/${path}`)].some(isForDevelopment),
+    ),
+    FOR_DEVELOPMENT,
+  );
+});
 
 test('the package publishes no path that version 1.3 did not have', () => {
   const privatePaths = ['src/shell/main.ts', 'src/exports/legacy/old-paths.json', 'server.ts'];
