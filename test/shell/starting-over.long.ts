@@ -118,7 +118,10 @@ test('a new cluster keeps its data if a server returns from the old one', async 
   await set(cluster, 'A', 'new');
   await cluster.server('C').start('--state-dir', oldDirectory);
   const { stderr } = await cluster.server('A').program.end();
-  assert.match(stderr, /If you missed A itself, treat its state as lost/);
+  assert.match(
+    stderr,
+    /If A has the old files instead, take the next step.*\nIf the state is lost/,
+  );
   assert.match(stderr, /stop C, set aside only its files.*--rejoin.*To start over/s);
   await cluster.kill();
   await cluster.start();

@@ -17,7 +17,11 @@ import { adviceToStartOver } from '../../src/shell/recovery-advice.ts';
 import { wrapAdvice } from '../../src/shell/runtime/advice.ts';
 import { adviceOf } from '../../src/shell/runtime/failure.ts';
 import { shellQuote } from '../../src/shell/runtime/invocation.ts';
-import { adviceAfterStop, explainUnusableState } from '../../src/shell/startup-errors.ts';
+import {
+  adviceAfterStop,
+  explainLostState,
+  explainUnusableState,
+} from '../../src/shell/startup-errors.ts';
 import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
 import { FilesTakenError } from '../../src/shell/storage/own-files.ts';
 import { stateAfterDiskLoss } from '../../src/state.ts';
@@ -226,7 +230,7 @@ suite('The error of a server that cannot start from its saved state', () => {
   test('gives recovery advice for the cluster’s mode if the state file is lost', (t) => {
     const REPEATED_FLAGS = ['--members', '--prefer', 'A', '--master', '--drop=0.1'];
     const cases: readonly [RegExp, string[], string[]?, string[]?][] = [
-      [/let A rejoin them:\n {4}.* --rejoin$/m, []],
+      [/needs a quorum.*lost quorum.*let A rejoin them:\n {4}.* --rejoin$/m, []],
       [
         /--remove A.*\n.* A2 .*--join B=127.0.0.1:2 --listen 127.0.0.1:1\n.*--add A2/,
         ['--members'],
@@ -243,6 +247,17 @@ suite('The error of a server that cannot start from its saved state', () => {
       assert.match(advice, expected);
       assert.equal(advice.includes('--rejoin'), index === 0);
     }
+  });
+
+  test('says that its own files may be the old ones only if it has any', (t) => {
+    const directory = temporaryDirectory(t);
+    const options = readServerOptions(['A', '--state-dir', directory]);
+    const advice = (isFromFiles: boolean) =>
+      adviceOf(explainLostState('B', options, isFromFiles)).join('\n');
+    assert.match(advice(true), /wrong directory.*right one if the servers share it/);
+    assert.doesNotMatch(advice(true) + advice(false), /A has the old files/);
+    new JsonStateFile(directory, 'A').save(state);
+    assert.match(advice(false), /If A has the old files instead.*\nIf the state is lost/);
   });
 
   test('advises renaming a corrupt journal and rejoining, also if peers use JSON', (t) => {
