@@ -1,24 +1,43 @@
-/** Tells `LinkCheck` where parts II and III save links. Saved parts are immutable. */
+/** Tells `LinkCheck` which links parts II and III save for the first time. */
 import type { Link } from '../chain.ts';
 import { isRecord } from '../checks/shapes.ts';
-import { KEPT_LINK_FINDERS, type SelectNew } from '../trouble/link-check.ts';
+import type { ServerState } from '../state.ts';
+import { KEPT_LINK_FINDERS } from '../trouble/link-check.ts';
 import type { SavedInstances } from './leaderless/compaction.ts';
 import type { LogOnDisk } from './store/log.ts';
 
-KEPT_LINK_FINDERS.push((kept, selectNew) => {
-  if (!isRecord(kept) || !('snapshot' in kept)) return [];
-  if ('blocks' in kept) return findInLog(kept as object as LogOnDisk, selectNew);
-  return 'instances' in kept ? findInInstances(kept as object as SavedInstances, selectNew) : [];
-});
+KEPT_LINK_FINDERS.push(findInLog, findInInstances);
 
-function findInLog({ blocks, links }: LogOnDisk, selectNew: SelectNew): Link[] {
-  const newBlocks = selectNew([blocks]).flatMap(selectNew);
-  return [...newBlocks, links].flatMap(selectNew);
+/** A log gains one link for each instance, at its end. */
+function findInLog(state: ServerState, lastState: ServerState | null): Link[] | null {
+  if (!keeps(state, 'blocks')) return null;
+  const { blocks, links } = state.kept as LogOnDisk;
+  const count = state.instanceNumber - (lastState?.instanceNumber ?? 1);
+  const found: Link[] = [];
+  for (let index = blocks.length; index >= 0 && found.length < count; index -= 1) {
+    found.push(...(blocks[index] ?? links).slice(found.length - count));
+  }
+  return found;
 }
 
-function findInInstances({ instances }: SavedInstances, selectNew: SelectNew): Link[] {
-  const states = selectNew(Object.values(instances)).flatMap((page) => Object.values(page));
-  return selectNew(states).flatMap(({ acceptedValue, seen, chosen }) => {
-    return [...new Set([acceptedValue, seen?.link, chosen])].flatMap((link) => link ?? []);
-  });
+/** A page or an instance that has changed is a new object. */
+function findInInstances(state: ServerState, lastState: ServerState | null): Link[] | null {
+  if (!keeps(state, 'instances')) return null;
+  const lastPages = (lastState?.kept as SavedInstances | undefined)?.instances;
+  const found: Link[] = [];
+  for (const [pageNumber, page] of Object.entries((state.kept as SavedInstances).instances)) {
+    const lastPage = lastPages?.[pageNumber];
+    if (page === lastPage) continue;
+    for (const [number, instance] of Object.entries(page)) {
+      if (instance === lastPage?.[number]) continue;
+      const { acceptedValue, seen, chosen } = instance;
+      for (const link of new Set([acceptedValue, seen?.link, chosen])) if (link) found.push(link);
+    }
+  }
+  return found;
+}
+
+/** Whether a state keeps a snapshot and this field, unlike that of a reader's own layer. */
+function keeps({ kept }: ServerState, field: string): boolean {
+  return isRecord(kept) && 'snapshot' in kept && field in kept;
 }

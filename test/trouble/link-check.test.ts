@@ -113,6 +113,10 @@ test('a story blames no layer for a value that real servers would reject', () =>
   assert.deepEqual(play('A B C', '', 'x'.repeat(40_000)), expected);
 });
 
+const MUTATES_ACCEPT = `receiveAccept(from, message) {
+  message.proposalValue.stamp = 1;
+  super.receiveAccept(from, message);
+}`;
 const REAL_SLIPS: readonly [uids: string[], flags: string[], members: string, problem: RegExp][] = [
   [
     ['A'],
@@ -120,6 +124,7 @@ const REAL_SLIPS: readonly [uids: string[], flags: string[], members: string, pr
     changing('receiveAccept', "update: '\\ud83c'"),
     /link\.update: expected a Unicode/,
   ],
+  [['A', 'B'], [], MUTATES_ACCEPT, STAMP],
   [['A'], [], enqueuing('update: 5'), /link\.update: .* got 5/],
   [['A', 'B'], [], enqueuing('stamp: 1n'), /expected JSON data/],
 ];
@@ -132,7 +137,8 @@ for (const [uids, flags, members, problem] of REAL_SLIPS) {
     const layer = `(Base) => (${layerWith(members)})(Original(Base))`;
     await transpileText(editServer('UpdateQueue', layer), server.file);
     await cluster.start();
-    await cluster.propose('A', 'hello');
+    // Only A has the layer. It changes B's link if it can, and else its own.
+    await cluster.propose(members === MUTATES_ACCEPT ? 'B' : 'A', 'hello');
     const { code, stderr } = await server.program.end();
     assert.equal(code, 1);
     assert.match(stderr, /^error: server A stops: a layer has made an invalid link: .*\n$/);
