@@ -1,4 +1,4 @@
-/** Tells `LinkCheck` which links parts II and III save for the first time. */
+/** Tells `LinkCheck` which links parts II and III add to a state. */
 import type { Link } from '../chain.ts';
 import { isRecord } from '../checks/shapes.ts';
 import type { ServerState } from '../state.ts';
@@ -8,21 +8,22 @@ import type { LogOnDisk } from './store/log.ts';
 
 KEPT_LINK_FINDERS.push(findInLog, findInInstances);
 
-/** A log gains one link for each instance, at its end. */
-function findInLog(state: ServerState, lastState: ServerState | null): Link[] | null {
-  if (!keeps(state, 'blocks')) return null;
+/**
+ * A log gains one link for each instance. The link before those may have been mutated since, and
+ * the journal writes all links of a new block again.
+ */
+function findInLog(state: ServerState, lastState: ServerState | null): Link[] {
+  if (!keeps(state, 'blocks')) return [];
   const { blocks, links } = state.kept as LogOnDisk;
-  const count = state.instanceNumber - (lastState?.instanceNumber ?? 1);
-  const found: Link[] = [];
-  for (let index = blocks.length; index >= 0 && found.length < count; index -= 1) {
-    found.push(...(blocks[index] ?? links).slice(found.length - count));
-  }
-  return found;
+  const lastBlock = (lastState?.kept as LogOnDisk | undefined)?.blocks.at(-1);
+  const newBlocks = blocks.slice(lastBlock === undefined ? 0 : blocks.lastIndexOf(lastBlock) + 1);
+  const newCount = state.instanceNumber - (lastState?.instanceNumber ?? 1);
+  return [...newBlocks.flat(), ...links.slice(-(newCount + 1))];
 }
 
 /** A page or an instance that has changed is a new object. */
-function findInInstances(state: ServerState, lastState: ServerState | null): Link[] | null {
-  if (!keeps(state, 'instances')) return null;
+function findInInstances(state: ServerState, lastState: ServerState | null): Link[] {
+  if (!keeps(state, 'instances')) return [];
   const lastPages = (lastState?.kept as SavedInstances | undefined)?.instances;
   const found: Link[] = [];
   for (const [pageNumber, page] of Object.entries((state.kept as SavedInstances).instances)) {

@@ -3,18 +3,15 @@
  * that link too, so no later value would be chosen. Links from the network and from the disk have
  * been validated, so only a layer can make such a link.
  */
-import type { Link, LinkId } from '../chain.ts';
+import type { Link, LinkId, RememberedRequest } from '../chain.ts';
 import { type Check, describeMismatch, type KnownServers } from '../checks/mismatch.ts';
 import { CHAIN_SCHEMA, isLink, isValue } from '../fields.ts';
 import type { PeerMessage } from '../messages.ts';
 import type { ReplicaEvent } from '../replica-events.ts';
 import type { ServerState } from '../state.ts';
 
-/**
- * Returns the links that `state` keeps beside its chain, and that the last saved state did not.
- * Returns null if the state is not of the finder's kind.
- */
-type KeptLinkFinder = (state: ServerState, lastState: ServerState | null) => Link[] | null;
+/** Returns the links beside the chain of `state` that may have changed since the last save. */
+type KeptLinkFinder = (state: ServerState, lastState: ServerState | null) => Link[];
 
 /** Part I keeps no chosen links. Other files may add finders. */
 export const KEPT_LINK_FINDERS: KeptLinkFinder[] = [];
@@ -27,7 +24,7 @@ export class LinkCheck {
   #lastState: ServerState | null = null;
   /**
    * The JSON of recent valid links, by id. A link is checked again at each step, because a layer
-   * may mutate it, and comparing is five times as fast as validating.
+   * may mutate it, and comparing is much faster than validating.
    */
   readonly #validTexts = new Map<LinkId, string>();
 
@@ -38,9 +35,10 @@ export class LinkCheck {
   /** Throws if a state that is about to be saved has an invalid link, or the effect of one. */
   checkState(state: ServerState): void {
     if (state.acceptedValue !== null) this.#checkLink(state.acceptedValue);
-    const keptLinks = KEPT_LINK_FINDERS.map((find) => find(state, this.#lastState)).find(Boolean);
-    if (keptLinks) for (const link of keptLinks) this.#checkLink(link);
-    else this.#checkChain(state);
+    for (const findLinks of KEPT_LINK_FINDERS) {
+      for (const link of findLinks(state, this.#lastState)) this.#checkLink(link);
+    }
+    this.#checkChain(state);
     this.#lastState = state;
   }
 
@@ -63,21 +61,23 @@ export class LinkCheck {
     this.#remember(message.proposalValue, JSON.stringify(message.proposalValue));
   }
 
-  /** A layer can change a link after it was accepted. Then only the chain shows that. */
+  /** A layer can change a link after it was accepted. Then only the chain may show that. */
   #checkChain(state: ServerState): void {
     const last = this.#lastState;
-    for (const name of ['currentValue', 'lease', 'latestUpdateIds'] as const) {
-      if (state[name] !== last?.[name]) this.#check(CHAIN_SCHEMA[name], state[name], name);
+    for (const name of Object.keys(CHAIN_SCHEMA) as (keyof typeof CHAIN_SCHEMA)[]) {
+      if (name === 'instanceNumber' || state[name] === last?.[name]) continue;
+      const isNew = ({ instanceNumber }: RememberedRequest) =>
+        instanceNumber >= (last?.instanceNumber ?? 1);
+      const value = name === 'requests' ? state.requests.filter(isNew) : state[name];
+      this.#check(CHAIN_SCHEMA[name], value, `chain.${name}`);
     }
-    const since = last?.instanceNumber ?? 1;
-    const newRequests = state.requests.filter(({ instanceNumber }) => instanceNumber >= since);
-    if (newRequests.length > 0) this.#check(CHAIN_SCHEMA.requests, newRequests, 'requests');
   }
 
+  /** Only the JSON counts, which leaves out a field that is `undefined`, for example. */
   #checkLink(link: Link): void {
-    const text = toJson(link, 'link');
+    const text = toJson(link);
     if (text === this.#validTexts.get(link.id)) return;
-    this.#check(isLink, link, 'link');
+    this.#check(isLink, JSON.parse(text), 'link');
     this.#remember(link, text);
   }
 
@@ -88,25 +88,23 @@ export class LinkCheck {
 
   #check(isValid: Check, value: unknown, path: string): void {
     const uids = this.#knownServers();
-    if (isValid(value, uids)) return;
-    // Only the JSON counts, which leaves out a field that is `undefined`, for example.
-    const stored: unknown = JSON.parse(toJson(value, path));
-    if (!isValid(stored, uids)) fail(describeMismatch(isValid, stored, uids, path).text);
+    if (!isValid(value, uids)) fail(describeMismatch(isValid, value, uids, path).text);
   }
 }
 
-function toJson(value: unknown, path: string): string {
+function toJson(link: Link): string {
   let text: string | undefined;
   try {
-    text = JSON.stringify(value);
+    text = JSON.stringify(link);
   } catch {
-    fail(`invalid ${path}: expected JSON data, got a BigInt or a cycle`);
+    fail('expected JSON data, got a BigInt or a cycle');
   }
-  return text ?? fail(`invalid ${path}: expected JSON data, got ${typeof value}`);
+  return text ?? fail(`expected JSON data, got ${typeof link}`);
 }
 
 function fail(problem: string): never {
-  const error = new Error(`a layer has made an invalid link: ${problem}`);
+  const advice = 'correct the layer: see src/docs/troubleshooting.adoc';
+  const error = new Error(`a layer has made an invalid link (${problem}); ${advice}`);
   error.stack = ''; // it would show the save, but the link may be from an earlier turn
   throw error;
 }

@@ -100,6 +100,7 @@ const INTERNAL_CONSTANTS = [
   'MAX_STORED_NUMBER in src/fields.ts', // only validates files
   'MAX_MS in src/replica-events.ts', // only validates traces
   'MAX_FORWARD_ATTEMPTS in src/client/forwarding.ts', // the ratio of two documented values
+  'MAX_REMEMBERED_LINKS in src/trouble/link-check.ts', // the size of a cache
 ];
 
 test('the timers page lists every timer and limit of the basic server', () => {

@@ -21,7 +21,8 @@ function play(cluster: string, members: string, value = 'set k v') {
   const uids = /^[A-Z0-9 ]+/.exec(cluster)?.[0].trim();
   const election = cluster.includes('leases') ? ['wait 1000', 'deliver all'] : [];
   const commands = [`cluster ${cluster}`, `start ${uids}`, 'deliver all', ...election];
-  commands.push(`request A c1 ${value}`, 'deliver all', 'wait 200', 'deliver all');
+  const request = cluster.includes('members') ? 'change A c1 remove C' : `request A c1 ${value}`;
+  commands.push(request, 'deliver all', 'wait 200', 'deliver all');
   const { events } = executeStory(commands.join('\n\n'), Layer);
   return {
     failures: events.flatMap((event) => (event.event === 'fail' ? [event.why] : [])),
@@ -42,6 +43,13 @@ const SLIPS: readonly [what: string, cluster: string, members: string, problem: 
   ['adds a field in a cluster of one', 'A', enqueuing('stamp: 1'), STAMP],
   ['adds a field with journals', 'A B C with journals', proposing('stamp: 1'), STAMP],
   ['adds a field without a leader', 'A B C without a leader', enqueuing('stamp: 1'), /"stamp"/],
+  ['adds a field in toJSON', 'A B C', enqueuing('toJSON: () => ({ ...link, stamp: 1 })'), STAMP],
+  [
+    'gives a store an undefined request',
+    'A of stores',
+    proposing('request: undefined'),
+    /requests/,
+  ],
   ['adds a BigInt', 'A B C', enqueuing('stamp: 1n'), /expected JSON data/],
   ['queues a number', 'A B C', enqueuing('update: 5'), /link\.update: .* got 5/],
   ['makes a value too long', 'A B C', proposing("update: 'x'.repeat(4e4)"), /32768 bytes/],
@@ -61,25 +69,48 @@ const SLIPS: readonly [what: string, cluster: string, members: string, problem: 
     'changes a value that it learns',
     'A B C',
     changing('receiveAccepted', "update: '\\ud800'"),
-    /invalid currentValue: .*Unicode/,
+    /invalid chain\.currentValue: .*Unicode/,
   ],
   [
     'changes an id that it learns',
     'A B C',
     changing('receiveAccepted', "id: 'A-1'"),
-    /invalid latestUpdateIds/,
+    /invalid chain\.latestUpdateIds/,
   ],
   [
     'changes a request that it learns',
     'A B C',
     changing('receiveAccepted', "request: 'me-1-1'"),
-    /invalid requests/,
+    /invalid chain\.requests/,
   ],
   [
     'mutates a link in the log',
     'A of stores',
     'advanced(link) { link.stamp = 1; super.advanced(link); }',
     STAMP,
+  ],
+  [
+    'mutates the previous link in the log',
+    'A of stores',
+    `advanced(link) {
+      if (this.previous) this.previous.stamp = 1;
+      else this.environment.clock.after(50, () => this.submit('set k w'));
+      this.previous = link;
+      super.advanced(link);
+    }
+    get keepLinks() { return 10000; }
+    get keepBytes() { return 1e9; }`,
+    STAMP,
+  ],
+  [
+    'changes the members that it learns',
+    'A B C with members A B C',
+    `receiveAccepted(from, message) {
+      const { proposalValue: link } = message;
+      const proposalValue = link.used ? { ...link, used: ['a'] } : link;
+      super.receiveAccepted(from, { ...message, proposalValue });
+    }`,
+    /used\[0\]/,
   ],
   [
     'catches the error, and saves again',
@@ -96,15 +127,24 @@ const SLIPS: readonly [what: string, cluster: string, members: string, problem: 
 for (const [what, cluster, members, problem] of SLIPS) {
   test(`a simulated server stops, and says why, if a layer ${what}`, () => {
     const [failure = ''] = play(cluster, members).failures;
-    assert.match(failure, /^a layer has made an invalid link: /);
+    assert.match(failure, /^a layer has made an invalid link .*; correct the layer/);
     assert.match(failure, problem);
   });
 }
 
 test('a simulated server goes on if no invalid link would reach its disk or its peers', () => {
-  for (const members of [enqueuing('remark: undefined'), changing('receiveAccepted', 'stamp: 1')]) {
+  const harmless = [enqueuing('remark: undefined'), changing('receiveAccepted', 'stamp: 1')];
+  for (const members of harmless) {
     assert.deepEqual(play('A B C', members), { failures: [], isChosen: true }, members);
   }
+});
+
+test('a simulated server is not blamed for a link that a peer mutates after sending it', () => {
+  const members = 'advanced(link) { if (link) link.stamp = 1; super.advanced(link); }';
+  const story = `cluster A B C; start A B C; deliver all; submit A x; deliver A->B prepare;
+    deliver B->A promise; deliver A->B accept; deliver B->A accepted; deliver A->C accept`;
+  const Layer = new Function(`return ${layerWith(members)}`)();
+  assert.deepEqual(executeStory(story.replaceAll(/;\s+/g, '\n\n'), Layer).violations, []);
 });
 
 test('a story blames no layer for a value that real servers would reject', () => {
@@ -141,7 +181,7 @@ for (const [uids, flags, members, problem] of REAL_SLIPS) {
     await cluster.propose(members === MUTATES_ACCEPT ? 'B' : 'A', 'hello');
     const { code, stderr } = await server.program.end();
     assert.equal(code, 1);
-    assert.match(stderr, /^error: server A stops: a layer has made an invalid link: .*\n$/);
+    assert.match(stderr, /^error: server A stops: a layer has made an invalid link .*\n$/);
     assert.match(stderr, problem);
 
     await cluster.kill();
