@@ -15,6 +15,7 @@ const SIMULATE = ['simulate.ts', '--seed', '1', '--seconds', '10'];
 const EXPLORE = ['explore/explore.ts', '--deviations', '0'];
 const STORY = ['story/story.ts', '-'];
 const PROMPT = ['story/story.ts'];
+const WIDE_TERMINAL = ['sh', '-c', 'stty cols 80 && exec "$@"', 'sh'];
 const COMMANDS = 'cluster A B C\n\nstart A B C\n\nsubmit A x\n\ndeliver all\n\nshow\n';
 
 suite('A program that runs a reader’s layer', () => {
@@ -104,7 +105,7 @@ suite('A program that runs a reader’s layer', () => {
       ['calls setInterval', 'setInterval'],
       ['calls crypto.randomInt', 'randomInt(9)'],
       ['calls new Date()', 'new RealDate'],
-      ['makes a promise', 'sleep(5)'],
+      ['creates a Promise', 'sleep(5)'],
     );
   });
 
@@ -112,6 +113,7 @@ suite('A program that runs a reader’s layer', () => {
     writeLayer(`
       start() {
         console.log(new Date(this.environment.clock.wallNow()), this.environment.random());
+        if (new Date(0).constructor !== Date) throw new Error('Date has changed');
         super.start();
         this.environment.clock.after(0, () => console.log('up'));
       }`);
@@ -145,6 +147,19 @@ suite('A program that runs a reader’s layer', () => {
     await program.waitForOutput(/story> /);
     program.type('cluster A\nstart A\n');
     await program.waitForOutput(/warning: a layer calls Math\.random.*mine\.ts.*story> /s);
+  });
+
+  test('names a slip in the line of progress of a long search', NEEDS_TERMINAL, async (t) => {
+    writeLayer('start() { super.start(); Date.now(); }');
+    const file = join(root, 'src/programs/simulate.ts');
+    const program = startInTerminal(t, file, ['--seeds', '1-100000'], WIDE_TERMINAL);
+    await program.waitForOutput(/0 violations; a layer calls Date\.now/);
+    program.type('\u0003');
+  });
+
+  test('names the order of the arguments of clock.after', async (t) => {
+    writeLayer('submit(value) { this.environment.clock.after(() => super.submit(value), 5); }');
+    assert.match((await start(t, STORY).end()).stderr, /delay first.*mine\.ts/s);
   });
 
   test('shows the stack of a crash before simulate searches for a harm', async (t) => {

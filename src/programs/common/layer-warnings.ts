@@ -11,20 +11,22 @@ import { flushOutput, runProgram } from '../../shell/program.ts';
 import { callersOf } from '../../shell/runtime/callers.ts';
 import { printFatalError, withStackIfUnexpected } from '../../shell/runtime/failure.ts';
 import { simulator } from '../../shell/runtime/simulator.ts';
+import { shorten } from '../../trace/printable.ts';
+import { proseColumns } from '../../trace/wrap-columns.ts';
 import { printProseOnStderr } from './print-prose.ts';
 
 /** The kinds of slip, each with its consequence and its remedy. A kind gets one warning. */
 const ADVICE = {
   'real timer':
     'The simulator does not wait for a real timer, so its result may be wrong. ' +
-    'Use this.environment.clock.after.',
+    'Use this.environment.clock.after(delayMs, callback).',
   promise:
     'The simulator does not wait for that, so its result may be wrong. ' +
-    'Keep hooks synchronous. To act later, use this.environment.clock.after.',
+    'Keep hooks synchronous. To act later, use this.environment.clock.after(delayMs, callback).',
   'real clock':
     'The real clock does not follow simulated time, so the result may be wrong. ' +
-    'Use this.environment.clock.now or wallNow.',
-  randomness: 'That ignores the seed, so each run may differ. Use this.environment.random.',
+    'Use this.environment.clock.now() or wallNow().',
+  randomness: 'That ignores the seed, so each run may differ. Use this.environment.random().',
   'missed start': 'The layers below it have not started. Call super.start() first.',
 };
 export type Slip = keyof typeof ADVICE;
@@ -36,7 +38,8 @@ const OWN_FRAME = /^ +at(?!.*(?:[ (]node:|node_modules)) .*:\d+\)?$/m;
 
 /** The results of `setInterval`. Each simulated start of a server may have added one. */
 export const intervals: NodeJS.Timeout[] = [];
-const reportedSlips = new Set<Slip>();
+/** The cause that each warning names. */
+const reportedSlips = new Map<Slip, string>();
 const unprintedLines: string[] = [];
 
 /**
@@ -63,6 +66,14 @@ export function takeLayerWarnings(): string[] {
   return unprintedLines.splice(0);
 }
 
+/** Adds the first slip to a terminal's line of progress: a user may not wait for the end. */
+export function withFirstSlip(progress: string, terminal: NodeJS.WriteStream): string {
+  const [cause] = reportedSlips.values();
+  return cause === undefined
+    ? progress
+    : shorten(`${progress}; ${cause}`, proseColumns(terminal) - 1);
+}
+
 /**
  * Warns if the running function `callee` was called by a replica, or by a module that `server.ts`
  * imports. The project's own layers use only their environment, so the caller is the reader's.
@@ -86,7 +97,7 @@ export function warnIfCalledByLayer(
 }
 
 function onPromise(): void {
-  warnIfCalledByLayer('promise', 'runs an async function, or makes a promise', onPromise);
+  warnIfCalledByLayer('promise', 'runs an async function, or creates a Promise', onPromise);
 }
 
 /** Names each `start` of a replica that does not begin with `super.start()`. */
@@ -97,7 +108,8 @@ function warnOfMissedStart(replica: object): void {
     const hasStartBelow = 'start' in (Object.getPrototypeOf(layer) ?? {});
     if (start === undefined || !hasStartBelow) continue;
     if (/^[^{]*\{\s*super\.start\(\)/.test(String(start))) continue;
-    suspects.push(layer.constructor.name || 'a layer');
+    // A field belongs to the replica itself, whichever layer declares it.
+    suspects.push((layer !== replica && layer.constructor.name) || 'a layer');
   }
   const owners = suspects.join(' or ') || 'a layer';
   warn('missed start', `the method start of ${owners} has not called super.start()`);
@@ -112,7 +124,7 @@ function onLateError(error: unknown): void {
 
 function warn(slip: Slip, cause: string, ...frame: readonly string[]): void {
   if (reportedSlips.has(slip)) return;
-  reportedSlips.add(slip);
+  reportedSlips.set(slip, cause);
   unprintedLines.push(`warning: ${cause}. ${ADVICE[slip]}`, ...frame);
 }
 

@@ -1,5 +1,6 @@
 /** Reports of progress: one line that changes on a terminal, and a line now and then elsewhere. */
 import { performance } from 'node:perf_hooks';
+import { withFirstSlip } from '../common/layer-warnings.ts';
 
 const CLEAR_LINE = '\r\u001b[K';
 const PROGRESS_INTERVAL_MS = 1_000;
@@ -15,7 +16,7 @@ export class Progress {
     const intervalMs = isTTY ? terminalIntervalMs : PROGRESS_LINE_INTERVAL_MS;
     if (performance.now() - this.#shownAtMs < intervalMs) return;
     this.#shownAtMs = performance.now();
-    process.stdout.write(isTTY ? CLEAR_LINE + text : `  ${text}\n`);
+    process.stdout.write(isTTY ? CLEAR_LINE + withFirstSlip(text, process.stdout) : `  ${text}\n`);
   }
 
   end(): void {
