@@ -13,9 +13,9 @@ KEPT_LINK_FINDERS.push(findInLog, findInInstances);
  * the journal writes all links of a new block again.
  */
 function findInLog(state: ServerState, lastState: ServerState | null): Link[] {
-  if (!keeps(state, 'blocks')) return [];
-  const { blocks, links } = state.kept as LogOnDisk;
-  const lastBlock = (lastState?.kept as LogOnDisk | undefined)?.blocks.at(-1);
+  if (!isLog(state.kept)) return [];
+  const { blocks, links } = state.kept;
+  const lastBlock = isLog(lastState?.kept) ? lastState.kept.blocks.at(-1) : undefined;
   const newBlocks = blocks.slice(lastBlock === undefined ? 0 : blocks.lastIndexOf(lastBlock) + 1);
   const newCount = state.instanceNumber - (lastState?.instanceNumber ?? 1);
   return [...newBlocks.flat(), ...links.slice(-(newCount + 1))];
@@ -23,11 +23,11 @@ function findInLog(state: ServerState, lastState: ServerState | null): Link[] {
 
 /** A page or an instance that has changed is a new object. */
 function findInInstances(state: ServerState, lastState: ServerState | null): Link[] {
-  if (!keeps(state, 'instances')) return [];
-  const lastPages = (lastState?.kept as SavedInstances | undefined)?.instances;
+  if (!hasInstances(state.kept)) return [];
+  const lastPages = hasInstances(lastState?.kept) ? lastState.kept.instances : {};
   const found: Link[] = [];
-  for (const [pageNumber, page] of Object.entries((state.kept as SavedInstances).instances)) {
-    const lastPage = lastPages?.[pageNumber];
+  for (const [pageNumber, page] of Object.entries(state.kept.instances)) {
+    const lastPage = lastPages[pageNumber];
     if (page === lastPage) continue;
     for (const [number, instance] of Object.entries(page)) {
       if (instance === lastPage?.[number]) continue;
@@ -38,7 +38,13 @@ function findInInstances(state: ServerState, lastState: ServerState | null): Lin
   return found;
 }
 
-/** Whether a state keeps a snapshot and this field, unlike that of a reader's own layer. */
-function keeps({ kept }: ServerState, field: string): boolean {
-  return isRecord(kept) && 'snapshot' in kept && field in kept;
+// A reader's own layer may keep anything, so these guards look at all the required fields.
+
+function isLog(kept: unknown): kept is LogOnDisk {
+  const { snapshot, first, blocks, links } = isRecord(kept) ? kept : {};
+  return isRecord(snapshot) && typeof first === 'number' && [blocks, links].every(Array.isArray);
+}
+
+function hasInstances(kept: unknown): kept is SavedInstances {
+  return isRecord(kept) && 'snapshot' in kept && 'next' in kept && isRecord(kept['instances']);
 }

@@ -52,7 +52,7 @@ export class LinkCheck {
   /** Throws if a link is queued whose value is no string: printing it would crash first. */
   checkEvent(event: ReplicaEvent): void {
     if (event.event !== 'update' || event.what !== 'queued') return;
-    if (typeof event.value !== 'string') this.#check(isValue, event.value, 'link.update');
+    if (typeof event.value !== 'string') this.#check(isValue, toJson(event.value), 'link.update');
   }
 
   /** Spares the link of a validated accept a second validation, unless a layer changes it. */
@@ -69,15 +69,16 @@ export class LinkCheck {
       const isNew = ({ instanceNumber }: RememberedRequest) =>
         instanceNumber >= (last?.instanceNumber ?? 1);
       const value = name === 'requests' ? state.requests.filter(isNew) : state[name];
-      this.#check(CHAIN_SCHEMA[name], value, `chain.${name}`);
+      const isValid: Check = CHAIN_SCHEMA[name];
+      if (!isValid(value, this.#knownServers()))
+        this.#check(isValid, toJson(value), `chain.${name}`);
     }
   }
 
-  /** Only the JSON counts, which leaves out a field that is `undefined`, for example. */
   #checkLink(link: Link): void {
     const text = toJson(link);
     if (text === this.#validTexts.get(link.id)) return;
-    this.#check(isLink, JSON.parse(text), 'link');
+    this.#check(isLink, text, 'link');
     this.#remember(link, text);
   }
 
@@ -86,25 +87,27 @@ export class LinkCheck {
     this.#validTexts.set(id, text);
   }
 
-  #check(isValid: Check, value: unknown, path: string): void {
+  /** Validates JSON, as a load does. JSON leaves out a field that is `undefined`, for example. */
+  #check(isValid: Check, json: string, path: string): void {
+    const value: unknown = JSON.parse(json);
     const uids = this.#knownServers();
     if (!isValid(value, uids)) fail(describeMismatch(isValid, value, uids, path).text);
   }
 }
 
-function toJson(link: Link): string {
+function toJson(value: unknown): string {
   let text: string | undefined;
   try {
-    text = JSON.stringify(link);
+    text = JSON.stringify(value);
   } catch {
     fail('expected JSON data, got a BigInt or a cycle');
   }
-  return text ?? fail(`expected JSON data, got ${typeof link}`);
+  return text ?? fail(`expected JSON data, got ${typeof value}`);
 }
 
 function fail(problem: string): never {
-  const advice = 'correct the layer: see src/docs/troubleshooting.adoc';
-  const error = new Error(`a layer has made an invalid link (${problem}); ${advice}`);
+  const advice = 'correct the layer (see src/docs/troubleshooting.adoc)';
+  const error = new Error(`a layer has made an invalid link: ${problem}; ${advice}`);
   error.stack = ''; // it would show the save, but the link may be from an earlier turn
   throw error;
 }

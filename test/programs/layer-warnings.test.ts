@@ -15,7 +15,6 @@ const SIMULATE = ['simulate.ts', '--seed', '1', '--seconds', '10'];
 const EXPLORE = ['explore/explore.ts', '--deviations', '0'];
 const STORY = ['story/story.ts', '-'];
 const PROMPT = ['story/story.ts'];
-const WIDE_TERMINAL = ['sh', '-c', 'stty cols 80 && exec "$@"', 'sh'];
 const COMMANDS = 'cluster A B C\n\nstart A B C\n\nsubmit A x\n\ndeliver all\n\nshow\n';
 
 suite('A program that runs a reader’s layer', () => {
@@ -152,8 +151,8 @@ suite('A program that runs a reader’s layer', () => {
   test('names a slip in the line of progress of a long search', NEEDS_TERMINAL, async (t) => {
     writeLayer('start() { super.start(); Date.now(); }');
     const file = join(root, 'src/programs/simulate.ts');
-    const program = startInTerminal(t, file, ['--seeds', '1-100000'], WIDE_TERMINAL);
-    await program.waitForOutput(/0 violations; a layer calls Date\.now/);
+    const program = startInTerminal(t, file, ['--seeds', '1-100000']);
+    await program.waitForOutput(/a layer calls Date\.now; \d+ seeds/);
     program.type('\u0003');
   });
 

@@ -127,16 +127,28 @@ const SLIPS: readonly [what: string, cluster: string, members: string, problem: 
 for (const [what, cluster, members, problem] of SLIPS) {
   test(`a simulated server stops, and says why, if a layer ${what}`, () => {
     const [failure = ''] = play(cluster, members).failures;
-    assert.match(failure, /^a layer has made an invalid link .*; correct the layer/);
+    assert.match(failure, /^a layer has made an invalid link: .*; correct the layer/);
     assert.match(failure, problem);
   });
 }
 
 test('a simulated server goes on if no invalid link would reach its disk or its peers', () => {
-  const harmless = [enqueuing('remark: undefined'), changing('receiveAccepted', 'stamp: 1')];
+  const harmless = [
+    enqueuing('remark: undefined'),
+    changing('receiveAccepted', 'stamp: 1'),
+    'get kept() { return { snapshot: {}, blocks: 1, instances: 2 }; }',
+  ];
   for (const members of harmless) {
     assert.deepEqual(play('A B C', members), { failures: [], isChosen: true }, members);
   }
+});
+
+test('a simulated server saves a chain whose JSON is valid', () => {
+  const members = `enter(instanceNumber, chain, link) {
+    const requests = chain.requests.map((request) => ({ ...request, note: undefined }));
+    super.enter(instanceNumber, { ...chain, requests }, link);
+  }`;
+  assert.deepEqual(play('A B C', members), { failures: [], isChosen: true });
 });
 
 test('a simulated server is not blamed for a link that a peer mutates after sending it', () => {
@@ -181,7 +193,7 @@ for (const [uids, flags, members, problem] of REAL_SLIPS) {
     await cluster.propose(members === MUTATES_ACCEPT ? 'B' : 'A', 'hello');
     const { code, stderr } = await server.program.end();
     assert.equal(code, 1);
-    assert.match(stderr, /^error: server A stops: a layer has made an invalid link .*\n$/);
+    assert.match(stderr, /^error: server A stops: a layer has made an invalid link: .*\n$/);
     assert.match(stderr, problem);
 
     await cluster.kill();

@@ -66,12 +66,12 @@ export function takeLayerWarnings(): string[] {
   return unprintedLines.splice(0);
 }
 
-/** Adds the first slip to a terminal's line of progress: a user may not wait for the end. */
+/** Puts the first slip before a terminal's line of progress: a user may not wait for the end. */
 export function withFirstSlip(progress: string, terminal: NodeJS.WriteStream): string {
   const [cause] = reportedSlips.values();
   return cause === undefined
     ? progress
-    : shorten(`${progress}; ${cause}`, proseColumns(terminal) - 1);
+    : shorten(`${cause}; ${progress}`, proseColumns(terminal) - 1);
 }
 
 /**
