@@ -198,9 +198,14 @@ class ScriptedReplica extends ReplicatedValue {
   readonly storage = this.environment.storage;
   loaded: unknown;
 
+  /** The server runs alone, but its states come from a cluster of three. */
+  override get knownServers() {
+    return ['A', 'B', 'C'];
+  }
+
   override start(): void {
     this.loaded = this.storage.load();
-    if (this.loaded !== null) readServerState(this.loaded, 'A', ['A', 'B', 'C']);
+    if (this.loaded !== null) readServerState(this.loaded, 'A', this.knownServers);
   }
 }
 
