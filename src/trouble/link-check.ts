@@ -5,6 +5,7 @@
  */
 import type { Link, LinkId, RememberedRequest } from '../chain.ts';
 import { type Check, describeMismatch, type KnownServers } from '../checks/mismatch.ts';
+import type { Uid } from '../composable-paxos.ts';
 import { CHAIN_SCHEMA, isLink, isValue } from '../fields.ts';
 import type { PeerMessage } from '../messages.ts';
 import type { ReplicaEvent } from '../replica-events.ts';
@@ -20,6 +21,7 @@ const MAX_REMEMBERED_LINKS = 16;
 
 /** Checks one run of a server. */
 export class LinkCheck {
+  readonly #configuredServers: readonly Uid[];
   readonly #knownServers: () => KnownServers;
   #lastState: ServerState | null = null;
   /**
@@ -28,7 +30,8 @@ export class LinkCheck {
    */
   readonly #validTexts = new Map<LinkId, string>();
 
-  constructor(knownServers: () => KnownServers) {
+  constructor(configuredServers: readonly Uid[], knownServers: () => KnownServers) {
+    this.#configuredServers = configuredServers;
     this.#knownServers = knownServers;
   }
 
@@ -49,7 +52,7 @@ export class LinkCheck {
     if (link !== null && link !== this.#lastState?.acceptedValue) this.#checkLink(link);
   }
 
-  /** Throws if a link is queued whose value is no string: printing it would crash first. */
+  /** Throws if the JSON of a queued value is no string: printing that value would crash first. */
   checkEvent(event: ReplicaEvent): void {
     if (event.event !== 'update' || event.what !== 'queued') return;
     if (typeof event.value !== 'string') this.#check(isValue, toJson(event.value), 'link.update');
@@ -91,7 +94,9 @@ export class LinkCheck {
   #check(isValid: Check, json: string, path: string): void {
     const value: unknown = JSON.parse(json);
     const uids = this.#knownServers();
-    if (!isValid(value, uids)) fail(describeMismatch(isValid, value, uids, path).text);
+    // A layer may have removed a server, but a load begins with the configured ones again.
+    if (isValid(value, uids) || isValid(value, this.#configuredServers)) return;
+    fail(describeMismatch(isValid, value, uids, path).text);
   }
 }
 

@@ -151,6 +151,12 @@ test('a simulated server saves a chain whose JSON is valid', () => {
   assert.deepEqual(play('A B C', members), { failures: [], isChosen: true });
 });
 
+test('a simulated server saves the name of a server that a layer has since removed', () => {
+  const members = `
+    get uids() { return super.uids.filter((uid) => uid !== 'A' || this.instanceNumber === 1); }`;
+  assert.deepEqual(play('A B C', members), { failures: [], isChosen: true });
+});
+
 test('a simulated server is not blamed for a link that a peer mutates after sending it', () => {
   const members = 'advanced(link) { if (link) link.stamp = 1; super.advanced(link); }';
   const story = `cluster A B C; start A B C; deliver all; submit A x; deliver A->B prepare;
