@@ -67,14 +67,12 @@ export class LinkCheck {
   /** A layer can change a link after it was accepted. Then only the chain may show that. */
   #checkChain(state: ServerState): void {
     const last = this.#lastState;
+    const uids = this.#knownServers();
     for (const name of Object.keys(CHAIN_SCHEMA) as (keyof typeof CHAIN_SCHEMA)[]) {
       if (name === 'instanceNumber' || state[name] === last?.[name]) continue;
-      const isNew = ({ instanceNumber }: RememberedRequest) =>
-        instanceNumber >= (last?.instanceNumber ?? 1);
-      const value = name === 'requests' ? state.requests.filter(isNew) : state[name];
+      const value = name === 'requests' ? requestsSince(last, state) : state[name];
       const isValid: Check = CHAIN_SCHEMA[name];
-      if (!isValid(value, this.#knownServers()))
-        this.#check(isValid, toJson(value), `chain.${name}`);
+      if (!isValid(value, uids)) this.#check(isValid, toJson(value), `chain.${name}`);
     }
   }
 
@@ -98,6 +96,11 @@ export class LinkCheck {
     if (isValid(value, uids) || isValid(value, this.#configuredServers)) return;
     fail(describeMismatch(isValid, value, uids, path).text);
   }
+}
+
+function requestsSince(last: ServerState | null, state: ServerState): RememberedRequest[] {
+  const firstNew = last?.instanceNumber ?? 1;
+  return state.requests.filter(({ instanceNumber }) => instanceNumber >= firstNew);
 }
 
 function toJson(value: unknown): string {
