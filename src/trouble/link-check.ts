@@ -92,7 +92,7 @@ export class LinkCheck {
   #check(isValid: Check, json: string, path: string): void {
     const value: unknown = JSON.parse(json);
     const uids = this.#knownServers();
-    // A layer may have removed a server, but a load begins with the configured ones again.
+    // A layer may have removed a server whose links are still in the chain or in the log.
     if (isValid(value, uids) || isValid(value, this.#configuredServers)) return;
     fail(describeMismatch(isValid, value, uids, path).text);
   }
