@@ -209,3 +209,18 @@ for (const [uids, flags, members, problem] of REAL_SLIPS) {
     await server.program.waitForOutput(/"again" is CHOSEN/);
   });
 }
+
+test('a real server saves the name of a server that a layer has since removed', async (t) => {
+  const cluster = await prepareCluster(t, { uids: ['A', 'B'] });
+  const server = cluster.server('A');
+  server.file = join(cluster.directory, 'server.mjs');
+  const members = `
+    get uids() { return super.uids.filter((uid) => uid !== 'B' || this.instanceNumber === 1); }`;
+  const layer = `(Base) => (${layerWith(members)})(Original(Base))`;
+  await transpileText(editServer('UpdateQueue', layer), server.file);
+  await cluster.start();
+  await cluster.propose('B', 'hello');
+  await server.program.waitForOutput(/"hello" is CHOSEN/);
+  await cluster.propose('A', 'again');
+  await server.program.waitForOutput(/"again" is CHOSEN/);
+});
