@@ -9,8 +9,9 @@ import type { LogOnDisk } from './store/log.ts';
 KEPT_LINK_FINDERS.push(findInLog, findInInstances);
 
 /**
- * A log gains one link for each instance. The link before those may have been mutated since, and
- * the journal writes all links of a new block again.
+ * Returns the links that the log has gained since the last save, one for each instance. Adds the
+ * link before them, which a layer may have mutated since, and all links of a new block, which the
+ * journal writes again.
  */
 function findInLog(state: ServerState, lastState: ServerState | null): Link[] {
   if (!isLog(state.kept)) return [];
@@ -21,7 +22,7 @@ function findInLog(state: ServerState, lastState: ServerState | null): Link[] {
   return [...newBlocks.flat(), ...links.slice(-(newCount + 1))];
 }
 
-/** A page or an instance that has changed is a new object. */
+/** Returns the links of changed instances. A page or an instance that changes is a new object. */
 function findInInstances(state: ServerState, lastState: ServerState | null): Link[] {
   if (!hasInstances(state.kept)) return [];
   const lastPages = hasInstances(lastState?.kept) ? lastState.kept.instances : {};

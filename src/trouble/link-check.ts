@@ -21,7 +21,7 @@ const MAX_REMEMBERED_LINKS = 16;
 
 /** Checks one run of a server. */
 export class LinkCheck {
-  readonly #configuredServers: readonly Uid[];
+  readonly #founders: readonly Uid[];
   readonly #knownServers: () => KnownServers;
   #lastState: ServerState | null = null;
   /**
@@ -30,8 +30,8 @@ export class LinkCheck {
    */
   readonly #validTexts = new Map<LinkId, string>();
 
-  constructor(configuredServers: readonly Uid[], knownServers: () => KnownServers) {
-    this.#configuredServers = configuredServers;
+  constructor(founders: readonly Uid[], knownServers: () => KnownServers) {
+    this.#founders = founders;
     this.#knownServers = knownServers;
   }
 
@@ -64,7 +64,7 @@ export class LinkCheck {
     this.#remember(message.proposalValue, JSON.stringify(message.proposalValue));
   }
 
-  /** A layer can change a link after it was accepted. Then only the chain may show that. */
+  /** Throws if the chain is invalid, as when a layer has changed a link after the vote. */
   #checkChain(state: ServerState): void {
     const last = this.#lastState;
     const uids = this.#knownServers();
@@ -92,12 +92,13 @@ export class LinkCheck {
   #check(isValid: Check, json: string, path: string): void {
     const value: unknown = JSON.parse(json);
     const uids = this.#knownServers();
-    // A layer may have removed a server whose links are still in the chain or in the log.
-    if (isValid(value, uids) || isValid(value, this.#configuredServers)) return;
+    // A layer may have removed a founder whose links are still in the chain or in the log.
+    if (isValid(value, uids) || isValid(value, this.#founders)) return;
     fail(describeMismatch(isValid, value, uids, path).text);
   }
 }
 
+/** Returns the requests that the chain has recorded since the save of `last`. */
 function requestsSince(last: ServerState | null, state: ServerState): RememberedRequest[] {
   const firstNew = last?.instanceNumber ?? 1;
   return state.requests.filter(({ instanceNumber }) => instanceNumber >= firstNew);

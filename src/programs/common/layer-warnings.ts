@@ -87,7 +87,8 @@ export function warnIfCalledByLayer(
   const frames = callersOf(callee, Number.POSITIVE_INFINITY);
   const isInReplica = frames.some((frame) => frame.getTypeName() === Machine.name);
   if (!isInReplica && !simulator.isImportingServer) return;
-  // Node itself needs `nextTick` for `console.log`. Its promises, however, are for the layer.
+  // Ignore Node's own calls, such as `nextTick` in `console.log`. A promise that Node creates
+  // counts, because the layer may wait for it.
   if (slip !== 'promise' && frames[0]?.getFileName()?.startsWith('node:')) return;
   // Only the text of a stack has the line numbers of the TypeScript source.
   const holder = { stack: '' };
@@ -115,7 +116,7 @@ function warnOfMissedStart(replica: object): void {
   warn('missed start', `the method start of ${owners} has not called super.start()`);
 }
 
-/** An injected fault that has missed its turn is no bug of the reader's. Any other error is. */
+/** Exits on an uncaught error, unless it is a fault that the simulator injected outside a turn. */
 function onLateError(error: unknown): void {
   const isInjected = error instanceof InjectedCrashError || error instanceof DiskError;
   if (!isInjected) process.exit(printFatalError(withStackIfUnexpected(error)));
