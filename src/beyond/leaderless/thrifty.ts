@@ -10,7 +10,7 @@
  * Safety is unaffected: to the other servers, it is as if the message had been lost. Each owner
  * decides for itself, so servers with and without this layer work together.
  */
-import { quorumOf, type Uid } from '../../composable-paxos.ts';
+import { compareProposalIds, quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { PeerMessage, PrepareOrAccept } from '../../messages.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
 import type { SlowPathReason } from './events.ts';
@@ -55,8 +55,9 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
       const { instanceNumber } = message;
       const needed = countPeersNeeded(message, this.uids.length);
       if (needed === this.peers.length) return super.sendToPeers(message);
-      // The same message again is a retransmission, which goes to all peers.
-      if (this.#sentRequests.get(instanceNumber)?.message === message) {
+      // The same request again is a retransmission, which goes to all peers.
+      const previous = this.#sentRequests.get(instanceNumber);
+      if (previous !== undefined && isSameRequest(previous.message, message)) {
         this.#markSilent(instanceNumber);
         return super.sendToPeers(message);
       }
@@ -122,6 +123,12 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
       this.#sentRequests.delete(instanceNumber);
     }
   };
+}
+
+/** Compares two requests of one instance, which has one pre-accept, and one accept for each id. */
+function isSameRequest(a: PeerMessage, b: PeerMessage): boolean {
+  if (a.type !== 'accept' || b.type !== 'accept') return a.type === b.type;
+  return compareProposalIds(a.proposalId, b.proposalId) === 0;
 }
 
 /** Returns how many servers besides the owner this message must reach. */

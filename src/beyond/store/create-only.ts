@@ -28,7 +28,8 @@ export function mayRenewLock(
   if (holder !== undefined && holder === owner) return true;
   // While the lock cannot be acquired, all requests for it fail, so they can share a batch.
   let mayBeAcquired = holder === undefined && sizeOf(locks) < MAX_LOCKS;
-  for (const earlier of queue.slice(0, queue.indexOf(link)).map(wordsOf)) {
+  const position = queue.findIndex(({ id }) => id === link.id);
+  for (const earlier of queue.slice(0, position).map(wordsOf)) {
     const isSameLock = earlier[1] === name;
     if (mayBeAcquired && earlier[0] === 'lock' && isSameLock && earlier[2] === owner) return true;
     // The release of another lock helps only by making room.

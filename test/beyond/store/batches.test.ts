@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { decodeDatagram, encodeDatagram } from '../../../src/beyond/datagrams.ts';
+import { Batches } from '../../../src/beyond/store/batches.ts';
 import { mayRenewLock } from '../../../src/beyond/store/create-only.ts';
 import { applyLink, isBatch, unbatchLink } from '../../../src/beyond/store/links.ts';
 import { MAX_LOCKS } from '../../../src/beyond/store/locks.ts';
@@ -512,6 +513,9 @@ suite('Create-only requests of one owner', () => {
     const locks = withKey(null, 'job', { owner: 'ann', token: 1, since: 1, forMs: 100 });
     const mayRenew = queue.map((link) => mayRenewLock(link, queue, locks));
     assert.deepEqual(mayRenew, [false, false, true]);
+    // A copy of the first link, as a layer may pass it on, has no link before it.
+    const first = { update: CREATE, id: 'C-1-3' };
+    assert.equal(mayRenewLock({ ...first }, [first, ...queue], locks), false);
   });
 
   test('share a batch while there are too many locks, and then have one winner', () => {
@@ -520,4 +524,16 @@ suite('Create-only requests of one owner', () => {
     const answers = answersOfOneLink(held, CREATE, CREATE, 'unlock other0 1', CREATE, CREATE);
     assert.deepEqual(answers, [tooMany, tooMany, 'ok', 'token 2']);
   });
+});
+
+test('a link that a layer changes in nextLink is proposed alone, with that change', () => {
+  class Changing extends UpdateQueue(BackoffResolution(LogReplica)) {
+    protected override nextLink(): Link | null {
+      const link = super.nextLink();
+      return link && { ...link, update: 'set a changed' };
+    }
+  }
+  const server = new TestServer(Store(ClientAnswers(Batches(Changing))));
+  const link = server.submit('set a 1', 'set b 2').deliverPromise();
+  assert.deepEqual(link, { update: 'set a changed', id: 'C-00000000-1' });
 });
