@@ -2,6 +2,8 @@
  * Invariant 7: a server's instance number never decreases, and only a catch-up may skip instances.
  */
 
+import { RecentMap } from '../../../trace/recent.ts';
+import { MAX_INSTANCES } from './instances.ts';
 import type { Invariant } from './invariant.ts';
 import { INVARIANT } from './numbers.ts';
 import { perServer } from './observed-run.ts';
@@ -14,8 +16,8 @@ export const CHAIN_ONLY_GROWS: Invariant = {
     'no link is skipped except by catch-up',
   paper: '"Paxos Made Simple", §3: the commands are executed in the order of their instances',
   watch(run) {
-    /** The instance of the latest catch-up that the server received. */
-    const lastCatchUpOf = perServer(run, () => ({ instanceNumber: 0 }));
+    /** The instances of the catch-ups that the server received. A layer may handle one late. */
+    const catchUpsOf = perServer(run, () => new RecentMap<number, true>(MAX_INSTANCES));
     return {
       start: (_, { previousDisk, disk }) =>
         checkDiskInstance(previousDisk.instanceNumber, disk.instanceNumber),
@@ -28,7 +30,7 @@ export const CHAIN_ONLY_GROWS: Invariant = {
       },
       receive: ({ message }, server) => {
         if (message.type === 'catchup' || message.type === 'snapshot_chunk') {
-          lastCatchUpOf(server).instanceNumber = message.instanceNumber;
+          catchUpsOf(server).set(message.instanceNumber, true);
         }
         return null;
       },
@@ -43,7 +45,7 @@ export const CHAIN_ONLY_GROWS: Invariant = {
           const isNextInstance = instanceNumber === previousInstanceNumber + 1;
           return isNextInstance ? null : `the server skips ${step}, but has applied only one link`;
         }
-        if (instanceNumber === lastCatchUpOf(server).instanceNumber) return null;
+        if (catchUpsOf(server).has(instanceNumber)) return null;
         return `the server goes ${step} without a catch-up or a chosen link`;
       },
     };
