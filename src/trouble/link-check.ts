@@ -3,8 +3,9 @@
  * that link too, so no later value would be chosen. Links from the network and from the disk have
  * been validated, so only a layer can make such a link.
  */
-import type { Link, LinkId, RememberedRequest } from '../chain.ts';
+import { EMPTY_CHAIN, type Link, type LinkId, type RememberedRequest } from '../chain.ts';
 import { type Check, describeMismatch, type KnownServers } from '../checks/mismatch.ts';
+import { isRecord } from '../checks/shapes.ts';
 import type { Uid } from '../composable-paxos.ts';
 import { CHAIN_SCHEMA, isLink, isValue } from '../fields.ts';
 import type { PeerMessage } from '../messages.ts';
@@ -18,6 +19,11 @@ type KeptLinkFinder = (state: ServerState, lastState: ServerState | null) => Lin
 export const KEPT_LINK_FINDERS: KeptLinkFinder[] = [];
 
 const MAX_REMEMBERED_LINKS = 16;
+const CHECKED_FIELDS = ['acceptedValue', ...Object.keys(EMPTY_CHAIN)];
+const KEPT_ADVICE = 'do not call storage.save: keep data with the hooks `kept` and `restore`';
+
+/** A fault of a layer. While a server loads its state, a plain `Error` would blame the file. */
+class LayerError extends Error {}
 
 /** Checks one run of a server. */
 export class LinkCheck {
@@ -35,8 +41,11 @@ export class LinkCheck {
     this.#knownServers = knownServers;
   }
 
-  /** Throws if a state that is about to be saved has an invalid link, or the effect of one. */
+  /** Throws if a state to be saved is incomplete, or has an invalid link or the effect of one. */
   checkState(state: ServerState): void {
+    if (!isRecord(state) || !CHECKED_FIELDS.every((name) => name in state)) {
+      throw new LayerError(`a layer tries to save an incomplete state; ${KEPT_ADVICE}`);
+    }
     if (state.acceptedValue !== null) this.#checkLink(state.acceptedValue);
     for (const findLinks of KEPT_LINK_FINDERS) {
       for (const link of findLinks(state, this.#lastState)) this.#checkLink(link);
@@ -116,7 +125,7 @@ function toJson(value: unknown): string {
 
 function fail(problem: string): never {
   const advice = 'correct the layer (see src/docs/troubleshooting.adoc)';
-  const error = new Error(`a layer has made an invalid link: ${problem}; ${advice}`);
+  const error = new LayerError(`a layer has made an invalid link: ${problem}; ${advice}`);
   error.stack = ''; // it would show the save, but the link may be from an earlier turn
   throw error;
 }

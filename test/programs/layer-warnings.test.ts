@@ -54,7 +54,10 @@ suite('A program that runs a reader’s layer', () => {
       const warning = warnings.find((text) => text.includes(cause)) ?? `no "${cause}": ${stderr}`;
       const line = layerLines.findIndex((text) => text.includes(code ?? '')) + 1;
       const frame = code === undefined ? '' : ` {4}at .*src.mine\\.ts:${line}:\\d+\\)?\\n`;
-      assert.match(warning, new RegExp(`^.*(?:this\\.environment\\.|first\\.).*\\n${frame}$`));
+      assert.match(
+        warning,
+        new RegExp(`^.*(?:this\\.environment\\.|first\\.|instead\\.).*\\n${frame}$`),
+      );
     }
   }
 
@@ -138,6 +141,27 @@ suite('A program that runs a reader’s layer', () => {
     for (const program of [[...EXPLORE, '--master'], PROMPT]) {
       assertWarns(await start(t, program).end(), ['start of Mine has not called super.start()']);
     }
+  });
+
+  test('names the layer whose constructor loses its arguments, and no start', async (t) => {
+    const slips = [
+      [STORY, 'constructor() { super(); }'],
+      [
+        EXPLORE,
+        'constructor(uid, uids) { super(uid, uids); } start() { this.n = 1; super.start(); }',
+      ],
+    ] as const;
+    for (const [program, members] of slips) {
+      writeLayer(members);
+      assertWarns(await start(t, program).end(), ['the constructor of Mine has not passed']);
+    }
+  });
+
+  test('blames no start if a layer has a storage of its own', async (t) => {
+    writeLayer(`constructor(uid, uids, environment) {
+      super(uid, uids, { ...environment, storage: { ...environment.storage, load: () => null } });
+    }`);
+    assert.equal((await start(t, STORY).end()).stderr, '');
   });
 
   test('warns at a prompt in a terminal right after the command', NEEDS_TERMINAL, async (t) => {

@@ -2,10 +2,20 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { searchWithDeviations } from '../../src/learn/simulation/explorer/deviations.ts';
+import { generateScheduleFor } from '../../src/learn/simulation/generate-schedule.ts';
+import { measureFailoverMs } from '../../src/learn/simulation/lost-master.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
+import { generateOutage, runOutage } from '../../src/learn/simulation/outage.ts';
+import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
+import { run } from '../../src/learn/simulation/run.ts';
 import { executeStory } from '../../src/learn/simulation/story/story.ts';
+import { World } from '../../src/learn/simulation/world.ts';
+import { meanCost, SCENARIOS, type Scenario } from '../../src/learn/strategies/comparison.ts';
+import { ReplicatedValue } from '../../src/replicated-value.ts';
+import { BackoffResolution } from '../../src/resolution-strategy.ts';
 import { transpileText } from '../lab/transpile.ts';
-import { prepareCluster } from '../support/processes.ts';
+import { prepareCluster, startProgram } from '../support/processes.ts';
 import { editServer } from '../support/sources.ts';
 
 /** Returns the source of a layer with these members. */
@@ -169,6 +179,79 @@ test('a story blames no layer for a value that real servers would reject', () =>
   const expected = { failures: [], isChosen: true };
   assert.deepEqual(play('A B C', '', 'half an emoji: \\ud83c'), expected);
   assert.deepEqual(play('A B C', '', 'x'.repeat(40_000)), expected);
+});
+
+test('a story blames no layer for a cluster file that a real server would reject', () => {
+  for (const setup of [
+    'cluster A B C; start A B C of the cluster A B; submit C x',
+    'cluster A B C0; start A B C0; submit C0 x',
+  ]) {
+    const story = `${setup}; deliver all; wait 200`;
+    const { events } = executeStory(story.replaceAll('; ', '\n\n'));
+    assert.deepEqual(
+      events.filter(({ event }) => event === 'fail'),
+      [],
+    );
+    assert.ok(events.some(({ event }) => event === 'chosen'));
+  }
+});
+
+test('a world that a program drives by hand takes any link', () => {
+  const wrong = (_: number, why: string) => assert.fail(why);
+  const uids = ['A', 'B', 'C'];
+  const world = new World({ uids, replicaClass: PlainReplica, seed: 1, trace() {}, wrong });
+  for (const uid of uids) world.machine(uid).start();
+  const proposal = {
+    proposalId: { number: 2, uid: 'B' },
+    proposalValue: { update: 'x', id: 'B-1' },
+  };
+  const message = { type: 'accept', instanceNumber: 1, ...proposal } as const;
+  for (const to of ['A', 'C']) world.deliver({ from: 'B', to, seq: 1, cluster: 'A B C', message });
+  world.runUntil(3_000);
+  assert.equal(world.machine('A').replica?.chain.currentValue, 'x');
+});
+
+test('each tool that runs a layer checks its links', () => {
+  const Layer = new Function(`return ${layerWith(changing('receiveAccept', 'stamp: 1'))}`)();
+  const replicaClass = Layer(PlainReplica);
+  const variant = { leases: false, broken: Layer };
+  const scenario = { uids: ['A', 'B'], replicaClass, calmMs: 0, steps: 9 };
+  for (const result of [
+    run(generateScheduleFor(variant, 1, 3, 10), variant),
+    runOutage(generateOutage({}, 1, 3), {}, replicaClass),
+    searchWithDeviations({ ...scenario, askedFirst: [['A', 'x']] }, 0, 1),
+  ]) {
+    assert.match(JSON.stringify(result), /a layer has made an invalid link/);
+  }
+  assert.throws(() => measureFailoverMs('it is killed', 3, 1, Layer(MasterReplica)), STAMP);
+  const Resolution = Layer(BackoffResolution(ReplicatedValue));
+  assert.throws(() => meanCost(SCENARIOS[0] as Scenario, Resolution, 1), STAMP);
+});
+
+const SAVES_OWN_STATE = 'storage.save({ ...storage.load(), boots: 1 });';
+const starting = (code: string) =>
+  `start() { super.start(); const { storage } = this.environment; ${code} }`;
+const INCOMPLETE = /a layer tries to save an incomplete state; .*`kept`/;
+
+test('a simulated server speaks of no link if a layer saves a state of its own', () => {
+  for (const code of [
+    SAVES_OWN_STATE,
+    'storage.save({ acceptedValue: null });',
+    'storage.save(1);',
+  ]) {
+    assert.match(play('A B C', starting(code)).failures[0] ?? '', INCOMPLETE);
+  }
+});
+
+test('a real server does not blame its file if a layer saves a state of its own', async (t) => {
+  const cluster = await prepareCluster(t, { uids: ['A'] });
+  const file = join(cluster.directory, 'server.mjs');
+  const layer = `(Base) => (${layerWith(starting(SAVES_OWN_STATE))})(Original(Base))`;
+  await transpileText(editServer('UpdateQueue', layer), file);
+  const { code, stderr } = await startProgram(t, file, cluster.server('A').commandLine()).end();
+  assert.equal(code, 1);
+  assert.match(stderr, INCOMPLETE);
+  assert.doesNotMatch(stderr, /invalid link|state file|--rejoin|start over/);
 });
 
 const MUTATES_ACCEPT = `receiveAccept(from, message) {

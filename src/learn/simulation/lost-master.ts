@@ -71,7 +71,7 @@ export function measureFailoverMs(
   const wrong = (invariant: number, why: string) => {
     throw new Error(`the failover run with seed ${seed} violates invariant ${invariant}: ${why}`);
   };
-  const world: World = new World({ uids, replicaClass, seed, trace, wrong });
+  const world: World = new World({ uids, replicaClass, checksLinks: true, seed, trace, wrong });
   for (const uid of uids) world.machine(uid).start();
   world.runUntil(FIRST_ELECTION_MS + random.between(0, LEASE_WINDOW_MS));
 

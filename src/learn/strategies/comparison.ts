@@ -126,6 +126,7 @@ function measureCost(
   const world: World = new World({
     uids: UIDS,
     replicaClass: addRemainingLayers(ReplicaWithStrategies, scenario.hasLeases ?? false),
+    checksLinks: true,
     seed,
     trace(event) {
       if (event.event === 'send') sends.push({ atMs: world.nowMs, datagrams: event.to.length });

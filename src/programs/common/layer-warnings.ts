@@ -27,6 +27,7 @@ const ADVICE = {
     'The real clock does not follow simulated time, so the result may be wrong. ' +
     'Use this.environment.clock.now() or wallNow().',
   randomness: 'That ignores the seed, so each run may differ. Use this.environment.random().',
+  'lost arguments': 'Remove the constructor, and use #private fields or start() instead.',
   'missed start': 'The layers below it have not started. Call super.start() first.',
 };
 export type Slip = keyof typeof ADVICE;
@@ -101,19 +102,37 @@ function onPromise(): void {
   warnIfCalledByLayer('promise', 'runs an async function, or creates a Promise', onPromise);
 }
 
-/** Names each `start` of a replica that does not begin with `super.start()`. */
+/** Names the layers that may have kept the base class from loading the state. */
 function warnOfMissedStart(replica: object): void {
-  const suspects: string[] = [];
-  for (let layer = replica; layer !== null; layer = Object.getPrototypeOf(layer)) {
-    const start: unknown = Object.getOwnPropertyDescriptor(layer, 'start')?.value;
-    const hasStartBelow = 'start' in (Object.getPrototypeOf(layer) ?? {});
-    if (start === undefined || !hasStartBelow) continue;
-    if (/^[^{]*\{\s*super\.start\(\)/.test(String(start))) continue;
-    // A field belongs to the replica itself, whichever layer declares it.
-    suspects.push((layer !== replica && layer.constructor.name) || 'a layer');
+  const hasEnvironment = Reflect.get(replica, 'environment')?.storage !== undefined;
+  const suspects = namesOfLayers(replica, hasEnvironment ? mayMissStart : hasConstructor);
+  if (suspects.length === 0) return;
+  const owners = suspects.join(' or ');
+  if (hasEnvironment) {
+    warn('missed start', `the method start of ${owners} has not called super.start()`);
+  } else {
+    warn('lost arguments', `the constructor of ${owners} has not passed its arguments to super`);
   }
-  const owners = suspects.join(' or ') || 'a layer';
-  warn('missed start', `the method start of ${owners} has not called super.start()`);
+}
+
+/** Names the layers above the base class that match. The replica itself stands for its fields. */
+function namesOfLayers(replica: object, matches: (layer: object) => boolean): string[] {
+  const names: string[] = [];
+  for (let layer = replica; 'start' in Object.getPrototypeOf(layer); ) {
+    // A field belongs to the replica itself, whichever layer declares it.
+    if (matches(layer)) names.push((layer !== replica && layer.constructor.name) || 'a layer');
+    layer = Object.getPrototypeOf(layer);
+  }
+  return names;
+}
+
+function mayMissStart(layer: object): boolean {
+  const start: unknown = Object.getOwnPropertyDescriptor(layer, 'start')?.value;
+  return start !== undefined && !/^[^{]*\{\s*super\.start\(\)/.test(String(start));
+}
+
+function hasConstructor(layer: object): boolean {
+  return Object.hasOwn(layer, 'constructor') && /\bsuper\s*\(/.test(String(layer.constructor));
 }
 
 /** Exits on an uncaught error, unless it is a fault that the simulator injected outside a turn. */
