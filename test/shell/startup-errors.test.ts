@@ -157,6 +157,14 @@ suite('The error of a server that cannot start from its saved state', () => {
     }
   });
 
+  test('speaks of layers too if the state has data that no layer restores', (t) => {
+    const directory = temporaryDirectory(t);
+    save(directory, { kept: { starts: 1 } });
+    const failure = failureOf(directory, []);
+    assert.match(failure?.message ?? '', /with the flags and layers that it had before$/);
+    assert.match(adviceOf(failure).join(), /^To keep the data, .* flags and layers/);
+  });
+
   test('names no owner if a journal has no uid', (t) => {
     const directory = temporaryDirectory(t);
     const { uid: _, ...withoutUid } = state;
