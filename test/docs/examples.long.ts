@@ -204,7 +204,7 @@ test('adding the unedited mixin template does not change the events of a run', (
       return events;
     };
     assert.deepEqual(
-      runWith(MyLayer),
+      runWith(MyLayer as unknown as Layer), // a reader may let it require more of its base
       runWith((Base) => Base),
     );
   }
