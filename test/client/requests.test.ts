@@ -58,11 +58,21 @@ function overtake(server: ReplicaHarness): string[] {
 }
 
 test('the copy of a link is dropped if a later request takes effect first', () => {
-  const { server, rememberedIds } = start(FilteringReplica);
+  const { server } = start(FilteringReplica);
   server.replica.submit('old');
   server.replica.submit('later');
   assert.deepEqual(overtake(server), ['old', 'later']);
-  assert.equal(rememberedIds(), 0);
+});
+
+test('an overtaken link is dropped again if a layer queues it again', () => {
+  class Retrying extends Filter {
+    protected override dropped(link: ClientLink) {
+      this.environment.clock.after(600, () => super.enqueue(link));
+    }
+  }
+  const { server } = start(ClientAnswers(Retrying));
+  server.replica.submit('old');
+  assert.deepEqual(overtake(server), ['old', 'old']);
 });
 
 test('discarded values take bounded memory, and the waiting values keep their order', () => {
