@@ -19,8 +19,8 @@ type KeptLinkFinder = (state: ServerState, lastState: ServerState | null) => Lin
 export const KEPT_LINK_FINDERS: KeptLinkFinder[] = [];
 
 const MAX_REMEMBERED_LINKS = 16;
-const CHECKED_FIELDS = ['acceptedValue', ...Object.keys(EMPTY_CHAIN)];
-const KEPT_ADVICE = 'do not call storage.save: keep data with the hooks `kept` and `restore`';
+const CHAIN_FIELDS = Object.keys(EMPTY_CHAIN);
+const KEPT_ADVICE = 'if it calls storage.save, use the hooks `kept` and `restore` instead';
 
 /** A fault of a layer. While a server loads its state, a plain `Error` would blame the file. */
 class LayerError extends Error {}
@@ -43,9 +43,7 @@ export class LinkCheck {
 
   /** Throws if a state to be saved is incomplete, or has an invalid link or the effect of one. */
   checkState(state: ServerState): void {
-    if (!isRecord(state) || !CHECKED_FIELDS.every((name) => name in state)) {
-      throw new LayerError(`a layer tries to save an incomplete state; ${KEPT_ADVICE}`);
-    }
+    this.#checkFields(state);
     if (state.acceptedValue !== null) this.#checkLink(state.acceptedValue);
     for (const findLinks of KEPT_LINK_FINDERS) {
       for (const link of findLinks(state, this.#lastState)) this.#checkLink(link);
@@ -71,6 +69,18 @@ export class LinkCheck {
   noteReceived(message: PeerMessage): void {
     if (message.type !== 'accept') return;
     this.#remember(message.proposalValue, JSON.stringify(message.proposalValue));
+  }
+
+  /**
+   * Throws if a field is missing that would otherwise look like an invalid link. A layer that wraps
+   * the storage may leave a field of the chain out of every save, and supply it at the load.
+   */
+  #checkFields(state: ServerState): void {
+    const last = this.#lastState ?? {};
+    const expected = ['acceptedValue', ...CHAIN_FIELDS.filter((name) => name in last)];
+    const missing = expected.find((name) => !isRecord(state) || !(name in state));
+    if (missing === undefined) return;
+    throw new LayerError(`a layer has made a state without the field ${missing}; ${KEPT_ADVICE}`);
   }
 
   /** Throws if the chain is invalid, as when a layer has changed a link after the vote. */

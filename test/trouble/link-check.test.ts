@@ -146,6 +146,10 @@ test('a simulated server goes on if no invalid link would reach its disk or its 
   const harmless = [
     enqueuing('remark: undefined'),
     changing('receiveAccepted', 'stamp: 1'),
+    `constructor(uid, uids, environment) {
+      const save = ({ lease, ...state }) => environment.storage.save(state);
+      super(uid, uids, { ...environment, storage: { ...environment.storage, save } });
+    }`,
     'get kept() { return { snapshot: {}, blocks: 1, instances: 2 }; }',
   ];
   for (const members of harmless) {
@@ -231,16 +235,21 @@ test('each tool that runs a layer checks its links', () => {
 const SAVES_OWN_STATE = 'storage.save({ ...storage.load(), boots: 1 });';
 const starting = (code: string) =>
   `start() { super.start(); const { storage } = this.environment; ${code} }`;
-const INCOMPLETE = /a layer tries to save an incomplete state; .*`kept`/;
+const INCOMPLETE = /a layer has made a state without the field \w+; if it calls .*`kept`/;
 
 test('a simulated server speaks of no link if a layer saves a state of its own', () => {
   for (const code of [
     SAVES_OWN_STATE,
-    'storage.save({ acceptedValue: null });',
+    'this.save(); storage.save({ acceptedValue: null });',
     'storage.save(1);',
   ]) {
     assert.match(play('A B C', starting(code)).failures[0] ?? '', INCOMPLETE);
   }
+});
+
+test('a simulated server names the field that a layer has removed from the chain', () => {
+  const members = 'enter(number, { lease, ...chain }, link) { super.enter(number, chain, link); }';
+  assert.match(play('A B C', members).failures[0] ?? '', /without the field lease;/);
 });
 
 test('a real server does not blame its file if a layer saves a state of its own', async (t) => {
