@@ -72,12 +72,12 @@ export class LinkCheck {
   }
 
   /**
-   * Throws if a field is missing that would otherwise look like an invalid link. A layer that wraps
-   * the storage may leave a field of the chain out of every save, and supply it at the load.
+   * Throws if the state is incomplete. Most fields count only if the last save had them: a layer
+   * that wraps the storage may leave one out of every save, and supply it at the load.
    */
   #checkFields(state: ServerState): void {
     const last = this.#lastState ?? {};
-    const expected = ['acceptedValue', ...CHAIN_FIELDS.filter((name) => name in last)];
+    const expected = ['acceptedValue', 'requests', ...CHAIN_FIELDS.filter((name) => name in last)];
     const missing = expected.find((name) => !isRecord(state) || !(name in state));
     if (missing === undefined) return;
     throw new LayerError(`a layer has made a state without the field ${missing}; ${KEPT_ADVICE}`);

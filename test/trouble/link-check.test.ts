@@ -240,7 +240,7 @@ const INCOMPLETE = /a layer has made a state without the field \w+; if it calls 
 test('a simulated server speaks of no link if a layer saves a state of its own', () => {
   for (const code of [
     SAVES_OWN_STATE,
-    'this.save(); storage.save({ acceptedValue: null });',
+    'storage.save({ ...this.acceptorState, boots: 1 });',
     'storage.save(1);',
   ]) {
     assert.match(play('A B C', starting(code)).failures[0] ?? '', INCOMPLETE);
