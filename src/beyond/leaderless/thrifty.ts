@@ -125,7 +125,10 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
   };
 }
 
-/** Compares two requests of one instance, which has one pre-accept, and one accept for each id. */
+/**
+ * Tests whether two requests of one instance are the same, even if a layer has copied one. An
+ * instance has only one pre-accept, and only one accept for each proposal id.
+ */
 function isSameRequest(a: PeerMessage, b: PeerMessage): boolean {
   if (a.type !== 'accept' || b.type !== 'accept') return a.type === b.type;
   return compareProposalIds(a.proposalId, b.proposalId) === 0;

@@ -115,7 +115,7 @@ function warnOfMissedStart(replica: object): void {
   }
 }
 
-/** Names the layers above the base class that match. The replica itself stands for its fields. */
+/** Returns the names of the layers whose prototypes match. Also tests the replica's own fields. */
 function namesOfLayers(replica: object, matches: (layer: object) => boolean): string[] {
   const names: string[] = [];
   for (let layer = replica; 'start' in Object.getPrototypeOf(layer); ) {
@@ -126,11 +126,13 @@ function namesOfLayers(replica: object, matches: (layer: object) => boolean): st
   return names;
 }
 
+/** Tests whether a layer has a `start` that does not begin with `super.start()`. */
 function mayMissStart(layer: object): boolean {
   const start: unknown = Object.getOwnPropertyDescriptor(layer, 'start')?.value;
   return start !== undefined && !/^[^{]*\{\s*super\.start\(\)/.test(String(start));
 }
 
+/** Tests whether a layer declares a constructor. Only a constructor can call `super(…)`. */
 function hasConstructor(layer: object): boolean {
   return Object.hasOwn(layer, 'constructor') && /\bsuper\s*\(/.test(String(layer.constructor));
 }
