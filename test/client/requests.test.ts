@@ -22,7 +22,8 @@ class Filter extends UpdateQueue(BackoffResolution(CatchUp(ReplicatedValue))) {
 }
 const FilteringReplica = ClientAnswers(Filter);
 const CLIENT = '0123456789abcdef';
-const FLOOD = 4 * MAX_WAITING;
+/** A number of links that reaches the bound during the last `MAX_WAITING` of them. */
+const FLOOD = 2.5 * MAX_WAITING;
 
 /** Starts server A. `rememberedIds` returns the most link ids or request ids that one map has. */
 function start(Replica: ReplicaClass, uids = ['A', 'B', 'C']) {

@@ -51,6 +51,7 @@ const STAMP = /unknown field "stamp" in link/;
 const SLIPS: readonly [what: string, cluster: string, members: string, problem: RegExp][] = [
   ['adds a field', 'A B C', enqueuing('stamp: 1'), STAMP],
   ['adds a field in a cluster of one', 'A', enqueuing('stamp: 1'), STAMP],
+  ['adds a field while D joins', 'A B C D with members A B C', proposing('stamp: 1'), STAMP],
   ['adds a field with journals', 'A B C with journals', proposing('stamp: 1'), STAMP],
   ['adds a field without a leader', 'A B C without a leader', enqueuing('stamp: 1'), /"stamp"/],
   ['adds a field in toJSON', 'A B C', enqueuing('toJSON: () => ({ ...link, stamp: 1 })'), STAMP],

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { LeaderlessReplica, ThriftyReplica } from '../../../src/beyond/leaderless/replicas.ts';
 import { readServerOptions } from '../../../src/beyond/shell/server-options.ts';
 import { Cluster } from '../../support/leaderless-cluster.ts';
+import { ReplicaHarness } from '../../support/replica-harness.ts';
 
 test('thrifty EPaxos sends pre_accept to one of two peers, but commit to both', () => {
   const datagrams = [LeaderlessReplica, ThriftyReplica].map((replicaClass) => {
@@ -46,6 +47,22 @@ test('a thrifty EPaxos server with a conflict does not wait for servers it never
   for (const uid of ['A', 'B', 'C']) cluster.ask(uid, 'request', 'set a 1');
   cluster.run(10);
   assert.deepEqual(cluster.answers, ['ok', 'ok', 'ok']);
+});
+
+test('thrifty EPaxos resends a copy of an accept to all, but sends a new accept to few', () => {
+  class Sender extends ThriftyReplica {
+    sendAccept(number: number) {
+      const proposalValue = { read: null, id: 'A-00000000-1' };
+      const proposalId = { number, uid: 'A' };
+      this.sendToPeers({ type: 'accept', instanceNumber: 1, proposalId, proposalValue });
+    }
+  }
+  const server = new ReplicaHarness(Sender, ['A', 'B', 'C']);
+  const recipientCounts = [2, 2, 3].map((number) => {
+    (server.replica as Sender).sendAccept(number);
+    return server.sentTo.length;
+  });
+  assert.deepEqual(recipientCounts, [1, 2, 1]);
 });
 
 test('--thrifty is rejected without --leaderless', () => {

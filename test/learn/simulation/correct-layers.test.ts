@@ -63,6 +63,7 @@ const Delaying = (Base: ReplicaClass) =>
     }
   };
 
+// A layer that never stops dropping can fail invariant 10 with other seeds, because faults go on.
 for (const [what, broken] of Object.entries({ drops: Dropping, delays: Delaying })) {
   test(`a layer that ${what} messages in receive breaks no invariant`, () => {
     for (const seed of [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]) {
@@ -82,6 +83,6 @@ test('a vote that a layer delays in receiveAccept does harm', () => {
     };
   const variant = { leases: false, broken, checksOnlyHarm: true };
   const isHarmed = (seed: number) =>
-    run(generateScheduleFor({}, seed, 3, 60), variant).violation !== null;
+    run(generateScheduleFor({}, seed, 3, 60), variant).violation?.isHarm === true;
   assert.ok([1, 2, 3, 4, 5, 6, 7, 8, 9, 10].some(isHarmed));
 });
