@@ -2,10 +2,12 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { EMPTY_CHAIN } from '../../src/chain.ts';
+import { MachineClock } from '../../src/learn/simulation/clock.ts';
 import { searchWithDeviations } from '../../src/learn/simulation/explorer/deviations.ts';
 import { generateScheduleFor } from '../../src/learn/simulation/generate-schedule.ts';
 import { measureFailoverMs } from '../../src/learn/simulation/lost-master.ts';
-import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
+import { Machine, type ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { generateOutage, runOutage } from '../../src/learn/simulation/outage.ts';
 import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { run } from '../../src/learn/simulation/run.ts';
@@ -14,8 +16,16 @@ import { World } from '../../src/learn/simulation/world.ts';
 import { meanCost, SCENARIOS, type Scenario } from '../../src/learn/strategies/comparison.ts';
 import { ReplicatedValue } from '../../src/replicated-value.ts';
 import { BackoffResolution } from '../../src/resolution-strategy.ts';
+import { stateAfterDiskLoss } from '../../src/state.ts';
+import { LinkCheck } from '../../src/trouble/link-check.ts';
 import { transpileText } from '../lab/transpile.ts';
-import { prepareCluster, startProgram } from '../support/processes.ts';
+import {
+  assertPrints,
+  client,
+  prepareCluster,
+  startProgram,
+  TEST_TIMEOUT_MS,
+} from '../support/processes.ts';
 import { editServer } from '../support/sources.ts';
 
 /** Returns the source of a layer with these members. */
@@ -216,6 +226,18 @@ test('a world that a program drives by hand takes any link', () => {
   assert.equal(world.machine('A').replica?.chain.currentValue, 'x');
 });
 
+test('a machine starts if its host has only a getter for checksLinks', () => {
+  const wrong = (_: number, why: string) => assert.fail(why);
+  // The second cluster file lacks A, so the machine tries to turn the check off.
+  for (const uids of [['A'], ['B']]) {
+    const host = new World({ uids, replicaClass: PlainReplica, seed: 1, trace() {}, wrong });
+    Object.defineProperty(host, 'checksLinks', { get: () => true });
+    const machine = new Machine(host, 'A', new MachineClock());
+    machine.start();
+    assert.equal(machine.processState, 'running');
+  }
+});
+
 test('each tool that runs a layer checks its links', () => {
   const Layer = new Function(`return ${layerWith(changing('receiveAccept', 'stamp: 1'))}`)();
   const replicaClass = Layer(PlainReplica);
@@ -242,9 +264,23 @@ test('a simulated server speaks of no link if a layer saves a state of its own',
   for (const code of [
     SAVES_OWN_STATE,
     'storage.save({ ...this.acceptorState, boots: 1 });',
+    'storage.save({ ...this.acceptorState, currentValue: null });',
+    `const { uid, uids: members, instanceNumber, acceptorState } = this;
+    storage.save({ uid, members, instanceNumber, currentValue: null, ...acceptorState });`,
     'storage.save(1);',
   ]) {
-    assert.match(play('A B C', starting(code)).failures[0] ?? '', INCOMPLETE);
+    const { failures, isChosen } = play('A B C', starting(code));
+    assert.match(failures[0] ?? '', INCOMPLETE);
+    assert.equal(isChosen, false);
+  }
+});
+
+test('LinkCheck accepts a state of which a layer packs several fields into one', () => {
+  for (const names of [['requests', 'votesFrom'], Object.keys(EMPTY_CHAIN)]) {
+    const check = new LinkCheck(['A'], () => ['A']);
+    const state = { ...stateAfterDiskLoss('A', ['A']), packed: '…' };
+    for (const name of names) Reflect.deleteProperty(state, name);
+    assert.doesNotThrow(() => check.checkState(state), `${names}`);
   }
 });
 
@@ -262,6 +298,35 @@ test('a real server does not blame its file if a layer saves a state of its own'
   assert.equal(code, 1);
   assert.match(stderr, INCOMPLETE);
   assert.doesNotMatch(stderr, /invalid link|state file|--rejoin|start over/);
+});
+
+const RENAMES_REQUESTS = `constructor(uid, uids, environment) {
+  const save = ({ requests, ...state }) => environment.storage.save({ ...state, packed: requests });
+  const load = () => {
+    const { packed, ...state } = environment.storage.load() ?? {};
+    return packed ? { ...state, requests: packed } : null;
+  };
+  const { clock, messenger } = environment;
+  super(uid, uids, { clock, messenger, storage: { save, load }, random: Math.random, trace() {} });
+}`;
+
+test('a real server keeps its value if a layer saves `requests` under another name', async (t) => {
+  const cluster = await prepareCluster(t, { uids: ['A'] });
+  const file = join(cluster.directory, 'server.mjs');
+  const layer = `(Base) => (${layerWith(RENAMES_REQUESTS)})(Original(Base))`;
+  await transpileText(editServer('UpdateQueue', layer), file);
+  // The event of a save needs the whole chain, so this server must neither print nor trace.
+  const args = ['A', '-q', '--cluster', cluster.clusterFile, '--state-dir', cluster.stateDirectory];
+  for (const [request, answer] of [
+    [['hello', '--wait'], /^chosen in instance 1/],
+    [['--read'], /^"hello" is the value/],
+  ] as const) {
+    const server = startProgram(t, file, args);
+    const answered = client(cluster, 'A', ...request, '--timeout', `${TEST_TIMEOUT_MS}`);
+    assertPrints(await Promise.race([answered, server.exited]), answer);
+    server.signal('SIGKILL');
+    await server.end();
+  }
 });
 
 const MUTATES_ACCEPT = `receiveAccept(from, message) {
