@@ -17,8 +17,9 @@ export interface HttpLimits {
   readonly requestMs: number;
   /** The interval at which `headersMs` and `requestMs` are checked. */
   readonly lookEveryMs: number;
-  /** The time after which a connection without traffic is closed. */
+  /** The time after which a stalled connection is closed, unless a shorter timeout applies. */
   readonly idleMs: number;
+  /** How long a connection stays open after a response, waiting for the next request. */
   readonly keepAliveMs: number;
   /** How long to wait for the cluster before responding with 503. */
   readonly patienceMs: number;
