@@ -3,6 +3,8 @@
 import assert from 'node:assert/strict';
 import { join, posix } from 'node:path';
 import { test } from 'node:test';
+import '../../src/beyond/register-all.ts';
+import { CHAIN_EXTENSIONS } from '../../src/chain.ts';
 import { listFiles } from '../../src/programs/common/list-files.ts';
 import {
   Failure,
@@ -90,6 +92,7 @@ test('the example state file has a correct checksum, and a server accepts it', (
 
 test('the state file page lists every field of a state', () => {
   const fields = ['checksum', ...Object.keys(stateAfterDiskLoss('A', ['A']))];
+  fields.splice(fields.indexOf('promisedId'), 0, ...CHAIN_EXTENSIONS.keys());
   assert.deepEqual(firstColumn(readTable(STATE_FILE, 'fields')), fields);
 });
 

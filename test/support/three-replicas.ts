@@ -50,7 +50,7 @@ function createEnvironment(uid: string): Environment {
   };
 }
 
-// A session's id is 16 hexadecimal digits, and must never be used for another session.
+// A session's id is 16 lowercase hexadecimal digits, and must never be used for another session.
 const sessionId = crypto.randomUUID().replaceAll('-', '').slice(-16);
 const session = new ClientSession(sessionId, UIDS, {
   after: clock.after,
