@@ -265,8 +265,9 @@ test('a simulated server speaks of no link if a layer saves a state of its own',
     SAVES_OWN_STATE,
     'storage.save({ ...this.acceptorState, boots: 1 });',
     'storage.save({ ...this.acceptorState, currentValue: null });',
-    `const { uid, uids: members, instanceNumber, acceptorState } = this;
-    storage.save({ uid, members, instanceNumber, currentValue: null, ...acceptorState });`,
+    'storage.save({ ...this.acceptorState, kept: { boots: 1 } });',
+    `const { uid, uids: members, instanceNumber, votesFrom, acceptorState: votes } = this;
+    storage.save({ uid, members, instanceNumber, votesFrom, currentValue: null, ...votes });`,
     'storage.save(1);',
   ]) {
     const { failures, isChosen } = play('A B C', starting(code));
@@ -276,9 +277,13 @@ test('a simulated server speaks of no link if a layer saves a state of its own',
 });
 
 test('LinkCheck accepts a state of which a layer packs several fields into one', () => {
-  for (const names of [['requests', 'votesFrom'], Object.keys(EMPTY_CHAIN)]) {
+  for (const names of [
+    ['requests', 'votesFrom'],
+    ['forgottenUpTo', 'kept'],
+    Object.keys(EMPTY_CHAIN),
+  ]) {
     const check = new LinkCheck(['A'], () => ['A']);
-    const state = { ...stateAfterDiskLoss('A', ['A']), packed: '…' };
+    const state = { ...stateAfterDiskLoss('A', ['A']), kept: undefined, packed: '…' };
     for (const name of names) Reflect.deleteProperty(state, name);
     assert.doesNotThrow(() => check.checkState(state), `${names}`);
   }
