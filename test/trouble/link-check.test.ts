@@ -265,9 +265,10 @@ test('a simulated server speaks of no link if a layer saves a state of its own',
     SAVES_OWN_STATE,
     'storage.save({ ...this.acceptorState, boots: 1 });',
     'storage.save({ ...this.acceptorState, currentValue: null });',
-    'storage.save({ ...this.acceptorState, kept: { boots: 1 } });',
+    'storage.save({ ...this.acceptorState, kept: { boots: 1 }, boots: 1 });',
+    'storage.save({ ...this.acceptorState, votesFrom: 1, kept: { boots: 1 } });',
     `const { uid, uids: members, instanceNumber, votesFrom, acceptorState: votes } = this;
-    storage.save({ uid, members, instanceNumber, votesFrom, currentValue: null, ...votes });`,
+    storage.save({ uid, members, instanceNumber, votesFrom, currentValue: null, ...votes, n: 1 });`,
     'storage.save(1);',
   ]) {
     const { failures, isChosen } = play('A B C', starting(code));
