@@ -58,10 +58,16 @@ test('Fragmenter does not fragment while its probes show that large datagrams ar
     return pair.datagramCount;
   });
   assert.deepEqual(datagramCounts, [1, 10, 1, 1]);
+});
+
+test('Fragmenter fragments again 5 s after the network begins to drop long datagrams', () => {
+  const pair = new Pair();
+  pair.send(message(10_000));
+  pair.nowMs += 1_000;
+  pair.send(message(10_000)); // with a probe of this length, which B acknowledges
   pair.mtuBytes = 1_232;
   assert.equal(pair.send(message(10_000)), null);
-  pair.nowMs += 61_000;
-  pair.send(message(10_000));
+  pair.nowMs += 5_000;
   assert.deepEqual(pair.send(message(10_000)), message(10_000));
 });
 
