@@ -3,12 +3,14 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SERVER_FIRST } from '../support/early-ctrl-c.ts';
 import {
   assertNoFilesLeft,
   LONG_TEST_TIMEOUT_MS,
   run,
   startProgram,
 } from '../support/processes.ts';
+import { NEEDS_TERMINAL, startInTerminal } from '../support/pseudo-terminal.ts';
 import { AS_IF_IN_TERMINAL, assertFitsTerminal } from '../support/terminal-width.ts';
 
 const DEMO = 'src/programs/demo/demo.ts';
@@ -65,6 +67,12 @@ test('the demo exits on SIGINT and removes its files', async (t) => {
   const { code, stderr } = await demo.end();
   assert.deepEqual([code, stderr], [130, 'error: the demo was interrupted by SIGINT\n']);
   assertNoFilesLeft(demo);
+});
+
+test('the demo blames no server for an early Ctrl-C', NEEDS_TERMINAL, async (t) => {
+  const demo = startInTerminal(t, DEMO, [], SERVER_FIRST);
+  await demo.waitForOutput(/ended with \d+\r?\n/);
+  assert.match(demo.stdout, /interrupted.*SIGINT.*ended with 130/s);
 });
 
 test('the demo rejects unexpected arguments', async () => {

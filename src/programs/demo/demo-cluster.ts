@@ -177,6 +177,8 @@ export class DemoCluster {
   /** Throws if a server has exited unexpectedly. It has already printed the reason itself. */
   #checkServers(): void {
     for (const [uid, { exitCode, signalCode }] of this.#servers) {
+      // Ctrl-C goes to all processes, and a server that is still loading may die of it first.
+      if (signalCode === 'SIGINT') continue;
       if (exitCode !== null || signalCode !== null) {
         const status = exitCode === null ? `signal ${signalCode}` : `exit code ${exitCode}`;
         throw new Failure(`server ${uid} exited unexpectedly with ${status}`);
