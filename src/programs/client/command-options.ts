@@ -33,7 +33,9 @@ const COMMAND_FLAG = /^--(?:hold|on-change)(?:=|$)/;
 const HOLD_NEEDS_COMMAND = '--hold needs a command after --, as in --hold job -- ./backup.sh';
 
 /** The help text of `--for`. */
-export const LOCK_DURATION_HELP = `with --hold: how long the lock lasts ${DEFAULT_LOCK_TEXT}`;
+export const LOCK_DURATION_HELP =
+  'with --hold: how long the lock lasts if not renewed; ' +
+  `the client renews it while the command runs ${DEFAULT_LOCK_TEXT}`;
 
 /**
  * Splits the arguments at the first `--` into the client's own and the command to run. Without
