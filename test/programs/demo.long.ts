@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SERVER_FIRST } from '../support/early-ctrl-c.ts';
+import { CLIENT_FIRST, SERVER_FIRST } from '../support/early-ctrl-c.ts';
 import {
   assertNoFilesLeft,
   LONG_TEST_TIMEOUT_MS,
@@ -69,10 +69,12 @@ test('the demo exits on SIGINT and removes its files', async (t) => {
   assertNoFilesLeft(demo);
 });
 
-test('the demo blames no server for an early Ctrl-C', NEEDS_TERMINAL, async (t) => {
-  const demo = startInTerminal(t, DEMO, [], SERVER_FIRST);
-  await demo.waitForOutput(/ended with \d+\r?\n/);
-  assert.match(demo.stdout, /interrupted.*SIGINT.*ended with 130/s);
+test('the demo blames no server or client for an early Ctrl-C', NEEDS_TERMINAL, async (t) => {
+  for (const order of [SERVER_FIRST, CLIENT_FIRST]) {
+    const demo = startInTerminal(t, DEMO, [], order);
+    await demo.waitForOutput(/ended with \d+\r?\n/);
+    assert.match(demo.stdout, /interrupted.*SIGINT.*ended with 130/s);
+  }
 });
 
 test('the demo rejects unexpected arguments', async () => {

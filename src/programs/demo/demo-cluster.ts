@@ -90,7 +90,7 @@ export class DemoCluster {
     await this.#signalAndWait(uid, 'SIGINT');
   }
 
-  /** Prints the client's command line and runs it. Throws a `Failure` unless it exits with 0. */
+  /** Prints and runs the client's command. Throws a `Failure` if it fails, except by Ctrl-C. */
   async runClient(uid: Uid, ...args: readonly string[]): Promise<void> {
     const quote = (arg: string) => (arg.includes('"') ? `'${arg}'` : JSON.stringify(arg));
     const quotedArgs = args.map((arg) => (arg.startsWith('-') ? arg : quote(arg)));
@@ -100,7 +100,7 @@ export class DemoCluster {
     );
     const client = this.#spawnProgram('client.ts', ...this.#clusterFlags(), uid, ...args);
     await this.#processes.get(client);
-    if (client.exitCode !== 0) {
+    if (client.exitCode !== 0 && client.signalCode !== 'SIGINT') {
       throw new Failure(`the client's request to server ${uid} failed: see its output above`);
     }
   }
