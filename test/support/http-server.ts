@@ -29,6 +29,7 @@ import type { ReplicatedValue } from '../../src/replicated-value.ts';
 import { Turns } from '../../src/shell/runtime/turns.ts';
 import type { ServerState } from '../../src/state.ts';
 import { findOpenApiMismatches } from './openapi-check.ts';
+import { withDeadline } from './timeouts.ts';
 
 /** The replica class that `--http` uses. */
 export class WatchedStore extends Watch(StoreReplica) {}
@@ -175,6 +176,13 @@ export class HttpFixture {
   async waitForMessage(type: string): Promise<void> {
     const isMatch = (event: TraceEvent) => event.event === 'receive' && event.message.type === type;
     while (!this.events.some(isMatch)) await once(this.#emitter, 'event');
+  }
+
+  /** Waits for the first compaction, which runs on a timer. First write enough to trigger it. */
+  async waitForCompaction(): Promise<void> {
+    while (this.replica.firstKept === 1) {
+      await withDeadline('the first compaction', once(this.#emitter, 'event'));
+    }
   }
 
   /** Polls `/metrics` until it matches. Reuses one connection, so as not to run out of ports. */

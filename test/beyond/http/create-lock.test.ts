@@ -57,6 +57,7 @@ test('the retry of a winner gets its first answer after a compaction', async (t)
   const server = await startHttpFixture(t, { replicaClass: SmallWatchedStore });
   const first = await create(server, 600_000, idOf(1));
   for (let number = 1; number <= 10; number += 1) await server.set(['a', `${number}`]);
+  await server.waitForCompaction();
   assert.ok(server.replica.firstKept > first.json.token);
   const retry = await create(server, 600_000, idOf(1));
   assert.deepEqual([retry.status, retry.text], [201, first.text]);

@@ -411,6 +411,7 @@ test('reusing a Request-Id gets 409 even after the log has been compacted', asyn
   const server = await startHttpFixture(t, { replicaClass: SmallWatchedStore });
   await server.assertExchanges([acquireLock('alice'), REQUEST_ID, 201]);
   for (let number = 1; number <= 10; number += 1) await server.set(['a', `${number}`]);
+  await server.waitForCompaction();
   await server.assertExchanges(
     [
       'PUT /kv/a x',
@@ -581,8 +582,8 @@ suite('the HTTP server', () => {
   test('serves the retained log at /log, and 410 for compacted links', async (t) => {
     const server = await startHttpFixture(t, { replicaClass: SmallWatchedStore });
     for (let number = 1; number <= 10; number += 1) await server.set(['a', `${number}`]);
+    await server.waitForCompaction();
     const { instanceNumber, firstKept } = server.replica;
-    assert.ok(firstKept > 1);
     const { json } = await server.request('GET', '/log?limit=1000');
     assert.deepEqual([json.server, json.firstKept, json.open], ['A', firstKept, instanceNumber]);
     assert.equal(json.links.length, instanceNumber - firstKept);
@@ -846,6 +847,7 @@ suite('openapi.json', () => {
     );
     const compacted = await startHttpFixture(t, { replicaClass: SmallWatchedStore });
     for (let number = 1; number <= 10; number += 1) await compacted.set(['a', `${number}`]);
+    await compacted.waitForCompaction();
     await compacted.assertExchanges(['GET /log?from=1', 410]);
     const full = await startHttpFixture(t, { memoryBytes: 1_000_000 });
     for (const key of 'abcdefgh') await full.request('PUT', `/kv/${key}`, {}, 'x'.repeat(30_000));

@@ -235,6 +235,7 @@ suite('a watcher', () => {
     const [, id = ''] = /^id: (.*)/m.exec(`${await once(response, 'data')}`) ?? [];
     response.destroy();
     for (let count = 0; count < 20; count += 1) await server.set(['a', `${count}`]);
+    await server.waitForCompaction();
     await server.assertExchanges(
       ['GET /watch', { 'last-event-id': id }, /^410 .*no longer has instance 1, so it cannot/],
       ['GET /watch?from=99', /^410 .*has not reached that instance/],
