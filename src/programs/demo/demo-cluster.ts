@@ -90,7 +90,10 @@ export class DemoCluster {
     await this.#signalAndWait(uid, 'SIGINT');
   }
 
-  /** Prints and runs the client's command. Throws a `Failure` if it fails, except by Ctrl-C. */
+  /**
+   * Prints the client's command line and runs it. Throws a `Failure` unless the client exits with 0
+   * or dies of SIGINT: Ctrl-C may end the client before the demo has handled its own signal.
+   */
   async runClient(uid: Uid, ...args: readonly string[]): Promise<void> {
     const quote = (arg: string) => (arg.includes('"') ? `'${arg}'` : JSON.stringify(arg));
     const quotedArgs = args.map((arg) => (arg.startsWith('-') ? arg : quote(arg)));
