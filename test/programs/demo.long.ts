@@ -3,7 +3,12 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CLIENT_FIRST, SERVER_FIRST } from '../support/early-ctrl-c.ts';
+import {
+  CLIENT_FIRST,
+  CLIENT_KILLED,
+  SERVER_FIRST,
+  SERVER_KILLED,
+} from '../support/early-ctrl-c.ts';
 import {
   assertNoFilesLeft,
   LONG_TEST_TIMEOUT_MS,
@@ -74,6 +79,17 @@ test('the demo blames no server or client for an early Ctrl-C', NEEDS_TERMINAL, 
     const demo = startInTerminal(t, DEMO, [], order);
     await demo.waitForOutput(/ended with \d+\r?\n/);
     assert.match(demo.stdout, /interrupted.*SIGINT.*ended with 130/s);
+  }
+});
+
+test('the demo reports a server or client that dies of SIGKILL', NEEDS_TERMINAL, async (t) => {
+  for (const [wrapper, error] of [
+    [SERVER_KILLED, /error: server A exited unexpectedly/],
+    [CLIENT_KILLED, /error: the client's request/],
+  ] as const) {
+    const demo = startInTerminal(t, DEMO, [], wrapper);
+    await demo.waitForOutput(/ended with 1\r?\n/);
+    assert.match(demo.stdout, error);
   }
 });
 

@@ -1,15 +1,24 @@
 /**
  * Imitates a Ctrl-C that comes while a child process is still loading. A terminal signals the child
- * and its parent in no fixed order. Each wrapper here is a command that forces one order.
+ * and its parent in no fixed order. Each export is a `wrapper` for `startInTerminal`.
  */
 
-export const SERVER_FIRST = childFirst(`process.argv[2] === 'A'`);
-export const CLIENT_FIRST = childFirst(`process.argv[2] === '--cluster'`);
+/** Conditions that hold only in one child. The demo gives its client `--cluster` first. */
+const IS_SERVER_A = `process.argv[2] === 'A'`;
+const IS_CLIENT = `process.argv[2] === '--cluster'`;
+
+/** The child dies of SIGINT before its parent gets the signal. */
+export const SERVER_FIRST = childFirst(IS_SERVER_A);
+export const CLIENT_FIRST = childFirst(IS_CLIENT);
+
+/** For contrast, the child dies of SIGKILL, which no Ctrl-C sends. */
+export const SERVER_KILLED = childKilled(IS_SERVER_A);
+export const CLIENT_KILLED = childKilled(IS_CLIENT);
 
 /** The parent handles SIGINT, and only then server A exits with 0, as a running server does. */
 export const PARENT_FIRST = wrapperThatPreloads(`
   import { subscribe } from 'node:diagnostics_channel';
-  if (process.argv[2] === 'A') {
+  if (${IS_SERVER_A}) {
     process.kill(process.ppid, 'SIGINT');
     await new Promise(() => process.stdin.on('end', () => process.exit(0)).resume());
   }
@@ -27,6 +36,10 @@ function childFirst(condition: string): string[] {
       child.on('close', (_, signal) => signal === 'SIGINT' && process.kill(process.pid, 'SIGINT'));
     });
   `);
+}
+
+function childKilled(condition: string): string[] {
+  return wrapperThatPreloads(`if (${condition}) process.kill(process.pid, 'SIGKILL');`);
 }
 
 /** Returns a command prefix that runs `code` first in a Node program, and in all its children. */
